@@ -1,5 +1,5 @@
 /**
- * The package `bramble`: a client of the lock and log service. `connect` builds it with Node's sockets, clock and
+ * The package `bramble`: the client of the lock, log and key-value service. `connect` builds it with Node's sockets, clock and
  * randomness.
  *
  *   const client = await connect({ servers: ['10.0.0.11:7700'], keyFile: '…' });
@@ -11,7 +11,7 @@
 import { UsageError } from './base/errors.ts';
 import { type Logger, SILENT_LOGGER } from './base/ports.ts';
 import { Client } from './client/client.ts';
-import { knownOptions } from './client/options.ts';
+import { knownOptions } from './client/options/validate-names.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
 import { nodeClock } from './node/clock.ts';
 import { nodeEntropy } from './node/crypto.ts';
@@ -38,71 +38,85 @@ export {
   type StandingFault,
 } from './base/faults.ts';
 export type { Clock, LogFields, Logger, LogLevel, Timer } from './base/ports.ts';
-export type { ClusterStatus, Pinged, ServerView, StatusOptions } from './client/admin/status.ts';
+export type { ClusterStatus, Pinged, ServerView } from './client/admin/status.ts';
 export { Client } from './client/client.ts';
-export type {
-  CreateLogOptions,
-  KeepOptions,
-  ListedLog,
-  ReadOptions,
-  ReadResult,
-  TailOptions,
-} from './client/data/append-log.ts';
-export type { FenceOptions, WriteOptions } from './client/data/fence.ts';
-export type { OnceOptions, SenderOptions } from './client/data/idempotent-writes.ts';
+export type { ListedLog, ReadResult } from './client/data/append-log.ts';
 export type { KeyValues } from './client/data/kv.ts';
-export type { KvSnapshot, SnapshotOptions } from './client/data/listing.ts';
+export type { KvSnapshot } from './client/data/listing.ts';
 export { LogRecord } from './client/data/log-record.ts';
-export type { PutOptions, RevisionOptions, Write } from './client/data/transaction.ts';
-export type { HolderOptions, Lease, LeaseOptions, Leases, RenewOptions } from './client/lock/leases.ts';
+export type { Lease, Leases } from './client/lock/leases.ts';
 export type { LockHandle } from './client/lock/lock.ts';
 export type { ReleaseOptions } from './client/lock/lock-handle.ts';
-export type { LockOptions } from './client/lock/locks.ts';
+export type {
+  CreateLogOptions,
+  FenceOptions,
+  HolderOptions,
+  KeepOptions,
+  LeaseOptions,
+  LockOptions,
+  OnceOptions,
+  PutOptions,
+  ReadOptions,
+  RenewOptions,
+  RevisionOptions,
+  SenderOptions,
+  SnapshotOptions,
+  StatusOptions,
+  TailOptions,
+  Write,
+  WriteOptions,
+} from './client/options/types.ts';
 export { afterDoubt } from './client/request/indefinite-errors.ts';
 export { KeyFileError } from './node/keys-file.ts';
 export type { KvChange, LockMode, LogInfo } from './state-machine/commands.ts';
 export type { KvEntry, LockIncident, LockInfo, MemberStatus, ServerStatus } from './wire/client-messages.ts';
 export type { RaftNote, RaftNotes } from './wire/raft-trace.ts';
 
+/** The options of `connect`. */
 export interface ConnectOptions {
   /**
-   * The servers of one cluster, each as `host:port`, or as a host alone for port 7700. An IPv6 address stands in
-   * brackets: `[fd00::1]:7700`.
+   * The seed servers of one cluster, each as `host:port`, or as a host alone for port 7700. Put an IPv6 address in
+   * brackets: `[fd00::1]:7700`. The client discovers the other members by itself.
    *
-   * If a name has several addresses, the client uses one that answers. A name that cannot be resolved is left out. The
-   * client looks names up again when servers are silent. If a server of another cluster answers, the client's locks and
-   * sessions in the first cluster are lost.
+   * If a name has several addresses, the client uses one that responds. It skips a name that cannot be resolved, and
+   * resolves the names again when the servers time out. If a server of a different cluster responds, the client loses
+   * its locks and sessions.
    */
   readonly servers: readonly string[];
   /**
-   * The path of a key file of role client, observer, gateway or cluster. Give exactly one of `keyFile`, `key` and `insecure`.
+   * The path of a key file with the role client, observer, gateway or cluster. Set exactly one of `keyFile`, `key` and
+   * `insecure`.
    */
   readonly keyFile?: string | undefined;
-  /** The text of a key file. */
+  /** The contents of a key file. */
   readonly key?: string | undefined;
-  /** True: with a cluster's key, the client does only what an observer may do. It does not restrict a client's key. */
+  /** If true, a cluster key is used with the observer role. It has no effect on a client key. */
   readonly observer?: boolean | undefined;
-  /** True: with a cluster's key, the client cannot change the cluster. It does not restrict a client's key. */
+  /**
+   * If true, a cluster key is used with the gateway role, which cannot change the cluster. It has no effect on a client
+   * key.
+   */
   readonly gateway?: boolean | undefined;
   /**
-   * True: no encryption and no authentication. Use it to look at packets. The servers must be started insecure, too.
+   * If true, disables encryption and authentication, for inspecting packets. The servers must also run in insecure
+   * mode.
    */
   readonly insecure?: boolean | undefined;
   /**
-   * How long a request may go unanswered, in milliseconds; 10,000 by default. It does not bound the wait for a lock,
-   * nor the time that a request waits for its turn while servers answer earlier ones.
+   * The request timeout in milliseconds; 10,000 by default. It does not limit the wait for a lock, nor the time that a
+   * request is queued while the servers respond to earlier ones.
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * What people see as the holder of this client's locks, up to 64 characters; by default the name of the program. With
-   * '' the client stays nameless.
+   * The name shown as the holder of this client's locks, up to 64 characters. Defaults to the program's name; '' is
+   * anonymous.
    */
   readonly name?: string | undefined;
   /** Receives a line for each lost lock and each ended session. By default nothing is logged. */
   readonly logger?: Logger | undefined;
   /** The local address to bind, as a numeric `host:port`. By default the system chooses. */
   readonly localAddress?: string | undefined;
-  /** For experiments: called for each datagram that arrives. If it returns true, the datagram is dropped. */
+  /** For packet loss experiments: called for each incoming datagram, which is dropped if the function returns true. */
   readonly loseArriving?: (() => boolean) | undefined;
 }
 
@@ -121,10 +135,10 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
 });
 
 /**
- * Opens a socket and returns a client. Nothing is sent yet: the first request shows whether servers answer. The open
+ * Opens a socket and returns a client. Nothing is sent yet: the first request shows whether the servers respond. The open
  * client keeps the process running until it is closed.
  *
- * @throws UsageError if an option is wrong
+ * @throws UsageError if an option is invalid
  * @throws KeyFileError if the key file cannot be used
  * @throws UnreachableError if no server's name can be resolved
  */

@@ -8,14 +8,14 @@
  *   await RPC_lock_release(rpc);
  *   await RPC_close(rpc);                            // 0, and rpc.message is "Disconnected!"
  *
- * Each call resolves to its code (see CODES), and `rpc.message` then says the result in words. A call rejects only if
- * there is no code: no answer came, so that the result is unknown, or RPC_init was not called first.
+ * Each call resolves to its code (see CODES), and `rpc.message` then describes the result. A call rejects only if
+ * there is no code: the outcome is unknown after a timeout, or RPC_init was not called first.
  */
 
 import type { Code } from './base/codes.ts';
 import { UsageError } from './base/errors.ts';
 import { type Logger, SILENT_LOGGER } from './base/ports.ts';
-import { knownOptions } from './client/options.ts';
+import { knownOptions } from './client/options/validate-names.ts';
 import { RpcCalls, type RpcProfile } from './client/rpc.ts';
 import { checkClientName } from './client/session/name-announcer.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
@@ -37,21 +37,24 @@ export type { RpcProfile } from './client/rpc.ts';
 
 export { KeyFileError } from './node/keys-file.ts';
 
+/** The options of an RpcConnection. */
 export interface RpcOptions {
-  /** The path of a key file of role client. Give exactly one of `keyFile`, `key` and `insecure`. */
+  /** The path of a key file with the role client. Set exactly one of `keyFile`, `key` and `insecure`. */
   readonly keyFile?: string | undefined;
-  /** The text of a key file. */
+  /** The contents of a key file. */
   readonly key?: string | undefined;
+  /** If true, disables encryption and authentication. The servers must also run in insecure mode. */
   readonly insecure?: boolean | undefined;
   /**
-   * 'coursework': the client sends an unanswered request again every 2 s and fails after 5 tries. After an ACK it waits
-   * 1 s. The lock's lease lasts 2 s and is not renewed.
+   * 'coursework': the client retransmits every 2 s, fails after 5 attempts, and waits 1 s after an ACK. The lock's
+   * lease lasts 2 s and is not renewed.
    *
-   * 'default': the client derives its pauses from the measured round trip, and renews the lease.
+   * 'default': the client adapts its timeouts to the measured round-trip time, and renews the lease.
    */
   readonly profile?: RpcProfile | undefined;
-  /** What people see as the holder of the lock, as for `connect` of the package `bramble`. */
+  /** The name shown as the lock's holder; see `ConnectOptions.name`. */
   readonly name?: string | undefined;
+  /** Receives warnings, such as a lost lock. By default nothing is logged. */
   readonly logger?: Logger | undefined;
 }
 
@@ -65,10 +68,11 @@ const checkOptions = knownOptions<RpcOptions>('{ insecure: true, profile: "cours
 });
 
 /**
- * One client of one server or cluster. It has one lock, "files". It makes one call at a time; further calls wait for
- * their turn.
+ * A connection to one server or cluster, with a single lock named "files". It runs one call at a time and queues the
+ * rest.
  */
 export class RpcConnection {
+  /** The implementation behind the `RPC_` functions. */
   readonly calls: RpcCalls;
 
   constructor(options: RpcOptions) {
@@ -87,8 +91,8 @@ export class RpcConnection {
         open: async (sourcePort, serverPort, serverHost) => {
           const tell = (problem: string): void => logger.log('warn', problem);
           const servers = await resolveHosts(serverHost, serverPort, tell);
-          // The socket has one port of one address family, that of the first server. Servers without an address of this
-          // family are left out.
+          // The socket uses the address family of the first server. Servers without an address of that family are
+          // skipped.
           const isIPv6 = servers[0]?.startsWith('[') === true;
           const ofFamily = (all: readonly string[]) =>
             all.filter((server) => server.startsWith('[') === isIPv6);
@@ -103,17 +107,17 @@ export class RpcConnection {
     );
   }
 
-  /** The result of the last call, in words. */
+  /** Describes the result of the last call. */
   get message(): string {
     return this.calls.message;
   }
 }
 
 /**
- * Binds `srcPort` (0: any free port) and connects to the server. `dstAddress` may be a list of servers: if one is
- * silent, the client asks another. A server with another port than `dstPort` is given as `host:port`.
+ * Binds `srcPort` (0 for any free port) and connects to the server. `dstAddress` may be a list of servers, between
+ * which the client fails over. Write a server whose port is not `dstPort` as `host:port`.
  *
- * @throws UnreachableError if no server answers
+ * @throws UnreachableError if no server responds
  */
 export function RPC_init(
   rpc: RpcConnection,
@@ -125,8 +129,8 @@ export function RPC_init(
 }
 
 /**
- * Waits for the lock, and resolves to 0 when this client holds it. A client that holds the lock may acquire it again;
- * it must then release it as often.
+ * Waits for the lock, and resolves to 0 when this client holds it. The lock is reentrant: each acquire needs its own
+ * release.
  */
 export function RPC_lock_acquire(rpc: RpcConnection): Promise<Code> {
   return rpc.calls.acquire();
@@ -147,8 +151,8 @@ export function RPC_lock_release(rpc: RpcConnection): Promise<Code> {
 }
 
 /**
- * Ends the session, which releases its lock, and closes the socket. If the server does not answer, the socket is closed
- * all the same; with the profile 'coursework' the call then rejects.
+ * Ends the session, which releases its lock, and closes the socket. The socket is closed even if the server does not
+ * respond; with the profile 'coursework' the call then rejects.
  */
 export function RPC_close(rpc: RpcConnection): Promise<Code> {
   return rpc.calls.close();

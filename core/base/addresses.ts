@@ -1,14 +1,14 @@
 /**
- * Brings IPv6 addresses into their canonical form (RFC 5952).
+ * Converts IPv6 addresses to their canonical form (RFC 5952).
  *
- * An IPv6 address has many spellings, and the system reports senders in the canonical one. bramble compares addresses
- * as text. So it converts each address where it comes in: from a flag, a program or another server, or from a
- * configuration that an earlier version has written.
+ * An IPv6 address has many spellings, and the operating system reports senders in the canonical one. bramble compares
+ * addresses as strings, so it converts each address on input: from a flag, a program, another server, or a
+ * configuration written by an older release.
  */
 
 const GROUPS = 8;
 
-/** Returns the canonical form of an IPv6 address without brackets, or null if it is none. A zone stays as it is. */
+/** Returns the canonical form of an IPv6 address without brackets, or null if it is invalid. A zone id is preserved. */
 export function canonicalIPv6(text: string): string | null {
   const [address = '', ...zone] = text.split('%');
   if (zone.length > 1) return null;
@@ -21,9 +21,7 @@ export function canonicalIPv6(text: string): string | null {
   return [format(groups), ...zone].join('%');
 }
 
-/**
- * Returns the numbers between the colons, or null if they are none. The last two may have the form of an IPv4 address.
- */
+/** Parses colon-separated groups; null if they are invalid. The last two may be written as an IPv4 address. */
 function groupsOf(text: string): number[] | null {
   const groups: number[] = [];
   const parts = text.split(':');
@@ -56,7 +54,7 @@ function format(groups: readonly number[]): string {
   return `${digits.slice(0, low).join(':')}::${digits.slice(high).join(':')}`;
 }
 
-/** Returns `[host]:port` with the host in its canonical form. Returns any other text unchanged. */
+/** Returns `[host]:port` with the host in its canonical form. Returns any other string unchanged. */
 export function canonicalAddress(address: string): string {
   const match = /^\[([^\]]+)\](.*)$/.exec(address);
   const host = match === null ? null : canonicalIPv6(match[1] as string);

@@ -1,9 +1,9 @@
 /**
- * Assertions, which stay on in production, and the default branch of exhaustive switches.
+ * Assertions, which stay enabled in production, and the default branch of exhaustive switches.
  *
- * A failed assertion means that the program is wrong, not its input. The process ends, and the service manager starts it
- * again from the durable state. The one exception is a client's request that has changed nothing yet: there an error
- * fails only that request (server/service/request-guard.ts), unless it comes from a `critical` section.
+ * A failed assertion indicates a bug, never bad input. The process exits, and the service manager restarts it from the
+ * durable state. The one exception is a client request that has not changed anything yet: there an error fails only
+ * that request (server/service/request-guard.ts), unless it comes from a `critical` section.
  */
 
 export class AssertionError extends Error {
@@ -11,19 +11,21 @@ export class AssertionError extends Error {
 }
 
 /**
- * Throws AssertionError with `message` unless `condition` holds. Check one condition in each call. Pass a message that
- * names values as a function: building the text takes longer than most conditions, and it is rarely needed.
+ * Throws AssertionError with `message` unless `condition` holds. Check one condition per call. Pass an interpolated
+ * message as a function, because building the string costs more than most conditions.
  */
 export function assert(condition: boolean, message: string | (() => string)): asserts condition {
   if (!condition) throw new AssertionError(typeof message === 'string' ? message : message());
 }
 
-/** An error that has left shared state half changed. Nothing may catch it. */
+/** An error that has left shared state inconsistent. It must not be caught. */
 export class CriticalError extends Error {
   override readonly name = 'CriticalError';
 }
 
-/** Runs code that changes Raft's state, or what must agree with it. Any error in it becomes a CriticalError. */
+/**
+ * Runs code that changes the Raft state, or state that must stay consistent with it. Any error becomes a CriticalError.
+ */
 export function critical<T>(work: () => T): T {
   try {
     return work();
@@ -33,8 +35,8 @@ export function critical<T>(work: () => T): T {
 }
 
 /**
- * The default branch of a switch over a union. If a case is missing, the code does not compile. If an unknown value
- * comes at run time, this throws.
+ * The default branch of a switch over a union. A missing case fails to compile, and an unknown value throws at run
+ * time.
  */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);

@@ -1,5 +1,5 @@
 /**
- * Writes and reads encodings that are too large to keep in memory beside the data they describe. The writer remembers
+ * Writes and reads encodings that are too large to keep in memory alongside the data they describe. The writer remembers
  * how to produce each range of bytes, and the reader decodes bytes as they arrive.
  */
 
@@ -78,7 +78,7 @@ export class SourceWriter {
   #writer = new Writer();
   readonly #parts: (Piece | (() => Steps<Piece[]>))[] = [];
 
-  /** Takes single fields. Lists replace it, so do not keep it. */
+  /** The writer for scalar fields. Writing a list replaces it, so do not keep a reference. */
   get writer(): Writer {
     return this.#writer;
   }
@@ -119,7 +119,7 @@ export class SourceWriter {
 }
 
 /**
- * Decodes an input of known length while its chunks arrive. A step that lacks bytes sets `isStarved` and pauses. Wrong
+ * Decodes an input of known length while its chunks arrive. A step that lacks bytes sets `isStarved` and pauses. Invalid
  * bytes throw a DecodeError, at the latest when the input is complete.
  */
 export class StreamReader {
@@ -188,7 +188,7 @@ export class StreamReader {
     return items;
   }
 
-  /** Goes back to `start` with more bytes. At least doubles them, so that a long item is not decoded many times. */
+  /** Rewinds to `start` with more input. At least doubles the buffer, so that a long item is not decoded many times. */
   *#extend(start: number): Steps {
     const rest = this.#bytes.subarray(start);
     this.#wantedBytes = Math.max(1, rest.length);

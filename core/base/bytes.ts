@@ -2,7 +2,7 @@
  * Reads and writes bytes. Only this file knows how numbers and strings are laid out in a message.
  *
  * Numbers are little-endian, or LEB128 varints up to 2^53 - 1. A Reader never reads past its end and never allocates
- * more than its input's size. Wrong input throws DecodeError, which only `decode` catches. So every decoder is total.
+ * more than its input's size. Invalid input throws DecodeError, which only `decode` catches. So every decoder is total.
  */
 
 import { assert } from './assert.ts';
@@ -43,7 +43,7 @@ export function hex(bytes: Uint8Array): string {
   return text;
 }
 
-/** Returns the bytes of a hexadecimal string, or null if the text is not one. */
+/** Returns the bytes of a hexadecimal string, or null if it is invalid. */
 export function unhex(text: string): Uint8Array | null {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return null;
   const bytes = new Uint8Array(text.length / 2);
@@ -65,15 +65,15 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 
 const NOT_ASCII = /[\u0080-\uffff]/;
 
-/** How many bytes a well-formed text takes in UTF-8. */
+/** The UTF-8 length of a well-formed string. */
 export function utf8Bytes(text: string): number {
   let bytes = text.length;
-  // For a long text, a regular expression is several times faster than the loop.
+  // For a long string, a regular expression is several times faster than the loop.
   if (bytes > 64 && !NOT_ASCII.test(text)) return bytes;
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at);
     if (unit < 0x80) continue;
-    // Each half of a surrogate pair stands for two of the character's four bytes.
+    // Each half of a surrogate pair accounts for two of the character's four bytes.
     const isHalf = unit >= 0xd800 && unit < 0xe000;
     bytes += unit < 0x800 || isHalf ? 1 : 2;
   }
@@ -90,11 +90,11 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 const DISCARDED_BYTES_MIN = 1_024;
 
 /**
- * Frees the memory of `bytes`, and of the whole buffer that they lie in. Call it when no code reads them any more. Does
- * nothing if `kept` lies in the same buffer.
+ * Frees the entire buffer behind `bytes`. Call it when nothing reads the bytes any more. Does nothing if `kept` shares
+ * that buffer.
  *
- * Without this, buffers pile up outside the heap, and each 64 MiB of them cause a full garbage collection. Code that
- * still reads the bytes by mistake finds an empty array, never another message's data.
+ * Without this, off-heap buffers accumulate, and every 64 MiB of them trigger a full garbage collection. A use after
+ * free sees an empty array, never another message's data.
  */
 export function discard(bytes: Uint8Array, kept?: Uint8Array): void {
   if (bytes.length < DISCARDED_BYTES_MIN) return;
@@ -105,8 +105,8 @@ export function discard(bytes: Uint8Array, kept?: Uint8Array): void {
 }
 
 /**
- * The memory that a Writer writes to. Small sheets are used again, because allocating one takes longer than writing
- * most messages.
+ * The buffer that a Writer writes to. Small buffers are pooled, because allocating one takes longer than writing most
+ * messages.
  */
 interface Sheet {
   readonly bytes: Uint8Array;
@@ -126,12 +126,12 @@ function keepSpare(sheet: Sheet): void {
   if (sheet.bytes.length === SHEET_BYTES && spareSheets.length < SPARE_SHEETS_MAX) spareSheets.push(sheet);
 }
 
-/** The sheet of a Writer that has finished, or that has lent out its own. */
+/** The placeholder of a Writer that has finished or has lent its buffer. */
 const NO_SHEET = newSheet(0);
 
-/** After lending, a Writer keeps its sheet for the next time, unless the sheet is larger than this. */
+/** After lending, a Writer reuses its buffer unless it is larger than this. */
 const LENT_BYTES_KEPT = 2 * 1_048_576;
-/** Lent bytes are overwritten with this value when they come back. So code that still reads them fails at once. */
+/** Lent bytes are overwritten with this value on return, so that a use after free fails at once. */
 const BACK = 0xdb;
 
 /** Writes bytes into memory that grows as needed. `finish` returns exactly what was written, and ends the writer. */
@@ -156,8 +156,8 @@ export class Writer {
 
   #grow(written: number): void {
     const { bytes } = this.#sheet;
-    assert(bytes.length > 0, 'written to after its end');
-    // Take a little more than is needed now. A large part is written in one piece, and little follows it.
+    assert(bytes.length > 0, 'write after finish');
+    // Allocate only a little extra: a large field is written in one piece, and little follows it.
     const grown = newSheet(Math.max(this.#at + (this.#at >>> 4) + 64, bytes.length * 2));
     grown.bytes.set(bytes.subarray(0, written));
     keepSpare(this.#sheet);
@@ -186,7 +186,7 @@ export class Writer {
     return this;
   }
 
-  /** A whole number in [0, 2^53), in eight bytes. */
+  /** An integer in [0, 2^53), in eight bytes. */
   u64(value: number): this {
     assert(Number.isSafeInteger(value) && value >= 0, () => `not a counter: ${value}`);
     const at = this.#room(8);
@@ -196,7 +196,7 @@ export class Writer {
     return this;
   }
 
-  /** A whole number in [0, 2^53), in one to eight bytes. */
+  /** An integer in [0, 2^53), in one to eight bytes. */
   varint(value: number): this {
     assert(Number.isSafeInteger(value) && value >= 0, () => `not a counter: ${value}`);
     let rest = value;
@@ -267,7 +267,7 @@ export class Writer {
    */
   lend<T>(use: (written: Uint8Array) => Promise<T>): Promise<T> {
     const sheet = this.#sheet;
-    assert(sheet !== NO_SHEET, 'lent out twice at once');
+    assert(sheet !== NO_SHEET, 'the buffer is already lent');
     const written = sheet.bytes.subarray(0, this.#at);
     this.#sheet = NO_SHEET;
     return use(written).finally(() => {
@@ -280,10 +280,10 @@ export class Writer {
   finish(): Uint8Array {
     const sheet = this.#sheet;
     const { bytes } = sheet;
-    assert(sheet !== NO_SHEET, 'a writer that has finished before');
+    assert(sheet !== NO_SHEET, 'the writer has already finished');
     this.#sheet = NO_SHEET;
     if (bytes.length > SHEET_BYTES) {
-      // If the sheet is nearly full, return it without a copy: it wastes little memory.
+      // Return a nearly full buffer without copying, since it wastes little memory.
       const isFull = this.#at >= bytes.length - (bytes.length >>> 3);
       return isFull ? bytes.subarray(0, this.#at) : bytes.slice(0, this.#at);
     }
@@ -322,7 +322,7 @@ export class Reader {
 
   #take(size: number): number {
     const at = this.#at;
-    if (size > this.#bytes.length - at) this.fail('ends too early');
+    if (size > this.#bytes.length - at) this.fail('unexpected end of input');
     this.#at = at + size;
     return at;
   }
@@ -414,7 +414,7 @@ export class Reader {
   }
 }
 
-/** Runs a decoder over all of `bytes`. Wrong bytes give a problem, never an exception. */
+/** Runs a decoder over all of `bytes`. Invalid input returns a problem and never throws. */
 export function decode<T>(bytes: Uint8Array, read: (reader: Reader) => T): Decoded<T> {
   const reader = new Reader(bytes);
   try {

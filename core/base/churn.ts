@@ -1,13 +1,13 @@
 /**
- * A Map and a Set for entries that come and go all the time: requests under way, grants, owners of timers.
+ * A Map and a Set for short-lived entries, such as requests in flight, grants and timer owners.
  *
- * V8 replaces a Map's table when the Map has outgrown it or filled it with deletions, and links the old table to the
- * new one. A full garbage collection can move the present table to the old objects. From then on each later table stays
- * in memory after its end, with all its entries, until the next full collection. A Map of 64 short-lived entries then
- * costs twenty times as much as it should. So this Map replaces its inner Map now and then, which cuts the chain.
+ * V8 replaces a Map's table when it is outgrown or full of tombstones, and links the old table to the new one. Once a
+ * full garbage collection has promoted the current table to the old generation, every later table stays reachable, with
+ * all its entries, until the next full collection. A Map of 64 short-lived entries then costs twenty times as much as
+ * it should. This Map periodically replaces its inner Map, which cuts the chain.
  *
- * Invariant: the order is that of the insertions, as in a Map. While a caller iterates, it may delete only the entry
- * that it has just visited.
+ * Invariant: iteration is in insertion order, as in a Map. During an iteration, the caller may delete only the current
+ * entry.
  */
 
 /** The inner Map is replaced after this many deletions, and only if there were more deletions than entries to copy. */

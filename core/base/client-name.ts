@@ -1,17 +1,17 @@
-/** What a client calls itself. People read it beside a lock, so it is short, and it cannot disturb what stands around it. */
+/** Client names, which lock listings show. They are short and contain no characters that could corrupt the output. */
 
 export const CLIENT_NAME_CHARACTERS_MAX = 64;
 
-/** Control characters, line breaks, halves of surrogate pairs, and marks that turn the direction of the text behind them. */
+/** Control characters, line breaks, lone surrogates and bidirectional marks. */
 const DISTURBING = '\\p{Cc}\\p{Zl}\\p{Zp}\\p{Cs}\\u{200e}\\u{200f}\\u{202a}-\\u{202e}\\u{2066}-\\u{2069}';
 const NAME_PATTERN = new RegExp(`^[^${DISTURBING}]{1,${CLIENT_NAME_CHARACTERS_MAX}}$`, 'u');
 const UNFIT = new RegExp(`[${DISTURBING}\\s]+`, 'gu');
 
 export const isClientName = (text: string): boolean => NAME_PATTERN.test(text);
 
-/** Makes a name of any text: without what disturbs, and cut to its length. Returns null if nothing is left. */
+/** Removes unsafe characters from a string and truncates it to a valid name. Returns null if nothing is left. */
 export function clientNameOf(text: string): string | null {
-  // A program may give megabytes. What lies behind the longest name does not count.
+  // The input may be megabytes long, so examine only its start.
   const start = text
     .slice(0, 16 * CLIENT_NAME_CHARACTERS_MAX)
     .replace(UNFIT, ' ')

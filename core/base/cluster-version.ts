@@ -1,38 +1,36 @@
 /**
- * The cluster version decides which commands servers may write into the replicated log. It is a part of the replicated
+ * The cluster version determines which commands servers may write to the Raft log. It is part of the replicated
  * configuration.
  *
- * It begins at the highest version that the founding server supports. Only an administrator's command raises it, and
- * only when every member supports the new version. Until then all programs, older ones too, can read the whole log. So
- * an upgrade can be taken back.
+ * It starts at the highest version that the bootstrapping server supports. Only an administrator's command raises it,
+ * and only when every member supports the new version. Until then older releases can read the whole log, so an upgrade
+ * can be rolled back.
  *
- *   1   the first commands
- *   2   keys can be written under a fencing token, and silent waiters can leave a queue even if no grant ends
- *   3   a session keeps a table of open requests, and changes of the members are numbered in it
- *   4   requests have idempotency keys, entries tell how long the cluster has had leaders, and several writes happen
- *       at once; a session can stand for a lock that any client holds by its name;
- *       keys can be bound to a lock, and are in UTF-8, with values of 64 KiB; locks have slots; logs trim
- *       themselves
- *   5   client ids with sequence numbers; keys with a TTL; leases have a quota apart from sessions; changing a log's
+ *   1   the initial commands
+ *   2   fenced writes to keys; unresponsive waiters can be removed from a queue even if no grant ends
+ *   3   sessions with a table of open requests, in which membership changes have sequence numbers
+ *   4   idempotency keys; entries record the cluster time; transactions; named leases; ephemeral keys;
+ *       UTF-8 keys and values of 64 KiB; semaphores; log retention
+ *   5   client ids with sequence numbers; keys with a TTL; a lease quota separate from sessions; changing a log's
  *       retention keeps the ages of its records; logs are stored in segments
  *
- * The limits that the state machine reads are part of a version, too (test/state-machine/format-limits.test.ts).
+ * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
- * The environment variable BRAMBLE_CLUSTER_VERSION_MAX sets the highest version that a server supports, when the server
- * starts or when the program is built. So one program is enough to rehearse an upgrade, the way back, and the raise.
+ * The environment variable BRAMBLE_CLUSTER_VERSION_MAX, at startup or at build time, sets the highest version that a
+ * server supports. So one binary is enough to rehearse an upgrade, a rollback and a version raise.
  */
 
 export const CLUSTER_VERSION = 5;
 
-/** What users gain from each version. */
+/** The user-visible features of each version. */
 export const BROUGHT_BY: Readonly<Record<number, string>> = {
-  2: 'keys that are written under a lock’s token',
-  3: '10,000 locks for one client, waits that never come back, changes of members that cannot happen twice',
-  4: 'idempotency keys, numbers in keys, several writes at once, locks without a connection, keys that end with their lock, values of 64 KiB, locks for N holders, logs that trim themselves',
+  2: 'writes to keys under a fencing token',
+  3: '10,000 locks per client, reliable cancellation of waits, deduplicated membership changes',
+  4: 'idempotency keys, counters, transactions, named leases, ephemeral keys, values of 64 KiB, semaphores, log retention',
   5: 'client ids with sequence numbers, keys with a TTL, leases that use no session, trims that free disk space at once',
 };
 
-/** The cluster's data have a version that this program does not know. */
+/** The cluster's data has a version that this release does not support. */
 export class ClusterVersionError extends Error {
   override readonly name = 'ClusterVersionError';
   constructor(version: number, versionMax: number) {

@@ -1,11 +1,12 @@
 /**
  * The server's return codes. The server, the client, the command line and the checker all use this table.
  *
- * `definite` says whether the outcome is certain. With code 0 the request had its effect; with any other definite code
- * it had none. Only code 3 leaves the outcome open: the request is still under way. A client that gets no answer knows
+ * `definite` says whether the outcome is certain. With code 0 the request took effect; with any other definite code
+ * it had none. Only code 3 is indefinite: the request is still in progress. A client that gets no response knows
  * nothing, and there is no code for that.
  */
 
+/** The return codes by name. */
 export const CODES = {
   done: 0,
   notFound: 1,
@@ -19,16 +20,22 @@ export const CODES = {
   internalError: 9,
 } as const;
 
+/** A return code, from 0 to 9. */
 export type Code = (typeof CODES)[keyof typeof CODES];
 
+/** The description of one return code. */
 export interface CodeRow {
+  /** The numeric code. */
   readonly code: Code;
+  /** The code's key in CODES. */
   readonly name: keyof typeof CODES;
-  /** False only if the outcome is still open. */
+  /** False only if the request is still in progress. */
   readonly definite: boolean;
+  /** A short description for messages. */
   readonly meaning: string;
 }
 
+/** All return codes, indexed by code. */
 export const CODE_TABLE: readonly CodeRow[] = [
   { code: 0, name: 'done', definite: true, meaning: 'done' },
   { code: 1, name: 'notFound', definite: true, meaning: 'not found' },
@@ -52,8 +59,8 @@ export function codeRow(code: Code): CodeRow {
 }
 
 /**
- * Why a request was refused, in addition to its code. On the wire a reason is its index in this list; people get a
- * sentence. A caller draws its conclusions from the code alone, never from the reason.
+ * The reasons that refine a refusal's code. On the wire a reason is its index in this list. Whether a request took
+ * effect follows from the code alone.
  */
 export const REASONS = [
   'none',
@@ -132,4 +139,5 @@ export const REASONS = [
   'too-many-client-ids',
 ] as const;
 
+/** Why a request was refused; one of REASONS. */
 export type Reason = (typeof REASONS)[number];

@@ -1,7 +1,7 @@
 /**
  * CRC-32C of long inputs with WebAssembly's vector instructions. This file assembles the program and compiles it.
  *
- * It pays only for large records. Microseconds of CPU on an AMD EPYC with Node 24.21:
+ * It pays off only for large records. Microseconds of CPU on an AMD EPYC with Node 24.21:
  *
  *                                       tables   this
  *   64 KiB                                  45     12
@@ -9,7 +9,7 @@
  *
  * Each server computes the checksum of a record's bytes twice: for its log and for the record's file. The server can do
  * nothing else meanwhile. For a record of 64 KiB this file saves 66 µs, out of 1,120 at the leader and 690 at a
- * follower. At a start, when the server compares up to 256 MiB of records with their checksums, it saves 0.2 s.
+ * follower. At startup, when the server compares up to 256 MiB of records with their checksums, it saves 0.2 s.
  *
  * A checksum is the remainder of a polynomial. So the first 128 bytes can be dropped if their contribution is added
  * (xor) to the next 128. Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction"
@@ -23,7 +23,7 @@
  */
 
 /**
- * Entry 8 × row + i is a column, its first row in the lowest byte. It has the same worth as bit i of that row one block
+ * Entry 8 × row + i is a column, its first row in the lowest byte. It has the same remainder as bit i of that row one block
  * earlier.
  */
 // biome-ignore format: a table
@@ -71,7 +71,7 @@ const SHIFT_RIGHT = [0xfd, 0x6d]; // i8x16.shr_u
 const AND = [0xfd, 0x4e];
 const XOR = [0xfd, 0x51];
 
-/** The function's local variables. Its parameters are the addresses of the present block and of the last one. */
+/** The function's local variables. Its parameters are the addresses of the current block and of the last one. */
 const AT = 0;
 const LAST = 1;
 const vector = (row: number, half: number): number => 2 + 2 * row + half;

@@ -41,11 +41,11 @@ const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES as [
   Int32Array,
 ];
 
-/** From these sizes on it is faster to read words instead of bytes, and to fold. */
+/** The input sizes from which reading words, and folding, are faster than reading bytes. */
 const WORDS_FROM_BYTES = 256;
 const FOLD_FROM_BYTES = 768;
 
-/** Compiled when the first long input comes. Compiling takes some milliseconds, which short programs save. */
+/** Compiled on the first long input, so that short-lived programs save the few milliseconds that it takes. */
 let fold: Fold | null | undefined;
 
 /** Returns the checksum of `bytes` in [low, high), continued from `seed`: unsigned, 32 bits. Begin with seed 0. */
@@ -63,7 +63,7 @@ export function crc32c(bytes: Uint8Array, seed = 0, low = 0, high = bytes.length
 }
 
 function overAligned(bytes: Uint8Array, before: number, low: number, high: number): number {
-  // Words must start at multiples of four. All machines that Node runs on store the lowest byte first.
+  // Words must start at multiples of four. All machines that Node runs on are little-endian.
   const start = low + (-(bytes.byteOffset + low) & 3);
   const pairs = (high - start) >>> 3;
   const end = start + 8 * pairs;

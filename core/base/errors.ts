@@ -1,25 +1,27 @@
 /**
- * The errors that the library throws. Each message says what was tried, with which values, what came back, and whether
- * the operation may have happened. If a server sent a code, the error carries it.
+ * The errors that the library throws. Each message names the action, its values, the result, and whether the operation
+ * may have taken effect. If a server sent a code, the error carries it.
  *
- * There is one class for each decision that a caller has to take:
+ * There is one class for each way in which a caller must react:
  *
- *   UsageError            correct the program: nothing was sent
- *   UnavailableError      ask again later: nothing has happened, and nothing is wrong with the request
- *   RefusedError          the answer stays no until something changes: nothing has happened; `reason` says why
- *   UnknownOutcomeError   check the present state before you ask again: the operation may have happened
- *   LockLostError         stop using what the lock protects
+ *   UsageError            fix the program: nothing was sent
+ *   UnavailableError      retry later: the request is valid and was not executed
+ *   RefusedError          a retry fails until the state changes: the request was not executed; `reason` says why
+ *   UnknownOutcomeError   check the current state before retrying: the operation may have taken effect
+ *   LockLostError         stop using the resource that the lock protects
  */
 
 import { CODES, type Code, codeRow, type Reason } from './codes.ts';
 import { escapeControls } from './printable.ts';
 
+/** The base class of the client's errors. */
 export class BrambleError extends Error {
   override readonly name: string = 'BrambleError';
-  /** The server's code, or null if no server answered. */
+  /** The server's return code, or null if no server responded. */
   readonly code: Code | null;
+  /** The specific cause of a refusal, or 'none'. */
   readonly reason: Reason;
-  /** True if the operation certainly did not happen; false if it may have. */
+  /** True if the operation definitely did not take effect; false if it may have. */
   readonly definite: boolean;
   constructor(
     message: string,
@@ -33,19 +35,19 @@ export class BrambleError extends Error {
   }
 }
 
-/** `instanceof BrambleError` is also true for a SuppressedError that tells of a lost lock (`takesAfterLoss`). */
+/** `instanceof BrambleError` is also true for a SuppressedError that wraps a lost lock (`adoptLockLoss`). */
 Object.defineProperty(BrambleError, Symbol.hasInstance, {
   // The classes below inherit this function.
   value(this: typeof BrambleError, value: unknown): boolean {
-    return isInstance(this, value) || (this === BrambleError && takesAfterLoss(value));
+    return isInstance(this, value) || (this === BrambleError && adoptLockLoss(value));
   },
 });
 
 /**
- * The operation cannot be done now, and nothing was begun. The caller may ask the same again later.
+ * The cluster is temporarily unavailable, and the request was not executed. The caller may retry later.
  *
- * Every UnreachableError is an UnavailableError. So is every RefusedError of a server that is busy, full or about to
- * stop, though its own class stays RefusedError.
+ * `instanceof UnavailableError` is true for every UnreachableError, and for every RefusedError from a server that is
+ * busy, full or shutting down.
  */
 export class UnavailableError extends BrambleError {
   override readonly name: string = 'UnavailableError';
@@ -56,7 +58,7 @@ export class UnavailableError extends BrambleError {
   }
 }
 
-/** A server answered with a code other than 0: the operation did not happen. */
+/** A server responded with a nonzero code. The operation did not take effect. */
 export class RefusedError extends BrambleError {
   override readonly name = 'RefusedError';
   /** True if the operation needed a lock that the caller has lost. The error is then a LockLostError, too. */
@@ -66,7 +68,7 @@ export class RefusedError extends BrambleError {
   }
 }
 
-/** The request was sent, but no answer came in time. The operation may or may not have happened. */
+/** The request was sent, but no response arrived in time. The operation may or may not have taken effect. */
 export class UnknownOutcomeError extends BrambleError {
   override readonly name = 'UnknownOutcomeError';
   constructor(message: string) {
@@ -74,7 +76,7 @@ export class UnknownOutcomeError extends BrambleError {
   }
 }
 
-/** The client could reach no server, or no leader. Nothing was begun. */
+/** The client could not reach a server or a leader. The request was not executed. */
 export class UnreachableError extends UnavailableError {
   static override [Symbol.hasInstance](value: unknown): value is UnreachableError {
     return isInstance(UnreachableError, value);
@@ -86,7 +88,7 @@ export class UnreachableError extends UnavailableError {
   }
 }
 
-/** The caller no longer holds the lock: its lease passed the holder's deadline, or a server said so. */
+/** The caller no longer holds the lock: its deadline has passed, or a server reported the loss. */
 export class LockLostError extends BrambleError {
   override readonly name = 'LockLostError';
   constructor(message: string) {
@@ -96,10 +98,10 @@ export class LockLostError extends BrambleError {
   /**
    * Also true for two other errors:
    * - the RefusedError that revealed the loss
-   * - a SuppressedError that tells of a lost lock (`takesAfterLoss`)
+   * - a SuppressedError that wraps a LockLostError
    */
   static override [Symbol.hasInstance](value: unknown): value is LockLostError {
-    return isLoss(value) || takesAfterLoss(value);
+    return isLoss(value) || adoptLockLoss(value);
   }
 }
 
@@ -114,15 +116,14 @@ function isLoss(value: unknown): value is BrambleError {
 }
 
 /**
- * When an `await using` block throws and then a disposal throws as well, JavaScript combines both into a
- * SuppressedError. That happens in a block whose work was aborted by `lock.signal`: the lock's disposal throws the
- * LockLostError.
+ * When an `await using` block throws and its disposal throws as well, JavaScript combines both into a SuppressedError.
+ * That happens when `lock.signal` aborts the block's work, because the disposal throws the LockLostError.
  *
- * This function gives such an error everything that a caller expects of a LockLostError: its name, message and fields.
- * The library cannot do so earlier, since JavaScript creates the error after the library's last call. So the first
- * `instanceof` calls this function, or the first look at a field (`watchSuppressedErrors`).
+ * This function copies the LockLostError's name, message and fields to such an error. The library cannot do so earlier,
+ * because JavaScript creates the error after the library's last call. So the first `instanceof` or the first field
+ * access (`watchSuppressedErrors`) calls this function.
  */
-function takesAfterLoss(value: unknown): boolean {
+function adoptLockLoss(value: unknown): boolean {
   const loss = suppressedLoss(value);
   if (loss === null) return false;
   const { name, message, code, reason, definite } = loss;
@@ -135,10 +136,10 @@ function takesAfterLoss(value: unknown): boolean {
 const WATCHED = ['name', 'code', 'reason', 'definite'] as const;
 
 /**
- * From now on a SuppressedError that tells of a lost lock has a LockLostError's fields, also if the program does not ask
- * for its class first. Every other one stays as it is. The client calls this only when the disposal of a lock fails,
- * because it changes the prototype of a class that belongs to all. Before Node 24 there is no such class: compilers use
- * a plain Error, for which only `instanceof` helps.
+ * Makes a SuppressedError that wraps a lost lock expose the LockLostError's fields, even without a prior `instanceof`.
+ * Other SuppressedErrors are unaffected. Because this patches a global prototype, the client calls it only when the
+ * disposal of a lock fails. Before Node 24 the class does not exist: compilers use a plain Error, for which only
+ * `instanceof` works.
  */
 export function watchSuppressedErrors(): void {
   const { SuppressedError } = globalThis as { SuppressedError?: { readonly prototype: object } };
@@ -149,7 +150,7 @@ export function watchSuppressedErrors(): void {
     Reflect.defineProperty(SuppressedError.prototype, field, {
       configurable: true,
       get(this: object): unknown {
-        const loss = takesAfterLoss(this) ? suppressedLoss(this) : null;
+        const loss = adoptLockLoss(this) ? suppressedLoss(this) : null;
         return loss === null ? usual : Reflect.get(loss, field);
       },
       set(this: object, value: unknown) {
@@ -168,7 +169,7 @@ interface Suppressing {
   readonly suppressed: unknown;
 }
 
-/** Finds the lost lock in a SuppressedError, which may hold further ones. Null if `value` is something else. */
+/** Finds the LockLostError in a possibly nested SuppressedError. Returns null if there is none. */
 function suppressedLoss(value: unknown): BrambleError | null {
   if (!(value instanceof Error) || !('error' in value && 'suppressed' in value)) return null;
   for (const part of [value.error, value.suppressed]) {
@@ -178,7 +179,7 @@ function suppressedLoss(value: unknown): BrambleError | null {
   return null;
 }
 
-/** An argument of the caller is wrong. Nothing was sent. */
+/** An argument is invalid. Nothing was sent. */
 export class UsageError extends BrambleError {
   override readonly name = 'UsageError';
   constructor(message: string, reason: Reason = 'malformed') {
@@ -187,8 +188,8 @@ export class UsageError extends BrambleError {
 }
 
 /**
- * Data that was durable is damaged. The server refuses it and names the file and the offset. A torn tail of the log is
- * no damage: the server cuts it off.
+ * Durable data is corrupt. The server refuses to use it, and reports the file and offset. A torn tail of the
+ * write-ahead log is not corruption: the server truncates it.
  */
 export class DamageError extends Error {
   override readonly name = 'DamageError';

@@ -1,11 +1,11 @@
 /**
- * The kinds of faults that a person can inject, one entry for each: its parameters, its words, and what the kernel, the
- * server's shaper and the simulator do for it. The server, the agent, the command line, the console, `bramble chaos` and
- * the simulator all read this table. The agent imports it as `bramble/faults`.
+ * The table of injectable faults: each kind's parameters and labels, and how the kernel, the server's traffic shaper
+ * and the simulator implement it. The server, the agent, the command line, the console, `bramble chaos` and the
+ * simulator all read this table.
  *
  * Invariants:
- * - A datagram names a kind by its position among the network and disk kinds, so a new kind goes to the end.
- * - This file imports only types, since the console's page contains it. Run `npm run console` after a change.
+ * - The wire format encodes a kind by its position among the network and disk kinds, so append new kinds at the end.
+ * - This file imports only types, because it is bundled into the console.
  */
 
 import type { Prng } from './prng.ts';
@@ -23,14 +23,14 @@ export const PARAMETER_RANGES: Readonly<Record<Parameter, readonly [number, numb
 /** A fault's parameters. Those that its kind does not take are 0. */
 export type Values = Readonly<Record<Parameter, number>>;
 
-/** With reorder, all other datagrams wait this long, so that the picked ones overtake them. */
+/** With reorder, all other datagrams are delayed this long, so that the selected ones overtake them. */
 export const REORDER_DELAY_MS = 10;
 /** With rate, a datagram is dropped if it would wait longer than this. */
 export const RATE_QUEUE_MS = 500;
 /** The headers are included. */
 const DATAGRAM_BYTES_MAX = 1_514;
 
-/** A setting that the console offers beside place and duration. */
+/** A setting that the console offers in addition to target and duration. */
 export interface Amount {
   readonly field: 'delayMs' | 'percent' | 'kilobitsPerSecond';
   readonly label: string;
@@ -38,13 +38,13 @@ export interface Amount {
   readonly preset: number;
 }
 
-/** How the console offers the fault: its name, and what it does in a few words. */
+/** The fault's entry in the console's menu: its name and a short description. */
 interface Offer {
   readonly label: string;
   readonly hint: string;
 }
 
-/** A fault and its place: `link` is such as "n1 → n2", `others` the other end or "the others". */
+/** A fault and its target. `link` is, for example, "n1 → n2"; `others` is the peer or "the others". */
 interface Placed extends Partial<Values> {
   readonly node: string;
   readonly direction?: 'in' | 'out' | 'both';
@@ -59,14 +59,14 @@ export interface Fate {
   readonly copies: number;
 }
 
-/** What the shaper knows when a datagram meets a fault. */
+/** The shaper's context when it applies a fault to a datagram. */
 interface Passage {
   /** Whether the datagram is among the fault's `percent`. */
   readonly isPicked: boolean;
   /** Draws a random number from 0 to 1. */
   readonly fraction: () => number;
   readonly now: number;
-  /** When this direction to this peer is free again. The shaper keeps it for each fault. */
+  /** When the link to this peer is idle again in this direction. The shaper keeps it for each fault. */
   readonly line: { freeAt: number };
 }
 
@@ -74,7 +74,7 @@ interface Passage {
 export const NETEM_OPTIONS = ['delay', 'loss', 'duplicate', 'reorder', 'rate'] as const;
 export type NetemOptions = Readonly<Partial<Record<(typeof NETEM_OPTIONS)[number], string>>>;
 
-/** What the agent tells tc. */
+/** How the agent implements the kind with tc. */
 interface Tc {
   /** The options for one peer's netem. They replace those in `earlier`, which come from kinds further up the table. */
   readonly netem: (values: Values, earlier: NetemOptions) => NetemOptions;
@@ -88,11 +88,11 @@ interface Tc {
 
 /** What happens to the datagrams on all links of the simulated network. */
 export interface Conditions {
-  /** How likely it is that this happens to a datagram, from 0 to 1. */
+  /** The probability for each datagram, from 0 to 1. */
   readonly loss: number;
   readonly duplicate: number;
   readonly corrupt: number;
-  /** The longest delay on top of the usual latency, in milliseconds. It is drawn anew for each datagram. */
+  /** The maximum additional latency in milliseconds. Each datagram gets a random delay up to this. */
   readonly delayMs: number;
 }
 
@@ -102,33 +102,35 @@ export interface KindRow extends Offer {
   /** The parameters that a request must have, and those that it may have. */
   readonly needs: readonly Parameter[];
   readonly takes: readonly Parameter[];
-  /** Nothing gets through while the fault lasts, so other faults in the same place have no visible effect. */
+  /** True if the fault blocks everything, so that other faults on the same target have no visible effect. */
   readonly stopsAll?: true;
 
-  /** Another offer for the way to all other servers at once. */
+  /** An additional menu entry that targets the links to all other servers. */
   readonly offerForServer?: Offer;
   readonly amount?: Amount;
   /** The longest duration in seconds, if the console offers less for this kind than for others. */
   readonly secondsMax?: number;
   /** "n1 → n2 delayed by 40 ms" */
   readonly sentence: (fault: Placed) => string;
-  /** Two or three words for a label beside its place: "+40 ms". */
+  /** A short label shown next to the target: "+40 ms". */
   readonly effect: (amount: string) => string;
-  /** The words on a button: "Delay n1 → n2 by 40 ms". */
+  /** The button's label: "Delay n1 → n2 by 40 ms". */
   readonly order: (place: string, amount: string) => string;
   /** Its parameters in a scenario, for a strength from 0 to 1. */
   readonly measures: (strength: number) => Partial<Values>;
 
   /** What the server's shaper does to a datagram. Returns null to drop it, and `fate` itself to leave it alone. */
   readonly shaper?: (values: Values, fate: Fate, passage: Passage) => Fate | null;
-  /** Absent: only the server can carry out this kind. */
+  /** Absent if only the server can inject this kind. */
   readonly tc?: Tc;
   /** What nft does to all datagrams on the link. The agent tries nft before tc. */
   readonly nft?: 'drop';
-  /** For a kind without `tc`: the kind that the kernel injects if the server refuses faults, and what people are told. */
+  /**
+   * For a kind without `tc`: the kind that the kernel injects if the server refuses faults, and a notice for the user.
+   */
   readonly substitute?: { readonly kind: string; readonly words: string };
   /**
-   * How often the simulator draws this kind relative to others, and what its network then does. Faults that need a
+   * How often the simulator picks this kind relative to others, and what its network then does. Faults that need a
    * simulated machine, such as a power cut, are in sim/faults/schedule.ts.
    */
   readonly simulator?: { readonly weight: number; readonly conditions: (prng: Prng) => Partial<Conditions> };
@@ -159,7 +161,7 @@ const TABLE = {
     needs: ['delayMs'],
     takes: ['jitterMs'],
     label: 'Delay',
-    hint: 'Everything arrives later.',
+    hint: 'Adds latency to every datagram.',
     amount: { field: 'delayMs', label: 'By', choices: [10, 40, 100, 400], preset: 100 },
     sentence: ({ link, delayMs, jitterMs = 0 }) =>
       `${link} delayed by ${delayMs}${jitterMs > 0 ? ` ± ${jitterMs}` : ''} ms`,
@@ -236,7 +238,7 @@ const TABLE = {
     needs: ['percent'],
     takes: [],
     label: 'Corrupt',
-    hint: 'Some datagrams arrive damaged.',
+    hint: 'Some datagrams arrive corrupted.',
     amount: share(5),
     sentence: ({ link, percent }) => `${link} corrupts ${percent} %`,
     effect: (amount) => `corrupts ${amount}`,
@@ -244,11 +246,11 @@ const TABLE = {
     measures: halfAtMost,
     shaper: (_, fate, { isPicked, fraction }) =>
       isPicked ? { ...fate, datagram: flipped(fate.datagram, fraction()) } : fate,
-    // A datagram that netem damages fails the receiver's checksum, and never reaches the server.
+    // A datagram that netem corrupts fails the receiver's checksum, and never reaches the server.
     substitute: {
       kind: 'loss',
       words:
-        'The kernel loses datagrams that it damages, so this is a loss. A server that runs with --allow-fault-injection damages them itself.',
+        'The kernel drops the datagrams that it corrupts, so this fault acts as packet loss. A server that runs with --allow-fault-injection corrupts them itself.',
     },
     simulator: { weight: 1, conditions: (prng) => ({ corrupt: 0.02 + prng.fraction() * 0.1 }) },
   },
@@ -257,7 +259,7 @@ const TABLE = {
     needs: ['kilobitsPerSecond'],
     takes: [],
     label: 'Narrow',
-    hint: 'Little fits through at a time.',
+    hint: 'Limits the bandwidth.',
     amount: { field: 'kilobitsPerSecond', label: 'To', choices: [64, 256, 1_000], preset: 256 },
     sentence: ({ link, kilobitsPerSecond }) => `${link} limited to ${kilobitsPerSecond} kbit/s`,
     effect: (amount) => `at ${amount}`,
@@ -289,7 +291,7 @@ const TABLE = {
     hint: 'Nothing gets through.',
     offerForServer: {
       label: 'Cut off',
-      hint: 'It runs, but hears no other server, is heard by none, or both.',
+      hint: 'The server runs, but cannot receive from the others, send to them, or both.',
     },
     sentence: ({ node, others, direction }) => {
       if (direction === 'in') return `${node} does not hear ${others}`;
@@ -309,7 +311,7 @@ const TABLE = {
     takes: [],
     stopsAll: true,
     label: 'Pause',
-    hint: 'It stands still, and knows nothing of it afterwards.',
+    hint: 'Suspends the process, then resumes it.',
     secondsMax: 60,
     sentence: ({ node }) => `${node} paused`,
     effect: () => 'paused',
@@ -322,7 +324,7 @@ const TABLE = {
     takes: [],
     stopsAll: true,
     label: 'Kill',
-    hint: 'It dies at once, and is started again afterwards.',
+    hint: 'Kills the process, then restarts it.',
     sentence: ({ node }) => `${node} killed`,
     effect: () => 'killed',
     order: (place) => `Kill ${place}`,
@@ -345,7 +347,7 @@ const TABLE = {
     needs: [],
     takes: [],
     label: 'Full disk',
-    hint: 'No room is left but a small reserve.',
+    hint: 'Leaves only a small reserve of free space.',
     sentence: ({ node }) => `${node}’s disk full`,
     effect: () => 'disk full',
     order: (place) => `Fill ${place}’s disk`,

@@ -23,31 +23,37 @@ export const SERVER_FAULT_KINDS = kindsWhere(
 export const FAULT_DIRECTIONS = ['in', 'out', 'both'] as const;
 type FaultDirection = (typeof FAULT_DIRECTIONS)[number];
 
+/** A network or disk fault that a server injects into itself. */
 export interface ServerFault {
+  /** The kind of fault, such as 'delay' or 'slow-disk'. */
   readonly kind: ServerFaultKind;
   /** The server at the other end, or null for all servers. Always null for disk faults. */
   readonly peer: string | null;
-  /** The direction as seen from the server that has the fault. */
+  /** The direction, relative to the server that has the fault. */
   readonly direction: FaultDirection;
-  /** For delay and slow-disk. */
+  /** For delay and slow-disk: the added latency. */
   readonly delayMs: number;
-  /** For delay: each delay is longer or shorter by up to this much. */
+  /** For delay: the maximum random deviation from `delayMs`. */
   readonly jitterMs: number;
   /** For loss, duplicate, reorder and corrupt: the share of the datagrams, above 0 and up to 100. */
   readonly percent: number;
-  /** For rate. */
+  /** For rate: the bandwidth limit. */
   readonly kilobitsPerSecond: number;
 }
 
-/** A fault that is in force. */
+/** An active fault. */
 export interface StandingFault {
+  /** The id under which the fault was added. */
   readonly id: string;
+  /** The fault's kind and parameters. */
   readonly fault: ServerFault;
+  /** The time until the fault expires. */
   readonly remainingMs: number;
   /** How many datagrams or disk operations it has dropped, delayed, changed or refused. */
   readonly hits: number;
 }
 
+/** The maximum duration of a fault. */
 export const FAULT_TTL_MS_MAX = 3_600_000;
 /** How many faults one server may have at a time. */
 export const FAULTS_MAX = 64;
@@ -55,15 +61,17 @@ const FAULT_DELAY_MS_MAX = PARAMETER_RANGES.delayMs[1];
 const FAULT_RATE_KILOBITS_MAX = PARAMETER_RANGES.kilobitsPerSecond[1];
 export const FAULT_ID_PATTERN = /^[a-z0-9-]{1,64}$/;
 
+/** True if `kind` acts on a server's disk. */
 export function isDiskFault(kind: string): kind is DiskFaultKind {
   return SERVER_FAULT_KINDS.some((one) => one === kind && FAULT_KINDS[one].place === 'disk');
 }
 
+/** True if `kind` acts on the datagrams between servers. */
 export function isNetworkFault(kind: string): kind is NetworkFaultKind {
   return SERVER_FAULT_KINDS.some((one) => one === kind && FAULT_KINDS[one].place === 'network');
 }
 
-/** Returns in words what is wrong with a fault's values, or null if they are valid. */
+/** Validates a fault's parameters. Returns an error message, or null if they are valid. */
 export function faultProblem(fault: ServerFault): string | null {
   const { kind, delayMs, jitterMs, percent, kilobitsPerSecond } = fault;
   const { needs, takes } = FAULT_KINDS[kind];
@@ -80,7 +88,7 @@ export function faultProblem(fault: ServerFault): string | null {
     needs.includes('kilobitsPerSecond') &&
     !(kilobitsPerSecond >= 1 && kilobitsPerSecond <= FAULT_RATE_KILOBITS_MAX)
   ) {
-    return `${kind} needs 1 to ${FAULT_RATE_KILOBITS_MAX} kilobits a second, not ${kilobitsPerSecond}`;
+    return `${kind} needs 1 to ${FAULT_RATE_KILOBITS_MAX} kbit/s, not ${kilobitsPerSecond}`;
   }
   return null;
 }

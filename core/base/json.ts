@@ -1,4 +1,4 @@
-/** Parses JSON from users. JSON.parse alone keeps the last of two fields with one name, and so drops the first in silence. */
+/** Parses JSON from users and rejects duplicate fields, of which JSON.parse would silently keep the last. */
 
 /** The tokens of valid JSON that matter here: the start of a string, and braces. */
 const MARKS = /["{}]/g;

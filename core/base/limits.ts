@@ -8,9 +8,9 @@
 /** Names of logs and locks. Each is a valid file name on every system, never a hidden file and never a path. */
 export const NAME_PATTERN = /^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$/;
 export const NAME_BYTES_MAX = 64;
-/** Keys: text without control characters, line separators, halves of surrogate pairs, `[` and `]`. */
+/** Keys: strings without control characters, line separators, lone surrogates, `[` and `]`. */
 export const KEY_PATTERN = /^[^\p{Cc}\p{Zl}\p{Zp}\p{Cs}[\]]{1,128}$/u;
-/** What servers take as a key and as a value below cluster version 4. */
+/** The keys and value size that servers accept below cluster version 4. */
 export const OLD_KEY_PATTERN = /^[\x20-\x5a\x5c\x5e-\x7e]{1,128}$/;
 export const OLD_VALUE_BYTES_MAX = 2_048;
 export const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
@@ -24,7 +24,7 @@ export const ADDRESS_BYTES_MAX = 300;
 export const CLUSTER_NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
 export const KEY_CHARACTERS_MAX = 128;
 export const KEY_BYTES_MAX = 4 * KEY_CHARACTERS_MAX;
-/** A TLS key with its chain of certificates, or a configuration file. Larger data belongs into a log. */
+/** Enough for a TLS key with its certificate chain, or a configuration file. Larger data belongs in a log. */
 export const VALUE_BYTES_MAX = 65_536;
 export const RECORD_BYTES_MIN = 1;
 /** A record must fit a message and a write batch, and the memory of a Raspberry Pi must hold many of them. */
@@ -36,71 +36,71 @@ export const RECORD_BYTES_MAX = 1_048_576;
 export const FILES_LOCK = 'files';
 export const LOGS_MAX = 10_000;
 /**
- * A log that keeps its records for a time notes how far it had come in each LOG_MARKS_PER_AGE part of that time. There
- * may be two notes in a part, if a pause ends in it.
+ * A log with an age limit records its end offset this many times per retention period. An interval may have two marks
+ * if an idle period ends in it.
  */
 export const LOG_MARKS_PER_AGE = 4;
 export const LOG_MARKS_MAX = 2 * LOG_MARKS_PER_AGE + 3;
 /**
- * While such a log has records, the leader writes down the time this often, or in each part of the log's age. A change
- * of leaders adds at most that to the age of a record.
+ * While such a log has records, the leader commits the cluster time this often, or once per mark interval. A leader
+ * change adds at most that much to a record's lifetime.
  */
 export const TIME_TOLD_EVERY_MS = 3_600_000;
 export const KEYS_MAX = 100_000;
-/** All values together. A Raspberry Pi with 2 GB can still write that into a snapshot. */
+/** The total size of all values. A Raspberry Pi with 2 GB can still write that into a snapshot. */
 export const VALUES_BYTES_MAX = 205_000_000;
 export const SESSIONS_MAX = 10_000;
-/** Leases by name. From cluster version 5 on they do not count as sessions. */
+/** Named leases. From cluster version 5 they do not count as sessions. */
 export const LEASES_MAX = 10_000;
 /** Below version 5 a lease is a session, and the leader keeps this many sessions free of leases. */
 export const SESSIONS_RESERVED = 500;
 /** A lock exists only while a session holds it or waits for it. So this limit also limits the locks. */
 export const GRANTS_PER_SESSION_MAX = 10_000;
 export const WAITERS_PER_LOCK_MAX = 10_000;
-/** How many holders a lock with slots may have. The leader looks through them when one leaves. */
+/** The maximum number of holders of a semaphore. The leader scans them when one releases. */
 export const SLOTS_MAX = 1_000;
 /**
- * Grants and waiters of all locks together; the leader lets no more in. Each takes half a kilobyte on every server. It
- * stays as long as its session lives, even after a restart.
+ * The total number of grants and waiters that the leader admits. Each takes half a kilobyte on every server for as long
+ * as its session lives, even across a restart.
  */
 export const HOLDERS_MAX = 500_000;
-/** A leader writes a release that it has acknowledged early with the next entry, and after this time at the latest. */
+/** A leader writes a deferred release with the next entry, and after this time at the latest. */
 export const EARLY_RELEASE_KEPT_MS = 5_000;
-/** How many such releases a leader keeps. They all go into one batch of the log, ahead of a request that waits for it. */
+/** The maximum number of deferred releases. They all go into one batch of entries, ahead of a waiting request. */
 export const EARLY_RELEASES_MAX = 256;
 /**
- * How often a client repeats such a release, so that it notices a new leader. That costs no more than to hold a lock
- * with the default lease.
+ * How often a client retransmits a deferred release, so that it detects a new leader. That costs no more than renewing
+ * a lock with the default TTL.
  */
 export const EARLY_RELEASE_REPEAT_MS = 500;
 /**
- * How many names of clients a leader remembers. Each takes up to half a kilobyte. Without a name a client is shown by
- * its session.
+ * How many client names a leader remembers. Each takes up to half a kilobyte. A client without a name is shown by its
+ * session id.
  */
 export const CLIENT_NAMES_MAX = 20_000;
-/** How many names one message may tell. */
+/** The maximum number of client names in one message. */
 export const NAMES_PER_MESSAGE_MAX = 1_000;
 /** How many requests of one session with a window may be unanswered at once. */
 export const SESSION_WINDOW = 32;
 /**
- * Slots for the requests of one session with a table. For each lock, the session may need one slot to wait for it and
- * one to take that wait back. As many again are for all other requests.
+ * The request slots of one session with a table. For each lock, the session may need one slot for the acquire and one
+ * to cancel it. The other half is for all other requests.
  */
 export const SESSION_SLOTS_MAX = 4 * GRANTS_PER_SESSION_MAX;
-/** How many writes can be made at once. All their texts and records together fit one record. */
+/** The maximum number of writes in a transaction. Their total size is limited to that of one record. */
 export const BATCH_WRITES_MAX = 128;
-/** What a decoder accepts, so that the server can refuse a batch that is merely too long. */
+/** What a decoder accepts, so that the server can refuse a transaction that is merely too long. */
 export const DECODED_BATCH_WRITES_MAX = 1_024;
 /** An idempotency key, as programs and HTTP headers have them: printable ASCII. */
 export const IDEMPOTENCY_KEY_PATTERN = /^[\x20-\x7e]{1,255}$/;
 export const IDEMPOTENCY_KEY_BYTES_MAX = 255;
-/** What is kept of a request's SHA-256, to tell whether another request asks for the same. */
+/** The stored prefix of a request's SHA-256, which detects an idempotency key reused for different content. */
 export const DIGEST_BYTES = 16;
-/** How long the first answer to an idempotency key is kept, in the time that the cluster has had leaders. */
+/** How long the idempotency table keeps a result, in cluster time (the time during which the cluster had a leader). */
 export const FIRST_ANSWER_KEPT_MS = 600_000;
 /**
- * Memory for first answers. Each takes FIRST_ANSWER_BYTES and its key, and that of a batch FIRST_RESULT_BYTES for each
- * write. With keys of 36 characters there is room for 280,000: for ten minutes, 470 requests a second may have one.
+ * The memory of the idempotency table. Each cached result takes a fixed size plus its key, and a transaction a few
+ * bytes more for each write. With 36-character keys it holds 280,000 results: 470 requests per second for ten minutes.
  */
 export const FIRST_ANSWERS_BYTES_MAX = 64 * 1_048_576;
 export const FIRST_ANSWER_BYTES = 200;
@@ -119,15 +119,15 @@ export const SEQUENCE_WINDOW = 8;
 export const KEY_TTL_MAX_MS = 365 * 86_400_000;
 /** How many expired keys one entry deletes, so that no entry blocks the loop for long. */
 export const KEYS_EXPIRED_AT_ONCE = 512;
-/** The encoded size of a stored answer. */
+/** The encoded size of a cached result. */
 export const ANSWER_BYTES_MAX = 64;
 /** Changes kept in memory for `kv watch`. A watcher that is further behind must list the keys again. */
 export const KV_CHANGES_KEPT = 4_096;
-/** Their values together, at most. That is twice what all of them take with values of OLD_VALUE_BYTES_MAX. */
+/** The total size of their values. That is twice what they take with values of OLD_VALUE_BYTES_MAX. */
 export const KV_CHANGES_BYTES_MAX = 16 * 1_048_576;
 /**
- * How many silent waiters, and how many ended leases, one command may name. With both lists full it still fits a
- * message. The next command names the rest.
+ * The maximum number of unresponsive waiters, and of expired leases, in one command. With both lists full it still fits
+ * a message. The next command lists the rest.
  */
 export const COMMAND_LIST_MAX = 4_096;
 /** Up to this value tokens, ids and revisions are exact as JavaScript numbers. */
@@ -151,7 +151,8 @@ export const VOTE_WRITE_MS_MAX = 1_000;
 export const RENEW_FRACTION = 1 / 4;
 export const KILL_GRACE_FRACTION = 1 / 8;
 /**
- * The wrapper's watcher kills this part of the ttl before the deadline, since a busy machine's timers are that late.
+ * The wrapper's watchdog kills the job this fraction of the ttl before the deadline, because timers fire that late on a
+ * busy machine.
  */
 export const KILL_MARGIN_FRACTION = 1 / 40;
 export const KILL_MARGIN_MS_MAX = 1_000;
@@ -167,11 +168,11 @@ export const CLOCK_DRIFT_MAX = 0.005;
 export const SESSION_TIMEOUT_MS = 30_000;
 /** A client that sends nothing else sends a keep-alive this often. */
 export const KEEP_ALIVE_MS = 10_000;
-/** A client asks for the cluster's other servers after this time. Shorter commands save the question. */
+/** A client fetches the member list after this time. Shorter-lived commands skip the request. */
 export const LEARN_AFTER_MS = 1_000;
-/** A waiter that was silent for this many of its resend intervals is passed over when the lock is passed on. */
+/** A waiter that misses this many retransmission intervals is skipped when the lock is granted. */
 export const WAITER_SILENT_INTERVALS = 3;
-/** A read that waits for news (tail, watch) gets an answer after this time even if there is no news. */
+/** The maximum duration of a long poll (tail, watch). The server then responds even without changes. */
 export const PARK_MS_MAX = 20_000;
 
 // The times that the coursework prescribes.
@@ -180,7 +181,7 @@ export const COURSEWORK_RESEND_MS = 2_000;
 export const COURSEWORK_ACK_PAUSE_MS = 1_000;
 export const COURSEWORK_TRIES = 5;
 
-/** If a change of members has to wait, the client asks for it again after about this time. */
+/** The approximate retry interval of a membership change that has to wait. */
 export const MEMBER_RETRY_MS = 500;
 
 // --- datagrams and messages ------------------------------------------------------------------------------------------
@@ -192,8 +193,8 @@ export const PORT_DEFAULT = 7_700;
  */
 export const DATAGRAM_BYTES_MAX = 1_232;
 /**
- * The sizes that are tried on a path, the best first: Ethernet's, and WireGuard's over Ethernet. The sender's own
- * system would cut larger datagrams into packets, and a probe could not notice that.
+ * The sizes that are tried on a path, largest first: Ethernet's, and WireGuard's over Ethernet. The sender's own
+ * system would fragment larger datagrams, and a probe could not notice that.
  */
 export const PATH_BYTES_PROBED: readonly number[] = [1_452, 1_372];
 /**
@@ -204,15 +205,15 @@ export const PROBE_LOST_MS = 1_000;
 export const PROBE_TRIES = 3;
 /** After this time larger sizes are tried again, since the path may have changed (RFC 8899's PMTU_RAISE_TIMER). */
 export const PROBE_PAUSE_MS = 600_000;
-/** If this many resend times pass without progress, a path that carried larger datagrams gets small ones again. */
+/** After this many retransmission timeouts without progress, a path falls back to small datagrams. */
 export const SHRINK_AFTER_TIMEOUTS = 3;
 /** The largest datagram that a receiver accepts. It is UDP's own limit: on loopback, senders use larger datagrams. */
 export const DATAGRAM_BYTES_ACCEPTED = 65_507;
-/** A record and everything around it. */
+/** A record plus its headers. */
 export const MESSAGE_BYTES_MAX = RECORD_BYTES_MAX + 65_536;
 /**
- * What a decoder accepts as a name or key, and as a value. Both are more than the server allows. So the server can
- * answer a name that is merely too long with code 4, instead of leaving the client without an answer.
+ * What a decoder accepts as a name or key, and as a value. Both exceed what the server allows, so that it can refuse an
+ * overlong name with code 4 instead of dropping the request.
  */
 export const DECODED_NAME_BYTES_MAX = 1_024;
 export const DECODED_VALUE_BYTES_MAX = 131_072;
@@ -243,7 +244,7 @@ export const REASSEMBLY_MESSAGES_PER_SENDER = 64;
  * delivered again.
  */
 export const FINISHED_MESSAGES_REMEMBERED = 2 * REASSEMBLY_MESSAGES_PER_SENDER;
-/** How many fragments may be on the way to one receiver: at the start, after the worst losses, and at best. */
+/** The congestion window, in fragments in flight to one receiver: initial, minimum and maximum. */
 export const FRAGMENT_WINDOW_START = 16;
 export const FRAGMENT_WINDOW_MIN = 2;
 export const FRAGMENT_WINDOW_MAX = 256;
@@ -257,34 +258,36 @@ export const FRAGMENT_BURST_MAX = 16;
 export const RESEND_START_MS = 200;
 export const RESEND_MIN_MS = 60;
 export const RESEND_MAX_MS = 2_000;
-/** A transfer is given up if nothing of it was acknowledged for this time. */
+/** A transfer is abandoned if no fragment was acknowledged for this time. */
 export const TRANSFER_SILENT_MS = 10_000;
 /**
- * Messages that wait to be sent: to one address, and to all peers or all clients. A Raspberry Pi's network needs two
- * seconds for them.
+ * The send queue limits: for one address, and for all peers or all clients. A Raspberry Pi's network drains them in two
+ * seconds.
  */
 export const SEND_QUEUE_BYTES_PER_REMOTE = 16 * 1_048_576;
 export const SEND_QUEUE_BYTES_TOTAL = 64 * 1_048_576;
 export const SEND_QUEUE_MESSAGES_PER_REMOTE = 8_192;
-/** Hellos: the time before the first resend, the longest pause, and the shortest pause between two to one address. */
+/**
+ * The handshake's initial and maximum retransmission timeouts, and the minimum interval between hellos to one address.
+ */
 export const HELLO_RESEND_START_MS = 100;
 export const HELLO_RESEND_MAX_MS = 1_000;
 export const HELLO_PAUSE_MIN_MS = 100;
-/** Messages for an address that answers no hello are dropped after this time. */
+/** Messages are dropped after this time if the handshake does not complete. */
 export const HELLO_GIVE_UP_MS = 10_000;
-/** How many addresses an endpoint sends to on its own account (`send`). They are servers, and little else. */
+/** How many addresses an endpoint initiates traffic to (`send`). Nearly all of them are servers. */
 export const DESTINATIONS_MAX = 256;
-/** An incomplete message is dropped if nothing of it arrived for this time. */
+/** An incomplete message is dropped if no fragment arrived for this time. */
 export const REASSEMBLY_IDLE_MS = 10_000;
 /** How many counters a receiver remembers for each sender's boot. RFC 6479 calls this the anti-replay window. */
 export const REPLAY_WINDOW = 1_024;
-/** How many boots a receiver remembers: those of clients, and separately those of peers. */
+/** How many boots (process incarnations) a receiver remembers, separately for clients and peers. */
 export const CLIENT_BOOTS_MAX = 16_384;
 export const PEER_BOOTS_MAX = 64;
 /**
- * A server keeps only the last counter of a client that was silent for CLIENT_AWAKE_MS. Only the newest
- * CLIENT_BOOTS_AWAKE clients keep everything. Each short command is a boot of its own and would otherwise leave some
- * kilobytes behind. A live client sends something every KEEP_ALIVE_MS.
+ * A server keeps only the last counter of a client that was idle for CLIENT_AWAKE_MS, and full state only for the
+ * newest CLIENT_BOOTS_AWAKE clients. Each short-lived command is a new boot, and would otherwise leave some kilobytes
+ * behind. A live client sends something every KEEP_ALIVE_MS.
  */
 export const CLIENT_BOOTS_AWAKE = 256;
 export const CLIENT_AWAKE_MS = 120_000;
@@ -308,23 +311,23 @@ export const PARKED_READS_MAX = 20_000;
 export const SHAPED_DATAGRAMS_MAX = 10_000;
 export const SOCKET_BUFFER_BYTES = 4 * 1_048_576;
 
-/** A snapshot's state is synced each time that so much of it is written. That takes a slow card a second. */
+/** A snapshot is synced after each chunk of this size, which takes a slow SD card a second. */
 export const SNAPSHOT_SYNC_BYTES = 8 * 1_048_576;
 /** The size of one part of a snapshot's state on the wire: a few hundred datagrams. */
 export const SNAPSHOT_PART_BYTES = 262_144;
 /** If a follower fetches nothing for this time, the leader assumes that it has gone away. */
 export const SNAPSHOT_IDLE_MS = 10_000;
-/** Servers send each other probes this often. It is less than the time after which a silent server is suspected. */
+/** Servers send each other probes this often. It is less than the time after which an unresponsive server is suspected. */
 export const PROBE_EVERY_MS = 250;
-/** How many servers one server remembers: members, and servers that ask to join. */
+/** How many servers one server remembers: members, and servers that request to join. */
 export const PEERS_KNOWN_MAX = 64;
 
 // --- the disk --------------------------------------------------------------------------------------------------------
 
 export const SEGMENT_BYTES = 16 * 1_048_576;
 /**
- * How many zeros are written ahead of the log, and the largest record for which that is done. For a larger record it
- * costs more than it saves.
+ * How many bytes of the write-ahead log are preallocated with zeros, and the largest record for which that is done. For
+ * a larger record it costs more than it saves.
  */
 export const RUNWAY_BYTES = 65_536;
 export const RUNWAY_RECORD_BYTES_MAX = 4_096;
@@ -343,98 +346,98 @@ export const STALL_LIMIT_MS = 1_000;
 
 // --- the client ------------------------------------------------------------------------------------------------------
 
-/** How long a client waits for one answer, unless the caller sets another time. It never limits the wait for a lock. */
+/** The default request timeout. It never limits the wait for a lock. */
 export const ANSWER_TIMEOUT_MS = 10_000;
 /** The retransmission timer before the first measurement: above a local network's round trip with one fsync. */
 export const RESEND_INITIAL_MS = 250;
 /** The shortest retransmission timer. Below it, the jitter of timers and of fsync is larger than the round trip. */
 export const RESEND_FLOOR_MS = 20;
-/** The same between servers. It is shorter, as a repetition costs only one datagram and keeps no client waiting. */
+/**
+ * The shortest retransmission timer between servers. A retransmission there costs one datagram and delays no client.
+ */
 export const REPEAT_FLOOR_MS = 10;
 /** The longest retransmission timer. Waiting longer only delays the caller. RFC 6298 allows a maximum (rule 2.5). */
 export const RESEND_CEILING_MS = 2_000;
 /**
- * After SUSPECT_AFTER_SILENT unanswered transmissions in a row, the client suspects that the server has another boot.
- * After ROTATE_AFTER_SILENT it asks another server. Each wait is twice as long as the one before, so a further try
- * would cost more than asking a follower which server leads.
+ * After the first number of consecutive timeouts, the client checks whether the server has restarted. After the second
+ * it rotates to another server: the backoff doubles, so a further attempt would cost more than getting a leader hint
+ * from a follower.
  */
 export const SUSPECT_AFTER_SILENT = 2;
 export const ROTATE_AFTER_SILENT = 3;
 /**
- * The pause before a client again asks a server that knows no leader, or only a silent one. The first
- * NO_LEADER_PAUSES_SAME pauses are equally short: most elections end within them, and a client that waited longer would
- * notice late. Then the pause doubles, up to the ceiling.
+ * The retry delay while there is no leader. It stays constant for the first retries, because most elections end within
+ * them and a longer delay would add latency. Then it doubles, up to the maximum.
  */
 export const NO_LEADER_PAUSE_MS = 25;
 export const NO_LEADER_PAUSES_SAME = 12;
 export const NO_LEADER_PAUSE_MAX_MS = 200;
-/** If a message in fragments moves slower than this (bytes a millisecond), the client assumes that it is lost. */
+/** The client considers a fragmented message lost if its throughput is below this. */
 export const TRANSFER_BYTES_PER_MS_MIN = 256;
-/**
- * If no fragment of an answer arrives for this time, the server may have given the answer up. The client sends its
- * request again.
- */
+/** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */
 export const ANSWER_SILENT_MS = 1_500;
-/** A client repeats a parked read this often. So one lost datagram delays its news by at most this time. */
+/** A client retransmits a long poll this often, so one lost datagram delays an update by at most this time. */
 export const PARKED_RESEND_MS = 1_000;
-/** How long a client asks a server to park a read. It is well below PARK_MS_MAX and the session's timeout. */
+/** The duration of a client's long poll. It is well below PARK_MS_MAX and the session timeout. */
 export const PARK_MS_DEFAULT = 10_000;
 /**
- * How many send times are kept for one request. A grant names the attempt that it answers. If that is an older one, the
- * holder renews its lease before it relies on it.
+ * How many send times are kept for one request. If a grant confirms an older attempt, the holder renews its lease
+ * before relying on it.
  */
 export const SENT_TIMES_KEPT = 64;
 /**
- * How many requests of one session with a table may be under way, beside those that wait for a lock. It is all that one
- * client may ask of a leader at once.
+ * The maximum number of requests in flight in one session with a table, not counting queued acquires. This bounds one
+ * client's load on the leader.
  */
 export const REQUESTS_UNDER_WAY_MAX = 256;
-/** How many requests may wait in the client for a place in a session. */
+/** How many requests may be queued in the client for session capacity. */
 export const CLIENT_QUEUE_MAX = 16_384;
 /** How many sessions one client may open because waiting acquires block the windows of the sessions that it has. */
 export const SESSIONS_PER_CLIENT_MAX = 64;
-/** How many sessions a client may open merely because more requests are under way than one window holds. */
+/** How many sessions a client may open just because one window limits its throughput. */
 export const BUSY_SESSIONS_MAX = 8;
 /**
- * Larger records open no such additional session. With all windows full, records up to this size are still only a part
- * of what a server lets wait for its disk.
+ * Larger records do not open additional sessions. Up to this size, full windows still use only a part of a server's
+ * budget for unpersisted data.
  */
 export const BUSY_RECORD_BYTES_MAX = 16_384;
 /**
- * Larger records share SESSION_WINDOW places, and each takes one place for this many bytes. So a client sends at most
- * about half of what may wait for one server.
+ * Larger records share a budget of SESSION_WINDOW units of this size. So a client fills at most about half of the send
+ * queue to one server.
  */
 export const LARGE_SHARE_BYTES = SEND_QUEUE_BYTES_PER_REMOTE / 2 / SESSION_WINDOW;
-/** After the first answer to a status or ping, the client waits this long for the other servers. */
+/** After the first response to a status or ping, the client waits this long for the other servers. */
 export const STATUS_GRACE_MS = 1_000;
-/** A client that closes waits at most this long for the answer to its farewell. */
+/** The timeout of the request that closes a session. */
 export const CLOSE_TIMEOUT_MS = 2_000;
-/** How many servers one client remembers, including those that it was told of as leaders. */
+/** How many servers one client remembers, including leader hints. */
 export const SERVERS_MAX = 64;
 /** How many records `read` returns if the caller sets no limit. */
 export const READ_RECORDS_DEFAULT = 4_096;
-/** The server asks for the free space at most this often. A write that waits for room is tried again as often. */
+/** The server polls the free disk space at most this often, and retries a blocked write at the same interval. */
 export const SPACE_CHECK_MS = 250;
 /**
- * The size of the ballast file, which the server shrinks when the disk is full. It makes room for a few thousand small
+ * The size of the reserve file, which the server shrinks when the disk is full. It frees space for a few thousand small
  * commands, one batch and one snapshot of a small cluster.
  */
 export const RESERVE_BYTES_MAX = 8 * 1_048_576;
-/** On a small file system the ballast takes only this part of it. */
+/** On a small file system the reserve file takes only this fraction. */
 export const RESERVE_FRACTION = 1 / 16;
-/** The ballast is never smaller than this, which is many times what a release and an expiry need. */
+/** The minimum size of the reserve file: many times what a release and an expiry need. */
 export const RESERVE_BYTES_MIN = 262_144;
-/** The ballast shrinks in steps of this size, so that one large batch does not take the room that small ones need. */
+/**
+ * The reserve file shrinks in steps of this size, so that one large batch does not use the space that small ones need.
+ */
 export const RESERVE_STEP_BYTES = 65_536;
 /** How many files storage keeps open at once. 100 logs have 200 files, and a process may open 1,024. */
 export const OPEN_FILES_MAX = 64;
 /**
  * How long a stopping server may write into the logs' files. This is far below the 30 s after which systemd kills it, so
- * that a slow card has time for the rest of the stop, and a restart is short.
+ * that a slow SD card has time for the rest of the stop, and a restart is short.
  */
 export const CLOSE_FILES_MS = 1_000;
 /**
- * For how many logs a server checks the files before it serves. That takes a slow card a few milliseconds for each log.
+ * For how many logs a server checks the files before it serves. That takes a slow SD card a few milliseconds for each log.
  * With more logs the server checks all of them while it serves.
  */
 export const LOGS_CHECKED_AT_OPEN_MAX = 250;
@@ -453,8 +456,8 @@ export const WRITTEN_AT_ONCE = 3;
  */
 export const FILE_CHUNK_BYTES = 1_048_576;
 /**
- * Records are synced after this many bytes, since a commit may have to wait for the sync. That takes 0.1 s on a card
- * that writes 10 MB a second. If they waited for the next snapshot, there could be SNAPSHOT_AFTER_BYTES, on all servers
+ * Records are synced after this many bytes, since a commit may have to wait for the sync. That takes 0.1 s on an SD card
+ * that writes 10 MB/s. If they waited for the next snapshot, there could be SNAPSHOT_AFTER_BYTES, on all servers
  * at the same moment.
  */
 export const RECORDS_SYNC_BYTES = 1_048_576;
@@ -481,14 +484,10 @@ export const HISTORY_OPERATIONS_MAX = 2_000_000;
 export const HISTORY_BYTES_MAX = 256 * 1_048_576;
 /** No line that a client writes is longer. The longest holds a page of the largest records, escaped. */
 export const HISTORY_LINE_CHARACTERS_MAX = 64 * 1_048_576;
-/**
- * How many orders of events the search of one register holds at once. If there are more, the checker says that it could
- * not decide.
- */
+/** The maximum number of linearization states kept for one register. Beyond it, the checker's verdict is undecided. */
 export const CHECK_STATES_MAX = 100_000;
 /**
- * How many ways the checker tries to fill a log's gaps with appends of unknown outcome. If they are not enough, it says
- * that it could not decide.
+ * How many assignments of indefinite appends to a log's gaps the checker tries. Beyond it, the verdict is undecided.
  */
 export const CHECK_FILLINGS_MAX = 2_000;
 export const CHECK_TIMEOUT_MS = 60_000;

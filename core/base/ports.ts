@@ -3,18 +3,23 @@
  * simulator a seed decides what they return.
  */
 
+/** A scheduled callback. */
 export interface Timer {
+  /** Prevents the callback, unless it has already run. */
   cancel(): void;
 }
 
+/** A monotonic clock with timers. */
 export interface Clock {
   /** Monotonic milliseconds, with a fraction. The origin has no meaning, but all processes of one machine share it. */
   now(): number;
   /** Calls back once, and never before `delayMs` have passed. */
   after(delayMs: number, callback: () => void): Timer;
-  /** Calls back in the next turn of the loop, after the callbacks that already wait. */
+  /** Calls back in the next iteration of the event loop, after the pending callbacks. */
   soon(callback: () => void): void;
-  /** Grows by the milliseconds that the machine sleeps, while `now` stands still. Absent if it never sleeps. */
+  /**
+   * Increases by the milliseconds that the machine is suspended, during which `now` stops. Absent if it never suspends.
+   */
   sleptMs?(): number;
 }
 
@@ -25,10 +30,14 @@ export interface Entropy {
   fraction(): number;
 }
 
+/** The severity of a log message. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
+/** The structured fields of a log message. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
+/** A sink for log messages. */
 export interface Logger {
+  /** Records one message. */
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 

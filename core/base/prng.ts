@@ -18,7 +18,7 @@ export class Prng implements Entropy {
     for (let round = 0; round < 16; round++) this.u32();
   }
 
-  /** A whole number in [0, 2^32). */
+  /** An integer in [0, 2^32). */
   u32(): number {
     const sum = (this.#a + this.#b + this.#counter) >>> 0;
     this.#counter = (this.#counter + 1) >>> 0;
@@ -33,7 +33,7 @@ export class Prng implements Entropy {
     return this.u32() / 0x1_0000_0000;
   }
 
-  /** A whole number in [low, high). */
+  /** An integer in [low, high). */
   between(low: number, high: number): number {
     return low + Math.floor(this.fraction() * (high - low));
   }

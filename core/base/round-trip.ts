@@ -1,6 +1,6 @@
 /**
- * Computes how long to wait for an answer before asking again, from measured round trips. This is the retransmission
- * timeout of RFC 6298, section 2. The caller decides which samples count (Karn's algorithm, section 3).
+ * Computes the retransmission timeout from measured round-trip times, as specified
+ * in RFC 6298, section 2. The caller decides which samples count (Karn's algorithm, section 3).
  *
  * Invariant: the timeout stays within [floor, RESEND_CEILING_MS].
  */
@@ -34,7 +34,7 @@ export class RoundTripEstimate {
 
   /** `isRough` says that the sample may include more than the round trip. The next sample then replaces it. */
   sample(roundTripMs: number, isRough = false): void {
-    assert(roundTripMs >= 0, () => `an answer before its question: ${roundTripMs} ms`);
+    assert(roundTripMs >= 0, () => `negative round-trip time: ${roundTripMs} ms`);
     if (isRough && this.#smoothedMs !== null) return;
     if (this.#smoothedMs === null || this.#isRough) {
       this.#isRough = isRough;

@@ -1,21 +1,21 @@
-/** Where this library meets its callers' code: the callbacks that they hand in, and the signals that they abort. */
+/** Helpers for callers' callbacks and abort signals. */
 
 import type { Logger } from '../base/ports.ts';
 
 /**
- * Runs a caller's callback. An error in it becomes an unhandled rejection, as in an async function, and stops nothing
- * here: the client still renews its locks, for example.
+ * Runs a caller's callback. An exception becomes an unhandled rejection and does not interrupt the client, which keeps
+ * renewing its locks.
  */
-export async function callBack(callback: () => void): Promise<void> {
+export async function runCallback(callback: () => void): Promise<void> {
   callback();
 }
 
-/** A logger whose errors stop nothing: the caller must learn of a lost lock even if the loss cannot be logged. */
+/** Isolates the client from a logger's exceptions: the caller must learn of a lost lock even if logging it fails. */
 export function guarded(logger: Logger): Logger {
-  return { log: (...entry) => void callBack(() => logger.log(...entry)) };
+  return { log: (...entry) => void runCallback(() => logger.log(...entry)) };
 }
 
-/** A controller that calls `onThrown` when its signal's throwIfAborted() throws: the caller then knows the reason. */
+/** An AbortController that calls `onThrown` when its signal's throwIfAborted() throws the reason to the caller. */
 export function telling(onThrown: () => void): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
@@ -35,10 +35,10 @@ const waiting = new WeakMap<
 >();
 
 /**
- * Calls `callback` when the signal is aborted, until the caller calls the returned function.
+ * Calls `callback` when the signal is aborted. Returns a function that unsubscribes.
  *
- * Many calls may share one signal, such as that of a program's end. They share one listener, too, because Node 20 warns
- * of a leak at the eleventh. The listener is removed with the last callback, because Node keeps a signal made by
+ * Many calls may share one signal, such as a shutdown signal. They also share one listener, because Node 20 warns of a
+ * leak at the eleventh. The listener is removed with the last callback, because Node retains a signal from
  * `AbortSignal.any` for as long as it has a listener.
  */
 export function whenAborted(signal: AbortSignal, callback: () => void): () => void {

@@ -1,17 +1,17 @@
 /**
- * The client of the service: the calls that users of this library make. It receives its socket, clock and randomness as
- * arguments: from core/index.ts on Node, or from tests and the simulator.
+ * The public API of the client. The socket, clock and randomness are injected: by core/index.ts on Node, or by tests
+ * and the simulator.
  *
- * The way of `client.lock()` down to the datagram:
+ * The path of `client.lock()` to the network:
  *
- * - locks.ts checks the arguments, waits for the grant and returns a handle (lock.ts), which renews the lease.
- * - sessions.ts finds a session with room for the request, and opens one if there is none.
- * - session.ts numbers the request, so that the servers execute it once, however often it is sent.
- * - channel.ts starts an exchange, and later leads each response to the exchange that it answers.
- * - exchange.ts sends the request, again and to other servers if need be, until the outcome is known.
- * - transport/endpoint.ts seals the message and sends it in datagrams.
+ * - lock/locks.ts validates the arguments, waits for the grant and returns a handle (lock.ts), which renews the lease.
+ * - session/sessions.ts finds a session with capacity for the request, or opens one.
+ * - session/session.ts assigns a sequence number, so that the servers execute the request at most once.
+ * - request/channel.ts starts an exchange, and routes responses to it.
+ * - request/exchange.ts sends the request, and retransmits it as retry-policy.ts decides.
+ * - transport/endpoint.ts encrypts the message and sends it in datagrams.
  *
- * The answer comes back the same way. Reads, ping and status need no session, so they write nothing on the servers.
+ * Reads, ping and status need no session, so they write nothing on the servers.
  */
 
 import { clientNameOf } from '../base/client-name.ts';
@@ -25,74 +25,83 @@ import { readRecords, readState } from './admin/backups.ts';
 import { ServerFaults } from './admin/faults.ts';
 import { Members } from './admin/members.ts';
 import { fetchRaftNotes } from './admin/raft-trace.ts';
-import { type ClusterStatus, type Pinged, pingAll, type StatusOptions, statusOfAll } from './admin/status.ts';
-import { shown } from './arguments.ts';
-import {
-  AppendLogs,
-  type CreateLogOptions,
-  type KeepOptions,
-  type ListedLog,
-  type ListOptions,
-  type ReadOptions,
-  type ReadResult,
-  type TailOptions,
-} from './data/append-log.ts';
-import type { WriteOptions } from './data/fence.ts';
-import { newClientId, type OnceOptions, type SenderOptions } from './data/idempotent-writes.ts';
+import { type ClusterStatus, type Pinged, pingAll, statusOfAll } from './admin/status.ts';
+import { AppendLogs, type ListedLog, type ReadResult } from './data/append-log.ts';
+import { newClientId } from './data/idempotent-writes.ts';
 import { KeyValues } from './data/kv.ts';
 import type { LogRecord } from './data/log-record.ts';
-import { type Write, writeAll } from './data/transaction.ts';
+import { writeAll } from './data/transaction.ts';
 import { Leases } from './lock/leases.ts';
 import type { LockHandle } from './lock/lock.ts';
 import { listIncidents, listLocks } from './lock/lock-list.ts';
-import { type LockOptions, Locks } from './lock/locks.ts';
+import { Locks } from './lock/locks.ts';
+import { shown } from './options/arguments.ts';
+import type {
+  CreateLogOptions,
+  KeepOptions,
+  ListOptions,
+  LockOptions,
+  OnceOptions,
+  ReadOptions,
+  SenderOptions,
+  StatusOptions,
+  TailOptions,
+  Write,
+  WriteOptions,
+} from './options/types.ts';
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
 import { Reader } from './request/reader.ts';
 import { followNames, type LookUp } from './request/server-names.ts';
-import { checkClientName, Introductions } from './session/name-announcer.ts';
+import { checkClientName, NameAnnouncer } from './session/name-announcer.ts';
 import { Sessions } from './session/sessions.ts';
 
+/** The dependencies of a Client. Applications call `connect`, which supplies them. */
 export interface ClientOptions {
   readonly endpoint: Endpoint;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly logger?: Logger | undefined;
-  /** The servers' numeric addresses; at least one server. */
+  /** The seed servers' IP addresses and ports; at least one server. */
   readonly servers: readonly ServerAddresses[];
-  /** Looks up the servers' addresses again. Given if the servers are known by name. */
+  /** Resolves the servers' addresses again. Set it if the servers have host names. */
   readonly lookUp?: LookUp | undefined;
   /**
-   * How long a request may go unanswered, in milliseconds; 10,000 by default. It does not bound the wait for a lock,
-   * nor the time that a request waits for its turn while servers answer earlier ones.
+   * The request timeout in milliseconds; 10,000 by default. It does not limit the wait for a lock, nor the time that a
+   * request is queued while the servers respond to earlier ones.
    */
   readonly timeoutMs?: number | undefined;
-  /** What this client calls itself when it asks for a lock; '' or absent: nothing. */
+  /** The name shown as the holder of this client's locks. If it is empty or absent, the client is anonymous. */
   readonly name?: string | undefined;
 }
 
+/** A connection to a bramble cluster. Create one with `connect`. It finds the leader and retries requests by itself. */
 export class Client {
-  /** Reads, writes and watches keys and their values. */
+  /** The key-value store. */
   readonly kv: KeyValues;
   /** Lists, creates, deletes and trims logs. */
   readonly logs: {
-    /** All logs, in the order of their names. */
+    /** Lists all logs, sorted by name. */
     list(options?: ListOptions): Promise<ListedLog[]>;
     /**
-     * Creates a log. With a `guard`, which is the name of a lock, the log takes appends only with the token of that
+     * Creates a log. If `guard` names a lock, the log accepts appends only with the fencing token of that
      * lock's current exclusive holder.
      *
      * @throws RefusedError code 6 if a log of this name exists
      */
     create(log: string, options?: CreateLogOptions): Promise<{ readonly id: number }>;
     /**
-     * Sets a log's retention by size and by age; with {} it keeps everything. Records keep their ages if the log had an
+     * Sets a log's retention by size and by age; `{}` retains everything. Records keep their ages if the log had an
      * age limit before. Otherwise, and below cluster version 5, they count as new.
      *
      * @throws RefusedError code 1 if there is no such log
      */
     keep(log: string, keep: KeepOptions, options?: OnceOptions): Promise<void>;
-    /** @throws RefusedError code 1 if there is no such log */
+    /**
+     * Deletes a log and all its records.
+     *
+     * @throws RefusedError code 1 if there is no such log
+     */
     delete(log: string, options?: OnceOptions): Promise<void>;
     /**
      * Deletes the records whose offsets are below `before`. The other records keep their offsets.
@@ -101,39 +110,39 @@ export class Client {
      */
     trim(log: string, before: number, options?: OnceOptions): Promise<void>;
   };
+  /** Inspects and force-releases locks. To acquire one, call `lock`. */
   readonly locks: {
-    /** The locks that clients hold or wait for, in the order of their names; at most `limit` of them. */
+    /** Lists up to `limit` locks that are held or waited for, sorted by name. */
     list(limit?: number): Promise<LockInfo[]>;
     /**
-     * Which clients were late, as the first of the given servers has seen it while it led, after its incident `since`.
-     * The server keeps the newest hundred.
+     * Lists the incidents with late holders and waiters that the first seed server recorded as the leader, after the
+     * incident `since`. The server keeps the latest 100.
      *
-     * @throws RefusedError with reason malformed if the server is of an earlier release
+     * @throws RefusedError with reason malformed if the server runs an older release
      */
     incidents(since?: number): Promise<readonly LockIncident[]>;
     /**
-     * Takes a lock away from its holders and passes it to the next client at once. A holder learns of its loss from its
-     * next renewal, or from a write under the lock that is refused. Until then only the fencing token protects the
-     * data.
+     * Revokes a lock from its holders and grants it to the next waiter at once. A holder detects the loss at its next
+     * renewal or fenced write. Until then only the fencing token protects the data.
      *
      * @throws RefusedError code 1 if no client holds the lock or waits for it
      */
     forceRelease(name: string): Promise<void>;
   };
-  /** Locks for programs that keep no connection: any client can renew and release them by name. */
+  /** Locks that are not tied to a connection. Any client that knows a lease's id can renew or release it. */
   readonly leases: Leases;
-  /** The clock of all deadlines: milliseconds, monotonic. */
+  /** The monotonic clock to which all deadlines refer, in milliseconds. */
   readonly clock: Clock;
-  /** Adds and removes servers, and hands the leadership over. */
+  /** Adds and removes servers, transfers leadership and raises the cluster version. */
   readonly members: Members;
-  /** Injects faults, for experiments, into the first of the given servers. */
+  /** Injects faults into the first seed server, for chaos experiments. */
   readonly faults: ServerFaults;
   readonly #channel: Channel;
   readonly #sessions: Sessions;
   readonly #reader: Reader;
   readonly #appendLogs: AppendLogs;
   readonly #locks: Locks;
-  readonly #introductions: Introductions;
+  readonly #announcer: NameAnnouncer;
   readonly #timeoutMs: number;
   #closing: Promise<void> | null = null;
 
@@ -157,13 +166,13 @@ export class Client {
     this.#sessions = new Sessions(this.#channel, { timeoutMs, profile: 'default' });
     this.#reader = new Reader(this.#channel, timeoutMs);
     const logs = new AppendLogs(this.#sessions, this.#reader);
-    this.#introductions = new Introductions(this.#channel, clientNameOf(options.name ?? ''));
-    const locks = new Locks(this.#channel, this.#sessions, this.#introductions, timeoutMs);
+    this.#announcer = new NameAnnouncer(this.#channel, clientNameOf(options.name ?? ''));
+    const locks = new Locks(this.#channel, this.#sessions, this.#announcer, timeoutMs);
     this.#appendLogs = logs;
     this.#locks = locks;
     this.members = new Members(this.#channel, this.#sessions, this.#timeoutMs);
     this.faults = new ServerFaults(this.#channel, this.#timeoutMs);
-    this.leases = new Leases(this.#channel, this.#introductions, timeoutMs);
+    this.leases = new Leases(this.#channel, this.#announcer, timeoutMs);
     this.kv = new KeyValues(this.#sessions, this.#reader);
     this.logs = logs;
     this.locks = {
@@ -174,44 +183,44 @@ export class Client {
   }
 
   /**
-   * Measures the round trip to each given server. The results are in the order in which the servers were given.
+   * Measures the round-trip time to each seed server. The results are in the order of `servers`.
    *
-   * @throws UnreachableError if no server answers
+   * @throws UnreachableError if no server responds
    */
   ping(): Promise<Pinged[]> {
     return pingAll(this.#channel, this.#timeoutMs);
   }
 
   /**
-   * The state of the cluster, as its servers see it.
+   * Requests the status of each seed server and merges the responses.
    *
-   * @throws UnreachableError if none of the given servers answers
+   * @throws UnreachableError if no seed server responds
    */
   status(options: StatusOptions = {}): Promise<ClusterStatus> {
     return statusOfAll(this.#channel, this.#timeoutMs, options);
   }
 
   /**
-   * What the first of the given servers has noted of its part in Raft in the last seconds, from its note `since` on:
-   * changes of role and term, votes, and samples of heartbeats and entries. The console replays elections from these.
+   * Fetches the recent Raft trace of the first seed server, starting at the event `since`: role and term changes,
+   * votes, and samples of heartbeats and entries. The console replays elections from it.
    *
-   * @throws RefusedError with reason malformed if the server is of an earlier release
+   * @throws RefusedError with reason malformed if the server runs an older release
    */
   raftNotes(since = 0): Promise<RaftNotes> {
     return fetchRaftNotes(this.#channel, this.#timeoutMs, since);
   }
 
   /**
-   * Waits for a lock and resolves to a handle that holds it until the caller releases it or the lock is lost. Clients
-   * get the lock in the order in which their requests came.
+   * Acquires a lock, waiting in FIFO order. The returned handle renews the lease until the caller releases the lock or
+   * the lock is lost.
    *
-   * One client can hold and wait for 10,000 locks at a time, or for about 1,900 below cluster version 3. For more, open
+   * One client can hold or wait for 10,000 locks at a time, or about 1,900 below cluster version 3. For more, open
    * another client.
    *
-   * @throws RefusedError code 2 with reason lock-is-held (with `try`) or wait-cancelled (`waitMs` is over)
-   * @throws UnreachableError if the client could reach no server
-   * @throws UnknownOutcomeError if a server may have the request, but no answer came. The client takes the request back
-   *   as soon as it reaches a server
+   * @throws RefusedError code 2 with reason lock-is-held (with `try`) or wait-cancelled (`waitMs` elapsed)
+   * @throws UnreachableError if the client could not reach a server
+   * @throws UnknownOutcomeError if a server may have the request but did not respond. The client cancels the request as
+   * soon as it reaches a server
    */
   lock(name: string, options: LockOptions = {}): Promise<LockHandle> {
     return this.#locks.acquire(name, options);
@@ -224,7 +233,7 @@ export class Client {
    * @throws LockLostError if the given lock is no longer held: nothing was sent, or the servers refused the record
    * @throws RefusedError code 1 (no such log) or 2 (the log is guarded, and the token is not that of the current
    *   exclusive holder)
-   * @throws UnknownOutcomeError if no answer came: the record may have been appended
+   * @throws UnknownOutcomeError if no response arrived: the record may have been appended
    */
   append(
     log: string,
@@ -235,14 +244,14 @@ export class Client {
   }
 
   /**
-   * Carries out several writes at once, in their order, or none of them. `results` has one number for each: the offset
-   * of an `append`, the sum of an `add`, the revision of any other.
+   * Executes a transaction: applies all writes in order, or none of them. `results` has one number for each write: the
+   * offset of an `append`, the sum of an `add`, or else the revision.
    *
-   * There may be 128 writes, of 1 MiB together.
+   * A transaction has at most 128 writes and 1 MiB in total.
    *
-   * @throws LockLostError as `append`
-   * @throws RefusedError with the code and reason of the first write that fails; then nothing was written
-   * @throws UnknownOutcomeError if no answer came: all may have been written, or nothing
+   * @throws LockLostError as for `append`
+   * @throws RefusedError with the code and reason of the first write that fails; nothing was written
+   * @throws UnknownOutcomeError if no response arrived: the transaction may have committed
    */
   async write(
     writes: readonly Write[],
@@ -262,37 +271,37 @@ export class Client {
   }
 
   /**
-   * Reads records in the order of their offsets.
+   * Reads records from a log, in offset order.
    *
-   * @throws RefusedError code 1 (no such log) or 8 (the records were trimmed away)
+   * @throws RefusedError code 1 (no such log) or 8 (the records were trimmed)
    */
   read(log: string, options: ReadOptions = {}): Promise<ReadResult> {
     return this.#appendLogs.read(log, options);
   }
 
   /**
-   * Iterates over the records of a log. With `follow` the iteration then waits for new records, until the caller stops
-   * it. Throws the same errors as `read`.
+   * Iterates over the records of a log. With `follow` it then waits for new records until the caller stops it. Throws
+   * the same errors as `read`.
    */
   tail(log: string, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
     return this.#appendLogs.tail(log, options);
   }
 
   /**
-   * The cluster's state at one moment, for a backup. It does not contain the records: `recordsOf` and `read` give
-   * those.
+   * Reads a point-in-time snapshot of the cluster's state, for a backup. It does not contain the logs' records; read
+   * those with `recordsOf` or `read`.
    *
-   * @returns the payload of a snapshot (wire/peer-codec.ts)
+   * @returns the snapshot's payload
    */
   state(): Promise<Uint8Array> {
     return readState(this.#reader);
   }
 
   /**
-   * The next records of a log, as the state at `index` has them, even if they were trimmed or deleted since.
+   * Reads the next records of a log as of the snapshot at `index`, even if they have since been trimmed or deleted.
    *
-   * @throws RefusedError with reason history-trimmed if the leader no longer keeps them: another server leads by now,
-   *   the disk is full, or no client has asked for half a minute
+   * @throws RefusedError with reason history-trimmed if the leader no longer retains them: the leader has changed, the
+   * disk is full, or the backup was idle for 30 seconds
    */
   recordsOf(
     index: number,
@@ -302,11 +311,10 @@ export class Client {
   }
 
   /**
-   * Waits for the requests that are under way, releases every lock, and closes the sessions and the socket. Never
-   * rejects.
+   * Waits for the requests in flight, releases every lock, and closes the sessions and the socket. Never rejects.
    *
-   * If servers are silent, the client waits only a few seconds. The requests under way then fail, with an
-   * UnknownOutcomeError if they were sent. Iterations of `tail` and `watch` reject with a UsageError.
+   * If the servers do not respond, the client waits only a few seconds. The pending requests then fail, with an
+   * UnknownOutcomeError if they were sent. `tail` and `watch` iterators reject with a UsageError.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -315,11 +323,12 @@ export class Client {
 
   async #close(): Promise<void> {
     this.#locks.close();
-    this.#introductions.close();
+    this.#announcer.close();
     await this.#sessions.close();
     await this.#channel.close();
   }
 
+  /** Calls `close`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -1,22 +1,26 @@
-/** The options of each call of the library (options.ts). The compiler keeps these lists equal to the interfaces. */
+/** The options that each API call accepts. The compiler checks these lists against the interfaces in types.ts. */
 
-import type { StatusOptions } from './admin/status.ts';
+import type { ReenterOptions, ReleaseOptions } from './lock/lock-handle.ts';
 import type {
   CreateLogOptions,
   KeepOptions,
+  LeaseOptions,
   ListOptions,
+  LockOptions,
+  OnceOptions,
+  PutOptions,
   ReadOptions,
+  RenewOptions,
+  RevisionOptions,
+  SenderOptions,
+  SnapshotOptions,
+  StatusOptions,
   TailOptions,
-} from './data/append-log.ts';
-import type { WriteOptions } from './data/fence.ts';
-import type { OnceOptions, SenderOptions } from './data/idempotent-writes.ts';
-import type { WatchOptions } from './data/kv-watch.ts';
-import type { SnapshotOptions } from './data/listing.ts';
-import type { PutOptions, RevisionOptions, Write } from './data/transaction.ts';
-import type { LeaseOptions, RenewOptions } from './lock/leases.ts';
-import type { ReenterOptions, ReleaseOptions } from './lock/lock-handle.ts';
-import type { LockOptions } from './lock/locks.ts';
-import { knownOptions, type OptionKinds } from './options.ts';
+  WatchOptions,
+  Write,
+  WriteOptions,
+} from './options/types.ts';
+import { knownOptions, type OptionKinds } from './options/validate-names.ts';
 
 const each = (names: readonly string[], reason: string): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, reason]));
@@ -40,7 +44,7 @@ const ACQUIRE = {
 } as const;
 
 const NOT_FOR_LOGS = { ifRevision: 'is for keys; a log has no revision' };
-const ONLY_FOR_CAS = { expect: 'is for cas; use that, or ifRevision' };
+const ONLY_FOR_CAS = { expect: 'applies only to cas; use cas or ifRevision' };
 
 export const CHECK_OPTIONS = {
   get: knownOptions<ListOptions>('{ stale: true }', { stale: 'value' }),
@@ -67,7 +71,7 @@ export const CHECK_OPTIONS = {
   write: knownOptions<WriteOptions>(
     '{ lock }',
     WRITE,
-    each(Object.keys(PUT), 'belongs in the write that it is for'),
+    each(Object.keys(PUT), 'belongs in the individual write'),
   ),
   append: knownOptions<WriteOptions>('{ lock }', WRITE, NOT_FOR_LOGS),
   read: knownOptions<ReadOptions>('{ from: 0, limit: 10 }', {
@@ -90,7 +94,7 @@ export const CHECK_OPTIONS = {
     each(Object.keys(KEEP), 'belongs in keep: { keep: { ageMs: 86_400_000 } }'),
   ),
   keep: knownOptions<KeepOptions>('{ ageMs: 86_400_000 }', KEEP, {
-    keep: 'is one level too deep: give { bytes, ageMs } itself',
+    keep: 'is one level too deep: pass { bytes, ageMs } directly',
     ...each(['ttl', 'ttlMs'], 'is for keys and locks; records have ageMs'),
   }),
   once: knownOptions<OnceOptions>("{ idempotencyKey: 'order-17' }", ONCE),
@@ -129,8 +133,8 @@ export const WRITE_FIELDS: { readonly [V in Verb]: OptionKinds<WriteOf<V>> } = {
 export const VERBS = Object.keys(WRITE_FIELDS) as readonly Verb[];
 
 const MISPLACED_IN_WRITES = {
-  ...each(VERBS, 'is a second operation; give each a write of its own'),
-  ...each(['lock', 'token', 'idempotencyKey'], 'is for the whole transaction; give it in the options'),
+  ...each(VERBS, 'is a second operation; use one write for each operation'),
+  ...each(['lock', 'token', 'idempotencyKey'], 'is for the whole transaction; pass it in the options'),
   ...NOT_FOR_LOGS,
   ...ONLY_FOR_CAS,
 };

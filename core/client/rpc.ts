@@ -1,13 +1,13 @@
 /**
- * The coursework's calls: init, acquire, append, release and close. They run one at a time, and each ends with a
- * numeric code.
+ * The coursework's calls: init, acquire, append, release and close. They run one at a time, and each returns a numeric
+ * code.
  *
- * There are two profiles. 'coursework' has the coursework's exact times: the client sends again every 2 s, fails after
- * five transmissions without any answer, and waits 1 s after an ACK. Its lease of 2 s is not renewed. This profile has
- * no deadline of its own, so only a server's answer (code 2) tells that the lock is gone. 'default' is a thin layer
- * over the rest of the library: it adapts its pauses and renews the lease.
+ * There are two profiles. 'coursework' uses the prescribed timing: the client retransmits every 2 s, fails after five
+ * unanswered attempts, and waits 1 s after an ACK. Its 2 s lease is not renewed. It has no client-side deadline, so
+ * only a response with code 2 reveals that the lock is lost. 'default' is a thin layer over Client, with adaptive
+ * backoff and lease renewal.
  *
- * Invariant: a call begins when the one before has ended, so at most one request is under way.
+ * Invariant: a call starts when the previous one has ended, so at most one request is in flight.
  */
 
 import { utf8 } from '../base/bytes.ts';
@@ -18,24 +18,25 @@ import { COURSEWORK_RESEND_MS, COURSEWORK_TTL_MS, FILES_LOCK, RECORD_BYTES_MAX }
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
 import type { Operation } from '../state-machine/commands.ts';
 import type { Endpoint } from '../transport/interface.ts';
-import { isWellFormed } from './arguments.ts';
 import { Client } from './client.ts';
 import type { LockHandle } from './lock/lock.ts';
-import { COURSEWORK_PACE } from './request/backoff.ts';
+import { isWellFormed } from './options/arguments.ts';
+import { COURSEWORK_BACKOFF } from './request/backoff.ts';
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
 import { type About, failure, refusal } from './request/outcome.ts';
 import { followNames, type LookUp } from './request/server-names.ts';
-import { Introductions } from './session/name-announcer.ts';
+import { NameAnnouncer } from './session/name-announcer.ts';
 import { Sessions } from './session/sessions.ts';
 
+/** The timing of an RpcConnection; see `RpcOptions.profile`. */
 export type RpcProfile = 'coursework' | 'default';
 
 /** The host of one server, or the hosts of several. */
 export type ServerHost = string | readonly string[];
 
 /** What a connection needs from the system: a socket and the servers' addresses. */
-export interface RpcGround {
+export interface RpcTransport {
   readonly endpoint: Endpoint;
   readonly servers: readonly ServerAddresses[];
   readonly lookUp?: LookUp;
@@ -44,14 +45,14 @@ export interface RpcGround {
 export interface RpcPorts {
   readonly clock: Clock;
   readonly entropy: Entropy;
-  /** What the client calls itself; '' or absent: nothing. */
+  /** The name shown as the lock's holder. If it is empty or absent, the client is anonymous. */
   readonly name?: string;
   readonly logger?: Logger;
   /** Binds `sourcePort` (0: any free port) and resolves the servers' addresses. */
-  open(sourcePort: number, serverPort: number, serverHost: ServerHost): Promise<RpcGround>;
+  open(sourcePort: number, serverPort: number, serverHost: ServerHost): Promise<RpcTransport>;
 }
 
-/** Carries out the calls for one profile. A refused call throws an error, and `RpcCalls` turns that into its code. */
+/** Implements the calls for one profile. A refused call throws, and `RpcCalls` converts the error to its code. */
 interface Engine {
   init(): Promise<void>;
   acquire(): Promise<void>;
@@ -72,14 +73,14 @@ export class RpcCalls {
     this.#profile = profile;
   }
 
-  /** The result of the last call, in words: "Connected!", "Disconnected!", or why the call was refused. */
+  /** The message of the last call: "Connected!", "Disconnected!", or why the call was refused. */
   get message(): string {
     return this.#message;
   }
 
   init(sourcePort: number, serverPort: number, serverHost: ServerHost): Promise<Code> {
     return this.#call('Connected!', async () => {
-      if (this.#engine !== null) throw new UsageError('Cannot connect: this connection is open already');
+      if (this.#engine !== null) throw new UsageError('Cannot connect: this connection is already open');
       const ground = await this.#ports.open(sourcePort, serverPort, serverHost);
       const engine =
         this.#profile === 'coursework'
@@ -102,7 +103,7 @@ export class RpcCalls {
   append(name: string, data: string | Uint8Array): Promise<Code> {
     return this.#call('', async () => {
       if (typeof data === 'string' && !isWellFormed(data)) {
-        throw new UsageError(`Cannot append to "${name}": the text has a lone surrogate`, 'bad-value');
+        throw new UsageError(`Cannot append to "${name}": the string has a lone surrogate`, 'bad-value');
       }
       const bytes = typeof data === 'string' ? utf8(data) : data;
       if (typeof name !== 'string' || !(bytes instanceof Uint8Array)) {
@@ -138,7 +139,7 @@ export class RpcCalls {
   }
 
   /**
-   * Waits for its turn and runs the call. Resolves to the code. Rejects if there is no code, because the outcome is
+   * Runs a call after the earlier ones, and resolves to its code. Rejects if there is no code because the outcome is
    * unknown.
    */
   #call(message: string, run: () => Promise<void>): Promise<Code> {
@@ -158,34 +159,38 @@ export class RpcCalls {
   }
 }
 
-/** The connection's only owner. If it acquires the lock while it holds it, it enters the lock once more. */
+/** The connection's only owner id. Acquiring the lock again while holding it is a reentrant acquire. */
 const OWNER = 1;
 
 class CourseworkEngine implements Engine {
   readonly #channel: Channel;
   readonly #sessions: Sessions;
-  readonly #introductions: Introductions;
+  readonly #announcer: NameAnnouncer;
   /**
    * The token of the last grant, until it is released or a release is refused. The server decides whether it is still
    * valid, not this client.
    */
   #token: number | null = null;
-  /** How many entries the server has confirmed to the caller and the caller has not released. */
+  /** The reentrancy count: acquires confirmed to the caller and not yet released. */
   #depth = 0;
 
   constructor(
-    { endpoint, servers, lookUp }: RpcGround,
+    { endpoint, servers, lookUp }: RpcTransport,
     { clock, entropy, name = '', logger = SILENT_LOGGER }: RpcPorts,
   ) {
     const tracker = new LeaderTracker(servers);
     if (lookUp !== undefined) followNames(tracker, clock, lookUp);
     this.#channel = new Channel({ endpoint, clock, entropy, tracker, logger, learnsMembers: true });
     const timeoutMs = Number.POSITIVE_INFINITY;
-    this.#sessions = new Sessions(this.#channel, { timeoutMs, profile: 'coursework', pace: COURSEWORK_PACE });
-    this.#introductions = new Introductions(this.#channel, clientNameOf(name));
+    this.#sessions = new Sessions(this.#channel, {
+      timeoutMs,
+      profile: 'coursework',
+      pace: COURSEWORK_BACKOFF,
+    });
+    this.#announcer = new NameAnnouncer(this.#channel, clientNameOf(name));
     // In another cluster the same token may belong to another client.
     this.#sessions.onSessionEnd = ({ id }) => {
-      this.#introductions.ended(id);
+      this.#announcer.ended(id);
       this.#token = null;
     };
   }
@@ -211,8 +216,8 @@ class CourseworkEngine implements Engine {
       resendMs: COURSEWORK_RESEND_MS,
       wait: true,
     } as const;
-    const placing = { need: 'ordinary', large: 0, session: null, about } as const;
-    this.#sessions.placeNow(placing, ({ id }) => this.#introductions.asks(id, OWNER, undefined));
+    const admission = { need: 'ordinary', large: 0, session: null, about } as const;
+    this.#sessions.admitNow(admission, ({ id }) => this.#announcer.asks(id, OWNER, undefined));
     for (;;) {
       try {
         const token = await this.#perform(about, operation);
@@ -221,11 +226,10 @@ class CourseworkEngine implements Engine {
         return;
       } catch (error) {
         const reason = error instanceof BrambleError ? error.reason : null;
-        // An earlier call gave up its wait, but the servers still keep its place in the queue. This call gives that
-        // place up and queues anew.
+        // An earlier call stopped waiting, but is still in the lock's queue on the servers. Cancel it and queue again.
         if (reason === 'already-waiting')
           await this.#sessions.perform(about, { type: 'cancel', lock: FILES_LOCK, owner: OWNER });
-        // This client was stopped for a while and lost its place in the queue. It queues again.
+        // This client was paused and was removed from the queue. Queue again.
         else if (reason !== 'waiter-not-heard') throw error;
       }
     }
@@ -244,8 +248,8 @@ class CourseworkEngine implements Engine {
     try {
       let depth = await this.#perform(about, operation);
       this.#depth--;
-      // If the answer to an acquire never came, the server still counts that entry. The client releases it, too:
-      // otherwise other clients would have to wait for the lease to end.
+      // The server also counts an acquire whose response was lost. Release that as well, or other clients would have to
+      // wait for the lease to expire.
       while (this.#depth <= 0 && depth > 0) depth = await this.#perform(about, operation);
       if (depth === 0) this.#token = null;
     } catch (error) {
@@ -255,7 +259,7 @@ class CourseworkEngine implements Engine {
   }
 
   async close(): Promise<void> {
-    this.#introductions.close();
+    this.#announcer.close();
     const failed = await this.#sessions.close(Number.POSITIVE_INFINITY);
     await this.#channel.close();
     if (failed !== null) throw failure({ action: 'Cannot disconnect' }, failed, Number.POSITIVE_INFINITY);
@@ -266,7 +270,7 @@ class AdaptiveEngine implements Engine {
   readonly #client: Client;
   #handle: LockHandle | null = null;
 
-  constructor({ endpoint, servers, lookUp }: RpcGround, ports: RpcPorts) {
+  constructor({ endpoint, servers, lookUp }: RpcTransport, ports: RpcPorts) {
     const { clock, entropy, name, logger = SILENT_LOGGER } = ports;
     this.#client = new Client({ endpoint, clock, entropy, name, logger, servers, lookUp });
   }

@@ -1,8 +1,8 @@
 /**
- * Looks up the names of servers, for a server whose flags name the others by host name.
+ * A DNS cache for a server whose flags list its peers by host name.
  *
- * The server sends to a name only while the named server is silent at every address that the cluster knows. During that
- * time the book looks the name up every few seconds, since a restarted container or machine may have another address.
+ * The server sends to a name only while that peer is unresponsive at every address that the cluster knows. During that
+ * time the name is resolved every few seconds, because a restarted container or machine may have a new address.
  */
 
 import type { Clock, Logger } from '../base/ports.ts';
@@ -22,14 +22,14 @@ interface Entry {
 export interface AddressBookOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** True if the sending socket speaks only IPv6, false if it speaks only IPv4. */
+  /** True if the sending socket is IPv6-only, false if it is IPv4-only. */
   readonly isIPv6: boolean;
   readonly find?: Find;
 }
 
 export class AddressBook {
   readonly #options: AddressBookOptions;
-  /** By name. There are only as many entries as the flags name servers. */
+  /** By host name. The size is bounded by the number of servers in the flags. */
   readonly #entries = new Map<string, Entry>();
 
   constructor(options: AddressBookOptions) {
@@ -70,7 +70,7 @@ export class AddressBook {
       entry.isUnknown = true;
       const problem = typeof found === 'string' ? found : `it has no ${isIPv6 ? 'IPv6' : 'IPv4'} address`;
       logger.log('warn', `Cannot resolve "${host}": ${problem}`, {
-        do: 'it is looked up again until it is known',
+        do: 'the lookup is retried until it succeeds',
       });
     }
   }

@@ -9,13 +9,13 @@ import { openUdpSocket } from '../transport/udp.ts';
 import { type AskingRole, clientKeyRing, type KeyRing, parseKeyFile } from '../wire/keys.ts';
 import { nodeClock } from './clock.ts';
 import { nodeCrypto, nodeEntropy } from './crypto.ts';
-import { cannotBind, EitherFamily, isIPv6 } from './dual-stack.ts';
+import { cannotBind, DualStackSocket, isIPv6 } from './dual-stack.ts';
 import { readKeyFile } from './keys-file.ts';
 import { packetBytesMax } from './packet-size.ts';
 
 export interface ClientEndpointOptions {
   readonly keyFile?: string;
-  /** The text of a key file. */
+  /** The contents of a key file. */
   readonly key?: string;
   readonly insecure?: boolean;
   readonly observer?: boolean;
@@ -66,7 +66,7 @@ async function readKeys({
   gateway = false,
   logger,
 }: ClientEndpointOptions): Promise<KeyRing | null> {
-  // An environment variable gives the text "false". It must not switch encryption off.
+  // An environment variable may supply the string "false", which must not disable encryption.
   if (typeof insecure !== 'boolean') {
     throw new UsageError(`Cannot connect: insecure is "${insecure}", neither true nor false`);
   }
@@ -81,7 +81,7 @@ async function readKeys({
     for (const warning of read.warnings) logger.log('warn', warning);
     return clientKeyRing(nodeCrypto, read.key, role);
   }
-  if (typeof key !== 'string') throw new UsageError('Cannot connect: key is not the text of a key file');
+  if (typeof key !== 'string') throw new UsageError('Cannot connect: key is not the contents of a key file');
   const parsed = parseKeyFile(key);
   if (typeof parsed === 'string') throw new UsageError(`Cannot use the key given: ${parsed}`);
   return clientKeyRing(nodeCrypto, parsed, role);
@@ -98,7 +98,7 @@ async function openSocket({ localAddress, towards }: ClientEndpointOptions): Pro
     }
     return openUdpSocket(bind).catch(cannotBind(bind));
   }
-  const socket = new EitherFamily();
+  const socket = new DualStackSocket();
   await socket.open(towards);
   return socket;
 }

@@ -47,8 +47,8 @@ class NodeTimer implements Timer {
 }
 
 /**
- * How long a reading of the uptime is reused. Reading it takes as long as many requests, and each lock that is held for
- * long asks for it every second.
+ * How long the uptime is cached. Reading it costs as much as many requests, and every long-held lock polls it each
+ * second.
  */
 const UPTIME_EVERY_MS = 100;
 let slept = { at: Number.NEGATIVE_INFINITY, ms: 0 };
@@ -61,7 +61,7 @@ export const nodeClock: Clock = {
   soon(callback) {
     setImmediate(callback);
   },
-  // The uptime goes on while the machine sleeps (CLOCK_BOOTTIME). It is exact to 0.01 s or to 1 s.
+  // The uptime includes the time spent suspended (CLOCK_BOOTTIME). Its resolution is 0.01 s or 1 s.
   sleptMs() {
     const at = now();
     if (at - slept.at >= UPTIME_EVERY_MS) slept = { at, ms: uptime() * 1e3 - at };

@@ -15,21 +15,21 @@ import { assert } from '../base/assert.ts';
 import { discard } from '../base/bytes.ts';
 import type { Entropy } from '../base/ports.ts';
 import { type Aead, type Crypto, KEY_BYTES, TAG_BYTES } from '../wire/seal.ts';
-import { CipherStock } from './cipher-stock.ts';
+import { CipherPool } from './cipher-pool.ts';
 
 const ALGORITHM = 'chacha20-poly1305';
 const OPTIONS = { authTagLength: TAG_BYTES } as const;
 
 class NodeAead implements Aead {
-  readonly #ciphers: CipherStock<CipherChaCha20Poly1305>;
-  readonly #deciphers: CipherStock<DecipherChaCha20Poly1305>;
+  readonly #ciphers: CipherPool<CipherChaCha20Poly1305>;
+  readonly #deciphers: CipherPool<DecipherChaCha20Poly1305>;
 
   constructor(key: Uint8Array) {
     assert(key.length === KEY_BYTES, () => `a key of ${key.length} bytes`);
     // OpenSSL would import plain bytes for each datagram, which takes longer than sealing one.
     const imported = createSecretKey(key);
-    this.#ciphers = new CipherStock((nonce) => createCipheriv(ALGORITHM, imported, nonce, OPTIONS));
-    this.#deciphers = new CipherStock((nonce) => createDecipheriv(ALGORITHM, imported, nonce, OPTIONS));
+    this.#ciphers = new CipherPool((nonce) => createCipheriv(ALGORITHM, imported, nonce, OPTIONS));
+    this.#deciphers = new CipherPool((nonce) => createDecipheriv(ALGORITHM, imported, nonce, OPTIONS));
   }
 
   seal(nonce: Uint8Array, associated: Uint8Array, plaintext: Uint8Array): Uint8Array {
@@ -69,7 +69,7 @@ export const nodeCrypto: Crypto = {
   digest: (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest()),
 };
 
-/** Random numbers in reserve. Every request needs one, and a system call takes longer than encoding the request. */
+/** A pool of random numbers. Every request needs one, and a system call takes longer than encoding the request. */
 const fractions = new Uint32Array(4_096);
 let fractionsLeft = 0;
 

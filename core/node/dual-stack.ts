@@ -1,14 +1,13 @@
 /**
- * A socket that sends to IPv4 and IPv6 addresses, over one system socket for each family. Clients need both. A name
- * such as localhost has addresses of both families, even on a machine that speaks only one. Later the name may lead to
- * the other family.
+ * A dual-stack socket, built on one system socket for each address family. Clients need both: a name such as localhost
+ * has addresses of both families even on a single-stack machine, and a name may later resolve to the other family.
  */
 
 import { UsageError } from '../base/errors.ts';
 import type { HostPort } from '../transport/address.ts';
 import type { Address, DatagramSocket } from '../transport/interface.ts';
 import { openUdpSocket, type UdpSocket } from '../transport/udp.ts';
-import { Complaints } from './drop-warnings.ts';
+import { NetworkErrors } from './network-errors.ts';
 
 export const isIPv6 = (address: Address): boolean => address.startsWith('[');
 const anyHost = (address: Address): string => (isIPv6(address) ? '::' : '0.0.0.0');
@@ -19,10 +18,10 @@ export function cannotBind({ host, port }: HostPort): (error: NodeJS.ErrnoExcept
   };
 }
 
-export class EitherFamily implements DatagramSocket {
+export class DualStackSocket implements DatagramSocket {
   readonly #sockets = new Map<string, Promise<UdpSocket>>();
   readonly #opened = new Map<string, UdpSocket>();
-  readonly #complaints = new Complaints();
+  readonly #complaints = new NetworkErrors();
   #handler: Parameters<DatagramSocket['onDatagram']>[0] = () => {};
   #closed = false;
 
@@ -62,8 +61,7 @@ export class EitherFamily implements DatagramSocket {
     const socket = this.#opened.get(host);
     if (!this.#closed) this.#complaints.onSent(to);
     if (socket !== undefined) socket.send(datagram, to);
-    // Datagrams are lost until the socket is open, as on a network. If the machine does not speak this family, all of
-    // them are.
+    // Datagrams are dropped until the socket is open, and always if the machine does not support this family.
     else if (!this.#closed) this.#open(host).catch(() => {});
   }
 

@@ -1,5 +1,5 @@
 /**
- * Reads and writes key files. Their text is described in wire/keys.ts. Only the owner may read a key file, and an
+ * Reads and writes key files. Their format is described in wire/keys.ts. Only the owner may read a key file, and an
  * existing file is never overwritten.
  */
 

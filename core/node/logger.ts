@@ -1,7 +1,7 @@
 /**
  * The logger port. Each line on stderr is one JSON object: `{"level","message","node",…}`.
  *
- * Lines have no wall-clock time: a Raspberry Pi has no right time at boot, and the program that collects the lines
+ * Lines have no wall-clock time: a Raspberry Pi has no real-time clock, and the program that collects the lines
  * (journald) adds it. For journald each line begins with its priority (sd-daemon(3)), so that `journalctl -p warning`
  * works. journald removes that prefix.
  */

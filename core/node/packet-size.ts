@@ -1,12 +1,12 @@
-/** Finds the largest packet that this machine's own networks carry. */
+/** Finds the smallest MTU of this machine's network interfaces. */
 
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
 /**
- * Returns the size in bytes of the largest packet that all networks of this machine carry, or null if the system does
- * not tell it (only Linux does). The system would cut a larger packet in two on its way into a tunnel. A probe of the
- * path would then arrive, although the path does not carry packets of that size.
+ * Returns the smallest MTU of all external interfaces, or null if the system does not report it (only Linux does). The
+ * system would fragment a larger packet as it enters a tunnel, so a path MTU probe would succeed although the path does
+ * not carry that size.
  */
 export function packetBytesMax(
   interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),

@@ -1,18 +1,18 @@
-/** The name of a program as people know it, taken from its command line. */
+/** Derives a recognizable program name from the command line. */
 
 import { basename, dirname } from 'node:path';
 import process from 'node:process';
 
 /** Programs that run the file in their first argument. */
 const INTERPRETER = /^(?:(?:ba|da|k|z)?sh|node|deno|bun|perl|php|ruby|python[\d.]*)(?:\.exe)?$/i;
-/** Files that say nothing without their folder. */
+/** Generic entry files, for which the folder's name is used instead. */
 const ENTRY = /^(?:index|main|__main__)\.\w+$/;
 
 /** `argv` begins with the program, such as `['python3', 'train.py', '--fast']`, which is `train.py`. */
 export function programName(argv: readonly string[]): string {
   const [program = '', file = ''] = argv;
   const own = basename(program);
-  // With an option the interpreter runs something else, such as a text after `-c`, and no file names it.
+  // With an option such as `-c`, the interpreter does not run a named file.
   if (!INTERPRETER.test(own) || file === '' || file.startsWith('-')) return own;
   const name = basename(file);
   const folder = basename(dirname(file));

@@ -8,9 +8,9 @@ import type { Address } from '../transport/interface.ts';
 
 /**
  * Resolves `host:port`, or a host alone, which gets the default port. If a name has both kinds of addresses, IPv4 is
- * preferred, since a socket speaks only one kind.
+ * preferred, since a socket supports only one family.
  *
- * Throws UsageError if the text is not an address, and UnreachableError if the name cannot be resolved now. A later try
+ * Throws UsageError if the string is not an address, and UnreachableError if the name cannot be resolved now. A retry
  * may succeed: a name such as `pi3.local` is known only while that machine is up.
  */
 export async function resolveAddress(text: string): Promise<HostPort> {
@@ -40,7 +40,7 @@ async function resolveAll(text: string, find: Find): Promise<HostPort[]> {
   }
 }
 
-/** Resolves the address of a server to all its IP addresses, as text. Refuses port 0, where no server listens. */
+/** Resolves the address of a server to all its IP addresses, as strings. Refuses port 0, where no server listens. */
 async function resolveToAddresses(text: string, find: Find): Promise<Address[]> {
   const addresses = await resolveAll(text, find);
   if (addresses[0]?.port === 0) {
@@ -53,7 +53,7 @@ async function resolveToAddresses(text: string, find: Find): Promise<Address[]> 
  * Returns the IP addresses of each server of a cluster. A name may have several, and a name such as `localhost` does
  * not say on which of them the server listens. Each address is returned only once.
  *
- * A server whose name cannot be resolved is left out, and `tell` gets the reason. So a machine that is down, and its
+ * A server whose name cannot be resolved is skipped, and `warn` gets the reason. So a machine that is down, and its
  * name with it, does not keep the client from the other servers. If no server is left, the function throws.
  */
 export async function resolveServers(

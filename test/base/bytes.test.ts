@@ -1,4 +1,4 @@
-// Writers reuse their buffers ("sheets"). Callers must not be able to notice that.
+// Writers reuse their buffers. Callers must not be able to notice that.
 
 import test from 'ava';
 import { discard, Reader, utf8, Writer } from '#core/base/bytes.ts';
@@ -11,7 +11,7 @@ test('Writer: finished bytes do not change when another writer writes', (t) => {
   t.is(new Reader(second).text(10), 'other');
 });
 
-test('Writer: two writers that are open at once do not mix their bytes, even if one outgrows its sheet', (t) => {
+test('Writer: two writers that are open at once do not mix their bytes, even if one outgrows its buffer', (t) => {
   const outer = new Writer().u8(1);
   const large = new Uint8Array(100_000).fill(7);
   const inner = new Writer().bytes(large).u8(3).finish();

@@ -17,7 +17,7 @@ import {
 } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-/** A growing log. It serves pages of at most `page` records. `grow` adds records and answers parked reads. */
+/** A growing log. It serves pages of at most `page` records. `grow` adds records and completes long polls. */
 function log(clock: ManualClock, page: number): { handler: Handler; grow: (count: number) => void } {
   const records: string[] = [];
   const parked = new Map<number, () => boolean>();
@@ -117,7 +117,7 @@ test('tail: yields existing and new records once each, even when transmissions a
   t.deepEqual(got, [1, 2, 3, 4, 5]);
   grow(7);
   await pass(clock, 3_000);
-  // Longer than one parked read lasts.
+  // Longer than one long poll lasts.
   await pass(clock, 25_000, 5);
   grow(1);
   await pass(clock, 3_000);
@@ -129,7 +129,7 @@ test('tail: yields existing and new records once each, even when transmissions a
   await t.throwsAsync(tailing, { message: 'enough' });
 });
 
-test('tail: continues at the same offset on another server when the first one falls silent', async (t) => {
+test('tail: continues at the same offset on another server when the first one stops responding', async (t) => {
   const clock = new ManualClock();
   const { handler, grow } = log(clock, 100);
   grow(2);
@@ -173,7 +173,7 @@ test('tail: with onOutage, it survives long outages and reports each of them onc
     grow(1);
     await pass(clock, 13_000, 2);
   }
-  t.regex(outages[0] ?? '', /no answer within/);
+  t.regex(outages[0] ?? '', /no response within/);
   t.deepEqual(got, [2, 3]);
   await tail.return();
   await tailing;
@@ -183,7 +183,7 @@ test('tail: with onOutage, it survives long outages and reports each of them onc
   });
 });
 
-test('tail: stops at the end unless it is told to follow', async (t) => {
+test('tail: stops at the end unless follow is set', async (t) => {
   const clock = new ManualClock();
   const { handler, grow } = log(clock, 2);
   grow(5);

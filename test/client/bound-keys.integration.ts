@@ -1,4 +1,4 @@
-// Keys that end with their lock, as a registry of services uses them, and large values.
+// Ephemeral keys, as a service registry uses them, and large values.
 
 import { join } from 'node:path';
 import test from 'ava';
@@ -107,5 +107,5 @@ test('bramble restore: the locks of a backup are free, and the keys that were bo
   }
   await other.kv.put('once', '2');
   await other.kv.put('once', '1', { idempotencyKey: 'a' });
-  t.is((await other.kv.get('once'))?.value, '2', 'the first answer is kept');
+  t.is((await other.kv.get('once'))?.value, '2', 'the cached result is kept');
 });

@@ -1,4 +1,4 @@
-// Callers can leave an iterator while it waits for new data.
+// Callers can close an iterator while it waits for new data.
 
 import { Readable } from 'node:stream';
 import test from 'ava';
@@ -10,7 +10,7 @@ const quiet = willing({
   'kv-changes': () => {},
 });
 
-test('leavable: return() ends a waiting tail or watch, and the client sends no more requests', async (t) => {
+test('cancellableIterator: return() ends a waiting tail or watch, and the client sends no more requests', async (t) => {
   const { clock, servers, client } = scene({ [A]: quiet });
   for (const waiting of [client.tail('log', { follow: true }), client.kv.watch()]) {
     const next = waiting.next();
@@ -24,7 +24,7 @@ test('leavable: return() ends a waiting tail or watch, and the client sends no m
   }
 });
 
-test('leavable: a stream over a waiting tail or watch closes when the caller destroys it', async (t) => {
+test('cancellableIterator: a stream over a waiting tail or watch closes when the caller destroys it', async (t) => {
   const { clock, servers, client } = scene({ [A]: quiet });
   for (const waiting of [client.tail('log', { follow: true }), client.kv.watch()]) {
     const stream = Readable.from(waiting).on('error', () => {});
@@ -39,7 +39,7 @@ test('leavable: a stream over a waiting tail or watch closes when the caller des
   }
 });
 
-test('leavable: when the caller’s signal aborts, the iterator rejects with that signal’s reason', async (t) => {
+test('cancellableIterator: when the caller’s signal aborts, the iterator rejects with that signal’s reason', async (t) => {
   const { clock, client } = scene({ [A]: willing({ 'read-log': () => {} }) });
   const stop = new AbortController();
   const next = client.tail('log', { follow: true, signal: stop.signal }).next();

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { inCluster, reasonOf } from '../support/simulated.ts';
 
-test('a numbered write is executed once, through any client and across a failover, and uses no idempotency key', async (t) => {
+test('a sequenced write is executed once, through any client and across a failover, and uses no idempotency key', async (t) => {
   const result = await inCluster(async ({ cluster, a, b }) => {
     const options = { clientId: await a.newClientId({ sender: 'importer' }), sender: 'importer' };
     const first = await a.kv.add('n', 1, { ...options, sequence: 1 });
@@ -35,7 +35,7 @@ test('below version 5 client ids and numbered writes of any size are refused', a
   t.deepEqual(reasons, ['version-too-low', 'version-too-low']);
 });
 
-test('a client id without a sequence number, or beside an idempotency key, is a usage error', async (t) => {
+test('a client id without a sequence number, or together with an idempotency key, is a usage error', async (t) => {
   const names = await inCluster(({ a }) => {
     const wrong = [
       { clientId: '1' },
@@ -49,7 +49,7 @@ test('a client id without a sequence number, or beside an idempotency key, is a 
   t.deepEqual(names, Array(5).fill('UsageError'));
 });
 
-test('the next holder cannot repeat a bound put under its idempotency key, since the key is gone', async (t) => {
+test('the next holder cannot retry an ephemeral put under its idempotency key, since the key is gone', async (t) => {
   const reasons = await inCluster(async ({ a, b }) => {
     const options = { bound: true, idempotencyKey: 'register' };
     const first = await a.lock('service');

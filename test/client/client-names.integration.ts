@@ -35,7 +35,7 @@ test('connect: the holder and the queue are listed by name, in order, each with 
   const { waiters = [] } = (await find(alice, 'queue')) ?? {};
   t.true(waiters.every(({ address }) => address?.startsWith('127.0.0.1:') === true));
   const { stdout } = await server().run(['lock', 'list']);
-  t.regex(String(stdout), /^queue .* 3$/m, 'programs that read the table know no names');
+  t.regex(String(stdout), /^queue .* 3$/m, "the table's format is unchanged for scripts");
   await held.release();
   await Promise.all(waiting.map(async (lock) => (await lock).release()));
 });

@@ -37,7 +37,10 @@ test('Client: when it cannot open a session, the error gives the servers’ reas
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnreachableError,
   });
-  t.regex(error?.message ?? '', /not sent within 10000 ms, the servers have no leader .*nothing was begun/);
+  t.regex(
+    error?.message ?? '',
+    /not sent within 10000 ms, the servers have no leader .*the request was not executed/,
+  );
 });
 
 test('Client: reads, ping and lists open no session', async (t) => {
@@ -55,7 +58,7 @@ test('Client: reads, ping and lists open no session', async (t) => {
   t.is(servers.of('open-session').length, 0);
 });
 
-test('Client.locks.list: gives each holder’s address, and asks again without addresses if the server refuses them', async (t) => {
+test('Client.locks.list: gives each holder’s address, and retries without addresses if the server refuses them', async (t) => {
   const grant = { owner: 1, mode: 'shared', depth: 1, ttlMs: 2_000, remainingMs: 5 } as const;
   const grants = [
     { ...grant, session: 3, token: 8 },
@@ -75,7 +78,7 @@ test('Client.locks.list: gives each holder’s address, and asks again without a
   t.deepEqual(plain?.grants, grants);
 });
 
-test('Client.faults: when the server is silent, adding a fault has an unknown outcome', async (t) => {
+test('Client.faults: when the server is unresponsive, adding a fault has an unknown outcome', async (t) => {
   const { clock, client } = scene({});
   const fault = { kind: 'full-disk', peer: null, direction: 'both', delayMs: 0, jitterMs: 0 } as const;
   const none = { percent: 0, kilobitsPerSecond: 0 };
@@ -110,7 +113,7 @@ test('Client: sends acquire, append and release in the order of the calls', asyn
   await t.throwsAsync(client.status(), { instanceOf: UsageError, message: /the client was closed/ });
 });
 
-test('Client: throws UnreachableError when no server answers, because nothing was begun', async (t) => {
+test('Client: throws UnreachableError when no server responds, because the request was not executed', async (t) => {
   const { clock, client } = scene({});
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnreachableError,
@@ -132,11 +135,11 @@ test('Client: a refusal carries code and reason, and its message says what the c
   t.is((error as RefusedError).reason, 'token-not-current');
   t.regex(
     (error as Error).message,
-    /^Cannot append to "file_7": token 5 is no longer the holder of lock "files" \(token 6 is\)/,
+    /^Cannot append to "file_7": token 5 is no longer the holder of lock "files" \(the current token is 6\)/,
   );
 });
 
-test('Client: reports a full disk at once as a refusal, and does not try again', async (t) => {
+test('Client: reports a full disk at once as a refusal, and does not retry', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ append: (_request, reply) => reply(refused(5, 'disk-full')) }),
   });
@@ -147,7 +150,7 @@ test('Client: reports a full disk at once as a refusal, and does not try again',
   t.is(servers.of('append').length, 1);
 });
 
-test('Client: refuses wrong arguments without sending anything', async (t) => {
+test('Client: refuses invalid arguments without sending anything', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   const wrong: (() => Promise<unknown>)[] = [
     () => client.append('../x', 'x'),
@@ -214,16 +217,16 @@ test('Client: throws UsageError for malformed options and names before it sends 
   t.is(servers.sent.length, 0);
 });
 
-test('Client: the error message points out a number given as text, and a token given without its lock', async (t) => {
+test('Client: the error message points out a number given as a string, and a token given without its lock', async (t) => {
   const { client } = scene({ [A]: willing() });
   const five = '5' as never;
   await t.throwsAsync(client.lock('a', { waitMs: five }), { message: /waitMs is "5", not a number/ });
-  await t.throwsAsync(client.lock('a', { ttlMs: five }), { message: /ttlMs is "5", not a whole number/ });
-  await t.throwsAsync(client.read('a', { from: five }), { message: /from is "5", not a whole number/ });
-  await t.throwsAsync(client.append('a', 'x', { token: 7 as never }), { message: /given with its lock/ });
+  await t.throwsAsync(client.lock('a', { ttlMs: five }), { message: /ttlMs is "5", not a.* integer/ });
+  await t.throwsAsync(client.read('a', { from: five }), { message: /from is "5", not a.* integer/ });
+  await t.throwsAsync(client.append('a', 'x', { token: 7 as never }), { message: /must include its lock/ });
 });
 
-test('Client: when another cluster answers at the same address, the old cluster’s locks and requests end', async (t) => {
+test('Client: when another cluster responds at the same address, the old cluster’s locks and requests end', async (t) => {
   let isUp = true;
   const append: Handler = (_request, reply) => (isUp ? reply(answer(7)) : undefined);
   const { clock, servers, client } = scene({ [A]: willing({ append }) });
@@ -231,7 +234,7 @@ test('Client: when another cluster answers at the same address, the old cluster�
   isUp = false;
   const appending = client.append('log', 'x');
   await pass(clock, 100);
-  // In the new cluster, session 1 belongs to another client. A resend would get that client's answer.
+  // In the new cluster, session 1 belongs to another client. A resend would get that client's response.
   servers.handlers.set(A, willing({ append: (_request, reply) => reply(answer(99)) }));
   servers.found(A, true, true);
   await t.throwsAsync(settled(clock, appending), { instanceOf: UnknownOutcomeError });

@@ -31,7 +31,7 @@ async function stage(t: ExecutionContext): Promise<Stage> {
   const server = await startServer(t);
   const relay = await Relay.open(t, server.address);
   const open: RpcConnection[] = [];
-  // What a test leaves open is closed without waiting for a server that may be gone.
+  // Close whatever a test left open, without waiting for a server that may be gone.
   t.teardown(() => {
     for (const rpc of open) RPC_close(rpc).catch(() => {});
   });
@@ -57,7 +57,7 @@ async function stage(t: ExecutionContext): Promise<Stage> {
   };
 }
 
-/** Returns the file once it has `length` bytes. The server writes records to it after it has answered. */
+/** Returns the file once it has `length` bytes. The server writes records to it after it has responded. */
 async function fileOf({ file }: Stage, name: string, length: number): Promise<string> {
   await eventually(() => file(name).length >= length, `${name} has ${length} bytes`);
   return file(name);
@@ -106,7 +106,7 @@ test('blocked second client: gets the lock when the first releases it, and appen
   t.is(await fileOf(scene, 'file_1', 3), 'ABC');
 });
 
-test('lost request: the client sends it again, and it is executed once', async (t) => {
+test('lost request: the client retransmits it, and it is executed once', async (t) => {
   const scene = await stage(t);
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);
@@ -116,7 +116,7 @@ test('lost request: the client sends it again, and it is executed once', async (
   t.is(await fileOf(scene, 'file_2', 4), 'once');
 });
 
-test('lost reply: the repeated request gets the first one’s answer and is not executed again', async (t) => {
+test('lost reply: the retransmitted request gets the cached result and is not executed again', async (t) => {
   const scene = await stage(t);
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);
@@ -127,7 +127,7 @@ test('lost reply: the repeated request gets the first one’s answer and is not 
   t.is(await fileOf(scene, 'file_3', 9), 'once more');
 });
 
-test('duplicate request: everything comes twice and is executed once', async (t) => {
+test('duplicate request: every datagram arrives twice and is executed once', async (t) => {
   const scene = await stage(t);
   scene.relay.weather = { ...FAIR, duplicate: 1 };
   const rpc = await scene.connect();
@@ -171,7 +171,7 @@ test('in progress: a waiting acquire is resent, acknowledged, and granted in the
   t.is(await fileOf(scene, 'file_6', 4), 'mine');
 });
 
-test('five tries and a clear error: the client gives up on a silent server, and names it', async (t) => {
+test('five tries and a clear error: the client gives up on an unresponsive server, and names it', async (t) => {
   const scene = await stage(t);
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);
@@ -195,7 +195,7 @@ test('holder crashes while another waits: the lock passes on when the lease is o
   t.is(await scene.counter('grant.expired'), 1);
 });
 
-test('holder crashes and no client waits: the next one to ask gets the lock', async (t) => {
+test('holder crashes and no client waits: the next requester gets the lock', async (t) => {
   const scene = await stage(t);
   const gone = await scene.connect();
   t.is(await RPC_lock_acquire(gone), 0);
@@ -212,7 +212,7 @@ test('holder pauses past its lease while another waits: its late append and rele
   const [first, second] = [await scene.connect(), await scene.connect()];
   t.is(await RPC_lock_acquire(first), 0);
   t.is(await RPC_append_file(first, 'file_9', 'before '), 0);
-  // The first client stays silent, so the second waits until the lease is over.
+  // The first client stays unresponsive, so the second waits until the lease is over.
   t.is(await RPC_lock_acquire(second), 0);
   t.is(await RPC_append_file(second, 'file_9', 'second '), 0);
   t.is(await RPC_append_file(first, 'file_9', 'late'), 2);
@@ -220,7 +220,7 @@ test('holder pauses past its lease while another waits: its late append and rele
   t.is(await RPC_lock_release(first), 2);
   t.is(await RPC_append_file(second, 'file_9', 'again'), 0);
   t.is(await RPC_lock_release(second), 0);
-  // After the refusal, the first client acquires the lock again and goes on.
+  // After the refusal, the first client acquires the lock again and continues.
   t.is(await RPC_lock_acquire(first), 0);
   t.is(await RPC_append_file(first, 'file_9', ' after'), 0);
   t.is(await fileOf(scene, 'file_9', 25), 'before second again after');
@@ -237,7 +237,7 @@ test('holder pauses past its lease and no client waits: its append and release a
   t.is(await fileOf(scene, 'file_10', 10), 'still mine');
 });
 
-test('release and append by a stranger: refused with code 2, and the holder keeps the lock', async (t) => {
+test('release and append by another client: refused with code 2, and the holder keeps the lock', async (t) => {
   const scene = await stage(t);
   const [holder, stranger] = [await scene.connect(), await scene.connect()];
   t.is(await RPC_lock_acquire(holder), 0);
@@ -263,7 +263,7 @@ test('a missing file gets code 1, and an invalid name or invalid data gets code 
   t.is(await fileOf(scene, 'file_12', 1), 'y');
 });
 
-test('data of 1 MiB goes through whole, in many datagrams', async (t) => {
+test('data of 1 MiB arrives intact, in many datagrams', async (t) => {
   const scene = await stage(t);
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);

@@ -1,4 +1,4 @@
-// The life of one request: when the client resends it, to which server, and what each outcome means.
+// The retry policy: when and where the client retries a request, and what each outcome means.
 
 import test from 'ava';
 import { type BrambleError, RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
@@ -31,7 +31,7 @@ import { ManualClock } from '../support/manual-clock.ts';
 const gaps = (sent: readonly { at: number }[]): number[] =>
   sent.slice(1).map(({ at }, index) => at - (sent[index] as { at: number }).at);
 
-test('Exchange: the client resends an unanswered request twice at the same interval, and then doubles the interval', async (t) => {
+test('Exchange: the client retransmits an unanswered request twice at the same interval, and then doubles the interval', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: (request, reply) => {
@@ -57,13 +57,13 @@ test('Exchange: the client resends an unanswered request twice at the same inter
   }
 });
 
-test('Exchange: when the leader answers late after an outage, the next request goes to it at once', async (t) => {
+test('Exchange: when the leader responds late after an outage, the next request goes to it at once', async (t) => {
   const silent = () => {};
   const handlers = { [A]: willing({ append: silent }), [B]: silent, [C]: silent };
   const { clock, servers, client } = scene(handlers, { servers: [A, B, C] });
   const first = client.append('log', 'x');
   const asked = () => servers.of('append');
-  // The client has gone round all servers more than once, and is not at the leader now.
+  // The client has rotated through all servers more than once, and its current server is not the leader.
   while (asked().filter(({ to }) => to === C).length < 2 && clock.now() < 9_000) await pass(clock, 10);
   t.is(asked().at(-1)?.to, C);
   servers.respond(asked()[0] as Sent, answer(1));
@@ -74,7 +74,7 @@ test('Exchange: when the leader answers late after an outage, the next request g
   t.is(asked()[before]?.to, A);
 });
 
-test('Exchange: after an ACK the client waits longer before it resends', async (t) => {
+test('Exchange: after an ACK the client waits longer before it retransmits', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: (request, reply) => reply(request.attempt < 3 ? { type: 'ack' } : answer(1)),
@@ -84,7 +84,7 @@ test('Exchange: after an ACK the client waits longer before it resends', async (
   for (const gap of gaps(servers.of('append'))) t.true(gap >= 80 && gap <= 92, `${gap} ms`);
 });
 
-test('Exchange: the client accepts an answer to an earlier attempt, but ignores one with an unknown number or a wrong type', async (t) => {
+test('Exchange: the client accepts a response to an earlier attempt, but ignores one with an unknown number or a wrong type', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
   const appending = client.append('log', 'x');
   await pass(clock, 100);
@@ -116,7 +116,7 @@ test('Exchange: after three unanswered attempts the client moves to the next ser
     [A, A, A, A, B],
   );
   t.deepEqual([...new Set(servers.suspected)], [A, B]);
-  // From now on the client asks the server that answered.
+  // From now on the client uses the server that responded.
   await settled(clock, client.append('log', 'z'));
   t.is(servers.of('append').at(-1)?.to, B);
 });
@@ -141,7 +141,7 @@ test('Exchange: after not-leader the client sends the request to the leader at o
   t.deepEqual(gaps(sent), [2]);
 });
 
-test('Exchange: the client keeps asking a server that names a silent leader, and soon learns of the new leader', async (t) => {
+test('Exchange: the client keeps polling a server that names an unresponsive leader, and soon learns of the new leader', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing(), [C]: willing() }, { servers: [A, B, C] });
   await settled(clock, client.append('log', 'x'));
   const diedAt = clock.now();
@@ -156,13 +156,13 @@ test('Exchange: the client keeps asking a server that names a silent leader, and
   t.deepEqual(
     asked.slice(2, 7).map(({ to }) => to),
     [B, A, B, A, B],
-    'the silent one may be alive and gets one more each time, but is not waited for',
+    'the unresponsive leader gets one probe each time, but the client does not wait for it',
   );
   t.is(asked.at(-1)?.to, C);
   t.true(clock.now() - diedAt < 400, `${clock.now() - diedAt} ms`);
 });
 
-test('Exchange: the client pauses between attempts when servers name each other as leader', async (t) => {
+test('Exchange: the client backs off between attempts when servers name each other as leader', async (t) => {
   const { clock, servers, client } = scene(
     {
       [A]: willing({ append: (_request, reply) => reply(refused(5, 'not-leader', B)) }),
@@ -173,11 +173,11 @@ test('Exchange: the client pauses between attempts when servers name each other 
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnreachableError,
   });
-  t.regex((error as Error).message, /no server that answered is the leader.*nothing was begun/s);
+  t.regex((error as Error).message, /no server that responded is the leader.*the request was not executed/s);
   t.true(servers.of('append').length < 100);
 });
 
-test('Exchange: after no-leader the client retries until its timeout, and then reports that nothing was begun', async (t) => {
+test('Exchange: after no-leader the client retries until its timeout, and then reports that the request was not executed', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ append: (_request, reply) => reply(refused(5, 'no-leader')) }),
   });
@@ -208,10 +208,10 @@ test('Exchange: the client retries slowly while a server’s disk stalls, and re
   t.true((error as RefusedError).definite);
 });
 
-test('Exchange: the outcome is unknown if one attempt got no answer, even though the later ones were refused', async (t) => {
+test('Exchange: the outcome is unknown if one attempt got no response, even though the later ones were refused', async (t) => {
   const { clock, client } = scene({
     [A]: willing({
-      // The first attempt may be in the log of a leader that is cut off. The server that answers now does not know of
+      // The first attempt may be in the log of a leader that is cut off. The server that responds now does not know of
       // it.
       append: (request, reply) => (request.attempt === 1 ? undefined : reply(refused(5, 'disk-full'))),
     }),
@@ -299,7 +299,7 @@ test('Exchange: version-too-low is not definite after several attempts, because 
   await t.throwsAsync(settled(clock, putting), { instanceOf: UnknownOutcomeError });
 });
 
-test('Exchange: a numbered request that gets no answer has an unknown outcome', async (t) => {
+test('Exchange: a sequenced request that gets no response has an unknown outcome', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) }, { timeoutMs: 1_000 });
   const started = clock.now();
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
@@ -307,10 +307,10 @@ test('Exchange: a numbered request that gets no answer has an unknown outcome', 
   });
   t.regex(
     (error as Error).message,
-    /^Cannot append to "log": no answer within 1000 ms \(\d+ attempts, the last to /,
+    /^Cannot append to "log": no response within 1000 ms \(\d+ attempts, the last to /,
   );
   t.true(clock.now() - started <= 1_001);
-  // The client has given the request up. The server need not keep it, and drops it if it arrives late.
+  // The client has abandoned the request. The server need not keep it, and drops it if it arrives late.
   await pass(clock, 1);
   client.append('log', 'y').catch(() => {});
   await pass(clock, 5);
@@ -336,7 +336,7 @@ test('Exchange: an unanswered read fails with UnreachableError, because it chang
   await t.throwsAsync(settled(clock, client.kv.get('k')), { instanceOf: UnreachableError });
 });
 
-test('Exchange: the client does not resend a message that is still being transferred', async (t) => {
+test('Exchange: the client does not retransmit a message that is still being transferred', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
   servers.slowFromBytes = 100_000;
   const appending = client.append('log', new Uint8Array(200_000));
@@ -344,14 +344,14 @@ test('Exchange: the client does not resend a message that is still being transfe
   await pass(clock, 1_000);
   t.is(servers.of('append').length, 1);
   servers.slow.shift()?.();
-  // The transfer took one second, so the client waits two more seconds before it resends.
+  // The transfer took one second, so the client waits two more seconds before it retransmits.
   await pass(clock, 1_900);
   t.is(servers.of('append').length, 1);
   await pass(clock, 200);
   t.is(servers.of('append').length, 2);
 });
 
-test('Exchange: the client resends a message whose transfer never ends', async (t) => {
+test('Exchange: the client retransmits a message whose transfer never ends', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
   servers.slowFromBytes = 100_000;
   client.append('log', new Uint8Array(200_000)).catch(() => {});
@@ -373,7 +373,7 @@ test('Exchange: when a large message does not reach one server, the client sends
   t.true(servers.suspected.includes(A));
 });
 
-test('Exchange: if the first attempt gets code 7, the client repeats the request in a new session and the call succeeds', async (t) => {
+test('Exchange: if the first attempt gets code 7, the client retries the request in a new session and the call succeeds', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
@@ -389,7 +389,7 @@ test('Exchange: if the first attempt gets code 7, the client repeats the request
   );
 });
 
-test('Exchange: when one request gets code 7, the client does not repeat another, unanswered request in the new session', async (t) => {
+test('Exchange: when one request gets code 7, the client does not retry another, unanswered request in the new session', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: (request, reply) => (request.session === 1 ? undefined : reply(answer(1))),
@@ -414,14 +414,14 @@ test('Exchange: code 7 after an unanswered attempt means an unknown outcome', as
   await flush();
 });
 
-test('Exchange: the client suspects a server that does not answer, even if the timeout allowed only one attempt', async (t) => {
+test('Exchange: the client suspects a server that does not respond, even if the timeout allowed only one attempt', async (t) => {
   const { clock, servers, client } = scene({ [A]: () => {} }, { servers: [A], timeoutMs: 50 });
   await t.throwsAsync(settled(clock, client.kv.get('key')), { instanceOf: UnreachableError });
   t.is(servers.of('kv-get').length, 1);
   t.deepEqual(servers.suspected, [A]);
 });
 
-test('Exchange: when a server has restarted, the client resends its open request at once', async (t) => {
+test('Exchange: when a server has restarted, the client retransmits its open request at once', async (t) => {
   let isUp = true;
   const { clock, servers, client } = scene({
     [A]: willing({ append: (request, reply) => (isUp ? reply(answer(request.sequence)) : undefined) }),
@@ -438,7 +438,9 @@ test('Exchange: when a server has restarted, the client resends its open request
   t.deepEqual(await appending, { offset: 2 });
 });
 
-/** Makes `body` wait in the socket as the answer to the first request of `type` when that request times out. */
+/**
+ * Makes `body` wait in the socket buffer as the response to the first request of `type` when that request times out.
+ */
 function answerLate({ clock, servers }: Scene, type: Operation['type'], body: ResponseBody): void {
   const soon = clock.soon.bind(clock);
   // The event loop reads the socket after the timers, and before the callbacks that the timers deferred.
@@ -452,7 +454,7 @@ function answerLate({ clock, servers }: Scene, type: Operation['type'], body: Re
   };
 }
 
-test('Exchange: the client accepts an answer that waits in the socket at the timeout, as it may after a pause of the process', async (t) => {
+test('Exchange: the client accepts a response that waits in the socket at the timeout, as it may after a pause of the process', async (t) => {
   const made = scene({ [A]: willing({ append: () => {} }) }, { timeoutMs: 2_000 });
   const { clock, client } = made;
   await settled(clock, client.kv.put('k', 'v'));
@@ -481,7 +483,7 @@ test('Exchange: a request that the client could never send fails with Unreachabl
   await t.throwsAsync(settled(clock, client.append('log', 'x')), { instanceOf: UnreachableError });
 });
 
-test('Exchange: the pauses of a request for one server grow, also when all servers were asked in vain', async (t) => {
+test('Exchange: the backoff of a pinned request grows, even after all servers have timed out', async (t) => {
   const clock = new ManualClock();
   const endpoint = new FakeServers(clock);
   const tracker = new LeaderTracker([A]);

@@ -10,7 +10,7 @@ async function client(t: Parameters<typeof startServer>[0], server: TestServer):
   return opened;
 }
 
-test('idempotencyKey: another client gets the first answer of every write, also after kill -9', async (t) => {
+test('idempotencyKey: another client gets the cached result of every write, also after kill -9', async (t) => {
   const before = await startServer(t);
   const ask = async (each: Client) => [
     await each.logs.create('audit', { idempotencyKey: 'create' }),
@@ -34,7 +34,7 @@ test('idempotencyKey: another client gets the first answer of every write, also 
   await t.throwsAsync(other.kv.put('k', '1', { idempotencyKey: 'ü' }), { message: /printable ASCII/ });
 });
 
-test('--idempotency-key: a command that runs twice happens once', async (t) => {
+test('--idempotency-key: a command that runs twice takes effect once', async (t) => {
   const server = await startServer(t);
   const commands = [
     ['log', 'create', 'audit'],

@@ -1,10 +1,10 @@
-// Once an attempt of a call may have had its effect, no later failure of that call is definite.
+// Once an attempt of a call may have taken effect, no later failure of that call is definite.
 
 import test from 'ava';
 import { type BrambleError, UnknownOutcomeError } from '#core/base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
-import type { WriteOptions } from '#core/client/data/fence.ts';
+import type { WriteOptions } from '#core/client/options/types.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import {
   A,
@@ -72,7 +72,7 @@ const FAILURES: Record<string, Parameters<typeof moving>[0]> = {
 };
 
 for (const [failure, next] of Object.entries(FAILURES)) {
-  test(`doubt: a keyed write that moves to a new session stays in doubt if ${failure}`, async (t) => {
+  test(`indefinite outcome: a keyed write that moves to a new session stays indefinite if ${failure}`, async (t) => {
     const writes =
       failure === 'the disk is full' ? Object.entries(WRITES) : Object.entries(WRITES).slice(0, 1);
     for (const [name, write] of writes) {
@@ -82,7 +82,7 @@ for (const [failure, next] of Object.entries(FAILURES)) {
   });
 }
 
-test('doubt: a keyed write stays in doubt if its lock ended with the session', async (t) => {
+test('indefinite outcome: a keyed write stays indefinite if its lock ended with the session', async (t) => {
   const { clock, client } = moving({});
   const lock = await settled(clock, client.lock('shop'));
   const error = await t.throwsAsync(settled(clock, client.append('orders', 'x', { ...KEYED, lock })), {
@@ -92,15 +92,15 @@ test('doubt: a keyed write stays in doubt if its lock ended with the session', a
   t.true(lock.signal.aborted);
 });
 
-test('doubt: a keyed write stays in doubt if the client closes while it moves', async (t) => {
+test('indefinite outcome: a keyed write stays indefinite if the client closes while it moves', async (t) => {
   const { clock, client, servers } = moving({ open: silent });
   const failing = t.throwsAsync(client.append('orders', 'x', KEYED), { instanceOf: UnknownOutcomeError });
   while (servers.of('open-session').length < 2) await pass(clock, 1);
   await settled(clock, client.close());
-  t.notRegex((await failing).message, /nothing was begun/);
+  t.notRegex((await failing).message, /the request was not executed/);
 });
 
-test('doubt: the stored answer to the idempotency key settles it', async (t) => {
+test('indefinite outcome: the cached result of the idempotency key resolves it', async (t) => {
   const done = moving({});
   t.deepEqual(await settled(done.clock, done.client.append('orders', 'x', KEYED)), { offset: 17 });
   const { clock, client } = moving({ write: always(noAnswer(1, 'no-such-log')) });
@@ -108,13 +108,13 @@ test('doubt: the stored answer to the idempotency key settles it', async (t) => 
   t.like(error, { definite: true, reason: 'no-such-log' });
 });
 
-test('doubt: a write that was never in doubt fails definitely in its new session', async (t) => {
+test('indefinite outcome: a write that was never indefinite fails definitely in its new session', async (t) => {
   const { clock, client } = moving({ first: always(ENDED), write: always(refused(5, 'disk-full')) });
   const error = await t.throwsAsync<BrambleError>(settled(clock, client.append('orders', 'x', KEYED)));
   t.like(error, { definite: true, reason: 'disk-full' });
 });
 
-test('doubt: a keyed write is not sent again once the servers may have forgotten its key', async (t) => {
+test('indefinite outcome: a keyed write is not sent again once the servers may have forgotten its key', async (t) => {
   let sleptMs = 0;
   const first: Handler = (request, ...rest) => {
     sleptMs = FIRST_ANSWER_KEPT_MS;
@@ -130,7 +130,7 @@ test('doubt: a keyed write is not sent again once the servers may have forgotten
   t.true(servers.of('once').every(({ request }) => request.session === 1));
 });
 
-test('doubt: a membership change that an earlier leader began stays in doubt when its retry is refused', async (t) => {
+test('indefinite outcome: a membership change that an earlier leader began stays indefinite when its retry is refused', async (t) => {
   const server = willing({
     'open-session': always({ type: 'opened', session: 1, hasTable: true }),
     administer: ({ sequence }, reply) =>
@@ -140,14 +140,14 @@ test('doubt: a membership change that an earlier leader began stays in doubt whe
   await t.throwsAsync(settled(clock, client.members.remove('n3')), { instanceOf: UnknownOutcomeError });
 });
 
-test('doubt: a membership change without a sequence number stays in doubt after a lost response', async (t) => {
+test('indefinite outcome: a membership change without a sequence number stays indefinite after a lost response', async (t) => {
   const remove: Handler = (request, ...rest) =>
     (request.request === 2 ? afterLoss : always)(refused(5, 'change-under-way'))(request, ...rest);
   const { clock, client } = scene({ [A]: willing({ 'member-remove': remove }) }, { timeoutMs: TIMEOUT_MS });
   await t.throwsAsync(settled(clock, client.members.remove('n3')), { instanceOf: UnknownOutcomeError });
 });
 
-test('doubt: a lease that was requested stays in doubt when the client closes', async (t) => {
+test('indefinite outcome: a lease that was requested stays indefinite when the client closes', async (t) => {
   const { clock, client, servers } = scene({ [A]: willing({ acquire: silent }) });
   const failing = t.throwsAsync(client.leases.acquire('a'), { instanceOf: UnknownOutcomeError });
   while (servers.of('acquire').length === 0) await pass(clock, 1);
@@ -155,7 +155,7 @@ test('doubt: a lease that was requested stays in doubt when the client closes', 
   await failing;
 });
 
-test('doubt: a fault that was sent stays in doubt when the client closes', async (t) => {
+test('indefinite outcome: a fault that was sent stays indefinite when the client closes', async (t) => {
   const { clock, client } = scene({ [A]: silent });
   const failing = t.throwsAsync(client.faults.clear(), { instanceOf: UnknownOutcomeError });
   await settled(clock, client.close());

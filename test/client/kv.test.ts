@@ -121,7 +121,7 @@ test('kv.watch: when the history it needs is trimmed, it lists again and yields 
   // The client is cut off while more changes happen than the server keeps.
   const handler = stage.servers.handlers.get(A);
   stage.servers.handlers.delete(A);
-  // The server still answers the read that it has parked.
+  // The server still completes the pending long poll.
   store.put('a/changed', '2');
   await pass(stage.clock, 20);
   t.deepEqual(got.splice(0), ['a/changed=2']);
@@ -195,7 +195,7 @@ test('kv.watch: with onOutage, it survives a long outage and reports it once', a
   stage.servers.handlers.delete(A);
   await pass(stage.clock, 120_000, 10);
   t.is(outages.length, 1, 'told once');
-  t.regex(outages[0] ?? '', /no answer within/);
+  t.regex(outages[0] ?? '', /no response within/);
   store.put('a/deleted', null);
   store.forget();
   if (handler !== undefined) stage.servers.handlers.set(A, handler);
@@ -204,13 +204,13 @@ test('kv.watch: with onOutage, it survives a long outage and reports it once', a
   stop();
 });
 
-test('kv.watch: when another cluster answers, the watch stops waiting for the old one and yields the new one’s keys', async (t) => {
+test('kv.watch: when another cluster responds, the watch stops waiting for the old one and yields the new one’s keys', async (t) => {
   const store = new Store();
   store.put('a/1', 'before');
   const stage = store.scene();
   const { got, stop } = await watch(stage, {});
   await pass(stage.clock, 100);
-  // A new cluster counts revisions from zero, and knows nothing of the parked read.
+  // A new cluster counts revisions from zero, and knows nothing of the long poll.
   store.revision = 0;
   store.changes = [];
   store.put('a/1', 'after');
@@ -221,7 +221,7 @@ test('kv.watch: when another cluster answers, the watch stops waiting for the ol
 });
 
 for (const begins of ['with what is there', 'with a list after a gap'] as const) {
-  test(`kv.watch: notices a new cluster that answered while the caller was busy, when it began ${begins}`, async (t) => {
+  test(`kv.watch: notices a new cluster that responded while the caller was busy, when it began ${begins}`, async (t) => {
     const store = new Store();
     for (let number = 0; number < 9; number++) store.put('a/1', `${number}`);
     store.forget();

@@ -1,16 +1,16 @@
-// How the client chooses the server that it asks.
+// How the client chooses the server for a request.
 
 import test from 'ava';
 import { AssertionError } from '#core/base/assert.ts';
 import { RESEND_FLOOR_MS, RESEND_INITIAL_MS } from '#core/base/limits.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
 
-test('LeaderTracker: moves to the next server in the list whenever a request leaves the current one', (t) => {
+test('LeaderTracker: moves to the next server in the list whenever a request rotates away from the current one', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   t.is(tracker.current, 'a:1');
   tracker.leave('a:1');
   t.is(tracker.current, 'b:1');
-  // When a second exchange leaves the same server, the tracker does not move on again.
+  // A second exchange that reports the same server does not cause another rotation.
   tracker.leave('a:1');
   t.is(tracker.current, 'b:1');
   tracker.leave('b:1');
@@ -18,7 +18,7 @@ test('LeaderTracker: moves to the next server in the list whenever a request lea
   t.is(tracker.current, 'a:1');
 });
 
-test('LeaderTracker: during an election the client does not go back to the leader that has just fallen silent', (t) => {
+test('LeaderTracker: during an election the client does not go back to the leader that has just timed out', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.silent('a:1', 0);
   const asked = [100, 125, 150, 175, 400, 425].map((now) => {
@@ -28,7 +28,7 @@ test('LeaderTracker: during an election the client does not go back to the leade
   t.deepEqual(asked, ['c:1', 'b:1', 'c:1', 'b:1', 'c:1', 'a:1']);
 });
 
-test('LeaderTracker: if all other servers have just fallen silent, the client stays with the one that answers', (t) => {
+test('LeaderTracker: if all other servers have just timed out, the client stays with the one that responds', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.silent('a:1', 0);
   tracker.silent('b:1', 50);
@@ -36,7 +36,7 @@ test('LeaderTracker: if all other servers have just fallen silent, the client st
   t.is(tracker.current, 'c:1');
 });
 
-test('LeaderTracker: after all servers were silent, the one that answers as the leader is asked next', (t) => {
+test('LeaderTracker: after all servers timed out, the one that responds as the leader becomes the current server', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.silent('a:1', 0);
   tracker.leads('a:1');
@@ -48,7 +48,7 @@ test('LeaderTracker: after all servers were silent, the one that answers as the 
   t.is(tracker.current, 'a:1');
 });
 
-test('LeaderTracker: follows a leader inside or outside its list, and returns to the list if that leader is silent', (t) => {
+test('LeaderTracker: follows a leader inside or outside its list, and returns to the list if that leader is unresponsive', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.follow('c:1');
   t.is(tracker.current, 'c:1');
@@ -100,13 +100,13 @@ test('LeaderTracker: keeps a round-trip estimate for each address, and drops old
 test('LeaderTracker: also tries the members from the latest list that it has learned', (t) => {
   const tracker = new LeaderTracker(['a:1']);
   const strangers: string[] = [];
-  tracker.onStranger = (address) => void strangers.push(address);
+  tracker.onUnknownServer = (address) => void strangers.push(address);
   tracker.leaderless('a:1', 0, 1);
   tracker.follow('b:1');
   t.deepEqual(strangers, ['a:1', 'b:1']);
   tracker.learn(['b:1', 'c:1']);
   tracker.follow('c:1');
-  t.is(strangers.length, 2, 'who is known is no stranger');
+  t.is(strangers.length, 2, 'a known server is not reported as unknown');
   tracker.estimate('c:1').sample(1);
   tracker.leave('c:1');
   t.is(tracker.current, 'a:1');
@@ -117,10 +117,10 @@ test('LeaderTracker: also tries the members from the latest list that it has lea
   t.is(tracker.current, 'a:1');
 });
 
-test('LeaderTracker: counts a tour once all servers were silent, and resets the count when a server serves', (t) => {
+test('LeaderTracker: counts a failed round once all servers timed out, and resets the count when a request is served', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1']);
   tracker.silent('a:1', 0);
-  // When a second exchange finds the same server silent, that does not count again.
+  // When a second exchange finds the same server unresponsive, that does not count again.
   tracker.silent('a:1', 0);
   t.deepEqual([tracker.current, tracker.tours], ['b:1', 0]);
   tracker.silent('b:1', 0);
@@ -129,7 +129,7 @@ test('LeaderTracker: counts a tour once all servers were silent, and resets the 
   t.is(tracker.tours, 0);
 });
 
-test('LeaderTracker: a server that has never answered gets the timeout of the slowest other server', (t) => {
+test('LeaderTracker: a server that has never responded gets the timeout of the slowest other server', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   t.is(tracker.timeoutMs('c:1'), RESEND_INITIAL_MS);
   tracker.estimate('a:1').sample(1);
@@ -139,10 +139,10 @@ test('LeaderTracker: a server that has never answered gets the timeout of the sl
   t.true(tracker.timeoutMs('c:1') < RESEND_INITIAL_MS);
 });
 
-test('LeaderTracker: when a name resolves to a new address, the client asks that address next and keeps the learned members', (t) => {
+test('LeaderTracker: when a name resolves to a new address, the client tries that address next and keeps the learned members', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1']);
   let asked = 0;
-  tracker.onVain = () => {
+  tracker.onAllTimedOut = () => {
     asked += 1;
   };
   tracker.learn(['c:1']);

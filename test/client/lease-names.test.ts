@@ -25,7 +25,7 @@ for (const version of [4, 5]) {
     t.deepEqual(reasons, [...Array(4).fill('lease-of-another-mode'), 'done']);
   });
 
-  test(`version ${version}: a lease that lost its lock or its place takes the lock again at its next acquire`, async (t) => {
+  test(`version ${version}: a lease that lost its lock or its queue position acquires the lock again at its next acquire`, async (t) => {
     const tokens = await inCluster(async ({ a, b, pause }) => {
       const take = async () => (await a.leases.acquire('valve', { lease })).token;
       const tokens = [await take()];

@@ -48,7 +48,7 @@ test('leases.acquire: a repeated call, from another client, joins the wait and g
   await (await later).release();
 });
 
-test('leases.acquire: a wait that is aborted keeps its place only if the caller knows the lease', async (t) => {
+test('leases.acquire: a wait that is aborted keeps its queue position only if the caller knows the lease', async (t) => {
   const one = await client(t);
   const held = await one.lock('aborted', { ttlMs: 20_000 });
   const waiters = async () => (await one.locks.list()).find(({ lock }) => lock === 'aborted')?.waiters.length;

@@ -1,4 +1,4 @@
-// The library as people use it: by its public entries, over real UDP, against a real server.
+// The library as applications use it: through its public entry points, over real UDP, against a real server.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,7 +39,7 @@ test('connect: ping and status of a server without any writes', async (t) => {
   t.true(status.members[0]?.reachable);
 });
 
-test('connect: the error for a wrong option says what is wrong', async (t) => {
+test('connect: the error for an invalid option says what is wrong', async (t) => {
   const servers = [server().address];
   const wrong: [object, RegExp][] = [
     [{ servers: [], insecure: true }, /servers is empty/],
@@ -83,7 +83,7 @@ test('lock, append, read, tail: one client after the other, each record once', a
   await t.throwsAsync(one.append('file_7', 'late', { token: { lock: 'files', token: first.token } }), {
     instanceOf: RefusedError,
     message: new RegExp(
-      `token ${first.token} is no longer the holder of lock "files" \\(token ${second.token} is\\)`,
+      `token ${first.token} is no longer the holder of lock "files" \\(the current token is ${second.token}\\)`,
     ),
   });
   const seen: number[] = [];
@@ -93,7 +93,7 @@ test('lock, append, read, tail: one client after the other, each record once', a
       if (seen.length === 3) return;
     }
   })();
-  await eventually(() => seen.length === 2, 'what is there was read');
+  await eventually(() => seen.length === 2, 'the existing records were read');
   await two.append('file_7', 'x', { token: { lock: 'files', token: second.token } });
   await tailing;
   t.deepEqual(seen.slice().sort(), [1, 1_048_576, 6]);
@@ -112,7 +112,7 @@ test('lock: after a forced release, the holder’s signal reports that the lock 
   const [one, two] = [await client(t), await client(t)];
   const lock = await one.lock('forced');
   await two.locks.forceRelease('forced');
-  await eventually(() => lock.signal.aborted, 'the holder is told');
+  await eventually(() => lock.signal.aborted, 'the holder is notified');
   t.true(lock.signal.reason instanceof LockLostError);
   await t.throwsAsync(lock.release(), { instanceOf: LockLostError });
 });
@@ -134,7 +134,7 @@ test('kv: a thousand puts at once, list, and a watch that sees a change and a de
   t.is(await one.kv.get('watched/a'), null);
 });
 
-test('connect: a server that listens on IPv6 alone is found behind an IPv4 address that is silent', async (t) => {
+test('connect: a server that listens on IPv6 alone is found behind an IPv4 address that is unresponsive', async (t) => {
   const { address } = await startServer(t, { listen: '[::1]:0' });
   const one = await connect({ servers: ['127.0.0.1:9', address], insecure: true });
   t.teardown(() => one.close());
@@ -145,7 +145,7 @@ test('connect: a server that listens on IPv6 alone is found behind an IPv4 addre
   );
 });
 
-test('a client keeps its lock and goes on after kill -9 and a restart of its server', async (t) => {
+test('a client keeps its lock and continues after kill -9 and a restart of its server', async (t) => {
   const dataDir = join(temporaryFolder(t), 'data');
   const before = await startServer(t, { dataDir });
   const one = await connect({ servers: [before.address], insecure: true, timeoutMs: 60_000 });
@@ -180,11 +180,11 @@ test('a new cluster at the same address does not mistake a client of the old clu
   const change = changes.next();
   await first.kill();
   await startServer(t, { listen: first.address });
-  // The young client gets the same session id and sequence numbers that the old client had.
+  // The new client gets the same session id and sequence numbers that the old client had.
   await young.logs.create('log');
   await young.kv.put('k', 'new');
   for (const text of ['a', 'b', 'c']) await young.append('log', text);
-  // A request that is under way when the client notices the new cluster may have run in the old one. It is not resent.
+  // A request that is in flight when the client notices the new cluster may have run in the old one. It is not resent.
   const append = () => old.append('log', 'd');
   const appended = await append().catch((error) => {
     t.true(error instanceof UnknownOutcomeError, String(error));
@@ -220,7 +220,7 @@ for (const profile of ['coursework', 'default'] as const) {
   });
 }
 
-test('connect: a key given as text works like its file, and a client without the key gets no answer', async (t) => {
+test('connect: a key given as a string works like its file, and a client without the key gets no response', async (t) => {
   const { readFileSync } = await import('node:fs');
   const text = readFileSync(keyFile(), 'utf8');
   const one = await connect({ servers: [server().address], key: text });
@@ -234,7 +234,7 @@ test('connect: a key given as text works like its file, and a client without the
   await t.throwsAsync(connect({ servers: [server().address], keyFile: wrong }), { name: 'KeyFileError' });
 });
 
-test('RPC_init: connects if any one of several servers answers', async (t) => {
+test('RPC_init: connects if any one of several servers responds', async (t) => {
   const rpc = new RpcConnection({ keyFile: keyFile() });
   // No server listens at the first address, which uses the given port.
   t.is(await RPC_init(rpc, 0, 1, ['127.0.0.1', server().address]), 0, rpc.message);

@@ -5,7 +5,7 @@ import { LockLostError, RefusedError, UnknownOutcomeError, UsageError } from '#c
 import { CLOCK_DRIFT_MAX, SESSION_WINDOW } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import type { LockHandle } from '#core/client/lock/lock.ts';
-import type { LockOptions } from '#core/client/lock/locks.ts';
+import type { LockOptions } from '#core/client/options/types.ts';
 import { encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import {
@@ -45,7 +45,7 @@ test('LockHandle: the deadline counts from the send time of the attempt that the
   t.true(lock.held);
 });
 
-test('LockHandle: if the grant names the first attempt, the deadline counts from that attempt however late the answer is', async (t) => {
+test('LockHandle: if the grant names the first attempt, the deadline counts from that attempt however late the response is', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       acquire: (request, reply) => (request.attempt < 3 ? undefined : reply(answer(5, 2_000, 1))),
@@ -103,7 +103,7 @@ test('LockHandle: renews every quarter of its ttl, and each renewal moves the de
   t.true(lock.held);
 });
 
-test('LockHandle: the client resends a renewal, and counts the deadline from the attempt that the leader confirms', async (t) => {
+test('LockHandle: the client retransmits a renewal, and counts the deadline from the attempt that the leader confirms', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       // The server answers the third attempt, and confirms that the second arrived before its heartbeat round.
@@ -304,7 +304,7 @@ test('LockHandle: release() waits for the appends under the lock, and the client
 });
 
 for (const end of ['release', 'close'] as const) {
-  test(`LockHandle: ${end} waits for appends that wait for their place in a session`, async (t) => {
+  test(`LockHandle: ${end} waits for appends that are queued for a session`, async (t) => {
     const { clock, servers, client } = scene({ [A]: willing() });
     const lock = await hold(clock, client);
     const appending = Array.from({ length: 60 }, (_, number) => client.append('log', `${number}`, { lock }));
@@ -334,7 +334,7 @@ test('LockHandle: if the lock is lost while release() waits for an append, the c
   t.is(servers.of('release').length, 0);
 });
 
-test('LockHandle: once the lock is lost, the client does not send the appends that still wait for a place', async (t) => {
+test('LockHandle: once the lock is lost, the client does not send the appends that are still queued', async (t) => {
   const held: (() => void)[] = [];
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -376,7 +376,7 @@ test('LockHandle: an unanswered release has an unknown outcome, and the lock no 
   t.false(lock.held);
 });
 
-test('LockHandle: reenter() acquires with the same owner, and each entry needs its own release', async (t) => {
+test('LockHandle: reenter() acquires with the same owner, and each hold needs its own release', async (t) => {
   let depth = 0;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -428,7 +428,7 @@ test('LockHandle: a shared holder that re-enters as exclusive is refused, and ge
   t.is(await settled(clock, lock.reenter()), lock);
   t.is(lock.depth, 2);
   await settled(clock, client.append('log', 'x'));
-  t.is(servers.of('open-session').length, 1, 'none of them keeps room');
+  t.is(servers.of('open-session').length, 1, 'none of them reserves capacity');
 });
 
 test('LockHandle: a release during a re-entry releases both entries, and reports no loss', async (t) => {
@@ -503,7 +503,7 @@ test('LockHandle: the client releases a re-entry that the server grants long aft
 });
 
 for (const end of ['left', 'lost'] as const) {
-  test(`LockHandle: a full window keeps room to release late re-entries, even after the lock was ${end}`, async (t) => {
+  test(`LockHandle: a full window reserves capacity to release late re-entries, even after the lock was ${end}`, async (t) => {
     let isOut = true;
     const acquire: Handler = ({ attempt, body }, reply) => {
       if (JSON.stringify(body).includes('"busy"')) reply({ type: 'ack' });
@@ -551,7 +551,7 @@ test('LockHandle: a release that waits for its appends succeeds even if the clie
 
 test('LockHandle: a release succeeds while the client closes, even if the server still counts a late re-entry', async (t) => {
   const { clock, client } = scene({
-    // The server already counts a re-entry whose answer has not arrived.
+    // The server already counts a re-entry whose response has not arrived.
     [A]: willing({ release: (_request, reply) => reply(answer(1)) }),
   });
   const lock = await hold(clock, client);
@@ -559,10 +559,10 @@ test('LockHandle: a release succeeds while the client closes, even if the server
   await t.notThrowsAsync(settled(clock, Promise.all([releasing, client.close()])));
 });
 
-test('LockHandle: the client repeats a release that was lost in an outage until a server answers', async (t) => {
+test('LockHandle: the client retries a release that was lost in an outage until a server responds', async (t) => {
   let isOut = true;
   let answered = 0;
-  // The release must keep its sequence number. Each new number would use up a place while the window is stuck.
+  // The release must keep its sequence number. Each new number would use up a window position while the window is stuck.
   const numbers = new Set<number>();
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -583,6 +583,6 @@ test('LockHandle: the client repeats a release that was lost in an outage until 
   t.deepEqual([answered, numbers.size], [1, 1]);
   await settled(clock, client.append('log', 'x'));
   const last = servers.of('append')[0]?.request;
-  t.is(last?.answeredBelow, last?.sequence, 'its number holds up the window no more');
+  t.is(last?.answeredBelow, last?.sequence, 'its sequence number no longer blocks the window');
   await settled(clock, client.close());
 });

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError, UsageError } from '#core/base/errors.ts';
 import { FAILOVER_BOUND_MS, SESSION_WINDOW } from '#core/base/limits.ts';
-import type { LockOptions } from '#core/client/lock/locks.ts';
+import type { LockOptions } from '#core/client/options/types.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import {
   A,
@@ -24,12 +24,12 @@ const fail = (): never => {
 };
 const queue: Handler = (_request, reply) => reply(ack);
 
-test('lock: the client resends a waiting acquire every quarter of its ttl, and calls onQueued once', async (t) => {
+test('lock: the client retransmits a waiting acquire every quarter of its ttl, and calls onQueued once', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
   let queued = 0;
   const waiting = client.lock('files', { onQueued: () => queued++ });
   waiting.catch(() => {});
-  // This is longer than the timeout, which limits the time for an answer and not the wait for the lock.
+  // This is longer than the timeout, which limits the time for a response and not the wait for the lock.
   await pass(clock, 30_000, 5);
   const sent = servers.of('acquire');
   const gaps = sent.slice(2).map(({ at }, index) => at - (sent[index + 1]?.at ?? 0));
@@ -39,7 +39,7 @@ test('lock: the client resends a waiting acquire every quarter of its ttl, and c
   t.is(queued, 1);
 });
 
-test('lock: a waiter with a long lease keeps waiting, and still resends every few seconds to find a new leader', async (t) => {
+test('lock: a waiter with a long lease keeps waiting, and still retransmits every few seconds to find a new leader', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
   let ended = false;
   const waiting = client.lock('files', { ttlMs: 3_600_000 });
@@ -65,7 +65,7 @@ test('lock: after a long wait, the deadline counts from the recent attempt that 
   t.is(servers.of('renew').length, 0);
 });
 
-test('lock: with try, the client asks not to wait and gets code 2 if the lock is held', async (t) => {
+test('lock: with try, the client does not queue and gets code 2 if the lock is held', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ acquire: (_request, reply) => reply(noAnswer(2, 'lock-is-held')) }),
   });
@@ -77,7 +77,7 @@ test('lock: with try, the client asks not to wait and gets code 2 if the lock is
   t.like(body, { operation: { wait: false } });
 });
 
-test('lock: a refused acquire frees the room reserved for its release, so many refusals need no second session', async (t) => {
+test('lock: a refused acquire frees the capacity reserved for its release, so many refusals need no second session', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ acquire: (_request, reply) => reply(noAnswer(2, 'lock-is-held')) }),
   });
@@ -86,7 +86,7 @@ test('lock: a refused acquire frees the room reserved for its release, so many r
   t.is(servers.of('open-session').length, 1);
 });
 
-test('lock: when waitMs is over, the client sends a cancel and the server’s answer ends the wait', async (t) => {
+test('lock: when waitMs is over, the client sends a cancel and the server’s response ends the wait', async (t) => {
   let cancelled = false;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -161,7 +161,7 @@ test('lock: an aborted signal ends the wait with its reason', async (t) => {
   await t.throwsAsync(client.lock('files', { signal: controller.signal }), { message: 'enough' });
 });
 
-test('lock: an abort before any server has answered ends the call at once, and the client sends no acquire', async (t) => {
+test('lock: an abort before any server has responded ends the call at once, and the client sends no acquire', async (t) => {
   const { clock, servers, client } = scene({});
   const controller = new AbortController();
   const waiting = client.lock('files', { signal: controller.signal });
@@ -241,7 +241,7 @@ test('lock: if a wait ends during an outage, the client keeps its sequence numbe
   await t.throwsAsync(settled(clock, waiting), { instanceOf: UnknownOutcomeError });
   await settled(clock, client.append('log', 'x'));
   const [{ request: acquire } = fail()] = servers.of('acquire');
-  t.is(servers.of('append').at(-1)?.request.answeredBelow, acquire.sequence, 'the server has it still');
+  t.is(servers.of('append').at(-1)?.request.answeredBelow, acquire.sequence, 'the server still has it');
   silent = false;
   await pass(clock, 3_500);
   // The server granted the lock before the cancel arrived, so the client releases it.
@@ -265,7 +265,7 @@ test('lock: without any server, it throws UnreachableError after waitMs, but all
   t.is(await lasting(10_000, { try: true }), 10_000);
 });
 
-test('lock: when the servers fall silent in an open session, the call ends just as soon, with an unknown outcome', async (t) => {
+test('lock: when the servers stop responding in an open session, the call ends just as soon, with an unknown outcome', async (t) => {
   const lasting = async (options: LockOptions): Promise<number> => {
     const { clock, client, servers } = scene({ [A]: willing() });
     await settled(clock, client.lock('first', { autoRenew: false }));
@@ -295,7 +295,7 @@ test('lock: an ACK that arrives after waitMs does not prolong the wait', async (
   await t.throwsAsync(settled(clock, waiting, 4_000), { instanceOf: UnknownOutcomeError });
 });
 
-test('lock: if releases have used up the room for a cancel, the client defers the cancel and releases a late grant', async (t) => {
+test('lock: if releases have used up the capacity for a cancel, the client defers the cancel and releases a late grant', async (t) => {
   let isFree = false;
   let entered = 3;
   const acquire: Handler = ({ body, attempt }, reply) =>
@@ -370,7 +370,7 @@ test('locks: every lock() call uses its own owner', async (t) => {
   await flush();
 });
 
-test('lock: an abort while the servers are silent rejects at once, and the client releases a later grant', async (t) => {
+test('lock: an abort while the servers are unresponsive rejects at once, and the client releases a later grant', async (t) => {
   let isUp = false;
   let token = 4;
   const acquire: Handler = (_request, reply) => (isUp ? reply(answer(++token, 60_000)) : undefined);
@@ -417,7 +417,7 @@ test('lock: if the grant arrives while the client closes, the call fails and the
     const { clock, servers, client } = scene({
       [A]: willing({
         acquire: (_request, reply) => replies.push(() => reply(answer(5, 2_000, grantAttempt))),
-        // close() waits for requests under way before it closes the session.
+        // close() waits for requests in flight before it closes the session.
         append: (_request, reply) => replies.push(() => reply(answer(0))),
       }),
     });

@@ -1,12 +1,12 @@
-// Where readers of a log start, and how they tell it from another log of the same name.
+// Where readers of a log start, and how they distinguish it from another log of the same name.
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
 import { RefusedError, UsageError } from '#core/base/errors.ts';
 import { NAME_PATTERN } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import type { ReadOptions } from '#core/client/data/append-log.ts';
 import { justBefore } from '#core/client/data/log-pages.ts';
+import type { ReadOptions } from '#core/client/options/types.ts';
 import { A, type Handler, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
 /** Serves a log whose records hold their own offsets. An older server does not understand `identity`. */
@@ -60,7 +60,10 @@ for (const isOlder of [false, true]) {
     const news = client.tail('log', { last: 0 });
     t.true((await settled(clock, news.next())).done);
     const both = { from: 0, last: 1 };
-    await t.throwsAsync(client.read('log', both), { instanceOf: UsageError, message: /both from and last/ });
+    await t.throwsAsync(client.read('log', both), {
+      instanceOf: UsageError,
+      message: /from and last cannot/,
+    });
     await t.throwsAsync(client.tail('log', { last: -1 }).next(), { instanceOf: UsageError });
   });
 

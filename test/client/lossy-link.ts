@@ -1,5 +1,5 @@
-// Many clients work over a link that loses, duplicates and reorders datagrams by a seed. Then the test compares what
-// they were told with the files.
+// Many clients use a link that drops, duplicates and reorders datagrams, driven by a seed. The test then compares their
+// results with the files.
 
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';

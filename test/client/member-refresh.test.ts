@@ -1,4 +1,4 @@
-// What a client asks of servers that have no leader.
+// The requests that a client sends to servers without a leader.
 
 import test from 'ava';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
@@ -40,14 +40,14 @@ function election(latencyMs: number, laterMs = latencyMs) {
 }
 
 for (const latencyMs of [1, 60]) {
-  test(`no leader: the client asks servers that are ${latencyMs} ms away for the members every second`, async (t) => {
+  test(`no leader: the client requests the members from servers ${latencyMs} ms away every second`, async (t) => {
     const { clock, statuses } = election(latencyMs);
     await pass(clock, 7_000);
     t.true(statuses() >= 5 && statuses() <= 7, `${statuses()} times`);
   });
 }
 
-test('no leader: the client seldom asks slow servers for the members, but it does ask', async (t) => {
+test('no leader: the client requests the members from slow servers, but rarely', async (t) => {
   const { clock, statuses } = election(1, 60);
   await pass(clock, 7_000);
   t.is(statuses(), 1);
@@ -55,7 +55,7 @@ test('no leader: the client seldom asks slow servers for the members, but it doe
   t.is(statuses(), 2);
 });
 
-test('no leader: the client leaves a server alone for twice as long as its refusal was late', async (t) => {
+test('no leader: after a late refusal the client backs off for twice the extra latency', async (t) => {
   const { clock, servers } = election(1, 61);
   await pass(clock, 6_000);
   const times = servers.of('kv-get').flatMap(({ at, to }) => (to === A && at > 3_000 ? [at] : []));
@@ -63,20 +63,20 @@ test('no leader: the client leaves a server alone for twice as long as its refus
   t.true(gaps.length > 0 && gaps.every((gap) => gap >= 3 * 120), `${gaps}`);
 });
 
-test('no leader: the client says no hello to servers that have just answered', async (t) => {
+test('no leader: the client starts no handshake with servers that have just responded', async (t) => {
   const { clock, servers } = election(1);
   await pass(clock, 1_000);
   t.deepEqual(servers.suspected, [B]);
 });
 
-test('no leader: the client asks a member as soon as it learns of it, whatever pause a removed server wanted', async (t) => {
+test("no leader: the client tries a new member at once, regardless of a removed server's retry-after time", async (t) => {
   const removed = server({ ...NO_LEADER, comeBackMs: 2_000 } as ResponseBody, [C]);
   const leader = server({ type: 'kv-value', entry: null, revision: 1 }, [C]);
   const { clock, client } = scene({ [A]: removed, [C]: leader }, { timeoutMs: 1_000 });
   t.is(await settled(clock, client.kv.get('key')), null);
 });
 
-test('no leader: the client says hello to a server that has fallen silent, however lately it had answered', async (t) => {
+test('no leader: the client starts a handshake with a server that has timed out, even if it responded recently', async (t) => {
   const { clock, servers } = election(1);
   await pass(clock, 300);
   servers.handlers.clear();
@@ -86,7 +86,7 @@ test('no leader: the client says hello to a server that has fallen silent, howev
   t.deepEqual(new Set(servers.suspected), new Set([A, B]));
 });
 
-test('no leader: if its last leader still answers, the client asks that one for the members at once', async (t) => {
+test('no leader: if the last leader still responds, the client requests the members from it at once', async (t) => {
   const leader = server({ type: 'kv-value', entry: null, revision: 1 }, [A, B]);
   const { clock, servers, client } = scene({ [A]: leader, [C]: leader }, { servers: [B, A], timeoutMs: 400 });
   servers.handlers.set(B, server(NO_LEADER, [A, B]));

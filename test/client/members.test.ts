@@ -1,4 +1,4 @@
-// Transfers of leadership and changes of membership when answers get lost.
+// Transfers of leadership and changes of membership when responses get lost.
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError } from '#core/base/errors.ts';
@@ -15,8 +15,8 @@ const MEMBER = {
 } as const;
 
 /**
- * Two servers. n1 leads until a client asks it to hand over. `onTransfer` gives the leader's answer to each attempt.
- * With `hangs`, the leader falls silent once it is asked, and n2 leads after three status requests.
+ * Two servers. n1 is the leader until a client requests a transfer. `onTransfer` supplies its response to each attempt.
+ * With `hangs`, n1 stops responding after that request, and n2 is the leader after three status requests.
  */
 function pair(
   onTransfer: (attempt: number) => Parameters<Parameters<Handler>[1]>[0] | null,
@@ -59,7 +59,7 @@ function pair(
   return { ...scene({ [A]: server('n1'), [B]: server('n2') }, { servers: [B, A] }), leader: () => leader };
 }
 
-test('transferLeader: without a name, a lost answer does not make the next leader hand over, too', async (t) => {
+test('transferLeader: without a name, a lost response does not make the next leader transfer leadership again', async (t) => {
   const { clock, client, servers, leader } = pair(() => null);
   await settled(clock, client.members.transferLeader());
   t.is(leader(), 'n2');

@@ -1,4 +1,4 @@
-// A client tells the leader its human-readable name.
+// A client announces its name to the leader.
 
 import test from 'ava';
 import type { ClientName } from '#core/wire/client-messages.ts';
@@ -9,7 +9,7 @@ const keptAlive = {
     reply({ type: 'kept-alive' }),
 };
 
-/** The introductions that the client has sent, and the server that each went to. */
+/** The announcer that the client has sent, and the server that each went to. */
 function told(servers: FakeServers): { to: string; session: number; names: readonly ClientName[] }[] {
   return servers.of('introduce').map(({ to, request: { session, body } }) => ({
     to,
@@ -18,10 +18,10 @@ function told(servers: FakeServers): { to: string; session: number; names: reado
   }));
 }
 
-test('Introductions: the client sends its own name with its first lock, and a holder’s name with the lock that has one', async (t) => {
+test('NameAnnouncer: the client sends its own name with its first lock, and a holder’s name with the lock that has one', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing(keptAlive) }, { name: ' gate\nway ' });
   await settled(clock, client.kv.put('a', 'b'));
-  t.deepEqual(told(servers), [], 'who takes no lock stays nameless');
+  t.deepEqual(told(servers), [], 'a client that acquires no lock announces nothing');
   const first = await settled(clock, client.lock('files'));
   await settled(clock, client.lock('other', { holder: 'alice' }));
   t.deepEqual(told(servers), [
@@ -32,7 +32,7 @@ test('Introductions: the client sends its own name with its first lock, and a ho
   await settled(clock, client.close());
 });
 
-test('Introductions: the client sends a new leader the names that are still in use', async (t) => {
+test('NameAnnouncer: the client sends a new leader the names that are still in use', async (t) => {
   let leader = A;
   const second = willing(keptAlive);
   const { clock, servers, client } = scene(
@@ -63,7 +63,7 @@ test('Introductions: the client sends a new leader the names that are still in u
   await settled(clock, client.close());
 });
 
-test('Introductions: when an older server refuses names, the client stops sending them and keeps its lock', async (t) => {
+test('NameAnnouncer: when an older server refuses names, the client stops sending them and keeps its lock', async (t) => {
   const older = willing({ introduce: (_request, reply) => reply(refused(4, 'malformed')) });
   const { clock, servers, client } = scene({ [A]: older }, { name: 'gateway' });
   const lock = await settled(clock, client.lock('files'));
@@ -74,14 +74,14 @@ test('Introductions: when an older server refuses names, the client stops sendin
   await settled(clock, client.close());
 });
 
-test('Introductions: a client without a name sends no introduction', async (t) => {
+test('NameAnnouncer: a client without a name sends no announcement', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() }, { name: '' });
   await settled(clock, client.lock('files'));
   t.deepEqual(told(servers), []);
   await settled(clock, client.close());
 });
 
-test('Introductions: the client sends the name of a lease’s holder only once, however often it renews', async (t) => {
+test('NameAnnouncer: the client sends the name of a lease’s holder only once, however often it renews', async (t) => {
   const leased = { type: 'leased', session: 7, lock: 'files', token: 3, ttlMs: 2_000 } as const;
   const { clock, servers, client } = scene({
     [A]: willing({

@@ -1,10 +1,10 @@
 import test from 'ava';
-import { QueuedTogether } from '#core/client/lock/queued-acquires.ts';
+import { QueuedAcquires } from '#core/client/request/queued-acquires.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-test('QueuedTogether: waiters with the same interval ask together, and none waits longer than its interval', (t) => {
+test('QueuedAcquires: waiters with the same interval retransmit together, and none waits longer than its interval', (t) => {
   const clock = new ManualClock();
-  const queued = new QueuedTogether();
+  const queued = new QueuedAcquires();
   const asked: string[] = [];
   const wait = (name: string, everyMs: number) =>
     queued.wait(clock, everyMs, () => void asked.push(`${name} at ${clock.now()}`));
@@ -19,9 +19,9 @@ test('QueuedTogether: waiters with the same interval ask together, and none wait
   t.deepEqual(asked.slice(2), [`slow at ${since + 2_300}`]);
 });
 
-test('QueuedTogether: a cancelled waiter does not ask, and cancelling the last waiter stops the timer', (t) => {
+test('QueuedAcquires: a cancelled waiter does not retransmit, and cancelling the last waiter stops the timer', (t) => {
   const clock = new ManualClock();
-  const queued = new QueuedTogether();
+  const queued = new QueuedAcquires();
   let asked = 0;
   const [first, second] = [1, 2].map(() => queued.wait(clock, 500, () => void asked++));
   first?.cancel();

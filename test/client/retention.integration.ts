@@ -1,4 +1,4 @@
-// Logs that trim themselves, by the library and the command line, against a real server.
+// Log retention, through the library and the command line, against a real server.
 
 import test from 'ava';
 import { connect } from '#core/index.ts';
@@ -31,7 +31,7 @@ test('keep: a log loses its older half when it is too large, and its records whe
   t.is(await applied(), before);
 });
 
-test('log create --keep-size, log keep: set and change how much a log keeps', async (t) => {
+test('log create --keep-size, log keep: set and change a log’s retention', async (t) => {
   const server = await startServer(t);
   const run = async (args: readonly string[]) => (await server.run(args)).code;
   t.is(await run(['log', 'create', 'readings', '--keep-size', '20M', '--keep-days', '30']), 0);

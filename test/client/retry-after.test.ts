@@ -1,4 +1,4 @@
-// Servers without a leader tell the client when to come back.
+// Servers without a leader send the client a retry-after time.
 
 import test from 'ava';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
@@ -7,7 +7,7 @@ import { A, B, C, pass, refused, scene, settled, willing } from '../support/fake
 const VALUE = { type: 'kv-value', entry: null, revision: 1 } as const;
 const later = (comeBackMs: number) => ({ ...refused(5, 'no-leader'), comeBackMs });
 
-/** A client that knows the servers in `says`. A server that says null stays silent. */
+/** A client that knows the servers in `says`. A server that says null stays unresponsive. */
 function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60_000) {
   const handlers = Object.entries(says).map(([address, say]) => {
     const handler = willing({
@@ -30,14 +30,14 @@ function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60
   return { clock, get, ask, asked };
 }
 
-test('come back: the client does not ask its only server sooner than it was told', async (t) => {
+test('retry-after: the client does not retry at its only server before the time has passed', async (t) => {
   const { clock, ask, asked } = cluster({ [A]: () => later(1_500) });
   ask(20);
   await pass(clock, 4_000);
   t.is(asked(), 20 + 2);
 });
 
-test('come back: servers without a leader do not keep the client from the one that leads', async (t) => {
+test('retry-after: servers without a leader do not keep the client from the one that leads', async (t) => {
   const { clock, get } = cluster(
     { [A]: () => later(2_000), [B]: () => later(2_000), [C]: () => VALUE },
     1_000,
@@ -45,7 +45,7 @@ test('come back: servers without a leader do not keep the client from the one th
   t.is(await settled(clock, get()), null);
 });
 
-test('come back: if all servers are overloaded, the client asks each once, and then one after each pause', async (t) => {
+test('retry-after: if all servers are overloaded, the client tries each once, and then one after each delay', async (t) => {
   const say = () => later(1_500);
   const { clock, ask, asked } = cluster({ [A]: say, [B]: say, [C]: say });
   ask(1);
@@ -55,7 +55,7 @@ test('come back: if all servers are overloaded, the client asks each once, and t
   t.is(asked(), 3 + 2);
 });
 
-test('come back: a dead server is no reason to ask the overloaded ones more often', async (t) => {
+test('retry-after: a dead server does not make the client retry the overloaded ones more often', async (t) => {
   const say = () => later(1_500);
   const { clock, ask, asked } = cluster({ [A]: () => null, [B]: say, [C]: say });
   ask(1);
@@ -64,7 +64,7 @@ test('come back: a dead server is no reason to ask the overloaded ones more ofte
 });
 
 for (const requests of [1, 2, 20]) {
-  test(`come back, ${requests} waiting: a removed server does not delay the client after an election`, async (t) => {
+  test(`retry-after, ${requests} waiting: a removed server does not delay the client after an election`, async (t) => {
     let isElected = false;
     const voter = () => (isElected ? VALUE : later(0));
     const { clock, get, asked } = cluster({ [A]: () => later(2_000), [B]: voter, [C]: voter }, 1_000);
@@ -75,7 +75,7 @@ for (const requests of [1, 2, 20]) {
     t.is(asked(A), requests);
   });
 
-  test(`come back, ${requests} waiting: the client obeys servers that become overloaded during an election`, async (t) => {
+  test(`retry-after, ${requests} waiting: the client obeys servers that become overloaded during an election`, async (t) => {
     let waitMs = 0;
     const say = () => later(waitMs);
     const { clock, ask, asked } = cluster({ [A]: say, [B]: say, [C]: say });
@@ -89,7 +89,7 @@ for (const requests of [1, 2, 20]) {
   });
 }
 
-test('come back: what a server said in an earlier outage does not delay a later request', async (t) => {
+test('retry-after: a time from an earlier outage does not delay a later request', async (t) => {
   let leads = false;
   const { clock, get, ask, asked } = cluster(
     { [A]: () => later(2_000), [B]: () => (leads ? VALUE : later(2_000)) },

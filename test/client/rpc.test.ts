@@ -148,7 +148,7 @@ for (const profile of ['coursework', 'default'] as const) {
       servers.handlers.set(B, server);
       t.is(await settled(clock, rpc.init(0, 7_700, 'host')), 0);
       t.is(await settled(clock, rpc.acquire()), 0);
-      // The client asks for the other members in the background.
+      // The client fetches the other members in the background.
       await pass(clock, 1_500);
       servers.handlers.delete(A);
       const appended = settled(clock, rpc.append('file_1', 'x'));
@@ -159,7 +159,7 @@ for (const profile of ['coursework', 'default'] as const) {
   });
 }
 
-test('rpc, coursework: without an answer, the client sends five times, two seconds apart, and then throws', async (t) => {
+test('rpc, coursework: without a response, the client sends five times, two seconds apart, and then throws', async (t) => {
   const { clock, servers, rpc } = connection(lockServer({ append: () => {} }));
   await settled(clock, rpc.init(0, 7_700, 'host'));
   await settled(clock, rpc.acquire());
@@ -168,7 +168,7 @@ test('rpc, coursework: without an answer, the client sends five times, two secon
     instanceOf: UnknownOutcomeError,
   });
   t.is((error as Error).message.includes(`5 attempts, the last to ${A}`), true, (error as Error).message);
-  t.regex((error as Error).message, /^Cannot append to "file_1": no answer/);
+  t.regex((error as Error).message, /^Cannot append to "file_1": no response/);
   t.deepEqual(
     servers.of('append').map(({ at }) => at - started),
     Array.from({ length: COURSEWORK_TRIES }, (_, index) => index * COURSEWORK_RESEND_MS),
@@ -193,7 +193,7 @@ test('rpc, coursework: when its server dies, the client reaches another member w
   );
 });
 
-test('rpc, coursework: the client suspects a restart at the first resend, and resends at once when it finds the restarted server', async (t) => {
+test('rpc, coursework: the client suspects a restart at the first resend, and retransmits at once when it finds the restarted server', async (t) => {
   let isUp = true;
   const append: Handler = (request, reply) => (isUp ? reply(answer(request.sequence)) : undefined);
   const status: Handler = (_request, reply) => reply(statusOf({ node: 'n1', members: [] }));
@@ -214,7 +214,7 @@ test('rpc, coursework: the client suspects a restart at the first resend, and re
 });
 
 for (const profile of ['coursework', 'default'] as const) {
-  test(`rpc, ${profile}: works if only one of several given servers answers`, async (t) => {
+  test(`rpc, ${profile}: works if only one of several given servers responds`, async (t) => {
     const { clock, servers, rpc } = connection(null, profile, [A, B]);
     servers.handlers.set(B, lockServer());
     t.is(await settled(clock, rpc.init(0, 7_700, ['one', 'other'])), 0);
@@ -229,7 +229,7 @@ test('rpc, coursework: without a server, init throws after five tries, and the c
   const error = await t.throwsAsync(settled(clock, rpc.init(0, 7_700, 'host')), {
     instanceOf: UnreachableError,
   });
-  t.regex((error as Error).message, /^Cannot connect: no answer \(5 attempts/);
+  t.regex((error as Error).message, /^Cannot connect: no response \(5 attempts/);
   t.true(servers.closed);
   t.is(clock.timers, 0);
   servers.closed = false;
@@ -242,7 +242,7 @@ test('rpc, coursework: after an ACK the client pauses for one second, and counts
   const { clock, servers, rpc } = connection(
     lockServer({
       acquire: (request, reply) => {
-        // Three silent tries, an ACK, four silent tries, an ACK, then the grant.
+        // Three timeouts, an ACK, four timeouts, an ACK, then the grant.
         if (request.attempt === 4 || request.attempt === 9) {
           acks++;
           reply({ type: 'ack' });
@@ -260,7 +260,7 @@ test('rpc, coursework: after an ACK the client pauses for one second, and counts
   t.deepEqual(gaps, [2_000, 2_000, 2_000, pause, 2_000, 2_000, 2_000, 2_000, pause]);
 });
 
-test('rpc, coursework: if all answers to an acquire were lost, the client releases that extra entry after the next acquire', async (t) => {
+test('rpc, coursework: if all responses to an acquire were lost, the client releases that extra hold after the next acquire', async (t) => {
   let depth = 0;
   const entered = new Set<number>();
   const acquire: Handler = (request, reply) => {
@@ -341,7 +341,7 @@ test('rpc, coursework: after learning that it has lost the lock, the client can 
   await settled(clock, rpc.init(0, 7_700, 'host'));
   await settled(clock, rpc.acquire());
   t.is(await settled(clock, rpc.append('file_1', 'x')), 2);
-  t.regex(rpc.message, /token 5 is no longer the holder of lock "files" \(token 6 is\)/);
+  t.regex(rpc.message, /token 5 is no longer the holder of lock "files" \(the current token is 6\)/);
   t.is(await settled(clock, rpc.release()), 2);
   lost = false;
   t.is(await settled(clock, rpc.acquire()), 0);
@@ -369,7 +369,7 @@ test('rpc, coursework: an idle connection keeps its session alive; if the sessio
   t.is(servers.of('open-session').length, 2);
 });
 
-test('rpc, coursework: the client returns code 5 at once, but queues again by itself when it was passed over', async (t) => {
+test('rpc, coursework: the client returns code 5 at once, but queues again by itself when it was skipped', async (t) => {
   const { clock, servers, rpc } = connection(
     lockServer({
       acquire: (request, reply) =>
@@ -384,10 +384,12 @@ test('rpc, coursework: the client returns code 5 at once, but queues again by it
   t.is(servers.of('append').length, 1);
 });
 
-test('rpc, coursework: without an answer, close still closes the socket, and throws', async (t) => {
+test('rpc, coursework: without a response, close still closes the socket, and throws', async (t) => {
   const { clock, servers, rpc } = connection(lockServer({ 'close-session': () => {} }));
   await settled(clock, rpc.init(0, 7_700, 'host'));
-  await t.throwsAsync(settled(clock, rpc.close()), { message: /^Cannot disconnect: no answer \(5 attempts/ });
+  await t.throwsAsync(settled(clock, rpc.close()), {
+    message: /^Cannot disconnect: no response \(5 attempts/,
+  });
   t.true(servers.closed);
   await pass(clock, 5);
   t.is(clock.timers, 0);

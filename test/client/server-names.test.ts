@@ -8,7 +8,7 @@ test('Client: looks the name up again to find a server that has moved', async (t
   let lookedUp = 0;
   const lookUp = async (): Promise<readonly string[]> => {
     lookedUp += 1;
-    if (lookedUp === 2) throw new Error('the resolver is away');
+    if (lookedUp === 2) throw new Error('the resolver is down');
     return [now];
   };
   const { clock, servers, client } = scene({ [A]: willing() }, { lookUp });

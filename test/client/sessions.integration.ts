@@ -29,7 +29,7 @@ const sequences = (sent: readonly Sent[]): number[] => [
   ...new Set(sent.map(({ request }) => request.sequence)),
 ];
 
-/** The server acknowledges appends, and holds their answers until the test releases them. */
+/** The server acknowledges appends, and holds their responses until the test releases them. */
 function holdingAppends() {
   const held: (() => void)[] = [];
   const append: Handler = (request, reply) => {
@@ -44,7 +44,7 @@ function holdingAppends() {
   return { ...made, held, answerAll };
 }
 
-test('Sessions: at most 32 requests are under way; the others wait for their place', async (t) => {
+test('Sessions: at most 32 requests are in flight; the others are queued', async (t) => {
   const { clock, servers, client, held, answerAll } = holdingAppends();
   const all = Promise.all(Array.from({ length: 40 }, () => client.append('log', 'x')));
   await pass(clock, 10);
@@ -127,7 +127,7 @@ test('Sessions: the largest records fill at most half of the send queue for a se
   await settled(clock, all);
 });
 
-test('Sessions: a request waits for a place beyond its timeout, as long as the requests before it get answers', async (t) => {
+test('Sessions: a request stays queued beyond its timeout, as long as earlier requests get responses', async (t) => {
   const { clock, client, held } = holdingAppends();
   const many = 2 * BUSY_SESSIONS_MAX * SESSION_WINDOW;
   const all = Promise.all(Array.from({ length: many }, () => client.append('log', 'x')));
@@ -140,7 +140,7 @@ test('Sessions: a request waits for a place beyond its timeout, as long as the r
   t.true(clock.now() - startedAt > 1.5 * ANSWER_TIMEOUT_MS);
 });
 
-test('Sessions: when answers stop, requests that wait for a place fail as soon as those that have one', async (t) => {
+test('Sessions: when responses stop, queued requests fail as soon as those in flight', async (t) => {
   const { clock, client, held } = holdingAppends();
   const appends = Array.from({ length: 300 }, () => client.append('log', 'x'));
   const outcomes = Promise.allSettled(appends);
@@ -169,7 +169,7 @@ test('Sessions: a waiting acquire blocks its window, so the client opens another
     bySession.set(request.session, (bySession.get(request.session) ?? 0) + 1);
   }
   t.is(servers.of('open-session').length, 2);
-  // In the first session, the waiting acquire takes one place. Three more are reserved: for the release of "mine", and
+  // In the first session, the waiting acquire takes one sequence number. Three more are reserved: for the release of "mine", and
   // for the cancel and the release of "busy".
   t.is(bySession.get(1), SESSION_WINDOW - 1 - 3);
   await settled(clock, held.release());
@@ -247,7 +247,7 @@ test('Sessions: when a keep-alive shows that an idle session has ended, the next
   t.is(servers.of('append').at(-1)?.request.session, 2);
 });
 
-test('Sessions: the client repeats an unanswered open-session with the same nonce', async (t) => {
+test('Sessions: the client retries an unanswered open-session with the same nonce', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       'open-session': (request, reply) =>
@@ -303,7 +303,7 @@ test('Sessions: when the server refuses an extra session, the requests continue 
   t.is(servers.of('open-session').length, 2);
 });
 
-test('Sessions: a request that finds no place before its timeout fails as certainly not begun', async (t) => {
+test('Sessions: a request that is still queued at its timeout fails with a definite error', async (t) => {
   const { clock, client } = scene(
     { [A]: willing({ append: (_request, reply) => reply({ type: 'ack' }) }) },
     { timeoutMs: 1_000 },
@@ -317,7 +317,7 @@ test('Sessions: a request that finds no place before its timeout fails as certai
   for (const other of await settled(clock, Promise.all(first))) t.false((other as BrambleError).definite);
 });
 
-test('Sessions: close waits for requests under way, but not for ever for its own answer', async (t) => {
+test('Sessions: close waits for requests in flight, but not forever for its own response', async (t) => {
   let late: (() => void) | null = null;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -340,7 +340,7 @@ test('Sessions: close waits for requests under way, but not for ever for its own
   t.is(clock.timers, 0);
 });
 
-test('Sessions: close does not wait out the timeout of requests to servers that are silent', async (t) => {
+test('Sessions: close does not wait out the timeout of requests to servers that are unresponsive', async (t) => {
   for (const isOpen of [true, false]) {
     const { clock, servers, client } = scene({ [A]: willing() }, { timeoutMs: 60_000 });
     if (isOpen) await settled(clock, client.append('log', 'x'));
@@ -354,7 +354,7 @@ test('Sessions: close does not wait out the timeout of requests to servers that 
     t.is(error.definite, !isOpen, 'it may have been appended if it was sent');
     t.regex(
       error.message,
-      isOpen ? /closed before the answer came/ : /the client is closed; nothing was begun/,
+      isOpen ? /closed before the response arrived/ : /the client is closed; the request was not executed/,
     );
     t.is(clock.timers, 0);
   }
@@ -375,10 +375,10 @@ test('Sessions: a client that holds as many locks as it can gets an error that s
   const results = await settled(clock, Promise.allSettled(asked));
   const refused = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
   t.true(refused.length > 0 && refused.length < 100, `${refused.length}`);
-  t.true(refused.every((error) => /as many locks as it can; release some/.test(error.message)));
+  t.true(refused.every((error) => /limit of held and awaited locks; release some/.test(error.message)));
 });
 
-test('Sessions: other requests cannot take the room that a lock reserves for its release', async (t) => {
+test('Sessions: other requests cannot take the capacity that a lock reserves for its release', async (t) => {
   const { clock, servers, client, answerAll } = holdingAppends();
   const lock = await settled(clock, client.lock('a'));
   const all = Promise.all(Array.from({ length: 40 }, () => client.append('log', 'x')));

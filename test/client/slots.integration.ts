@@ -1,4 +1,4 @@
-// Locks that several clients hold at a time, by the library and the command line.
+// Semaphores, through the library and the command line.
 
 import test from 'ava';
 import { connect } from '#core/index.ts';
@@ -24,10 +24,10 @@ test('slots: three of four clients hold the lock, and the fourth gets the first 
   t.true((token as number) > (held[2]?.token as number));
   await client.leases.release(lease);
   await t.throwsAsync(client.lock('pool', { slots: 0 }), { message: /slots is 0/ });
-  await t.throwsAsync(client.lock('pool', { slots, shared: true }), { message: /no mode beside/ });
+  await t.throwsAsync(client.lock('pool', { slots, shared: true }), { message: /cannot be combined/ });
 });
 
-test('bramble lock --slots: a second command runs beside the first, and a third does not', async (t) => {
+test('bramble lock --slots: a second command runs concurrently with the first, and a third does not', async (t) => {
   const args = ['lock', 'jobs', '--slots', '2'];
   const running = [server().start(args), server().start(args)];
   for (const one of running) await one.line(/^\d+$/);

@@ -1,4 +1,4 @@
-// Reading a log over a slow, lossy line in simulated time. The server must not resend data that has arrived.
+// Reading a log over a slow, lossy line in simulated time. The server must not retransmit data that has arrived.
 
 import test from 'ava';
 import { PAGE_BYTES_MAX } from '#core/base/limits.ts';
@@ -11,7 +11,7 @@ const RECORDS = 1_024;
 /** 1 Mbit/s. */
 const BYTES_PER_MS = 125;
 
-/** A server that has one log and answers each request to read it, however often it comes. */
+/** A server with one log that responds to every read request, including duplicates. */
 function reading(options: {
   seed: number;
   loss: number;

@@ -1,4 +1,4 @@
-// Ping and status: the client asks every server, and merges the answers.
+// Ping and status: the client queries every server, and merges the responses.
 
 import test from 'ava';
 import { UnreachableError } from '#core/base/errors.ts';
@@ -34,7 +34,7 @@ const view = (node: string, more: Partial<ServerStatus> = {}): ServerStatus => (
   ...more,
 });
 
-test('ping: lists the servers in the given order, and reports a problem for each silent one', async (t) => {
+test('ping: lists the servers in the given order, and reports a problem for each unresponsive one', async (t) => {
   const { clock, client } = scene(
     { [A]: willing(), [C]: willing() },
     { servers: [A, B, C], timeoutMs: 10_000 },
@@ -50,7 +50,7 @@ test('ping: lists the servers in the given order, and reports a problem for each
     ],
   );
   t.is(typeof pinged[1]?.problem, 'string');
-  // The client does not wait much longer for a silent server than for those that answer.
+  // The client does not wait much longer for an unresponsive server than for those that answer.
   t.true(clock.now() - started < 2_000);
   const { clock: other, client: alone } = scene({}, { servers: [A, B], timeoutMs: 500 });
   await t.throwsAsync(settled(other, alone.ping()), {
@@ -59,7 +59,7 @@ test('ping: lists the servers in the given order, and reports a problem for each
   });
 });
 
-test('ping: lists a server with several addresses once, and does not wait for its silent addresses', async (t) => {
+test('ping: lists a server with several addresses once, and does not wait for its unresponsive addresses', async (t) => {
   const { clock, client } = scene({ [B]: willing() }, { servers: [[A, B]], timeoutMs: 10_000 });
   const started = clock.now();
   const pinged = await settled(clock, client.ping());
@@ -71,7 +71,7 @@ test('ping: lists a server with several addresses once, and does not wait for it
   t.is((await settled(clock, client.kv.put('k', 'v'))).revision, 1);
 });
 
-test('status: reports the newest term and its leader, and marks the members that answered as reachable', async (t) => {
+test('status: reports the newest term and its leader, and marks the members that responded as reachable', async (t) => {
   const { clock, servers, client } = scene(
     {
       [A]: willing({ status: (_request, reply) => reply({ type: 'status', status: view('n1') }) }),
@@ -96,7 +96,7 @@ test('status: reports the newest term and its leader, and marks the members that
   t.is(servers.of('open-session').length, 0);
 });
 
-test('status: with everyMember, the client asks all members although it was given only one address', async (t) => {
+test('status: with everyMember, the client queries all members although it was given only one address', async (t) => {
   const says = (node: string, members: readonly MemberStatus[]) =>
     willing({ status: (_request, reply) => reply({ type: 'status', status: view(node, { members }) }) });
   // What a follower knows of the others.
@@ -118,7 +118,7 @@ test('status: with everyMember, the client asks all members although it was give
   t.true(clock.now() - started < 2_000, 'a silent leader is not waited for');
 });
 
-test('status: the client suspects a slow server that falls silent, even if it had time for only one transmission', async (t) => {
+test('status: the client suspects a slow server that stops responding, even if it had time for only one transmission', async (t) => {
   const clock = new ManualClock();
   const slowly = willing({ ping: (_request, reply) => void clock.after(600, () => reply(pong)) });
   const pong = { type: 'pong', node: 'n2' } as const;
@@ -127,7 +127,7 @@ test('status: the client suspects a slow server that falls silent, even if it ha
   servers.handlers.delete(B);
   servers.suspected.length = 0;
   t.is((await settled(clock, client.ping()))[1]?.node, null);
-  t.true(servers.suspected.includes(B), 'it may have started anew, under another boot');
+  t.true(servers.suspected.includes(B), 'it may have restarted with a new boot id');
 });
 
 test('mergeStatus: takes a member’s state from the member and its address from the others; an unknown leader is null', (t) => {
@@ -142,14 +142,14 @@ test('mergeStatus: takes a member’s state from the member and its address from
   }
   const moved = view('n2', { members: [member('n2', { address: C, commitIndex: 7 })] });
   const whole = mergeStatus([view('n1'), moved].map((status) => ({ address: A, status, problem: null })));
-  t.like(whole.members[1], { commitIndex: 7, address: B }, 'where the cluster looks for it');
+  t.like(whole.members[1], { commitIndex: 7, address: B }, 'the address in the configuration');
   const away = view('n1', { members: [member('n1', { role: 'leader', address: C }), member('n2')] });
   const seen = (...views: ServerStatus[]) =>
     mergeStatus(views.map((status) => ({ address: A, status, problem: null }))).members[0]?.address;
-  t.is(seen(away, view('n2')), A, 'where the others look for their leader');
-  t.is(seen(away), C, 'nobody else is there to say');
+  t.is(seen(away, view('n2')), A, 'the address at which the others reach the leader');
+  t.is(seen(away), C, 'no other server reports an address');
   const behind = [member('n1', { address: B }), member('n3', { appliedIndex: 3 })];
-  t.is(seen(away, view('n3', { members: behind }), view('n2')), A, 'one that was away knows less');
+  t.is(seen(away, view('n3', { members: behind }), view('n2')), A, 'the view of a lagging server is ignored');
   const lost = mergeStatus([
     { address: A, status: null, problem: 'no answer' },
     { address: B, status: view('n2', { leader: null, term: 7 }), problem: null },

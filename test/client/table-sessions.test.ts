@@ -1,5 +1,5 @@
 // Sessions with a table of open requests. One such session is enough, because a waiting acquire blocks no other
-// request. The client takes back requests that their callers have given up.
+// request. The client cancels requests that their callers have abandoned.
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError } from '#core/base/errors.ts';
@@ -46,7 +46,7 @@ test('Sessions: one client holds many locks, and waits for others, in one sessio
   const options = { ttlMs: 3_600_000 };
   for (let number = 0; number < 300; number++) client.lock(`busy${number}`, options).catch(() => {});
   await pass(clock, 20);
-  t.is(servers.of('acquire').length, 300, 'those that wait for their turn make room for others');
+  t.is(servers.of('acquire').length, 300, 'queued acquires free capacity for other requests');
   const asked = Array.from({ length: 600 }, (_, at) => client.lock(`l${at}`, options));
   const locks = await settled(clock, Promise.all(asked));
   t.true(locks.every(({ held }) => held));
@@ -55,7 +55,7 @@ test('Sessions: one client holds many locks, and waits for others, in one sessio
   t.true(Math.max(...slots) < 300 + REQUESTS_UNDER_WAY_MAX);
 });
 
-test('lock: when waitMs is over, the client takes the acquire back by slot and number, even if no server acknowledged it', async (t) => {
+test('lock: when waitMs is over, the client cancels the acquire by slot and number, even if no server acknowledged it', async (t) => {
   let isTakenBack = false;
   const { clock, servers, client } = scene({
     [A]: withTable({
@@ -74,7 +74,7 @@ test('lock: when waitMs is over, the client takes the acquire back by slot and n
   t.deepEqual(takeBack, { type: 'take-back', lock: 'files', owner: 1, ...placeOf(acquire) } as Operation);
 });
 
-test('lock: the client keeps the slot of an unanswered acquire until it can take it back, and then releases any grant', async (t) => {
+test('lock: the client keeps the slot of an unanswered acquire until it can cancel it, and then releases any grant', async (t) => {
   let isSilent = true;
   const whenHeard =
     (handler: Handler): Handler =>
@@ -128,7 +128,7 @@ for (const how of ['stopped', 'asleep'] as const) {
     const sent = servers.of('append').length;
     const appends = Array.from({ length: 20 }, () => client.append('log', 'y'));
     await flush();
-    t.is(servers.of('append').length, sent, 'first a server says whether the session lives');
+    t.is(servers.of('append').length, sent, 'a server must first confirm that the session is alive');
     const offsets = await settled(clock, Promise.all(appends));
     t.true(offsets.every(({ offset }) => offset === 2));
     t.true(
@@ -149,7 +149,7 @@ test('Sessions: if the session survived a pause of the process, the client sends
   t.is(servers.of('open-session').length, 1);
 });
 
-test('lock: the client takes back a refused acquire if an earlier, unanswered attempt may still arrive', async (t) => {
+test('lock: the client cancels a refused acquire if an earlier, unanswered attempt may still arrive', async (t) => {
   const { clock, servers, client } = scene({
     [A]: withTable({
       acquire: ({ attempt }, reply) => void (attempt > 1 && reply(refused(4, 'too-many-grants'))),

@@ -1,4 +1,4 @@
-// Several writes at once, numbers in keys and writes by revision, by the library and the command line.
+// Transactions, counters and conditional writes, through the library and the command line.
 
 import test from 'ava';
 import { connect, type Write } from '#core/index.ts';
@@ -45,22 +45,22 @@ test('client.write: the error names the write that fails, as the caller counts t
   ];
   const error = await t.throwsAsync(one.write(writes));
   t.like(error, { code: 6, reason: 'revision-differs' });
-  t.regex(String(error), /number 2 fails: it has another revision/);
+  t.regex(String(error), /operation 2 fails: it has another revision/);
   t.is(await one.kv.get('fresh'), null);
   await one.write([{ add: 'changed' }], { idempotencyKey: 'taken' });
   const taken = await t.throwsAsync(one.write([{ add: 'fresh' }], { idempotencyKey: 'taken' }));
-  t.notRegex(String(taken), /number 1/, 'it is the whole request that is refused');
+  t.notRegex(String(taken), /operation 1/, 'it is the whole request that is refused');
 });
 
 test('client.write: refuses malformed writes, and says what is wrong', async (t) => {
   const one = await client(t);
   const wrong: [unknown, RegExp][] = [
     [[], /0 writes, not 1 to 128/],
-    [[{ put: 'a' }], /number 1: the value is no text/],
-    [[{ add: 'a', by: 0.5 }], /number 1: 0.5 is no whole number/],
-    [[{ put: 'a', value: '' }, { rename: 'a' }], /number 2: a write is none of/],
+    [[{ put: 'a' }], /operation 1: the value is not a string/],
+    [[{ add: 'a', by: 0.5 }], /operation 1: 0.5 is not an integer/],
+    [[{ put: 'a', value: '' }, { rename: 'a' }], /operation 2: a write must be one of/],
     [[{ append: 'a', data: '' }], /1 to 1048576 bytes, not 0/],
-    ['put', /the writes are no list/],
+    ['put', /writes is not an array/],
     [Array.from({ length: 129 }, () => ({ add: 'a' })), /129 writes/],
   ];
   for (const [writes, message] of wrong) await t.throwsAsync(one.write(writes as never), { message });

@@ -36,7 +36,7 @@ test("AddressBook: a name maps to the resolver's last answer, and is looked up a
   answer = ['10.0.0.2'];
   t.is(await now(), '10.0.0.2:7700');
   answer = null;
-  t.is(await now(), '10.0.0.2:7700', 'a resolver that is away changes nothing');
+  t.is(await now(), '10.0.0.2:7700', 'a resolver outage changes nothing');
   t.is(asked, 5);
   const sent: string[] = [];
   const socket = withNames(

@@ -1,5 +1,5 @@
-// Servers for tests of the client: an Endpoint whose other end is a function per address, on a manual clock. What the
-// client sends is kept; a handler answers, or does not. Every message takes `latencyMs` each way.
+// Fake servers for client tests: an Endpoint with one handler per address, on a manual clock. It records what the
+// client sends, and a handler may or may not respond. Every message takes `latencyMs` each way.
 
 import { hex } from '#core/base/bytes.ts';
 import type { Code, Reason } from '#core/base/codes.ts';
@@ -48,7 +48,7 @@ export class FakeServers implements Endpoint {
   /** When set, messages of this size and more are delivered only when the test calls the kept callbacks. */
   slowFromBytes = Number.POSITIVE_INFINITY;
   readonly slow: (() => void)[] = [];
-  /** Tells the client that a suspected server has answered. */
+  /** Notifies the client that a suspected server has completed a handshake. */
   found: OnFound = () => {};
   #handler: (from: Remote, message: Uint8Array) => void = () => {};
 
@@ -58,7 +58,7 @@ export class FakeServers implements Endpoint {
 
   send(to: Address, message: Uint8Array, onOver?: OnOver): boolean {
     const decoded = decodeRequest(message);
-    if (!decoded.ok) throw new Error(`the client sent what does not decode: ${decoded.problem}`);
+    if (!decoded.ok) throw new Error(`the client sent a malformed message: ${decoded.problem}`);
     const sent = { at: this.clock.now(), to, request: decoded.value };
     this.sent.push(sent);
     if (message.length >= this.slowFromBytes) this.slow.push(() => onOver?.(true));
@@ -87,7 +87,7 @@ export class FakeServers implements Endpoint {
   }
 
   readonly #heard = new Set<Address>();
-  /** When a part of a large answer came last; null: none is on its way. */
+  /** When the last fragment of a large response arrived; null if none is arriving. */
   progressAt: number | null = null;
 
   complaint(): null {
@@ -123,7 +123,7 @@ export class FakeServers implements Endpoint {
     this.closed = true;
   }
 
-  /** What was sent of one type: of a request's body, or of an operation. */
+  /** The sent requests with this body type or operation type. */
   of(type: RequestBody['type'] | Operation['type']): Sent[] {
     return this.sent.filter(({ request: { body } }) => typeOf(body) === type || body.type === type);
   }
@@ -139,7 +139,7 @@ export const answer = (value = 0, ttlMs = 0, grantAttempt = 1): ResponseBody => 
   grantAttempt,
 });
 
-/** A stored answer that refuses the operation. */
+/** A state machine result that refuses the operation. */
 export const noAnswer = (code: Code, reason: Reason, value = 0): ResponseBody => ({
   type: 'answer',
   answer: { code, reason, value, ttlMs: 0 },
@@ -153,7 +153,7 @@ export const refused = (code: Code, reason: Reason, leader = ''): ResponseBody =
   leader,
 });
 
-/** A server that says yes to everything: sessions from 1, tokens from 5, offsets and revisions from 1. */
+/** A server that accepts every request: sessions from 1, tokens from 5, offsets and revisions from 1. */
 export function willing(overrides: Partial<Record<string, Handler>> = {}): Handler {
   let sessions = 0;
   let tokens = 4;
@@ -182,11 +182,11 @@ export function willing(overrides: Partial<Record<string, Handler>> = {}): Handl
         return reply(answer(body.operation.type === 'release' ? 0 : ++others));
       case 'read-log':
         return reply({ type: 'records', from: body.from, count: body.from, records: [] });
-      // Long-lived clients ask for the members. They cope without an answer.
+      // Long-lived clients request the members, and tolerate a missing response.
       case 'status':
         return;
       default:
-        throw new Error(`the willing server was not told what to do with ${body.type}`);
+        throw new Error(`the fake server has no handler for ${body.type}`);
     }
   };
 }
@@ -197,7 +197,7 @@ export interface Scene {
   readonly client: Client;
 }
 
-/** A client of those servers at A, B and C that are given a handler. It asks the first one first. */
+/** A client of those servers at A, B and C that have a handler, tried in that order. */
 export function scene(
   handlers: Partial<Record<Address, Handler>>,
   given: Partial<Omit<ClientOptions, 'endpoint' | 'clock'>> & { readonly clock?: ManualClock } = {},
@@ -240,7 +240,7 @@ export async function settled<T>(clock: ManualClock, promise: Promise<T>, within
   promise.then(mark, mark);
   await flush();
   for (let passed = 0; !done; passed++) {
-    if (passed > withinMs) throw new Error(`nothing came of it within ${withinMs} ms`);
+    if (passed > withinMs) throw new Error(`the promise did not settle within ${withinMs} ms`);
     clock.advance(1);
     await flush();
   }

@@ -1,4 +1,4 @@
-// A clock that stands still until a test moves it. Its order is deterministic: `soon` callbacks run before time passes,
+// A clock that advances only when a test moves it. Its order is deterministic: `soon` callbacks run before time passes,
 // and timers run by their due times. Timers that are due together run in the order in which they were set.
 
 import type { Clock, Timer } from '#core/base/ports.ts';
@@ -57,7 +57,7 @@ export class ManualClock implements Clock {
     this.settle();
   }
 
-  /** Lets time pass while the process stands still: what came due meanwhile runs at the next `advance`. */
+  /** Simulates a process pause: timers that become due run at the next `advance`. */
   skip(ms: number): void {
     this.#now += ms;
   }

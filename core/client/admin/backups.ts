@@ -1,10 +1,8 @@
-/**
- * Reads the cluster's state at one moment, and the records that belong to it. `bramble backup` writes both to files.
- */
+/** Reads a point-in-time snapshot of the cluster's state and its records. `bramble backup` writes both to files. */
 
 import type { Reader } from '../request/reader.ts';
 
-const ABOUT = { action: 'Cannot copy the state' };
+const ABOUT = { action: 'Cannot back up the state' };
 
 /** Reads the state, part by part. Returns the payload of a snapshot (wire/peer-codec.ts). */
 export async function readState(reader: Reader): Promise<Uint8Array> {
@@ -24,7 +22,7 @@ export async function readRecords(
   index: number,
   { id, from }: { readonly id: number; readonly from: number },
 ): Promise<readonly Uint8Array[]> {
-  const about = { action: `Cannot copy the records of log ${id} from ${from}` };
+  const about = { action: `Cannot back up the records of log ${id} from ${from}` };
   const answer = await reader.ask(about, { type: 'backup-records', index, log: id, from }, 'records');
   return answer.records;
 }

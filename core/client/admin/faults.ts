@@ -1,7 +1,6 @@
 /**
- * Faults that one server inflicts on itself, for experiments. The client always asks the first server that it was
- * given, whether that leads or not. The server must have been started with --allow-fault-injection. Each fault ends by
- * itself.
+ * Injects faults into one server, for chaos experiments. Requests always go to the first seed server, whether or not it
+ * is the leader. The server must run with --allow-fault-injection. Each fault expires by itself.
  */
 
 import { UsageError } from '../../base/errors.ts';
@@ -12,7 +11,7 @@ import {
   type StandingFault,
 } from '../../base/faults.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
-import { checkOffset } from '../arguments.ts';
+import { checkOffset } from '../options/arguments.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { failure, readFailure } from '../request/outcome.ts';
@@ -20,9 +19,10 @@ import { failure, readFailure } from '../request/outcome.ts';
 type FaultBody = Extract<RequestBody, { type: 'fault-add' | 'fault-clear' | 'fault-list' }>;
 
 function checkId(id: string, action: string): void {
-  if (typeof id !== 'string') throw new UsageError(`${action}: its id is ${id}, not text`);
+  if (typeof id !== 'string') throw new UsageError(`${action}: its id is ${id}, not a string`);
 }
 
+/** Fault injection in the first seed server, available as `client.faults`. */
 export class ServerFaults {
   readonly #channel: Channel;
   readonly #timeoutMs: number;
@@ -33,29 +33,29 @@ export class ServerFaults {
   }
 
   /**
-   * Starts a fault for `ttlMs` milliseconds, or prolongs the fault that has this id. Resolves to all faults that are
-   * then in force.
+   * Injects a fault for `ttlMs` milliseconds, or extends the fault with this id. Resolves to all active faults.
    *
-   * @throws RefusedError code 4, with reason faults-not-allowed or with what is wrong with the fault
+   * @throws RefusedError code 4 with reason faults-not-allowed, or if the fault is invalid
    */
   async add(id: string, ttlMs: number, fault: ServerFault): Promise<readonly StandingFault[]> {
     const action = `Cannot inject ${fault?.kind}`;
     const { kind, direction, peer } = fault ?? {};
     const isKnown = SERVER_FAULT_KINDS.includes(kind) && FAULT_DIRECTIONS.includes(direction);
     if (!isKnown || (peer !== null && typeof peer !== 'string')) {
-      throw new UsageError(`${action}: its kind, direction or peer (null: all) is none`);
+      throw new UsageError(`${action}: its kind, direction or peer (null: all) is invalid`);
     }
     checkId(id, action);
     checkOffset(ttlMs, 'ttlMs', action);
     return this.#ask({ type: 'fault-add', id, ttlMs, fault }, action);
   }
 
-  /** Ends the fault with this id, or all faults if `id` is ''. Resolves to the faults that are still in force. */
+  /** Clears the fault with this id, or all faults if `id` is ''. Resolves to the remaining active faults. */
   async clear(id = ''): Promise<readonly StandingFault[]> {
     checkId(id, 'Cannot end a fault');
     return this.#ask({ type: 'fault-clear', id }, 'Cannot end a fault');
   }
 
+  /** Lists the active faults. */
   list(): Promise<readonly StandingFault[]> {
     return this.#ask({ type: 'fault-list' }, 'Cannot list the faults');
   }
@@ -65,8 +65,7 @@ export class ServerFaults {
     const timeoutMs = this.#timeoutMs;
     const pace = adaptivePace(entropy);
     const outcome = await this.#channel.start({ body, pinned: tracker.first, pace, timeoutMs }).outcome;
-    // The server may only have been starting, and have taken the last attempt after all. So the outcome of a change is
-    // unknown.
+    // The server may have been starting, and may have executed the last attempt. So the outcome of a change is unknown.
     if (outcome.type !== 'response' && outcome.type !== 'refused' && body.type !== 'fault-list')
       throw failure({ action }, outcome, timeoutMs);
     if (outcome.type !== 'response') throw readFailure({ action }, outcome, timeoutMs);

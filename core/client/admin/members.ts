@@ -1,7 +1,4 @@
-/**
- * Changes the cluster's members and its leader. Every call may be repeated: a change that has already happened is not
- * made again.
- */
+/** Membership changes and leadership transfer. Every call is idempotent. */
 
 import { canonicalAddress } from '../../base/addresses.ts';
 import { CODES } from '../../base/codes.ts';
@@ -22,7 +19,7 @@ import { type About, failure, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { findLeader } from './status.ts';
 
-/** Asks only the server at `pinned`, and waits for its answer for `timeoutMs` milliseconds. */
+/** Sends the request only to `pinned`, with its own timeout. */
 interface Only {
   readonly pinned?: Address;
   readonly timeoutMs?: number;
@@ -30,9 +27,10 @@ interface Only {
 
 function checkNode(node: string, action: string): void {
   if (typeof node === 'string' && NODE_ID_PATTERN.test(node)) return;
-  throw new UsageError(`${action}: a server's name is 1 to 32 of a-z, 0-9 and -`, 'bad-name');
+  throw new UsageError(`${action}: a server's name is 1 to 32 characters of a-z, 0-9 and -`, 'bad-name');
 }
 
+/** Cluster administration, available as `client.members`. Every call is safe to retry. */
 export class Members {
   readonly #channel: Channel;
   readonly #sessions: Sessions;
@@ -45,11 +43,12 @@ export class Members {
   }
 
   /**
-   * Adds a server that was started with --join and asks to be let in. It first receives the log as a learner, and then
-   * becomes a voter by itself. Resolves when the cluster has agreed to the change. If `address` is '', the cluster uses
-   * the address that the server reports.
+   * Adds a server that was started with --join. It catches up as a learner and is then promoted to a voter
+   * automatically. Resolves when the change is committed. If `address` is '', the cluster uses the address that the
+   * server reports.
    *
-   * @throws RefusedError code 5 with reason server-not-heard if no server of this name asks within the client's timeout
+   * @throws RefusedError code 5 with reason server-not-heard if no server of this name requests to join within the
+   * client's timeout
    */
   async add(node: string, address = ''): Promise<void> {
     const action = `Cannot add ${node}`;
@@ -63,8 +62,8 @@ export class Members {
   /**
    * Removes a server from the cluster.
    *
-   * @throws RefusedError code 4 with reason last-voter, or code 5 with reason too-few-left: the others could not go on
-   *   without it
+   * @throws RefusedError code 4 with reason last-voter, or code 5 with reason too-few-left if the cluster would lose
+   * its quorum
    */
   async remove(node: string): Promise<void> {
     const action = `Cannot remove ${node}`;
@@ -73,13 +72,13 @@ export class Members {
   }
 
   /**
-   * Hands the leadership to the voter `node`; if that is '', the leader chooses one. Resolves when the old leader no
-   * longer leads.
+   * Transfers leadership to the voter `node`, or to one that the leader chooses if `node` is ''. Resolves when the old
+   * leader has stepped down.
    *
    * @throws RefusedError code 1 (no such voter) or 5 (no other server took over)
    */
   async transferLeader(node = ''): Promise<void> {
-    const action = `Cannot hand the leadership over${node === '' ? '' : ` to ${node}`}`;
+    const action = `Cannot transfer leadership${node === '' ? '' : ` to ${node}`}`;
     if (node !== '') checkNode(node, action);
     else if (!(await this.#isNumbered({ action })))
       return keepingDoubt((doubt) => this.#relieve({ action }, doubt));
@@ -87,11 +86,11 @@ export class Members {
   }
 
   /**
-   * Asks the leader to hand over to a server of its choice, where changes have no numbers.
+   * Transfers leadership to any voter, in a cluster that does not deduplicate changes.
    *
-   * The client asks only the leader that it found first, however often. If it asked n1 and then repeated the request to
-   * the new leader n2, n2 would take it for a new request and hand over once more, perhaps back to n1. If n1 is silent
-   * and another server leads by now, the change has happened.
+   * All retries go to the leader found first. If the client retried n1's request at the new leader n2, n2 would
+   * transfer leadership again, perhaps back to n1. If n1 is unresponsive and another server is now the leader, the
+   * transfer is done.
    */
   async #relieve(about: About, doubt: Doubt): Promise<void> {
     const { clock } = this.#channel;
@@ -112,7 +111,7 @@ export class Members {
         const reason = error instanceof RefusedError ? error.reason : null;
         if (reason === 'not-leader') return;
         const isSilent = error instanceof UnknownOutcomeError || error instanceof UnreachableError;
-        // The leader may have been elected just now, and not serve yet.
+        // The leader may have just been elected and not be serving yet.
         const isBetween = reason === 'no-leader' || reason === 'shutting-down';
         if (!(isSilent || isBetween) || clock.now() >= until) throw error;
       }
@@ -121,8 +120,8 @@ export class Members {
   }
 
   /**
-   * Raises the cluster version to the highest that every member supports. After that no server with an older program
-   * can take part.
+   * Raises the cluster version to the highest that every member supports. After that, servers of older releases
+   * cannot join.
    *
    * @throws RefusedError code 5 with reason version-not-supported if a member does not support a higher version
    */
@@ -135,8 +134,8 @@ export class Members {
   }
 
   /**
-   * Makes a change. If the server to add is not heard yet, or another change is under way, the client tries again until
-   * its timeout is over.
+   * Requests a change. While the joining server has not been seen or another change is in progress, retries until the
+   * timeout.
    */
   async #retry(body: ClusterChange, about: About, doubt: Doubt, only: Only = {}): Promise<void> {
     const { clock } = this.#channel;
@@ -153,18 +152,18 @@ export class Members {
     }
   }
 
-  /** Waits for about `ms` milliseconds: between half and one and a half times as long. */
+  /** Sleeps for `ms` milliseconds with ±50% jitter. */
   #pause(ms: number): Promise<void> {
     const { clock, entropy } = this.#channel;
     return new Promise((resolve) => clock.after(ms * (0.5 + entropy.fraction()), resolve));
   }
 
-  /** True if changes are numbered. A copy of the request that comes late, or is sent once more, then does nothing. */
+  /** True if changes have sequence numbers, so that the servers ignore late or duplicate requests. */
   async #isNumbered(about: About): Promise<boolean> {
     try {
       return await this.#sessions.hasTable(about);
     } catch (error) {
-      // There is no room for a session. The change is sent without a number, since it may be what makes room.
+      // No session is available. Send the change without a sequence number, because it may be what frees capacity.
       if (error instanceof RefusedError) return false;
       throw error;
     }
@@ -174,9 +173,9 @@ export class Members {
     if (only.pinned !== undefined || !(await this.#isNumbered(about)))
       return this.#askOnce(change, about, doubt, only);
     const { code, reason } = await this.#sessions.perform(about, { type: 'administer', change });
-    // Another leader began this change, and this one does not know its outcome.
+    // A previous leader started this change, and the current one does not know its outcome.
     doubt.isRaised ||= code === CODES.inProgress;
-    // The leader has begun to hand over, so it no longer leads.
+    // The old leader had started the transfer, so it has stepped down.
     const isOver = code === CODES.inProgress && change.type === 'transfer-leader' && change.node === '';
     if (code !== CODES.done && !isOver) throw refusal(about, code, reason);
   }
@@ -186,7 +185,7 @@ export class Members {
     const { timeoutMs = this.#timeoutMs } = only;
     const outcome = await this.#channel.start({ body, pace, ...only, timeoutMs }).outcome;
     if (outcome.type === 'response') return;
-    doubt.isRaised ||= outcome.inDoubt;
+    doubt.isRaised ||= outcome.isIndefinite;
     // A refusal keeps its reason, which decides whether the caller retries.
     if (outcome.type === 'refused') throw refusal(about, outcome.code, outcome.reason);
     throw failure(about, outcome, timeoutMs);

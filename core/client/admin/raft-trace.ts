@@ -1,19 +1,19 @@
-/** Fetches what a server has noted of its part in Raft. */
+/** Fetches a server's Raft trace. */
 import { assert } from '../../base/assert.ts';
 import type { RaftNotes } from '../../wire/raft-trace.ts';
-import { checkOffset } from '../arguments.ts';
+import { checkOffset } from '../options/arguments.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { readFailure } from '../request/outcome.ts';
 
 export async function fetchRaftNotes(channel: Channel, timeoutMs: number, since: number): Promise<RaftNotes> {
-  const action = 'Cannot fetch the notes of Raft';
+  const action = 'Cannot fetch the Raft trace';
   checkOffset(since, 'since', action);
   const { entropy, tracker } = channel;
   const body = { type: 'raft-notes', since } as const;
   const outcome = await channel.start({ body, pinned: tracker.first, pace: adaptivePace(entropy), timeoutMs })
     .outcome;
   if (outcome.type !== 'response') throw readFailure({ action }, outcome, timeoutMs);
-  assert(outcome.body.type === 'raft-notes', 'the channel hands on only the answer that fits the request');
+  assert(outcome.body.type === 'raft-notes', 'the response type does not match the request');
   return outcome.body.page;
 }

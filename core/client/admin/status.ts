@@ -1,4 +1,4 @@
-/** Asks each server about itself, and combines the answers into one view of the cluster. */
+/** Queries each server's status, and merges the responses into one view of the cluster. */
 
 import { UnreachableError, UsageError } from '../../base/errors.ts';
 import { STATUS_GRACE_MS } from '../../base/limits.ts';
@@ -6,25 +6,32 @@ import type { Timer } from '../../base/ports.ts';
 import type { Address } from '../../transport/interface.ts';
 import type { MemberStatus, RequestBody, ResponseBody, ServerStatus } from '../../wire/client-messages.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
+import type { StatusOptions } from '../options/types.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
-import { type About, hintOf, inWords, readFailure } from '../request/outcome.ts';
-import { TRANSIENT } from '../request/response-types.ts';
+import { type About, connectivityHint, inWords, readFailure } from '../request/outcome.ts';
+import { NO_LEADER_REASONS } from '../request/retry-policy.ts';
 
-/** One server's answer to a ping. */
+/** The result of pinging one server. */
 export interface Pinged {
+  /** The server's IP address and port. */
   readonly address: Address;
-  /** The server's name; null if it did not answer, and `problem` then says why. */
+  /** The server's name; null if it did not respond. */
   readonly node: string | null;
-  /** Milliseconds from sending the attempt that was answered to its answer. */
+  /** The round-trip time in milliseconds; null if the server did not respond. */
   readonly roundTripMs: number | null;
+  /** Why the ping failed; null if it succeeded. */
   readonly problem: string | null;
 }
 
+/** The result of requesting one server's status. */
 export interface ServerView {
+  /** The server's IP address and port. */
   readonly address: Address;
+  /** The server's status; null if the request failed. */
   readonly status: ServerStatus | null;
+  /** Why the request failed; null if it succeeded. */
   readonly problem: string | null;
 }
 
@@ -32,23 +39,19 @@ export interface ServerView {
 export interface ClusterStatus {
   /** The name of the leader in the newest term that a server knows of; null if none is known in that term. */
   readonly leader: string | null;
+  /** The highest Raft term that a server reported. */
   readonly term: number;
+  /** The cluster's name. */
   readonly cluster: string;
+  /** The cluster's unique id. */
   readonly clusterId: string;
   /**
-   * The members as the leader knows them, or else as a server with the newest term does. `reachable`: the member
-   * answered this client, or hears the leader.
+   * The members according to the leader, or else to a server with the highest term. A member is `reachable` if it
+   * responded to this client or is in contact with the leader.
    */
   readonly members: readonly MemberStatus[];
+  /** The response of each server that was queried. */
   readonly servers: readonly ServerView[];
-}
-
-export interface StatusOptions {
-  /**
-   * True: the client also asks the members that the given servers know of. One server's address is then enough to see
-   * all.
-   */
-  readonly everyMember?: boolean | undefined;
 }
 
 interface Question {
@@ -66,18 +69,19 @@ interface Answer {
   readonly problem: string | null;
 }
 
-const silence = (timeoutMs: number): string => `no answer within ${timeoutMs} ms`;
+const silence = (timeoutMs: number): string => `no response within ${timeoutMs} ms`;
 
 function problemOf(about: About, outcome: Exclude<Outcome, { type: 'response' }>, timeoutMs: number): string {
-  if (outcome.type === 'withdrawn') return 'no answer';
-  if (outcome.type === 'silent' && outcome.refusal === null) return silence(timeoutMs);
-  if (outcome.type === 'refused' && TRANSIENT.includes(outcome.reason)) return inWords(outcome.reason, about);
+  if (outcome.type === 'withdrawn') return 'no response';
+  if (outcome.type === 'timed-out' && outcome.refusal === null) return silence(timeoutMs);
+  if (outcome.type === 'refused' && NO_LEADER_REASONS.includes(outcome.reason))
+    return inWords(outcome.reason, about);
   return readFailure(about, outcome, timeoutMs).message;
 }
 
 /**
- * One server has several addresses: returns the exchange with the address that answered, and its outcome. If none
- * answered, returns one that was refused, because a refusal says more than silence.
+ * For a server with several addresses, returns the exchange that got a response, and its outcome. Failing that, prefers
+ * a refusal, which is more informative than a timeout.
  */
 async function firstAnswer(exchanges: readonly Exchange[]): Promise<readonly [Exchange, Outcome]> {
   const ends = await Promise.all(
@@ -91,7 +95,7 @@ async function firstAnswer(exchanges: readonly Exchange[]): Promise<readonly [Ex
   return best[0] ?? best[1] ?? (ends[0] as (typeof ends)[0]);
 }
 
-/** Asks each server. After the first answer, the others have STATUS_GRACE_MS left. */
+/** Queries each server. After the first response, the others have STATUS_GRACE_MS left. */
 async function askEach(
   channel: Channel,
   { about, body, servers, timeoutMs }: Question,
@@ -111,15 +115,14 @@ async function askEach(
       answers[index] = { address, body: outcome.body, roundTripMs, problem: null };
       grace ??= clock.after(STATUS_GRACE_MS, () => {
         for (const slow of exchanges.flat()) {
-          // The server may have restarted. A caller that asks often, but only for a moment each time, would otherwise
-          // never find out.
+          // The server may have restarted. A caller that polls with short deadlines would otherwise never detect that.
           if (!slow.settled) channel.endpoint.suspect(slow.server);
           slow.withdraw();
         }
       });
     } else {
       const problem = problemOf(about, outcome, timeoutMs);
-      if (outcome.type === 'silent') channel.tracker.onVain();
+      if (outcome.type === 'timed-out') channel.tracker.onAllTimedOut();
       answers[index] = { address, body: null, roundTripMs: null, problem };
     }
   });
@@ -128,7 +131,7 @@ async function askEach(
   return answers;
 }
 
-/** Says of each server why it did not answer; of several with the same reason once. */
+/** Explains why each server failed, grouping the servers by reason. */
 function whyNone(channel: Channel, { servers, timeoutMs }: Question, answers: readonly Answer[]): string {
   const reasons = new Map<string, Address[]>();
   for (const { address, problem } of answers) {
@@ -139,14 +142,14 @@ function whyNone(channel: Channel, { servers, timeoutMs }: Question, answers: re
   const [[reason] = ['']] = reasons;
   if (reasons.size > 1) {
     const each = Array.from(reasons, ([why, addresses]) => `${addresses.join(', ')}: ${why}`);
-    return `none of the servers answered. ${each.join('. ')}`;
+    return `none of the servers responded. ${each.join('. ')}`;
   }
   const all = servers.flat();
-  const hint = reason === silence(timeoutMs) ? hintOf(channel.endpoint, all) : '';
-  return `none of the servers (${all.join(', ')}) answered: ${reason}${hint}`;
+  const hint = reason === silence(timeoutMs) ? connectivityHint(channel.endpoint, all) : '';
+  return `none of the servers (${all.join(', ')}) responded: ${reason}${hint}`;
 }
 
-/** The same as `askEach`, but throws UnreachableError if no server has answered. */
+/** Like `queryEach`, but throws UnreachableError if no server responded. */
 async function askAll(channel: Channel, question: Question): Promise<readonly Answer[]> {
   const answers = await askEach(channel, question);
   if (answers.every((answer) => answer.body === null)) {
@@ -180,7 +183,7 @@ export async function statusOfAll(
   const views = (await askAll(channel, { ...question, servers, timeoutMs })).map(viewOf);
   const status = mergeStatus(views);
   if (!everyMember) return status;
-  // A member may have answered at another address than the one by which the cluster knows it.
+  // A member may have responded at a different address than the one in the cluster's configuration.
   const met = new Set(views.flatMap((view) => [view.address, view.status?.node]));
   const others = status.members.filter(({ id, address }) => !met.has(id) && !met.has(address));
   if (others.length === 0) return status;
@@ -211,15 +214,15 @@ function viewOf({ address, body, problem }: Answer): ServerView {
 }
 
 /**
- * If the caller gave servers of two clusters by mistake, keeps the cluster of the first server that answered. The
- * servers of the other cluster are shown with a problem instead of their status.
+ * If the seed servers belong to two clusters, keeps the cluster of the first one that responded. The other cluster's
+ * servers get a problem instead of a status.
  */
 function ofOneCluster(servers: readonly ServerView[]): readonly ServerView[] {
   const first = servers.find(({ status }) => status !== null && status.clusterId !== '')?.status;
   return servers.map((server) => {
     const { clusterId = '', cluster } = server.status ?? {};
     if (clusterId === '' || clusterId === first?.clusterId) return server;
-    const problem = `this server is of another cluster, ${cluster} (${clusterId}); give the servers of one`;
+    const problem = `this server belongs to a different cluster, ${cluster} (${clusterId}); list only the servers of one cluster`;
     return { ...server, status: null, problem };
   });
 }
@@ -238,8 +241,8 @@ export function mergeStatus(given: readonly ServerView[]): ClusterStatus {
   const asked = new Set(servers.map((server) => server.address));
   const members = newest.members.map((member): MemberStatus => {
     const mine = own.get(member.id)?.members.find((one) => one.id === member.id);
-    // A member that answered knows its own role and indexes best. But it reports the address at which it listens, not
-    // the one at which the cluster looks for it.
+    // A member that responded knows its own role and indexes best. But it reports its listen address, not its
+    // advertised address.
     const address = member.id === newest.node ? addressForOthers(newest, views) : member.address;
     if (mine !== undefined) return { ...mine, address, reachable: true };
     return { ...member, reachable: member.reachable && !asked.has(member.address) };
@@ -249,14 +252,13 @@ export function mergeStatus(given: readonly ServerView[]): ClusterStatus {
 }
 
 /**
- * The address at which the other servers look for the server that gave the view `of`. If none of them has answered, the
- * address that the server itself reports.
+ * The address at which the other servers reach `server`. If none of them responded, the address that it reports itself.
  */
 function addressForOthers(of: ServerStatus, views: readonly ServerStatus[]): Address {
   const entry = (view: ServerStatus): MemberStatus | undefined =>
     view.members.find(({ id }) => id === of.node);
-  // A server that was away may not have heard of a new address yet. So only views of the same term count, and the one
-  // that has applied most comes first.
+  // A server that was down may not know of a new address yet. So use only views of the same term, preferring the
+  // highest applied index.
   const current = views.filter(({ node, term }) => node !== of.node && term === of.term);
   const applied = (view: ServerStatus): number =>
     view.members.find(({ id }) => id === view.node)?.appliedIndex ?? 0;

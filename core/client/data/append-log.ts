@@ -1,4 +1,4 @@
-/** Append-only logs: appends records under a fence, reads them, and follows a log as it grows. */
+/** Append-only logs: fenced appends, reads, tailing, and log management. */
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnreachableError, UsageError } from '../../base/errors.ts';
@@ -10,92 +10,43 @@ import {
   READ_RECORDS_DEFAULT,
 } from '../../base/limits.ts';
 import type { Keep, LogInfo } from '../../state-machine/commands.ts';
-import { checkFunction, checkName, checkOffset, checkSignal, recordOf, shown } from '../arguments.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
+import { checkFunction, checkName, checkOffset, checkSignal, recordOf, shown } from '../options/arguments.ts';
+import type {
+  CreateLogOptions,
+  KeepOptions,
+  ListOptions,
+  OnceOptions,
+  ReadOptions,
+  TailOptions,
+  WriteOptions,
+} from '../options/types.ts';
 import { refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Sessions } from '../session/sessions.ts';
-import { leavable } from './cancellable-iterator.ts';
-import { checkWriteOptions, performFenced, type WriteOptions } from './fence.ts';
-import { type OnceOptions, once } from './idempotent-writes.ts';
+import { cancellableIterator } from './cancellable-iterator.ts';
+import { checkWriteOptions, performFenced } from './fence.ts';
+import { once } from './idempotent-writes.ts';
 import { listing } from './listing.ts';
-import { type From, LogPages } from './log-pages.ts';
+import { LogPages } from './log-pages.ts';
 import type { LogRecord } from './log-record.ts';
 
-export interface ReadOptions {
-  /** The first offset to read, or a `cursor`. By default the client reads from the first record that is kept. */
-  readonly from?: From | undefined;
-  /** In place of `from`: reads this many of the last records. */
-  readonly last?: number | undefined;
-  /** The largest number of records to return; 4,096 by default. */
-  readonly limit?: number | undefined;
-  /** True: any server may answer, with what it has applied so far. */
-  readonly stale?: boolean | undefined;
-}
-
-export interface ListOptions {
-  /** True: any server may answer, with what it has applied so far. */
-  readonly stale?: boolean | undefined;
-}
-
+/** The result of `client.read`. */
 export interface ReadResult {
+  /** The records, in offset order. */
   readonly records: readonly LogRecord[];
-  /** The offset after the last record read. Pass it as `from` to go on. */
+  /** The offset after the last record read. Pass it as `from` to continue. */
   readonly next: number;
-  /**
-   * The same place as `next`, but in this very log. If another log has the same name by then, reading on is refused.
-   */
+  /** Like `next`, but also identifies the log. A read from it fails if the log was deleted and recreated. */
   readonly cursor: string;
   /** The log's next offset at the time of the last read. */
   readonly count: number;
 }
 
-export interface TailOptions {
-  /** The first offset to read, or a `cursor`. By default the client reads from the first record that is kept. */
-  readonly from?: From | undefined;
-  /** In place of `from`: begins with this many of the last records. With 0 and `follow`, yields only records to come. */
-  readonly last?: number | undefined;
-  /** True: any server may answer, with what it has applied so far. */
-  readonly stale?: boolean | undefined;
-  /** Ends the iteration, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-  /**
-   * True: at the end of the log, the iteration waits for more records, for as long as the caller reads. By default it
-   * ends there.
-   */
-  readonly follow?: boolean | undefined;
-  /**
-   * For `follow`: called when no server answers within the timeout, once in each outage. The iteration goes on when a
-   * server answers again. Without this callback, or if no server has ever answered, the iteration rejects with the
-   * UnreachableError.
-   */
-  readonly onOutage?: ((error: UnreachableError) => void) | undefined;
-}
-
-export interface KeepOptions {
-  /**
-   * The log has at most so many bytes of records, but for a second after a burst. When it has more, its older half goes.
-   * The newest record always stays.
-   */
-  readonly bytes?: number | undefined;
-  /**
-   * Records go when they are older than this, in milliseconds, and at the latest when they are a quarter older. The age
-   * counts the time in which the cluster has a leader: a record does not age while all servers are off.
-   */
-  readonly ageMs?: number | undefined;
-}
-
-/** A log, and how much it keeps. */
+/** A log and its retention policy. */
 export interface ListedLog extends LogInfo {
-  /** Absent if the log keeps everything, or if the server is too old to tell. */
+  /** Absent if the log retains everything, or if the server is too old to report it. */
   readonly keep?: KeepOptions;
-}
-
-export interface CreateLogOptions extends OnceOptions {
-  /** How much the log keeps; by default everything. */
-  readonly keep?: KeepOptions | undefined;
-  /** The name of a lock. The log then takes appends only under that lock's current exclusive token. */
-  readonly guard?: string | undefined;
 }
 
 const LIST = { action: 'Cannot list the logs' };
@@ -154,11 +105,11 @@ export class AppendLogs {
     const action = `Cannot read "${log}"`;
     checkOffset(last, 'last', action);
     if (from === undefined) return LogPages.fromLast(this.#reader, log, last, options);
-    throw new UsageError(`${action}: the options have both from and last; give one of them`);
+    throw new UsageError(`${action}: from and last cannot be combined`);
   }
 
   tail(log: string, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
-    return leavable(options?.signal, (signal) => this.#tail(log, options, signal));
+    return cancellableIterator(options?.signal, (signal) => this.#tail(log, options, signal));
   }
 
   async *#tail(
@@ -176,8 +127,8 @@ export class AppendLogs {
     let isHeard = options.last !== undefined;
     let isOut = false;
     for (;;) {
-      // With `onOutage` the iteration outlasts silence. But the address or the key may be wrong, so the first request
-      // does not wait for news.
+      // With `onOutage` the iteration survives outages. But the address or the key may be wrong, so the first request
+      // is not a long poll.
       const waitMs = follow && (isHeard || onOutage === undefined) ? PARK_MS_DEFAULT : 0;
       let records: LogRecord[];
       try {
@@ -199,7 +150,7 @@ export class AppendLogs {
     }
   }
 
-  // --- the logs themselves -------------------------------------------------------------------------------------------
+  // --- log management ----- -------------------------------------------------------------------------------------------
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
     CHECK_OPTIONS.get(options, LIST.action);
@@ -211,7 +162,11 @@ export class AppendLogs {
     for (let after = ''; ; ) {
       const body = { type: 'log-list', after, limit: LOGS_MAX, ...(stale ? { stale } : {}) } as const;
       const all = { ...body, keeps: true };
-      const page = await this.#reader.askNewest(LIST, [{ ...all, listing: number }, all, body], 'logs');
+      const page = await this.#reader.readNewestVariant(
+        LIST,
+        [{ ...all, listing: number }, all, body],
+        'logs',
+      );
       const keeps = new Map(page.keeps?.map(({ log, keep }) => [log, keep]));
       for (const log of page.logs) {
         const keep = keeps.get(log.name);
@@ -223,7 +178,6 @@ export class AppendLogs {
     }
   }
 
-  /** Creates a log; with a guard, it takes appends only under that lock's current exclusive token. */
   async create(log: string, options: CreateLogOptions = {}): Promise<{ readonly id: number }> {
     const action = `Cannot create log "${log}"`;
     checkName(log, action);
@@ -237,9 +191,8 @@ export class AppendLogs {
     return { id: answer.value };
   }
 
-  /** Sets a log's retention from now on; with {} it keeps everything. */
   async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
-    const action = `Cannot set what log "${log}" keeps`;
+    const action = `Cannot set the retention of log "${log}"`;
     checkName(log, action);
     CHECK_OPTIONS.once(options, action);
     const operation = once({ type: 'keep-log', log, keep: keepOf(keep, action) }, options, action);
@@ -256,7 +209,7 @@ export class AppendLogs {
     if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
   }
 
-  /** Lets go of the records below `before`; offsets stay as they are. */
+  /** Deletes the records below `before`. The other records keep their offsets. */
   async trim(log: string, before: number, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot trim log "${log}" below ${before}`;
     checkName(log, action);
@@ -271,13 +224,13 @@ export class AppendLogs {
     throw end === null
       ? refused
       : new RefusedError(
-          `${action}: its next record will have offset ${end}; trim below at most ${end}, which lets go of all records`,
+          `${action}: its next record will have offset ${end}; the highest allowed value is ${end}, which deletes all records`,
           answer.code,
           answer.reason,
         );
   }
 
-  /** The next offset of a log, for an error message; null if no server tells it. */
+  /** The next offset of a log, for an error message; null if the request fails. */
   async #end(log: string): Promise<number | null> {
     try {
       const pages = new LogPages(this.#reader, log, COUNTER_MAX - 1);
@@ -294,7 +247,9 @@ function keepOf(keep: KeepOptions, action: string): Keep {
   const { bytes, ageMs } = keep;
   for (const [what, limit] of Object.entries({ bytes, ageMs })) {
     if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 1)) continue;
-    throw new UsageError(`${action}: ${what} is ${shown(limit)}, not a whole number from 1`, 'bad-keep');
+    throw new UsageError(`${action}: ${what} is ${shown(limit)}, not a positive integer`, 'bad-keep');
   }
   return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
 }
+
+export type { CreateLogOptions, KeepOptions, ReadOptions };

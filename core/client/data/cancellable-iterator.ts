@@ -1,6 +1,6 @@
 /**
- * Iterators that wait for news and that the caller can leave at any time. The return() of an async generator waits for
- * the next() that is under way; if no client writes to the log, that never ends.
+ * Long-polling iterators that the caller can close at any time. An async generator's own return() waits for the pending
+ * next(), which never completes if nobody writes.
  */
 
 import { whenAborted } from '../callbacks.ts';
@@ -8,10 +8,10 @@ import { whenAborted } from '../callbacks.ts';
 type Iterator<T> = AsyncGenerator<T, void, undefined>;
 
 /**
- * Iterates over what `run` yields. The signal passed to `run` is aborted when `given` is aborted or when the caller
- * leaves. If the caller leaves, a next() that waits ends the iteration without an error.
+ * Iterates over what `run` yields. The signal passed to `run` is aborted when `callerSignal` is aborted or the caller
+ * closes the iterator. After a close, a pending next() ends the iteration without an error.
  */
-export function leavable<T>(
+export function cancellableIterator<T>(
   given: AbortSignal | undefined,
   run: (signal: AbortSignal) => Iterator<T>,
 ): Iterator<T> {
@@ -30,7 +30,7 @@ export function leavable<T>(
       throw error;
     }
   };
-  // Listens to the caller's signal only during next(). So an iterator that the caller drops leaves no listener behind.
+  // Listen to the caller's signal only during next(), so that an abandoned iterator leaks no listener.
   const next = async (): Promise<IteratorResult<T, void>> => {
     if (!(given instanceof AbortSignal)) return unlessLeft(inner.next());
     const stop = (): void => over.abort(given.reason);
@@ -48,7 +48,7 @@ export function leavable<T>(
       leave();
       return unlessLeft(inner.return(value));
     },
-    // A stream made of this iterator may leave it by throw() when the stream's reader has gone.
+    // A stream that wraps this iterator may close it with throw() when its consumer disconnects.
     throw(error) {
       leave();
       return inner.throw(error);

@@ -1,45 +1,34 @@
 /**
- * Writes under a fence. The servers accept such a write only while its token is that of the lock's current exclusive
+ * Fenced writes. The servers accept such a write only while its fencing token is that of the lock's current exclusive
  * holder.
  */
 
 import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Answer, Fence, WriteOperation } from '../../state-machine/commands.ts';
-import { checkName, checkOffset } from '../arguments.ts';
-import { HeldLock, type LockHandle } from '../lock/lock.ts';
-import type { OptionsCheck } from '../options.ts';
+import { HeldLock } from '../lock/lock.ts';
+import { checkName, checkOffset } from '../options/arguments.ts';
+import type { FenceOptions, WriteOptions } from '../options/types.ts';
+import type { OptionsCheck } from '../options/validate-names.ts';
 import { type About, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
-import { type OnceOptions, once } from './idempotent-writes.ts';
-
-export interface FenceOptions {
-  /** A lock that this client holds. */
-  readonly lock?: LockHandle | undefined;
-  /** The name and token of a lock that another client holds. The holder has passed them on. */
-  readonly token?: Fence | undefined;
-}
-
-/** The options of every write. */
-export interface WriteOptions extends FenceOptions, OnceOptions {}
+import { once } from './idempotent-writes.ts';
 
 /** Every write calls this before `performFenced`. */
 export function checkWriteOptions(options: WriteOptions, check: OptionsCheck, action: string): void {
-  if (options instanceof HeldLock) throw new UsageError(`${action}: give the lock as { lock }`);
+  if (options instanceof HeldLock) throw new UsageError(`${action}: pass the lock as { lock }`);
   check(options, action);
 }
 
 /**
- * Builds the operation with `under` and performs it. `under` gets the fence, or null if the caller gave neither a lock
- * nor a token.
- *
- * `failed` may say what a refusal is about, in place of the action.
+ * Builds the operation with `build` and performs it. `build` receives the fence, or null if the caller passed neither a
+ * lock nor a token. `describeFailure` may replace the action in a refusal's message.
  *
  * Invariant: with a handle, the client sends the operation only if it holds the lock at that moment.
  *
  * @throws LockLostError if the lock is no longer held; nothing was sent
  * @throws RefusedError if a server refuses the operation. Code 2 means that the token is not that of the current
- *   exclusive holder. If a handle's lock has passed on, this error is `instanceof LockLostError`, too
+ * exclusive holder. If the handle's lock was lost, this error is also `instanceof LockLostError`
  */
 export async function performFenced(
   sessions: Sessions,
@@ -50,16 +39,16 @@ export async function performFenced(
 ): Promise<Answer> {
   const { lock: handle = null } = options;
   if (handle !== null && !(handle instanceof HeldLock)) {
-    throw new UsageError(`${action}: lock is no handle of this library's lock()`);
+    throw new UsageError(`${action}: lock is not a handle returned by lock()`);
   }
   if (handle !== null && options.token !== undefined) {
-    throw new UsageError(`${action}: give a lock or a token, not both`);
+    throw new UsageError(`${action}: pass a lock or a token, not both`);
   }
   const fence = handle === null ? (options.token ?? null) : { lock: handle.name, token: handle.token };
   if (fence !== null) {
     if (typeof fence.lock !== 'string') {
       throw new UsageError(
-        `${action}: a token is given with its lock: { token: { lock: "files", token: 7 } }`,
+        `${action}: a token must include its lock's name: { token: { lock: "files", token: 7 } }`,
       );
     }
     checkName(fence.lock, `${action} under lock "${fence.lock}"`);
@@ -67,7 +56,7 @@ export async function performFenced(
   }
   handle?.assertHeld(action);
   const about: About = { action, ...object, ...(fence ?? {}) };
-  // Checked once more just before sending: the operation may have waited for its turn.
+  // Check again just before sending, because the operation may have been queued.
   const onStart = (): void => handle?.assertHeld(action, true);
   const operation = once(under(fence), options, action);
   const performing = sessions.perform(about, operation, { onStart });
@@ -82,3 +71,5 @@ export async function performFenced(
   }
   throw refused;
 }
+
+export type { FenceOptions, WriteOptions };

@@ -1,49 +1,26 @@
 /**
- * Watches keys. A watch yields every change after its beginning once, in the order of revisions.
+ * Watches keys. A watch yields each change once, in revision order.
  *
- * If the servers no longer have the changes that a watch needs, it lists the keys again and yields the differences.
- * Values in between may then be missing, but never the last one, nor a deletion.
+ * If the servers have compacted the changes that a watch needs, it lists the keys again and yields the differences. It
+ * may then miss intermediate values, but never the latest value or a deletion.
  *
- * Invariant: a caller that has received a change has received all changes up to its revision. So a new watch that
- * begins `since` that revision misses nothing.
+ * Invariant: a caller that has received a change has received all changes up to its revision, so a new watch `since`
+ * that revision misses nothing.
  */
 
 import { UnreachableError } from '../../base/errors.ts';
 import { KV_CHANGES_KEPT, PARK_MS_DEFAULT } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
+import type { WatchOptions } from '../options/types.ts';
 import type { About } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
 
 /**
- * How many of the newest changes to ask for: most of those that a server keeps. The oldest may be gone before the
- * client asks for them.
+ * How many recent changes to request: most of those that a server retains. The oldest may be compacted before the
+ * request arrives.
  */
 const RECENT_CHANGES = (KV_CHANGES_KEPT / 4) * 3;
-
-export interface WatchOptions {
-  /** True: first yields the entries that exist already, in the order of their revisions. */
-  readonly initial?: boolean | undefined;
-  /**
-   * Begins after this revision. If the servers no longer keep all changes since then, the watch yields the last change
-   * of each key. It then reports deletions that are no longer kept only for the keys in `keys`.
-   */
-  readonly since?: number | undefined;
-  /** For `since`: the keys that the caller knows, such as a map's `keys()`. */
-  readonly keys?: Iterable<string> | undefined;
-  /** Ends the iteration, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-  /**
-   * Called when no server answers within the timeout, once in each outage. The watch goes on when a server answers
-   * again. Without this callback, the watch rejects with the UnreachableError.
-   */
-  readonly onOutage?: ((error: UnreachableError) => void) | undefined;
-  /**
-   * For `since` without `keys`: called if the servers no longer keep all changes since then, before the watch yields
-   * what is left of them. Deletions may then be missing, so a caller that has a copy of the keys builds it anew.
-   */
-  readonly onGap?: (() => void) | undefined;
-}
 
 export class KeyWatch {
   readonly #reader: Reader;
@@ -52,10 +29,7 @@ export class KeyWatch {
   readonly #signal: AbortSignal;
   /** For each key that the caller knows, the revision of its value. */
   readonly #known = new Map<string, number>();
-  /**
-   * True if `known` has every key that exists as far as the caller knows. The deletion of any other key is then no
-   * news.
-   */
+  /** True if `#known` contains every key that the caller has. The deletion of any other key is then not reported. */
   #isWhole: boolean;
   /** The caller has all changes up to this revision; -1 if its revisions belong to another cluster. */
   #since: number;
@@ -80,7 +54,7 @@ export class KeyWatch {
       this.#since = first.revision;
       if (initial) yield* this.#whileWanted([...first.entries].sort((a, b) => a.revision - b.revision));
     }
-    // The caller's revision may be ahead of this cluster's. A request that waits would reveal that late, or never.
+    // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.
     let waitMs = options.since === undefined ? PARK_MS_DEFAULT : 0;
     let isOut = false;
     for (let isTrimmed = false; ; ) {
@@ -101,7 +75,7 @@ export class KeyWatch {
           this.#isWhole = true;
           isListed = true;
           yield* this.#whileWanted(changes);
-          // The caller may have taken long, and another cluster may answer by now. So check that first.
+          // The caller may have been slow, and a different cluster may respond by now. Check that first.
           continue;
         }
         const answer = await this.#changesSince(this.#since, waitMs);
@@ -142,7 +116,7 @@ export class KeyWatch {
     }
   }
 
-  /** Another cluster counts its revisions anew, so those of the known keys mean nothing any more. */
+  /** A different cluster has its own revisions, so the recorded ones are meaningless. */
   #forget(): void {
     for (const key of this.#known.keys()) this.#known.set(key, -1);
     this.#since = -1;
@@ -156,10 +130,10 @@ export class KeyWatch {
   }
 
   /**
-   * Lists the keys again, returns what has changed since `known`, and brings `known` up to date.
+   * Lists the keys again, returns the differences from `#known`, and updates it.
    *
-   * Each change has its own revision, except for a deletion that the servers no longer keep. That one gets the revision
-   * that the caller had before, so it comes first.
+   * Each change has its own revision, except for a compacted deletion. That gets the caller's previous revision, so it
+   * sorts first.
    */
   async #differences(): Promise<KvChange[]> {
     const list = await this.#list();
@@ -182,7 +156,7 @@ export class KeyWatch {
     return changes.sort((a, b) => a.revision - b.revision);
   }
 
-  /** The last deletion of each key up to the revision `until`, as far as the servers still keep it. */
+  /** The last deletion of each key up to the revision `until`, as far as the servers retain it. */
   async #recentDeletions(until: number): Promise<ReadonlyMap<string, number>> {
     const deletions = new Map<string, number>();
     const range = { prefix: this.#prefix, until, signal: this.#signal };

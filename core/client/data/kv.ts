@@ -1,30 +1,31 @@
-/** Keys and values: get, put, delete, compare and set, list, and watch. */
+/** The key-value API: get, put, add, delete, compare-and-swap, list and watch. */
 
 import { UsageError } from '../../base/errors.ts';
 import type { Answer, KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import { checkFunction, checkKey, checkOffset, checkSignal } from '../arguments.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
-import type { OptionsCheck } from '../options.ts';
+import { checkFunction, checkKey, checkOffset, checkSignal } from '../options/arguments.ts';
+import type {
+  PutOptions,
+  RevisionOptions,
+  SnapshotOptions,
+  WatchOptions,
+  WriteOptions,
+} from '../options/types.ts';
+import type { OptionsCheck } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Sessions } from '../session/sessions.ts';
-import { leavable } from './cancellable-iterator.ts';
-import { checkWriteOptions, performFenced, type WriteOptions } from './fence.ts';
-import { KeyWatch, type WatchOptions } from './kv-watch.ts';
-import { type KvSnapshot, readSnapshot, type SnapshotOptions } from './listing.ts';
-import {
-  checked,
-  type KeyChange,
-  keySteps,
-  type PutOptions,
-  performBatch,
-  type RevisionOptions,
-} from './transaction.ts';
+import { cancellableIterator } from './cancellable-iterator.ts';
+import { checkWriteOptions, performFenced } from './fence.ts';
+import { KeyWatch } from './kv-watch.ts';
+import { type KvSnapshot, readSnapshot } from './listing.ts';
+import { checked, type KeyChange, keySteps, performBatch } from './transaction.ts';
 
 function checkPrefix(prefix: string, action: string): void {
   if (prefix !== '') checkKey(prefix, action);
 }
 
+/** The key-value store, available as `client.kv`. */
 export class KeyValues {
   readonly #sessions: Sessions;
   readonly #reader: Reader;
@@ -34,7 +35,7 @@ export class KeyValues {
     this.#reader = reader;
   }
 
-  /** Returns the entry of a key, or null if the key is absent. */
+  /** Returns a key's entry, or null if the key is absent. With `stale`, any server may respond from its local state. */
   async get(key: string, options: { readonly stale?: boolean | undefined } = {}): Promise<KvEntry | null> {
     const action = `Cannot get "${key}"`;
     checkKey(key, action);
@@ -60,9 +61,9 @@ export class KeyValues {
   }
 
   /**
-   * Adds `by` to the whole number that is the key's value, and resolves to the sum. An absent key counts as 0.
+   * Atomically adds `by` to the key's integer value, and resolves to the sum. An absent key counts as 0.
    *
-   * @throws RefusedError code 6 if the value is no whole number
+   * @throws RefusedError code 6 if the value is not an integer
    */
   async add(
     key: string,
@@ -76,7 +77,7 @@ export class KeyValues {
       options,
       CHECK_OPTIONS.put,
     );
-    // The check of a revision comes first, and has a result of its own.
+    // The revision check comes first and has its own result.
     return { value: results?.[options.ifRevision === undefined ? 0 : 1] as number, revision: value };
   }
 
@@ -96,7 +97,7 @@ export class KeyValues {
   }
 
   /**
-   * Compare-and-swap: puts `value` if the key's present value is `expect`. If `expect` is null, puts `value` if the key
+   * Compare-and-swap: puts `value` if the key's current value is `expect`. If `expect` is null, puts `value` if the key
    * is absent.
    *
    * @throws RefusedError code 6 if the key is not as expected
@@ -113,7 +114,7 @@ export class KeyValues {
     };
   }
 
-  /** A plain change is sent as an operation of its own, which clusters without transactions also accept. */
+  /** A simple change is sent as a single operation, which clusters without transactions also accept. */
   #write(
     action: string,
     change: KeyChange,
@@ -145,19 +146,18 @@ export class KeyValues {
     return readSnapshot(this.#reader, prefix, options);
   }
 
-  /** Iterates over the entries of a `snapshot`, in the order of their keys. The first `next()` reads all of them. */
+  /** Iterates over the entries of a `snapshot`, sorted by key. The first `next()` reads all of them. */
   async *list(prefix = '', options: SnapshotOptions = {}): AsyncGenerator<KvEntry, void, undefined> {
     yield* (await this.snapshot(prefix, options)).entries;
   }
 
   /**
-   * Iterates over the changes of keys that begin with `prefix`, from the first `next()` on. The value of a deleted key
-   * is null.
+   * Watches the keys that begin with `prefix`, starting at the first `next()`. A deletion has the value null.
    *
-   * To stop and go on later without missing a change, pass the `revision` of the last change as `since`.
+   * To resume later without missing a change, pass the `revision` of the last change as `since`.
    */
   watch(prefix = '', options: WatchOptions = {}): AsyncGenerator<KvChange, void, undefined> {
-    return leavable(options?.signal, (signal) => this.#watch(prefix, options, signal));
+    return cancellableIterator(options?.signal, (signal) => this.#watch(prefix, options, signal));
   }
 
   async *#watch(
@@ -174,7 +174,7 @@ export class KeyValues {
     const { since, keys } = options;
     if (since !== undefined) checkOffset(since, 'since', action);
     if (keys !== undefined && typeof keys?.[Symbol.iterator] !== 'function')
-      throw new UsageError(`${action}: keys is no list of keys`);
+      throw new UsageError(`${action}: keys is not iterable`);
     yield* new KeyWatch(this.#reader, prefix, { ...options, signal }).changes(options);
   }
 }

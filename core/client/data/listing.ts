@@ -1,10 +1,11 @@
 /**
- * Listings that show one moment, although they are read page by page.
+ * Paginated listings that are consistent as of one revision.
  *
- * The server keeps the state for a numbered listing (server/service/listings.ts). A new leader does not have it, and
- * servers of earlier releases keep none. A page of keys then has another revision than the pages before, and the client
- * applies the changes between the two revisions to all that it has read. If the servers no longer have those changes, or
- * refuse a page of logs or locks, the listing starts again. So no entry is handed out before the last page has arrived.
+ * The server pins its state for each listing id (server/service/listings.ts). A new leader does not have that state,
+ * and servers of older releases pin none. A page of keys then has a different revision than the earlier pages, and the
+ * client applies the changes between the two revisions to what it has read. If those changes are compacted, or the
+ * server refuses a page of logs or locks, the listing restarts. So no entry is returned before the last page has
+ * arrived.
  */
 
 import { CODES } from '../../base/codes.ts';
@@ -12,28 +13,18 @@ import { RefusedError } from '../../base/errors.ts';
 import { PAGE_RECORDS_MAX } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
+import type { SnapshotOptions } from '../options/types.ts';
 import { type About, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 
-/** How often a listing starts before the client gives up. */
+/** The maximum number of attempts at one listing. */
 const STARTS_MAX = 8;
 
-export interface SnapshotOptions {
-  /** True: any server may answer, with what it has applied so far. */
-  readonly stale?: boolean | undefined;
-  /** Ends the call, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-  /**
-   * Called after each page with the length of the keys and values read so far. If it throws, the call rejects with that
-   * error.
-   */
-  readonly onProgress?: ((characters: number) => void) | undefined;
-}
-
+/** The entries under a prefix, as of one revision. */
 export interface KvSnapshot {
-  /** The revision of the store that the entries show. A watch `since` it misses no change. */
+  /** The store's revision. A watch `since` this revision misses no change. */
   readonly revision: number;
-  /** In the order of their keys. */
+  /** The entries, sorted by key. */
   readonly entries: readonly KvEntry[];
 }
 
@@ -41,7 +32,9 @@ export function isHistoryTrimmed(error: unknown): boolean {
   return error instanceof RefusedError && error.reason === 'history-trimmed';
 }
 
-/** Calls `read` with the number of a new listing, and again if the listing was lost or another cluster responded. */
+/**
+ * Calls `read` with a new listing id, and retries if the server dropped the listing or a different cluster responded.
+ */
 export async function listing<T>(
   reader: Reader,
   about: About,
@@ -72,7 +65,7 @@ export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOp
     let characters = 0;
     for (let after = '', more = true; more; ) {
       const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
-      const page = await reader.askMore(about, body, { listing: number }, 'kv-entries', signal);
+      const page = await reader.readWithExtensions(about, body, { listing: number }, 'kv-entries', signal);
       for (const entry of page.entries) {
         entries.set(entry.key, entry);
         characters += entry.key.length + entry.value.length;
@@ -117,9 +110,11 @@ export async function* changesBetween(
   for (let at = since; at < until; ) {
     const body = { type: 'kv-changes', prefix, since: at, waitMs: 0 } as const;
     const { changes, revision } = await reader.ask(about, body, 'kv-changes', signal);
-    // Revisions only grow within a cluster, so another one responds.
+    // Revisions only increase within a cluster, so a different cluster has responded.
     if (revision <= at) throw refusal(about, CODES.trimmed, 'history-trimmed');
     yield* changes.filter((change) => change.revision <= until);
     at = revision;
   }
 }
+
+export type { SnapshotOptions };

@@ -3,23 +3,18 @@
  *
  * Invariants:
  *
- * - Records come in the order of their offsets, each once and without gaps.
- * - All records are of one log. A log that was deleted and created again is another log, even under the same name; so
- *   is one that a cluster has from a backup. The reader then gets an error, because its offset means nothing there.
+ * - Records are returned in offset order, each once and without gaps.
+ * - All records belong to one incarnation of the log. If the log was recreated or restored from a backup, the reader
+ *   gets an error, because its offset is meaningless there.
  */
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
 import { COUNTER_MAX, NAME_BYTES_MAX, PAGE_RECORDS_MAX } from '../../base/limits.ts';
-import { checkOffset } from '../arguments.ts';
+import { checkOffset } from '../options/arguments.ts';
+import type { From } from '../options/types.ts';
 import type { Reader } from '../request/reader.ts';
 import { cursorAt, LogRecord } from './log-record.ts';
-
-/**
- * Where to begin reading. The `cursor` of a record or of a result also names the very log. An offset alone counts in
- * the log that has the name now.
- */
-export type From = number | string;
 
 const CURSOR = /^(\d{1,16})@([\w.]*)$/;
 
@@ -37,7 +32,7 @@ export class LogPages {
   #next = 0;
   /** The log's next offset at the time of the last read. */
   #count = 0;
-  /** True if the caller wants all records that are kept. A trimmed log does not begin at 0. */
+  /** True if the caller wants all retained records. A trimmed log does not start at 0. */
   #isFromStart: boolean;
   /** The offset at which this reader began. */
   #first: number;
@@ -58,14 +53,14 @@ export class LogPages {
     checkOffset(this.#next, 'from', `Cannot read "${log}"`);
   }
 
-  /** Begins with the last `last` records that are kept. */
+  /** Starts with the last `last` retained records. */
   static async fromLast(
     reader: Reader,
     log: string,
     last: number,
     options: Pick<PageOptions, 'stale' | 'signal'>,
   ): Promise<LogPages> {
-    // From an offset that no log reaches, the answer tells only where the log ends.
+    // A read from an offset that no log reaches returns only the log's end.
     const end = new LogPages(reader, log, COUNTER_MAX - 1);
     await end.page({ ...options, limit: 1 });
     const pages = new LogPages(reader, log, cursorAt(Math.max(0, end.count - last), end.#identity));
@@ -97,7 +92,7 @@ export class LogPages {
       const body = { type: 'read-log', log, from, limit, waitMs, stale } as const;
       try {
         const more = { identity: this.#identity };
-        const answer = await this.#reader.askMore(about, body, more, 'records', signal);
+        const answer = await this.#reader.readWithExtensions(about, body, more, 'records', signal);
         this.#look(answer.count, answer.identity);
         const records = answer.records
           .slice(0, limit)
@@ -109,8 +104,7 @@ export class LogPages {
         if (error.reason === 'no-such-log' && this.#identity !== '') throw this.#replaced();
         if (error.reason !== 'trimmed-away' || !this.#isFromStart) throw error;
         const start = await this.#start(stale, signal);
-        // With `stale`, a server lists a log as far as it has applied the changes. Its files may already be trimmed
-        // further.
+        // With `stale`, the listing reflects what the server has applied, but its files may already be trimmed further.
         if (start <= this.#next) throw error;
         this.#next = start;
         this.#first = start;
@@ -119,8 +113,8 @@ export class LogPages {
   }
 
   /**
-   * Checks that the answer comes from the same log. An older server tells no identity; then the client notices only a
-   * log that is shorter than before, or another cluster.
+   * Checks that the response comes from the same incarnation of the log. An older server reports no identity; the
+   * client then detects only a shorter log or a different cluster.
    */
   #look(count: number, identity: string | undefined): void {
     const { clusters } = this.#reader;
@@ -137,13 +131,13 @@ export class LogPages {
 
   #replaced(): RefusedError {
     return new RefusedError(
-      `Cannot read "${this.#log}" from ${this.#next}: the log that was read up to there is no more; if there is one of this name now, it is another one, to be read from its beginning`,
+      `Cannot read "${this.#log}" from ${this.#next}: the log was deleted or replaced; read any new log of this name from its beginning`,
       CODES.notFound,
       'no-such-log',
     );
   }
 
-  /** Asks for the first offset that is kept. */
+  /** Fetches the oldest retained offset. */
   async #start(stale: boolean, signal: AbortSignal | undefined): Promise<number> {
     const action = `Cannot read "${this.#log}"`;
     const body = {
@@ -157,10 +151,10 @@ export class LogPages {
   }
 }
 
-/** The characters of names, in their order. A name does not begin with the dot. */
+/** The characters allowed in names, in sort order. A name cannot start with the dot. */
 const LETTERS = '-.0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz';
 
-/** The last possible name before this one, in the order of names; '' if there is none. */
+/** The greatest possible name that sorts before this one; '' if there is none. */
 export function justBefore(name: string): string {
   const head = name.slice(0, -1);
   const last = LETTERS.indexOf(name.at(-1) as string);

@@ -2,15 +2,18 @@
 
 import { utf8Text } from '../../base/bytes.ts';
 
-/** `identity` names the very log; '' if the servers are too old to tell it. */
+/** `identity` identifies the log's incarnation; '' if the servers are too old to report it. */
 export function cursorAt(offset: number, identity: string): string {
   return `${offset}@${identity}`;
 }
 
+/** One record of a log, as returned by `client.read` and `client.tail`. */
 export class LogRecord {
+  /** The name of the log. */
   readonly log: string;
-  /** The record's place in the log, from 0. */
+  /** The record's position in the log, starting at 0. */
   readonly offset: number;
+  /** The record's content. */
   readonly data: Uint8Array;
   readonly #identity: string;
 
@@ -21,14 +24,13 @@ export class LogRecord {
     this.#identity = identity;
   }
 
-  /** The data as text, or null if it is not UTF-8. */
+  /** The data as a string, or null if it is not UTF-8. */
   get text(): string | null {
     return utf8Text(this.data);
   }
 
   /**
-   * The place after this record. Pass it as `from` to go on in this very log: if another log has the same name by then,
-   * reading on is refused.
+   * The position after this record. Pass it as `from` to continue; the read fails if the log was deleted and recreated.
    */
   get cursor(): string {
     return cursorAt(this.offset + 1, this.#identity);

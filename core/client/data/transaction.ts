@@ -1,52 +1,33 @@
-/** Several writes at once, all or none. */
+/** Transactions: several writes that are applied atomically. */
 
 import { utf8Bytes } from '../../base/bytes.ts';
 import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
 import { BATCH_WRITES_MAX, COUNTER_MAX, KEY_TTL_MAX_MS, RECORD_BYTES_MAX } from '../../base/limits.ts';
 import type { Answer, BatchWrite } from '../../state-machine/commands.ts';
-import { checkKey, checkName, checkOffset, checkTtl, checkValue, recordOf, shown } from '../arguments.ts';
 import { CHECK_OPTIONS, CHECK_WRITE, VERBS } from '../option-names.ts';
+import {
+  checkKey,
+  checkName,
+  checkOffset,
+  checkTtl,
+  checkValue,
+  recordOf,
+  shown,
+} from '../options/arguments.ts';
+import type { PutOptions, Write, WriteOptions } from '../options/types.ts';
 import type { About } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
-import { checkWriteOptions, performFenced, type WriteOptions } from './fence.ts';
-
-/** The condition that a key was not changed since the caller saw it. */
-export interface RevisionOptions {
-  /** The write happens only if the key has this revision. 0: only if there is no such key. */
-  readonly ifRevision?: number | undefined;
-}
-
-export interface PutOptions extends RevisionOptions {
-  /**
-   * True: the key ends with the lock under which it is written, exclusive or shared. It is deleted when that grant ends:
-   * with the release, or with the lease of a holder that died. A later write without `bound` makes the key an ordinary
-   * one.
-   */
-  readonly bound?: boolean | undefined;
-  /**
-   * The key is deleted after this time, from 1 ms to a year, unless it changes first: a later write without `ttlMs` makes
-   * it permanent. The time counts while the cluster has a leader, and a failover can extend it. Needs cluster version 5.
-   */
-  readonly ttlMs?: number | undefined;
-}
-
-/** One write of a transaction. The field that names the operation holds the key or the log. */
-export type Write =
-  | ({ readonly put: string; readonly value: string } & PutOptions)
-  | ({ readonly delete: string } & RevisionOptions)
-  /** Puts `value` if the key's present value is `expect`; with null, if the key is absent. */
-  | ({ readonly cas: string; readonly expect: string | null; readonly value: string } & PutOptions)
-  /** Adds `by`, or 1, to the number that is the key's value. An absent key counts as 0. */
-  | ({ readonly add: string; readonly by?: number | undefined } & PutOptions)
-  | { readonly append: string; readonly data: string | Uint8Array };
+import { checkWriteOptions, performFenced } from './fence.ts';
 
 /** The step that changes a key. */
 export type KeyChange = Extract<BatchWrite, { type: 'kv-put' | 'kv-delete' | 'kv-cas' | 'kv-add' }>;
 
 const FORMS = '{ put, value }, { delete }, { cas, expect, value }, { add } or { append, data }';
 
-/** A change of a key, with the steps for its options before and after it. `under`: the options with the lock. */
+/**
+ * Expands a change of a key into steps, with those for its options before and after it. `fenceOptions` has the lock.
+ */
 export function keySteps(
   change: KeyChange,
   { ifRevision, bound, ttlMs }: PutOptions,
@@ -62,7 +43,7 @@ export function keySteps(
   if (bound === true) {
     if ((under.lock ?? under.token) === undefined)
       throw new UsageError(
-        `${action}: a key that is bound needs the lock that it ends with: { lock, bound: true }`,
+        `${action}: an ephemeral key needs the lock to which it is bound: { lock, bound: true }`,
       );
     steps.push({ type: 'kv-bind', key });
   }
@@ -76,9 +57,9 @@ export function keySteps(
 /** Checks a write, and returns the step that has its result. */
 function changeOf(write: Write, action: string): KeyChange | Extract<BatchWrite, { type: 'append' }> {
   if (typeof write !== 'object' || write === null)
-    throw new UsageError(`${action}: ${shown(write)} is none of ${FORMS}`);
+    throw new UsageError(`${action}: ${shown(write)} is not one of ${FORMS}`);
   const verb = VERBS.find((each) => each in write);
-  if (verb === undefined) throw new UsageError(`${action}: a write is none of ${FORMS}`);
+  if (verb === undefined) throw new UsageError(`${action}: a write must be one of ${FORMS}`);
   CHECK_WRITE.get(verb)?.(write, action);
   if ('append' in write) {
     checkName(write.append, action);
@@ -99,7 +80,7 @@ export function checked(change: KeyChange, action: string): KeyChange {
   if ('value' in change) checkValue(change.value, action);
   if ('by' in change && !Number.isSafeInteger(change.by))
     throw new UsageError(
-      `${action}: ${shown(change.by)} is no whole number up to ±${COUNTER_MAX}`,
+      `${action}: ${shown(change.by)} is not an integer within ±${COUNTER_MAX}`,
       'number-too-large',
     );
   return change;
@@ -113,7 +94,7 @@ const sizeOf = (write: BatchWrite): number =>
         0,
       );
 
-/** Sends a batch whose steps are checked. */
+/** Sends a transaction whose steps are already validated. */
 export function performBatch(
   sessions: Sessions,
   about: About,
@@ -128,25 +109,25 @@ export function performBatch(
     (fence) => ({ type: 'batch', fence, writes: steps }),
     failedAt === undefined
       ? undefined
-      : // With value 0 the refusal is of the whole batch, such as one for its idempotency key.
+      : // With value 0 the refusal concerns the whole transaction, for example its idempotency key.
         ({ code, value }) => (code === CODES.notHolder || value === 0 ? null : failedAt(value)),
   );
 }
 
-/** Carries out all writes, in their order, or none. Resolves to the result of each. */
+/** Applies all writes in order, or none. Resolves to the result of each. */
 export async function writeAll(
   sessions: Sessions,
   writes: readonly Write[],
   options: WriteOptions,
 ): Promise<readonly number[]> {
-  const action = 'Cannot write several things at once';
-  if (!Array.isArray(writes)) throw new UsageError(`${action}: the writes are no list`);
+  const action = 'Cannot commit the transaction';
+  if (!Array.isArray(writes)) throw new UsageError(`${action}: writes is not an array`);
   checkWriteOptions(options, CHECK_OPTIONS.write, action);
   const steps: BatchWrite[] = [];
   /** For each write, the position of the step with its result, and where its steps end. */
   const places: { readonly result: number; readonly end: number }[] = [];
   for (const [at, write] of writes.entries()) {
-    const numbered = `${action}: number ${at + 1}`;
+    const numbered = `${action}: operation ${at + 1}`;
     const change = changeOf(write, numbered);
     if (change.type === 'append') steps.push(change);
     else steps.push(...keySteps(change, write as PutOptions, { under: options, action: numbered }));
@@ -157,9 +138,11 @@ export async function writeAll(
     throw new UsageError(`${action}: there are ${steps.length} writes, not 1 to ${most}`, 'bad-size');
   }
   if (steps.reduce((bytes, step) => bytes + sizeOf(step), 0) > RECORD_BYTES_MAX)
-    throw new UsageError(`${action}: they have more than ${RECORD_BYTES_MAX} bytes`, 'bad-size');
+    throw new UsageError(`${action}: the writes total more than ${RECORD_BYTES_MAX} bytes`, 'bad-size');
   const failedAt = (place: number): string =>
-    `${action}: number ${places.findIndex(({ end }) => place <= end) + 1} fails`;
+    `${action}: operation ${places.findIndex(({ end }) => place <= end) + 1} failed`;
   const { results = [] } = await performBatch(sessions, { action }, steps, options, failedAt);
   return places.map(({ result }) => results[result] as number);
 }
+
+export type { Write };

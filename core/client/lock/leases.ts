@@ -1,9 +1,9 @@
 /**
- * Leases by name, for programs that keep no connection. Each call stands alone: another client, in another process, can
- * go on where this one ended, if it knows the lease's name.
+ * Named leases: locks for programs that keep no connection. Each call is independent, so any client that knows a
+ * lease's id can continue where another stopped.
  *
- * The name opens a session of its own at the servers, with two requests at most: the acquire in slot 0, and the end in
- * slot 1. So every client gives them the same numbers, and the servers execute each once.
+ * The id opens its own session on the servers, with at most two requests: the acquire in slot 0 and the close in slot
+ * 1. Every client therefore uses the same sequence numbers, and the servers execute each request once.
  */
 
 import { hex } from '../../base/bytes.ts';
@@ -18,68 +18,35 @@ import {
 } from '../../base/limits.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
-import { checkName, checkOffset, checkSignal, checkTtl, checkWait, slotsOf } from '../arguments.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
+import { checkName, checkOffset, checkSignal, checkTtl, checkWait, slotsOf } from '../options/arguments.ts';
+import type { LeaseOptions, RenewOptions } from '../options/types.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
 import { type About, failure, refusal } from '../request/outcome.ts';
-import { checkClientName, type Introductions } from '../session/name-announcer.ts';
+import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
 
-export interface HolderOptions {
-  /** A name for people who look at the lock. By default it is that of the client that asked for the lease. */
-  readonly holder?: string | undefined;
-}
-
-export interface RenewOptions extends HolderOptions {
-  /** The fencing token that the caller holds. If the lease has another one or waits, the call fails with `lease-ended`. */
-  readonly token?: number | undefined;
-}
-
-export interface LeaseOptions extends HolderOptions {
-  /**
-   * The lease's name: 32 hexadecimal digits, and a secret. If a call with it is repeated, by whatever client, the
-   * repetition joins the same wait or gets the same grant, with the TTL of the first call. Once the lease has ended, a
-   * repetition takes the lock again, with another token. By default the client draws a new name.
-   */
-  readonly lease?: string | undefined;
-  /**
-   * True: refuse with `lease-ended` if this name has held a lock and lost it. The servers remember the last 10,000 such
-   * names until they restart; servers of earlier releases remember none. The error's `cause` has the reason `lease-used`.
-   */
-  readonly once?: boolean | undefined;
-  /** How long the lease lasts without a renewal, in milliseconds; 2,000 by default, and 1,600 at least. */
-  readonly ttlMs?: number | undefined;
-  /** True: share the lock with other shared holders. */
-  readonly shared?: boolean | undefined;
-  /** At most so many clients hold the lock at a time, as for `lock`. */
-  readonly slots?: number | undefined;
-  /** How long this call waits for the lock, in milliseconds; 10,000 by default. */
-  readonly waitMs?: number | undefined;
-  /**
-   * Ends the call, which then rejects with the signal's reason. The place in the queue stays if the caller has given a
-   * `lease`.
-   */
-  readonly signal?: AbortSignal | undefined;
-}
-
+/** The state of a named lease. */
 export interface Lease {
-  /** The secret with which any client can renew or release it. */
+  /** The secret id with which any client can renew or release the lease. */
   readonly lease: string;
+  /** The name of the lock. */
   readonly lock: string;
   /**
-   * The fencing token. Null: the lock is not obtained yet. The place in its queue is kept for `ttlMs`, at most 30
-   * seconds, and longer if a client asks again.
+   * The fencing token, or null while the lease is waiting for the lock. A waiting lease stays in the queue for `ttlMs`,
+   * at most 30 seconds, after its last acquire or renewal.
    */
   readonly token: number | null;
+  /** How long the lease lasts without a renewal, in milliseconds. */
   readonly ttlMs: number;
-  /** The lock is certainly held for so long after the call has returned, in milliseconds. 0 while it waits. */
+  /** How long the lock is guaranteed to be held after the call returns, in milliseconds; 0 while waiting. */
   readonly remainingMs: number;
 }
 
 type Leased = Extract<ResponseBody, { type: 'leased' }> & {
-  /** The lease runs at least from this time on. */
+  /** The lease started no earlier than this. */
   readonly sentAt: number;
 };
 type Acquire = Extract<Operation, { type: 'acquire' }>;
@@ -87,32 +54,33 @@ type Acquire = Extract<Operation, { type: 'acquire' }>;
 const LEASE_PATTERN = /^[0-9a-f]{32}$/;
 const WAIT_DEFAULT_MS = 10_000;
 const MOMENT_MS = 250;
-/** Refusals that say what has become of a lease. Any other failure after its acquire leaves that open. */
+/** Refusals that reveal the lease's state. Any other failure after the acquire is indefinite. */
 const ABOUT_THE_LEASE: readonly Reason[] = ['lease-ended', 'lease-of-another-lock', 'lease-of-another-mode'];
 const ACQUIRE = { slot: 0, sequence: 1 } as const;
 const CLOSE = { type: 'close-session' } as const;
 const END = { slot: 1, sequence: 2 } as const;
 
+/** Locks that are held by a named lease instead of a connection, available as `client.leases`. */
 export class Leases {
   readonly #channel: Channel;
-  readonly #introductions: Introductions;
+  readonly #announcer: NameAnnouncer;
   readonly #timeoutMs: number;
 
-  constructor(channel: Channel, introductions: Introductions, timeoutMs: number) {
+  constructor(channel: Channel, announcer: NameAnnouncer, timeoutMs: number) {
     this.#channel = channel;
-    this.#introductions = introductions;
+    this.#announcer = announcer;
     this.#timeoutMs = timeoutMs;
   }
 
   /**
-   * Waits for a lock that is then held by a lease, and not by this client. Resolves when the lock is obtained, or after
-   * `waitMs` with `token: null`; call again with the same `lease` to wait on.
+   * Acquires a lock on behalf of a lease. Resolves when the lock is granted, or after `waitMs` with `token: null`; call
+   * again with the same `lease` to keep waiting.
    *
-   * @throws RefusedError code 4, reason lease-of-another-lock, if `lease` holds or awaits another lock; reason
-   *   lease-of-another-mode, if it does so with another `shared` or `slots`
+   * @throws RefusedError code 4 with reason lease-of-another-lock if `lease` holds or awaits another lock, or with
+   * reason lease-of-another-mode if it uses a different `shared` or `slots`
    */
   async acquire(lock: string, options: LeaseOptions = {}): Promise<Lease> {
-    const about: About = { action: `Cannot acquire lock "${lock}" by a lease`, lock };
+    const about: About = { action: `Cannot acquire lock "${lock}" with a lease`, lock };
     const { action } = about;
     checkName(lock, action);
     CHECK_OPTIONS.lease(options, action);
@@ -130,7 +98,7 @@ export class Leases {
     if (known !== null && known.lock !== lock)
       throw refusal({ ...about, lock: known.lock }, CODES.badRequest, 'lease-of-another-lock');
     const session = known?.session ?? (await this.#open(lease, about));
-    this.#introductions.leases(session, options.holder);
+    this.#announcer.leases(session, options.holder);
     const resendMs = Math.ceil(Math.min(ttlMs, SESSION_TIMEOUT_MS) / WAITER_SILENT_INTERVALS);
     const mode = shared ? 'shared' : 'exclusive';
     const operation = {
@@ -143,7 +111,7 @@ export class Leases {
       isAsked = true;
       return this.#leaseOf(lease, matching(await this.#ask(lease, about, 'join'), operation, about));
     } catch (error) {
-      // The lock may be obtained, now or later. If the caller does not know the lease, it ends here.
+      // The lock may be granted now or later. If the caller does not know the lease's id, nobody else can end it.
       if (options.lease === undefined && !this.#channel.closed) this.#begin(session, CLOSE, END);
       const isSettled = error instanceof RefusedError && ABOUT_THE_LEASE.includes(error.reason);
       throw isAsked && !isSettled ? afterDoubt(error) : error;
@@ -151,10 +119,10 @@ export class Leases {
   }
 
   /**
-   * Renews a lease for its full `ttlMs`, or keeps its place in the lock's queue. Any client may do so. Give the `holder`
-   * here too: only the present leader remembers it.
+   * Renews a lease for its full `ttlMs`, or keeps a waiting lease in the lock's queue. Any client may renew it. Pass
+   * `holder` again, because only the current leader remembers it.
    *
-   * @throws RefusedError code 2, reason lease-ended, if the lease is over or was released
+   * @throws RefusedError code 2 with reason lease-ended if the lease has expired or was released
    */
   async renew(lease: string, options: RenewOptions = {}): Promise<Lease> {
     const action = 'Cannot renew the lease';
@@ -165,14 +133,14 @@ export class Leases {
     const leased = await this.#ask(lease, { action });
     if (options.token !== undefined && (leased.token !== options.token || leased.token === 0))
       throw refusal({ action }, CODES.notHolder, 'lease-ended');
-    if (options.holder !== undefined) this.#introductions.leases(leased.session, options.holder);
+    if (options.holder !== undefined) this.#announcer.leases(leased.session, options.holder);
     return this.#leaseOf(lease, leased);
   }
 
   /**
-   * Ends a lease, or its wait. The lock goes to the next client at once.
+   * Releases a lease or cancels its wait. The next waiter gets the lock at once.
    *
-   * @throws RefusedError code 2, reason lease-ended, if the lease was over before
+   * @throws RefusedError code 2 with reason lease-ended if the lease had already ended
    */
   async release(lease: string): Promise<void> {
     const about = { action: 'Cannot release the lease' };
@@ -180,17 +148,17 @@ export class Leases {
     const { session } = await this.#ask(lease, about);
     const outcome = await this.#begin(session, CLOSE, END).outcome;
     if (outcome.type === 'response') return;
-    // The session lived a moment ago. If it has ended by now, this request has ended it, or its time was over.
+    // The session was alive a moment ago, so either this request ended it or it has just expired.
     if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded) return;
     throw failure(about, outcome, this.#timeoutMs);
   }
 
   /**
-   * Releases a lease for a holder that seems to have gone, unless the lease was renewed in the last `withinMs`
-   * milliseconds, or another client's `acquire` has joined it after this client's. The leader checks and releases in one step.
-   * A leader that began within that time cannot know, and keeps the lease.
+   * Releases the lease of a holder that appears to be gone, unless the lease was renewed in the last `withinMs`
+   * milliseconds or another client's `acquire` joined it after this client's. The check and the release are atomic. A
+   * leader elected within that time cannot check, and keeps the lease.
    *
-   * @returns false if the lease stays; true if it has ended, now or before
+   * @returns true if the lease has ended, now or earlier; false if it remains
    */
   async releaseUnlessRenewed(lease: string, withinMs: number): Promise<boolean> {
     const about = { action: 'Cannot release the lease' };
@@ -204,7 +172,8 @@ export class Leases {
       if (outcome.type === 'response') return false;
       if (outcome.type === 'withdrawn') throw failure(about, outcome, this.#timeoutMs);
       if (outcome.type !== 'refused' || outcome.reason !== 'malformed') throw this.#failure(about, outcome);
-      // A leader of an earlier release cannot check. No renewal is likely within a moment, and the TTL ends the rest.
+      // A leader of an older release cannot check. Release only if `withinMs` is so short that a renewal is unlikely;
+      // otherwise let the TTL expire.
       if (withinMs > MOMENT_MS) return false;
       await this.release(lease);
     } catch (error) {
@@ -237,7 +206,7 @@ export class Leases {
     const isOlderLeader = outcome.type === 'refused' && outcome.reason === 'malformed';
     if (isOlderLeader && action !== undefined) return this.#ask(lease, about);
     if (outcome.type !== 'response' || outcome.body.type !== 'leased') throw this.#failure(about, outcome);
-    // If the attempt is too old to be remembered, nothing is left of the lease as far as this client knows.
+    // If the attempt's send time was evicted, assume that no time is left on the lease.
     const sentAt = exchange.sentAt(outcome.body.confirmedAttempt) ?? Number.NEGATIVE_INFINITY;
     return { ...outcome.body, sentAt };
   }
@@ -261,7 +230,7 @@ export class Leases {
     return outcome.body.session;
   }
 
-  /** Resolves when the lock is obtained, or at the time `until`. Then the acquire waits on at the servers. */
+  /** Resolves when the lock is granted, or at `until`. In the latter case the acquire stays queued on the servers. */
   async #wait(
     session: number,
     operation: Acquire,
@@ -284,8 +253,8 @@ export class Leases {
     signal?.removeEventListener('abort', stop);
     signal?.throwIfAborted();
     if (outcome.type === 'withdrawn' && isQueued && !this.#channel.closed) return;
-    if (outcome.type === 'withdrawn' && outcome.inDoubt) throw failure(about, outcome, this.#timeoutMs);
-    // Whatever an earlier attempt obtained has ended with the lease's session.
+    if (outcome.type === 'withdrawn' && outcome.isIndefinite) throw failure(about, outcome, this.#timeoutMs);
+    // Any grant from an earlier attempt has ended with the lease's session.
     if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded)
       throw refusal(about, CODES.notHolder, 'lease-ended');
     if (outcome.type !== 'response' || outcome.body.type !== 'answer') throw this.#failure(about, outcome);
@@ -307,7 +276,7 @@ export class Leases {
       sequence,
       pace: adaptivePace(entropy, isWaiting ? operation.resendMs : null),
       timeoutMs: this.#timeoutMs,
-      patient: isWaiting,
+      blocking: isWaiting,
       ...(onAck === undefined ? {} : { onAck }),
     });
   }
@@ -319,7 +288,7 @@ export class Leases {
   }
 }
 
-/** Another client may have used the name for another acquire meanwhile. Servers of earlier releases name no mode. */
+/** Another client may have reused the id for a different acquire. Servers of older releases do not report the mode. */
 function matching(leased: Leased, asked: Acquire, about: About): Leased {
   const { lock, sharing = asked } = leased;
   if (lock !== asked.lock) throw refusal({ ...about, lock }, CODES.badRequest, 'lease-of-another-lock');
@@ -332,3 +301,5 @@ function checkLease(lease: string, action: string): void {
   if (typeof lease === 'string' && LEASE_PATTERN.test(lease)) return;
   throw new UsageError(`${action}: a lease is 32 hexadecimal digits in lower case`);
 }
+
+export type { LeaseOptions };

@@ -1,9 +1,9 @@
-/** Looks at locks: who holds them and who waits, and which clients were late. */
+/** Lists locks with their holders and waiters, and incidents with late clients. */
 
 import { HOLDERS_MAX } from '../../base/limits.ts';
 import type { LockIncident, LockInfo } from '../../wire/client-messages.ts';
-import { checkOffset } from '../arguments.ts';
 import { listing } from '../data/listing.ts';
+import { checkOffset } from '../options/arguments.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { readFailure } from '../request/outcome.ts';
@@ -16,7 +16,7 @@ interface Page {
 
 const LIST = { action: 'Cannot list the locks' };
 
-/** The locks in the order of their names, at most `limit`. */
+/** Lists up to `limit` locks, sorted by name. */
 export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY): Promise<LockInfo[]> {
   if (limit !== Number.POSITIVE_INFINITY) checkOffset(limit, 'limit', LIST.action);
   return listing(reader, LIST, async (number) => {
@@ -34,7 +34,7 @@ export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY
 async function ask(reader: Reader, number: number, after: string, limit: number): Promise<Page> {
   const body = { type: 'lock-list', after, limit } as const;
   const all = { ...body, addresses: true, slots: true, names: true } as const;
-  const answer = await reader.askNewest(
+  const answer = await reader.readNewestVariant(
     LIST,
     [{ ...all, listing: number }, all, { ...body, addresses: true }, body],
     'locks',
@@ -66,13 +66,13 @@ async function ask(reader: Reader, number: number, after: string, limit: number)
   };
 }
 
-/** What the first of the given servers remembers. */
+/** Fetches the incidents that the first seed server has recorded. */
 export async function listIncidents(
   channel: Channel,
   timeoutMs: number,
   since = 0,
 ): Promise<readonly LockIncident[]> {
-  const action = 'Cannot list the incidents with locks';
+  const action = 'Cannot list the lock incidents';
   checkOffset(since, 'since', action);
   const { entropy, tracker } = channel;
   const body = { type: 'lock-incidents', since } as const;

@@ -1,21 +1,19 @@
 /**
- * A held lock: its deadline, its renewals and its end.
+ * A held lock: its deadline, renewal, loss and release.
  *
- * The client may send a request several times; each transmission is an attempt with its own number. A grant or renewal
- * names the attempt that the leader confirms. The lease began after the client had sent that attempt, so the client
- * counts its deadline from the time of sending.
+ * A grant or renewal names the attempt that the leader confirms. The lease started after the client sent that attempt,
+ * so the client computes its deadline from that send time.
  *
  * Invariants:
  *
  * - `held` is true only before the deadline.
- * - The deadline is never later than the end of the lease at the leader, as long as the clocks' drift stays within
- *   CLOCK_DRIFT_MAX. So no other client can have the lock before the deadline.
- * - A handle that is lost or released never holds again.
- * - The signal is aborted at most once, and at the deadline at the latest, if the process runs then.
+ * - The deadline is never later than the lease's expiry on the leader, provided that clock drift stays within
+ *   CLOCK_DRIFT_MAX. So no other client can hold the lock before the deadline.
+ * - A handle that is lost or released is never held again.
+ * - The signal is aborted at most once, and no later than the deadline if the process is running then.
  *
- * A process that was stopped learns of its loss when it runs again. If the whole machine slept, the process learns of
- * it about a second after waking, provided that it reaches the leader. Until then only the fencing token protects the
- * data.
+ * A paused process detects the loss when it resumes. After a machine suspend, it does so about a second after waking,
+ * provided that it reaches the leader. Until then only the fencing token protects the data.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -30,17 +28,17 @@ import {
 import { CLOCK_DRIFT_MAX, NO_LEADER_PAUSE_MS, RENEW_FRACTION } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Answer, LockMode } from '../../state-machine/commands.ts';
-import { checkFunction, checkMode } from '../arguments.ts';
-import { callBack, telling } from '../callbacks.ts';
+import { runCallback, telling } from '../callbacks.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
+import { checkFunction, checkMode } from '../options/arguments.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange } from '../request/exchange.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
 import { type About, refusal } from '../request/outcome.ts';
 import type { Session } from '../session/session.ts';
-import { type PerformOptions, RELEASED_EARLY, type Sessions } from '../session/sessions.ts';
+import { type PerformOptions, RELEASE_DEFERRED, type Sessions } from '../session/sessions.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
-import { afterOrAwake, hasSleptSince } from './suspend-aware-timers.ts';
+import { afterOrResume, hasSleptSince } from './suspend-aware-timers.ts';
 
 export type { LockHandle };
 
@@ -71,10 +69,7 @@ export class HeldLock implements LockHandle {
   #controller: AbortController | null = null;
   /** Created with the first listener. */
   #listeners: Set<(deadline: number) => void> | null = null;
-  /**
-   * Appends under this lock, and releases that are not the last, that still wait for their answers. Created with the
-   * first.
-   */
+  /** Pending writes under this lock and pending non-final releases. Created on first use. */
   #appends: Set<Promise<unknown>> | null = null;
   #state: State = 'confirming';
   #depth = 1;
@@ -84,14 +79,14 @@ export class HeldLock implements LockHandle {
   #renewTimer: Timer | null = null;
   #deathTimer: Timer | null = null;
   #loss: LockLostError | null = null;
-  /** A failed call has told the caller of the loss, so disposal need not throw it again. */
+  /** True if a failed call has reported the loss to the caller, so that disposal need not throw it again. */
   #lossTold = false;
   #leaving: Promise<void> | null = null;
   /** True if the last release was sent, but is not known to be on the servers' disks. */
   #mayBeUnwritten = false;
   #isLeft = false;
   #isReentered = false;
-  /** What the clock said of its machine's sleep when the lock was granted. */
+  /** The value of `clock.sleptMs` when the lock was granted. */
   readonly #sleptMs: number;
 
   constructor(options: HeldLockOptions) {
@@ -123,7 +118,7 @@ export class HeldLock implements LockHandle {
     return this.#state === 'held' || this.#state === 'releasing';
   }
 
-  /** Reads the state anew. It may have changed since the last comparison, which the compiler does not expect. */
+  /** Reads the state again, bypassing the compiler's narrowing: it may have changed since the last comparison. */
   #is(state: State): boolean {
     return this.#state === state;
   }
@@ -138,21 +133,21 @@ export class HeldLock implements LockHandle {
   }
 
   onRenewed(listener: (deadline: number) => void): () => void {
-    checkFunction(listener, 'the listener', `Cannot tell of renewals of lock "${this.name}"`);
+    checkFunction(listener, 'the listener', `Cannot subscribe to renewals of lock "${this.name}"`);
     this.#listeners ??= new Set();
     this.#listeners.add(listener);
     return () => this.#listeners?.delete(listener);
   }
 
   /**
-   * The leader has confirmed the attempt sent at `sentAt`. The lease began after that time, so the deadline moves on.
+   * The leader has confirmed the attempt sent at `sentAt`. The lease started after that time, so extend the deadline.
    */
   confirm(sentAt: number | null): void {
     if (sentAt === null || sentAt <= (this.#confirmedAt ?? Number.NEGATIVE_INFINITY)) return;
     this.#confirmedAt = sentAt;
     if (!this.#active) return;
     if (this.#deathTimer !== null) this.#watchDeadline();
-    for (const listener of [...(this.#listeners ?? [])]) void callBack(() => listener(this.deadline));
+    for (const listener of [...(this.#listeners ?? [])]) void runCallback(() => listener(this.deadline));
   }
 
   /** True if enough of the lease is left for a renewal, so that the caller can get the handle. */
@@ -160,9 +155,12 @@ export class HeldLock implements LockHandle {
     return this.held && this.remainingMs > this.ttlMs * RENEW_FRACTION;
   }
 
-  /** The caller gets the handle. From now on the client renews the lock, and the handle is lost at its deadline. */
+  /** Called when the caller gets the handle. Starts renewal and the enforcement of the deadline. */
   activate(): void {
-    assert(this.#state === 'confirming' && this.held, 'a lock is given out without a deadline');
+    assert(
+      this.#state === 'a lock was activated without a deadline' && this.held,
+      'a lock is given out without a deadline',
+    );
     this.#state = 'held';
     // The first renewal is due long before the deadline, and starts the timer for the deadline. Most locks are released
     // earlier and never need that timer.
@@ -171,9 +169,9 @@ export class HeldLock implements LockHandle {
   }
 
   /**
-   * Throws LockLostError if the lock was lost or its deadline has passed, and UsageError if its release has begun.
+   * Throws LockLostError if the lock was lost or its deadline has passed, and UsageError if its release has started.
    *
-   * `isBegun`: the caller began its operation before the release. The release waits for it, so only a loss stops it.
+   * `isStarted` is true if the operation started before the release. The release waits for it, so only a loss stops it.
    */
   assertHeld(action: string, isBegun = false): void {
     if (this.#active && this.#options.channel.clock.now() >= this.deadline) this.#die();
@@ -187,7 +185,7 @@ export class HeldLock implements LockHandle {
     );
   }
 
-  /** Remembers an append, or a release that is not the last, until it is answered. The last release waits for it. */
+  /** Tracks a write or a non-final release until it completes. The final release waits for it. */
   track<T>(append: Promise<T>): Promise<T> {
     const settled = append.catch(() => {});
     this.#appends ??= new Set();
@@ -198,7 +196,7 @@ export class HeldLock implements LockHandle {
 
   // --- renewing ------------------------------------------------------------------------------------------------------
 
-  /** Renews the lease once. The client sends the request as often as necessary within `timeoutMs`. */
+  /** Renews the lease once, retrying for up to `timeoutMs`. */
   async renew(timeoutMs: number): Promise<'confirmed' | 'refused' | 'unanswered'> {
     const { owner } = this.#options;
     if (this.session.ended) return 'refused';
@@ -211,7 +209,7 @@ export class HeldLock implements LockHandle {
     if (outcome.type !== 'response' || outcome.body.type !== 'renewed') return 'unanswered';
     const sentAt = exchange.sentAt(outcome.body.confirmedAttempt);
     this.confirm(sentAt);
-    // A leader that names no attempt has answered, but confirms no deadline. The client must ask again.
+    // A response that names no attempt confirms no deadline, so the client must renew again.
     return sentAt === null ? 'unanswered' : 'confirmed';
   }
 
@@ -219,9 +217,9 @@ export class HeldLock implements LockHandle {
     const { clock } = this.#options.channel;
     const dueAt = (this.#confirmedAt ?? 0) + this.ttlMs * RENEW_FRACTION;
     this.#renewTimer?.cancel();
-    // If this machine slept, the lease may be over, so the client asks the leader at once.
+    // After a machine suspend the lease may have expired, so renew at once.
     const waitMs = Math.max(pauseMs, dueAt - clock.now());
-    this.#renewTimer = afterOrAwake(clock, waitMs, () => void this.#renewDue());
+    this.#renewTimer = afterOrResume(clock, waitMs, () => void this.#renewDue());
   }
 
   async #renewDue(): Promise<void> {
@@ -233,7 +231,7 @@ export class HeldLock implements LockHandle {
     if (!this.#active) return;
     if (result === 'refused') {
       this.lose(
-        `lock "${this.name}" (token ${this.token}) is lost: a renewal was refused, since its lease had ended or the lock was released by force`,
+        `lock "${this.name}" (token ${this.token}) is lost: a renewal was refused, because its lease had expired or the lock was force-released`,
       );
     } else this.#planRenewal(result === 'confirmed' ? 0 : NO_LEADER_PAUSE_MS);
   }
@@ -243,35 +241,34 @@ export class HeldLock implements LockHandle {
   #watchDeadline(): void {
     const { clock } = this.#options.channel;
     this.#deathTimer?.cancel();
-    // If this process stood still, the answer to a renewal may have arrived and wait to be read. So let it be read
-    // first.
+    // If this process was paused, the response to a renewal may already be in the socket buffer. Process it first.
     const isOver = (): void => clock.soon(() => clock.now() >= this.deadline && this.#die());
     this.#deathTimer = clock.after(Math.max(0, this.deadline - clock.now()), isOver);
   }
 
   /**
-   * After its deadline a handle never holds again, even if no other client wants the lock. The client gives the lock
-   * back at once, so that a waiting client need not wait for the end of the lease.
+   * After its deadline a handle is never held again, even if the lock is uncontended. The client releases the lock at
+   * once, so that a waiter need not wait for the lease to expire.
    */
   #die(): void {
     if (!this.#active) return;
     const message = `lock "${this.name}" (token ${this.token}) is lost: no renewal was confirmed within its ${this.ttlMs} ms`;
-    this.lose(message, { stillOurs: true });
+    this.lose(message, { mustRelease: true });
   }
 
   /**
-   * Records that the lock is lost. A renewal, an append, the session or the deadline calls this when it finds out.
+   * Records that the lock is lost.
    *
-   * `stillOurs`: the servers may still take this client for the holder, so it releases the lock. `isThrown`: a call
-   * that fails tells the caller of the loss.
+   * With `mustRelease`, the servers may still consider this client the holder, so it releases the lock. With
+   * `isThrown`, a failing call reports the loss to the caller.
    */
-  lose(message: string, how: { readonly stillOurs?: boolean; readonly isThrown?: boolean } = {}): void {
+  lose(message: string, how: { readonly mustRelease?: boolean; readonly isThrown?: boolean } = {}): void {
     if (how.isThrown === true) this.#lossTold = true;
     if (this.#state === 'released' || this.#state === 'lost') return;
     this.#loss = new LockLostError(message);
     const wasGivenOut = this.#active;
     this.#end('lost');
-    if (how.stillOurs === true) void this.#giveBack();
+    if (how.mustRelease === true) void this.#giveBack();
     else this.#letGo();
     if (!wasGivenOut) return;
     this.#options.channel.logger.log('warn', message, { lock: this.name, token: this.token });
@@ -279,8 +276,8 @@ export class HeldLock implements LockHandle {
   }
 
   /**
-   * The client closes, which releases the lock. This is no loss, but the signal still tells its listeners that the lock
-   * is over.
+   * Ends the handle because the client is closing, which releases the lock. This is not a loss, but it aborts the
+   * signal.
    */
   retire(): void {
     if (this.#state === 'released' || this.#state === 'lost') return;
@@ -290,7 +287,7 @@ export class HeldLock implements LockHandle {
     this.#controller?.abort(this.#loss);
   }
 
-  /** Releases a grant that came too late or is no longer wanted. The caller does not wait for that. */
+  /** Releases, in the background, a grant that arrived too late or is no longer wanted. */
   discard(): void {
     // The session ended in the meantime, and the grant with it.
     if (this.#state === 'lost') return;
@@ -308,14 +305,13 @@ export class HeldLock implements LockHandle {
     this.#options.onEnd(this);
   }
 
-  // --- leaving -------------------------------------------------------------------------------------------------------
+  // --- releasing -----------------------------------------------------------------------------------------------------
 
   get #about(): About {
     return { action: `Cannot release lock "${this.name}"`, lock: this.name, token: this.token };
   }
 
-  /** Sends one release. */
-  #sendRelease(token = this.token, how: Pick<PerformOptions, 'onLate' | 'mayBeEarly'> = {}): Promise<Answer> {
+  #sendRelease(token = this.token, how: Pick<PerformOptions, 'onLate' | 'mayDefer'> = {}): Promise<Answer> {
     const { owner, sessions } = this.#options;
     const operation = { type: 'release', lock: this.name, owner, token } as const;
     const options = { session: this.session, need: 'ending', ...how } as const;
@@ -328,18 +324,17 @@ export class HeldLock implements LockHandle {
   }
 
   /**
-   * Releases the lock until the server counts no more entries. An entry whose answer never reached this client counts
-   * at the server, too.
+   * Releases the lock until the server's reentrancy count is 0. That count includes acquires whose responses were lost.
    *
-   * A release without an answer is repeated until a server answers. Otherwise the other clients would have to wait for
-   * the end of the lease, which may last an hour.
+   * A release that times out is retried until a server responds. Otherwise other clients would have to wait for the
+   * lease to expire, which may take an hour.
    */
-  async #sendLast(mayBeEarly = false): Promise<Answer> {
+  async #sendLast(mayDefer = false): Promise<Answer> {
     const onLate = (answer: Answer | null): void => {
       if (answer?.code === CODES.done && answer.value > 0) void this.#giveBack();
       else this.#letGo();
     };
-    const first = await this.#sendRelease(this.token, { onLate, mayBeEarly });
+    const first = await this.#sendRelease(this.token, { onLate, mayDefer });
     try {
       for (let last = first; last.code === CODES.done && last.value > 0; )
         last = await this.#sendRelease(this.token, { onLate });
@@ -362,7 +357,7 @@ export class HeldLock implements LockHandle {
   }
 
   async reenter(options: ReenterOptions = {}): Promise<LockHandle> {
-    const action = `Cannot enter lock "${this.name}" again`;
+    const action = `Cannot re-enter lock "${this.name}"`;
     CHECK_OPTIONS.reenter(options, action);
     this.assertHeld(action);
     const { owner, sessions } = this.#options;
@@ -383,14 +378,14 @@ export class HeldLock implements LockHandle {
     if (answer.value !== this.token) {
       this.lose(`lock "${lock}" (token ${this.token}) is lost: it has passed to token ${answer.value}`);
     } else if (this.#state === 'held') this.#depth++;
-    // Otherwise a release is under way. It releases as often as the server says that the lock was entered.
+    // Otherwise a release is in flight, and it continues until the server's reentrancy count is 0.
     this.assertHeld(action);
     return this;
   }
 
   /**
-   * If the lock was free when the re-entry arrived, the server granted it anew, under another token. The caller does
-   * not mean that grant and would never release it, so the client does.
+   * If the lock was free when the reentrant acquire arrived, the server granted it under a new token. The caller would
+   * never release that grant, so the client does.
    */
   #entered(entry: Answer | null): void {
     if (entry?.code === CODES.done && entry.value !== this.token)
@@ -399,7 +394,7 @@ export class HeldLock implements LockHandle {
   }
 
   release(options?: ReleaseOptions): Promise<void> {
-    // As a listener or a callback, this method gets arguments that are no options.
+    // When used as a listener or callback, this method receives arguments that are not options.
     if (typeof options !== 'object' || options === null) return this.#leave(this.#isAnswerCertain);
     return this.#releaseWith(options);
   }
@@ -411,41 +406,40 @@ export class HeldLock implements LockHandle {
     await this.#makeDurable();
   }
 
-  /** Releases one entry, or joins the last release if that is in flight. */
-  #leave(mayBeEarly: boolean): Promise<void> {
+  /** Releases one hold, or joins the final release if that is in flight. */
+  #leave(mayDefer: boolean): Promise<void> {
     if (this.#leaving !== null && this.#state !== 'held') return this.#leaving;
-    const leaving = this.#release(mayBeEarly).finally(() => {
+    const leaving = this.#release(mayDefer).finally(() => {
       if (this.#leaving === leaving) this.#leaving = null;
     });
     this.#leaving = leaving;
-    // The last release waits for this one. If it came first, this one would find the lock gone.
+    // The final release waits for this one, which would otherwise find the lock already released.
     return this.#state === 'held' ? this.track(leaving) : leaving;
   }
 
   /**
-   * Whether this client needs no more from its release than an acknowledgement. It does if a re-entry may still be on
-   * its way, since the answer then asks for another release. And if its machine has slept, the lock may be lost.
+   * Whether an acknowledgement is enough for the release. The client needs the committed result if a reentrant acquire
+   * may be in flight, because another release may be due, and after a machine suspend, because the lock may be lost.
    */
   get #isAnswerCertain(): boolean {
     return !this.#isReentered && !hasSleptSince(this.#options.channel.clock, this.#sleptMs);
   }
 
-  async #release(mayBeEarly: boolean): Promise<void> {
+  async #release(mayDefer: boolean): Promise<void> {
     if (this.#state === 'released') return;
     this.assertHeld(this.#about.action);
     this.#depth--;
     const last = this.#depth === 0;
-    // The client still renews the lock until its appends are answered. If the release overtook them, the servers would
-    // refuse them.
+    // Keep renewing until the pending writes complete. If the release overtook them, the servers would refuse them.
     if (last) this.#state = 'releasing';
     if (this.#appends !== null) await Promise.all(this.#appends);
     if (this.#is('lost')) this.assertHeld(this.#about.action);
-    // The client was closed in the meantime, which releases every lock once its appends are answered.
+    // The client was closed in the meantime, which releases every lock once its writes complete.
     if (this.#is('released')) return;
     if (last) this.#end('released');
     this.#mayBeUnwritten ||= last;
-    const answer = await (last ? this.#sendLast(mayBeEarly) : this.#sendRelease());
-    if (last) this.#mayBeUnwritten = answer === RELEASED_EARLY;
+    const answer = await (last ? this.#sendLast(mayDefer) : this.#sendRelease());
+    if (last) this.#mayBeUnwritten = answer === RELEASE_DEFERRED;
     if (last) this.#letGo();
     if (answer.code === CODES.done) return;
     const about = { ...this.#about, currentToken: answer.value };
@@ -455,8 +449,8 @@ export class HeldLock implements LockHandle {
   }
 
   /**
-   * Follows a release that was deferred or got no response with one that goes through the log. Whichever of the two ends
-   * the grant, it has ended on a majority once the second is answered, even with a refusal.
+   * Follows a deferred or unanswered release with one that goes through the Raft log. Once the second has a result,
+   * even a refusal, the end of the grant is durable on a majority.
    */
   async #makeDurable(): Promise<void> {
     if (!this.#mayBeUnwritten || this.session.ended) return;

@@ -1,14 +1,14 @@
 /**
- * Acquires locks: the wait in the queue, its end by time or by signal, and the check of the deadline before the caller
- * gets the lock.
+ * Acquires locks: waits in the queue, cancels on a timeout or abort signal, and confirms the deadline before the caller
+ * gets the handle.
  *
  * Invariants:
  *
- * - A caller gets a handle only with a confirmed deadline that is not near.
- * - A wait that ends early is taken back in the servers' log, whose order decides. If the grant came first, the client
- *   releases it at once.
- * - As long as a server answers, an ended wait leaves nothing behind.
- * - Each call of `lock()` is an owner of its own: two calls of one client exclude each other.
+ * - A caller gets a handle only with a confirmed deadline that leaves time for a renewal.
+ * - A cancellation goes through the Raft log, whose order decides a race with the grant. If the grant came first, the
+ *   client releases it at once.
+ * - As long as a server responds, a cancelled wait leaves no state behind.
+ * - Each call of `lock()` is a separate owner, so two calls of one client exclude each other.
  */
 
 import { ChurnSet } from '../../base/churn.ts';
@@ -16,7 +16,9 @@ import { CODES } from '../../base/codes.ts';
 import { UnknownOutcomeError, UsageError } from '../../base/errors.ts';
 import { FAILOVER_BOUND_MS, RENEW_FRACTION, TTL_DEFAULT_MS, TTL_MIN_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
-import type { Answer, LockMode } from '../../state-machine/commands.ts';
+import type { Answer } from '../../state-machine/commands.ts';
+import { runCallback, whenAborted } from '../callbacks.ts';
+import { CHECK_OPTIONS } from '../option-names.ts';
 import {
   checkFunction,
   checkMode,
@@ -25,56 +27,19 @@ import {
   checkTtl,
   checkWait,
   slotsOf,
-} from '../arguments.ts';
-import { callBack, whenAborted } from '../callbacks.ts';
-import { CHECK_OPTIONS } from '../option-names.ts';
+} from '../options/arguments.ts';
+import type { LockOptions } from '../options/types.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
 import { type About, failure, refusal } from '../request/outcome.ts';
-import { checkClientName, type Introductions } from '../session/name-announcer.ts';
-import type { Begun, Session } from '../session/session.ts';
+import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
+import type { Session, StartedRequest } from '../session/session.ts';
 import type { Sessions } from '../session/sessions.ts';
-import type { Acquire, TakingBack } from './cancel-acquire.ts';
+import { type Acquire, type Cancellation, cancellationFor } from './cancel-acquire.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 
-export interface LockOptions {
-  /** The mode; 'exclusive' by default. */
-  readonly mode?: LockMode | undefined;
-  /** True is the same as mode 'shared'. */
-  readonly shared?: boolean | undefined;
-  /**
-   * At most so many clients hold the lock at a time, from 1 to 1,000. If clients name different numbers, the smallest
-   * counts of those that hold the lock and of the one that asks. A client that names none wants the lock for itself.
-   *
-   * Each holder has a token of its own. Under it the holder can write to keys, and to logs without a guard.
-   */
-  readonly slots?: number | undefined;
-  /**
-   * The lease, in milliseconds; 2,000 by default. The servers raise a lease that is too short to survive a failover.
-   */
-  readonly ttlMs?: number | undefined;
-  /**
-   * How long to wait for the lock, in milliseconds; without it, for ever. Once a server has queued the request, the
-   * wait goes on even while no server answers.
-   *
-   * If no server can take the request, the call fails after `waitMs`, but not before two seconds have passed. It never
-   * tries for longer than the client's `timeoutMs`.
-   */
-  readonly waitMs?: number | undefined;
-  /** True: if the lock is held, the call fails at once. */
-  readonly try?: boolean | undefined;
-  /** Ends the wait; the promise then rejects with the signal's reason. It has no effect once the lock is held. */
-  readonly signal?: AbortSignal | undefined;
-  /** Called once, when a server has put this request into the queue. */
-  readonly onQueued?: (() => void) | undefined;
-  /** False: the client does not renew the lease, and the handle is lost when the lease ends. */
-  readonly autoRenew?: boolean | undefined;
-  /** For whom this client holds the lock. People see that beside the lock, in place of the client's own name. */
-  readonly holder?: string | undefined;
-}
-
-/** Tells a wait that it must end early. `reason` is null until then. */
+/** Signals that a wait must end early. `reason` is null until then. */
 interface Stop {
   reason: 'waited' | 'aborted' | null;
   /** Called when `reason` is set. */
@@ -84,15 +49,15 @@ interface Stop {
 interface Context {
   readonly about: About;
   readonly options: LockOptions;
-  /** The longest time to find a session with room; then the longest time without an answer. In milliseconds. */
+  /** Limits the wait for session capacity, and then the wait for a response. */
   readonly timeoutMs: number;
   readonly stop: Stop;
   readonly onSent: () => void;
 }
 
-/** An acquire that was sent, and the means to take it back. */
-interface Asked extends Begun {
-  readonly takingBack: TakingBack;
+/** An acquire that was sent, and its cancellation. */
+interface Asked extends StartedRequest {
+  readonly cancellation: Cancellation;
 }
 
 type Granted = { readonly type: 'granted'; readonly handle: HeldLock };
@@ -102,18 +67,18 @@ export class Locks {
   readonly #channel: Channel;
   readonly #sessions: Sessions;
   readonly #timeoutMs: number;
-  readonly #introductions: Introductions;
+  readonly #announcer: NameAnnouncer;
   readonly #handles = new ChurnSet<HeldLock>();
   #nextOwner = 1;
   #closed = false;
 
-  constructor(channel: Channel, sessions: Sessions, introductions: Introductions, timeoutMs: number) {
+  constructor(channel: Channel, sessions: Sessions, announcer: NameAnnouncer, timeoutMs: number) {
     this.#channel = channel;
     this.#sessions = sessions;
-    this.#introductions = introductions;
+    this.#announcer = announcer;
     this.#timeoutMs = timeoutMs;
     sessions.onSessionEnd = (session, why) => {
-      introductions.ended(session.id);
+      announcer.ended(session.id);
       for (const handle of [...this.#handles]) {
         if (handle.session !== session) continue;
         handle.lose(`lock "${handle.name}" (token ${handle.token}) is lost: ${why}`);
@@ -138,24 +103,24 @@ export class Locks {
     };
     const stopListening = options.signal ? whenAborted(options.signal, () => end('aborted')) : () => {};
     let timer: Timer | null = null;
-    // `waitMs` counts from the moment when the request is sent. Until then `timeoutMs` bounds the search for a session.
+    // `waitMs` starts when the request is sent. Until then `timeoutMs` limits the wait for a session.
     const onSent = (): void => {
       if (timer !== null || !operation.wait || options.waitMs === undefined) return;
       timer = this.#channel.clock.after(options.waitMs, () => end('waited'));
     };
-    // If `waitMs` is short, the caller soon learns that it can reach no server. But a single failover must not end a
-    // wait, even on slow disks, so the client tries for at least the time of two failovers.
+    // A short `waitMs` also reports an outage early. But one failover must not end a wait, even on slow disks, so retry
+    // for at least the duration of two.
     const waitMs = (operation.wait ? options.waitMs : undefined) ?? Number.POSITIVE_INFINITY;
     const timeoutMs = Math.min(this.#timeoutMs, Math.max(waitMs, 2 * FAILOVER_BOUND_MS));
     try {
       for (;;) {
         const result = await this.#acquireOnce(operation, { about, options, timeoutMs, stop, onSent });
         if (result.type === 'granted') return result.handle;
-        // This client was paused and lost its place in the queue, or its grant. It queues again, with a new number.
+        // This client was paused and lost its queue position or its grant. Queue again with a new sequence number.
         this.#throwIfStopped(stop, about, options);
       }
     } catch (error) {
-      this.#introductions.leaves(operation.owner);
+      this.#announcer.leaves(operation.owner);
       throw error;
     } finally {
       (timer as Timer | null)?.cancel();
@@ -180,9 +145,9 @@ export class Locks {
     checkMode(mode, action);
     const slots = slotsOf(options, action);
     const wait = options.try !== true && waitMs !== 0;
-    // The servers raise a short lease to TTL_MIN_MS, and the client renews every quarter of the granted lease. It
-    // repeats a waiting acquire as often, but at least four times within its timeout: otherwise it would not hear from
-    // a server in time while it waits for a lock with a long lease.
+    // The servers raise a short TTL to TTL_MIN_MS, and the client renews every quarter of the granted TTL. It
+    // retransmits a blocked acquire at the same interval, but at least four times within its timeout, which could
+    // otherwise elapse during the wait for a lock with a long TTL.
     const leaseMs = Math.max(ttlMs, TTL_MIN_MS);
     const resendMs = Math.max(1, Math.round(Math.min(leaseMs, this.#timeoutMs) * RENEW_FRACTION));
     return {
@@ -210,7 +175,7 @@ export class Locks {
     const { session, sequence } = asked;
     if (outcome.type !== 'response' || outcome.body.type !== 'answer') {
       this.#abandon(asked, operation, outcome);
-      // The session ended, and the place in the queue with it. The client queues again.
+      // The session ended, and the queue position with it. Queue again.
       if (operation.wait && session.ended && stop.reason === null) return { type: 'again' };
       if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
       throw failure(about, outcome, timeoutMs);
@@ -229,8 +194,7 @@ export class Locks {
       if (isRefused) return { type: 'again' };
     }
     if (this.#closed) {
-      // The session is about to be closed, which gives the lock to the next client. So the caller must not get it any
-      // more.
+      // Closing the session will pass the lock to the next waiter, so the caller must not get the handle.
       handle.retire();
       throw new UsageError(`${about.action}: the client is closed`);
     }
@@ -242,7 +206,7 @@ export class Locks {
     return { type: 'granted', handle };
   }
 
-  /** Sends the acquire. If `stop` ends the wait, the client takes the acquire back. */
+  /** Sends the acquire, and cancels it if `stop` ends the wait. */
   async #ask(operation: Acquire, context: Context): Promise<Asked> {
     const { about, options, timeoutMs, stop, onSent } = context;
     const { entropy } = this.#channel;
@@ -251,26 +215,26 @@ export class Locks {
     const onAck = (): void => {
       if (!queued && operation.wait) {
         queued = true;
-        void callBack(() => options.onQueued?.());
+        void runCallback(() => options.onQueued?.());
       }
-      if (stop.reason !== null) asked?.takingBack.ask();
+      if (stop.reason !== null) asked?.cancellation.ask();
     };
-    const placing = { need: 'acquire', large: 0, session: null, about, timeoutMs } as const;
+    const admission = { need: 'acquire', large: 0, session: null, about, timeoutMs } as const;
     const start = (session: Session): Asked => {
       this.#throwIfStopped(stop, about, options);
       onSent();
       const begun = session.begin(operation, {
         pace: adaptivePace(entropy, operation.wait ? operation.resendMs : null),
         timeoutMs,
-        patient: operation.wait,
+        blocking: operation.wait,
         onAck,
         keep: true,
       });
-      this.#introductions.asks(session.id, operation.owner, options.holder);
+      this.#announcer.asks(session.id, operation.owner, options.holder);
       const { sequence, slot, exchange } = begun;
-      return { session, sequence, slot, exchange, takingBack: session.takingBack(begun, operation) };
+      return { session, sequence, slot, exchange, cancellation: cancellationFor(session, begun, operation) };
     };
-    asked = this.#sessions.placeNow(placing, start);
+    asked = this.#sessions.admitNow(admission, start);
     if (asked === null) {
       const stopped = new Promise<never>((_resolve, reject) => {
         stop.wake = () => {
@@ -282,13 +246,13 @@ export class Locks {
           }
         };
       });
-      asked = await Promise.race([this.#sessions.place(placing, start), stopped]);
+      asked = await Promise.race([this.#sessions.place(admission, start), stopped]);
     }
-    const { exchange, takingBack } = asked;
+    const { exchange, cancellation } = asked;
     stop.wake = () => {
       if (exchange.settled) return;
-      exchange.hurry(adaptivePace(entropy));
-      takingBack.ask();
+      exchange.expedite(adaptivePace(entropy));
+      cancellation.ask();
     };
     if (stop.reason !== null) stop.wake();
     return asked;
@@ -307,7 +271,7 @@ export class Locks {
       channel: this.#channel,
       onEnd: () => {
         this.#handles.delete(handle);
-        this.#introductions.leaves(operation.owner);
+        this.#announcer.leaves(operation.owner);
       },
     });
     this.#handles.add(handle);
@@ -331,7 +295,7 @@ export class Locks {
       if (renewed === 'unanswered' && this.#channel.clock.now() >= giveUpAt) {
         handle.discard();
         throw new UnknownOutcomeError(
-          `${about.action}: granted with token ${handle.token}, but not confirmed within ${timeoutMs} ms; it is given back`,
+          `${about.action}: granted with token ${handle.token}, but not confirmed within ${timeoutMs} ms; the client is releasing it`,
         );
       }
     }
@@ -339,14 +303,14 @@ export class Locks {
   }
 
   /**
-   * No answer came, but a server may have the acquire. The client takes it back, for as long as the session lives. If
-   * the lock was granted, the client releases it. The caller does not wait for that.
+   * Cleans up, in the background, an unanswered acquire that a server may have. The client retries the cancellation for
+   * as long as the session lives, and releases the lock if it was granted.
    */
-  #abandon({ session, sequence, takingBack }: Asked, operation: Acquire, outcome: Outcome): void {
-    // A server may have refused one attempt while another attempt is still on its way.
-    const isInDoubt = (outcome.type === 'silent' || outcome.type === 'refused') && outcome.inDoubt;
-    if (session.ended || !isInDoubt) return session.finish(sequence, null);
-    takingBack
+  #abandon({ session, sequence, cancellation }: Asked, operation: Acquire, outcome: Outcome): void {
+    // A server may have refused one attempt while another is still in flight.
+    const isIndefinite = (outcome.type === 'timed-out' || outcome.type === 'refused') && outcome.isIndefinite;
+    if (session.ended || !isIndefinite) return session.finish(sequence, null);
+    cancellation
       .answer()
       .then((answer) => {
         session.finish(sequence, answer);
@@ -356,7 +320,7 @@ export class Locks {
       .catch((error: unknown) => this.#channel.logger.log('debug', String(error), { lock: operation.lock }));
   }
 
-  /** Takes the lock away from all its holders. */
+  /** Revokes the lock from all its holders. */
   async forceRelease(name: string): Promise<void> {
     const about: About = { action: `Cannot release lock "${name}" by force`, lock: name };
     checkName(name, about.action);
@@ -364,7 +328,7 @@ export class Locks {
     if (answer.code !== CODES.done) throw refusal(about, answer.code, answer.reason);
   }
 
-  /** The client closes, which ends every handle. */
+  /** Ends every handle, because the client is closing. */
   close(): void {
     this.#closed = true;
     for (const handle of [...this.#handles]) handle.retire();
@@ -372,8 +336,8 @@ export class Locks {
 }
 
 /**
- * Rejects as soon as the signal is aborted, even if the servers are silent. Meanwhile the client takes the request
- * back, and releases a grant that still comes.
+ * Rejects as soon as the signal is aborted, even if the servers do not respond. In the background the client cancels
+ * the request and releases a late grant.
  */
 async function unlessAborted(acquiring: Promise<LockHandle>, signal: AbortSignal): Promise<LockHandle> {
   let stopListening = (): void => {};
@@ -389,3 +353,5 @@ async function unlessAborted(acquiring: Promise<LockHandle>, signal: AbortSignal
     stopListening();
   }
 }
+
+export type { LockOptions };

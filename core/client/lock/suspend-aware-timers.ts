@@ -1,11 +1,11 @@
 /**
- * Timers for a machine that may sleep. While it sleeps, its clock and its timers stand still, but a lease goes on at
- * the servers.
+ * Timers that detect a machine suspend. During a suspend the monotonic clock and timers stop, but leases keep expiring
+ * on the servers.
  */
 
 import type { Clock, Timer } from '../../base/ports.ts';
 
-/** How often to check whether the machine has slept. A timer that is due sooner runs without the check. */
+/** How often to check for a suspend. A timer that is due sooner runs without the check. */
 const LOOK_MS = 1_000;
 /** A shorter difference may come from rounding by the system's clocks. */
 const SLEPT_MS_MIN = 2_000;
@@ -14,8 +14,8 @@ const SLEPT_MS_MIN = 2_000;
 export const hasSleptSince = (clock: Clock, before: number): boolean =>
   (clock.sleptMs?.() ?? before) - before > SLEPT_MS_MIN;
 
-/** Calls back once: after `delayMs`, or about a second after the machine woke from a sleep. */
-export function afterOrAwake(clock: Clock, delayMs: number, callback: () => void): Timer {
+/** Calls back once: after `delayMs`, or about a second after the machine resumes from a suspend. */
+export function afterOrResume(clock: Clock, delayMs: number, callback: () => void): Timer {
   if (delayMs <= LOOK_MS || clock.sleptMs === undefined) return clock.after(delayMs, callback);
   const before = clock.sleptMs();
   const due = clock.now() + delayMs;

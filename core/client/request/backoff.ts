@@ -1,6 +1,6 @@
 /**
- * Decides when the client sends a request again. There are two paces: the adaptive one follows the measured round trip,
- * and the coursework's has fixed times. Both only compute; exchange.ts holds the timers.
+ * Computes retry delays for retry-policy.ts. The adaptive backoff follows the measured round-trip time; the coursework
+ * backoff has fixed delays.
  */
 
 import {
@@ -14,58 +14,54 @@ import {
 } from '../../base/limits.ts';
 import type { Entropy } from '../../base/ports.ts';
 
-/** The pauses of one request, in milliseconds. */
-export interface Pace {
-  /**
-   * After so many transmissions in a row without any response, or so many refusals in a row, the client gives up. Null:
-   * it tries until its time is over.
-   */
+/** The retry delays of one request, in milliseconds. */
+export interface Backoff {
+  /** The client gives up after this many consecutive timeouts or refusals. With null it retries until the deadline. */
   readonly triesMax: number | null;
   /**
-   * The pause after the `silent`th transmission in a row (from 1) that one server has not answered. `silent` is higher
-   * after each tour of all servers in vain. `timeoutMs` comes from the measured round trip.
+   * The timeout of the `step`th consecutive unanswered attempt, starting at 1. `timeoutMs` is the server's
+   * retransmission timeout.
    */
-  afterSilence(silent: number, timeoutMs: number): number;
-  /** The pause after an acknowledgement (code 3): a server has the request and works on it. */
+  afterTimeout(silent: number, timeoutMs: number): number;
+  /** The delay after an ACK (code 3), which means that a server is processing the request. */
   afterAck(timeoutMs: number): number;
-  /** The pause after the `refusals`th refusal in a row (from 1) by servers that could not begin. */
+  /** The delay after the `refusals`th consecutive retriable refusal, starting at 1. */
   afterRefusal(refusals: number): number;
 }
 
 /**
- * The adaptive pace, after RFC 6298, section 5: the pause doubles with every silence, up to a ceiling. It does not
- * double after the first silence, since a single lost datagram says little.
+ * Exponential backoff with a ceiling (RFC 6298, section 5). The delay does not double after the first timeout, which
+ * may be a single lost datagram. Up to 10% of jitter prevents a thundering herd after a leader fails.
  *
- * A jitter of up to a tenth keeps the clients of a lost leader from all coming back at the same moment. `ackPauseMs`:
- * the pause after an acknowledgement, in milliseconds; null for four timeouts.
+ * `ackDelayMs` is the delay after an ACK; null means four retransmission timeouts.
  */
-export function adaptivePace(entropy: Entropy, ackPauseMs: number | null = null): Pace {
-  return new AdaptivePace(entropy, ackPauseMs);
+export function adaptivePace(entropy: Entropy, ackDelayMs: number | null = null): Backoff {
+  return new AdaptiveBackoff(entropy, ackDelayMs);
 }
 
-class AdaptivePace implements Pace {
+class AdaptiveBackoff implements Backoff {
   readonly triesMax = null;
   readonly #entropy: Entropy;
-  readonly #ackPauseMs: number | null;
+  readonly #ackDelayMs: number | null;
 
-  constructor(entropy: Entropy, ackPauseMs: number | null) {
+  constructor(entropy: Entropy, ackDelayMs: number | null) {
     this.#entropy = entropy;
-    this.#ackPauseMs = ackPauseMs;
+    this.#ackDelayMs = ackDelayMs;
   }
 
   #jitter(ms: number): number {
     return ms * (1 + this.#entropy.fraction() / 10);
   }
 
-  afterSilence(silent: number, timeoutMs: number): number {
+  afterTimeout(silent: number, timeoutMs: number): number {
     return Math.min(RESEND_CEILING_MS, this.#jitter(timeoutMs * 2 ** Math.min(Math.max(0, silent - 2), 16)));
   }
 
   /**
-   * A given pause gets no jitter, so that it is never longer: the servers count a waiter's silence in these intervals.
+   * An explicit delay gets no jitter, because the servers detect an unresponsive waiter by counting these intervals.
    */
   afterAck(timeoutMs: number): number {
-    return this.#ackPauseMs ?? this.#jitter(Math.min(RESEND_CEILING_MS, 4 * timeoutMs));
+    return this.#ackDelayMs ?? this.#jitter(Math.min(RESEND_CEILING_MS, 4 * timeoutMs));
   }
 
   afterRefusal(refusals: number): number {
@@ -74,13 +70,10 @@ class AdaptivePace implements Pace {
   }
 }
 
-/**
- * The coursework's pace: the client sends again every 2 s, fails after 5 tries without any answer, and waits 1 s after
- * an ACK.
- */
-export const COURSEWORK_PACE: Pace = {
+/** The coursework backoff: retransmit every 2 s, fail after 5 unanswered attempts, and wait 1 s after an ACK. */
+export const COURSEWORK_BACKOFF: Backoff = {
   triesMax: COURSEWORK_TRIES,
-  afterSilence: () => COURSEWORK_RESEND_MS,
+  afterTimeout: () => COURSEWORK_RESEND_MS,
   afterAck: () => COURSEWORK_ACK_PAUSE_MS,
   afterRefusal: () => COURSEWORK_RESEND_MS,
 };

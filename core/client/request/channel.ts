@@ -1,6 +1,6 @@
 /**
- * The client's end of the wire. It numbers the exchanges and passes each response to its own exchange. A message that
- * does not decode, or that answers no open request, is counted and dropped.
+ * Multiplexes a client's exchanges over one endpoint: assigns request numbers and routes each response to its exchange.
+ * A message that is malformed or matches no pending request is counted and dropped.
  */
 
 import { ChurnMap } from '../../base/churn.ts';
@@ -13,7 +13,7 @@ import { adaptivePace } from './backoff.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 
-/** The client asks for the cluster's members at most this often, and waits as long for the answer. Milliseconds. */
+/** The minimum interval between member list requests, and their timeout. */
 const MEMBERS_EVERY_MS = 1_000;
 
 export interface ChannelOptions {
@@ -22,16 +22,14 @@ export interface ChannelOptions {
   readonly entropy: Entropy;
   readonly tracker: LeaderTracker;
   readonly logger?: Logger;
-  /**
-   * True: the client asks servers for the cluster's members, so that it still works when all given servers are gone.
-   */
+  /** If true, the client discovers the cluster's members, so that it still works when all seed servers are gone. */
   readonly learnsMembers?: boolean;
 }
 
 export interface ChannelCounters {
   /** Responses that do not decode. */
   malformed: number;
-  /** Responses that are late, doubled or wrong: their request is no longer open, or they do not fit it. */
+  /** Responses that are late, duplicated or of the wrong type. */
   stray: number;
 }
 
@@ -43,17 +41,17 @@ export class Channel {
   readonly logger: Logger;
   readonly counters: ChannelCounters = { malformed: 0, stray: 0 };
   /**
-   * How many clusters have answered this client, one after the other. It grows when a new cluster was set up at the old
+   * The number of distinct clusters that have responded so far. It increases when a new cluster takes over the
    * addresses.
    */
   clusters = 1;
-  /** When a server last said that it had begun or done something, on the clock. */
+  /** When the client last received a response other than a refusal. */
   servedAt = Number.NEGATIVE_INFINITY;
-  /** When a server last answered a numbered request, on the clock. */
+  /** When the client last received the result of a sequenced request. */
   answeredAt = Number.NEGATIVE_INFINITY;
-  /** Called when another cluster answers, with the address of its server. */
+  /** Called with the server's address when a different cluster responds. */
   onOtherCluster: (address: Address) => void = () => {};
-  /** Called when another leader serves this client than before, or the same one after it has started again. */
+  /** Called when the leader has changed or restarted. */
   onLeader: () => void = () => {};
   #leader: string | null = null;
   readonly #open = new ChurnMap<number, Exchange>();
@@ -69,22 +67,23 @@ export class Channel {
     this.tracker = options.tracker;
     this.logger = guarded(options.logger ?? SILENT_LOGGER);
     this.#learnsMembers = options.learnsMembers ?? false;
-    this.tracker.onStranger = (address) => this.#askForMembers(address);
+    this.tracker.onUnknownServer = (address) => this.#askForMembers(address);
     this.endpoint.onMessage((from, message) => this.#onMessage(from, message));
     this.endpoint.onBegun((from, id, start) => {
       const head = responseHead(start);
       const exchange = head === null ? undefined : this.#open.get(head.request);
-      return exchange?.onBegun(head?.attempt ?? 0, `${from.boot} ${id}`) ?? false;
+      return exchange?.onFirstFragment(head?.attempt ?? 0, `${from.boot} ${id}`) ?? false;
     });
     this.endpoint.onFound((address, isNew, isOther) => {
       if (isOther) {
         this.clusters++;
-        const message = 'another cluster answers now; sessions and locks of the one before are over';
+        const message =
+          'a different cluster now responds; the sessions and locks of the previous cluster have ended';
         this.logger.log('warn', message, { address });
         this.onOtherCluster(address);
         for (const exchange of [...this.#open.values()]) exchange.onOtherCluster();
       }
-      for (const exchange of [...this.#open.values()]) exchange.onFound(address, isNew);
+      for (const exchange of [...this.#open.values()]) exchange.onHandshake(address, isNew);
     });
   }
 
@@ -100,23 +99,18 @@ export class Channel {
     return exchange;
   }
 
-  /** The session is over: every exchange in it ends, and nothing more is sent in it. */
+  /** Withdraws every exchange of a session that has ended. */
   withdrawAll(session: number): void {
     for (const exchange of [...this.#open.values()]) if (exchange.session === session) exchange.withdraw();
   }
 
-  /**
-   * The session has ended at the servers, so the acquires that wait in it can never be granted. Their exchanges end.
-   */
+  /** Withdraws the blocking acquires of a session that has ended on the servers, because they can never be granted. */
   withdrawWaiting(session: number): void {
     for (const exchange of [...this.#open.values()])
-      if (exchange.session === session && exchange.isPatient) exchange.withdraw();
+      if (exchange.session === session && exchange.isBlocking) exchange.withdraw();
   }
 
-  /**
-   * Asks for the cluster's members, once in the life of a client. Then the client knows other servers if all given ones
-   * are gone.
-   */
+  /** Fetches the member list, unless the client has done so before. */
   learnMembers(): void {
     if (this.#membersAskedAt < 0) this.#askForMembers(this.tracker.current);
   }
@@ -130,13 +124,13 @@ export class Channel {
     void outcome.then((answer) => {
       if (answer.type !== 'response' || answer.body.type !== 'status') return;
       const { node, members } = answer.body.status;
-      // The client may reach this server by another address than the cluster does, such as that of a relay. It keeps
-      // that address, so that it does not go round the relay.
+      // The client may reach this server through a relay. Keep that address, so that the client does not bypass the
+      // relay.
       this.tracker.learn(members.map(({ id, address }) => (id === node ? pinned : address)));
     });
   }
 
-  /** Ends all open exchanges and closes the endpoint. */
+  /** Withdraws all pending exchanges and closes the endpoint. */
   async close(): Promise<void> {
     this.#closed = true;
     for (const exchange of [...this.#open.values()]) exchange.withdraw();

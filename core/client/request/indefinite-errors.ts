@@ -1,6 +1,6 @@
 /**
- * Doubt across retries. An error describes one request. If an earlier request of the same call may have had its effect,
- * a definite error would tell the caller that nothing happened, so it becomes an UnknownOutcomeError.
+ * Preserves indefinite outcomes across retries. An error describes one request. If an earlier request of the same call
+ * may have taken effect, a definite error would be wrong, so it becomes an UnknownOutcomeError.
  */
 
 import type { Reason } from '../../base/codes.ts';
@@ -10,7 +10,7 @@ import type { Channel } from './channel.ts';
 import type { About } from './outcome.ts';
 
 /** The parts of a definite error's message that are true of the last request only. */
-const CLAIMS = /; nothing was begun| \(code \d+: [^)]*\)$/g;
+const DEFINITE_SUFFIXES = /; the request was not executed| \(code \d+: [^)]*\)$/g;
 
 /**
  * The error to report for a retry after an attempt with an unknown outcome. A definite BrambleError becomes the `cause`
@@ -18,20 +18,20 @@ const CLAIMS = /; nothing was begun| \(code \d+: [^)]*\)$/g;
  */
 export function afterDoubt(error: unknown): unknown {
   if (!(error instanceof BrambleError) || !error.definite) return error;
-  const message = error.message.replace(CLAIMS, '');
-  const unknown = new UnknownOutcomeError(`${message} (an earlier attempt may have had its effect)`);
+  const message = error.message.replace(DEFINITE_SUFFIXES, '');
+  const unknown = new UnknownOutcomeError(`${message} (an earlier attempt may have taken effect)`);
   unknown.cause = error;
   return unknown;
 }
 
-/** Whether any request of one call may have had its effect. */
+/** Records whether any request of one call may have taken effect. */
 export interface Doubt {
   isRaised: boolean;
 }
 
-/** Runs a call that may send several requests. Once it has raised the doubt, it cannot fail with a definite error. */
+/** Runs a call that may send several requests. Once it sets `isIndefinite`, it cannot fail with a definite error. */
 export async function keepingDoubt<T>(call: (doubt: Doubt) => Promise<T>): Promise<T> {
-  const doubt = { isRaised: false };
+  const doubt: Doubt = { isRaised: false };
   try {
     return await call(doubt);
   } catch (error) {
@@ -39,14 +39,16 @@ export async function keepingDoubt<T>(call: (doubt: Doubt) => Promise<T>): Promi
   }
 }
 
-/** Answers to a retry that are not the stored first answer, and so say nothing about an earlier attempt. */
-export const NOT_REMEMBERED: readonly Reason[] = [
+/** Results of a retry that do not come from the idempotency table, and so say nothing about an earlier attempt. */
+export const UNCACHED_REASONS: readonly Reason[] = [
   'sequence-too-old',
   'client-id-unknown',
   'too-many-idempotency-keys',
 ];
 
-/** The latest retry under an idempotency key. The rest of the key's lifetime is left for the retry to arrive. */
+/**
+ * How long a write with an idempotency key may be retried. The rest of the key's lifetime covers the retry's delivery.
+ */
 const KEYED_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;
 
 /**

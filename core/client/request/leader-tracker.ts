@@ -1,23 +1,23 @@
 /**
- * Decides which server the client asks. It begins with the first given server and follows what servers say about the
- * leader. When a server is silent, it turns to the next one that it knows: first the given servers, then the cluster's
- * members as a server last named them. So the client still works when all given servers are gone.
+ * Tracks which server the client believes to be the leader. It starts with the first seed server and follows leader
+ * hints. When a server times out, it rotates through the seed servers and then the discovered members, so the client
+ * still works when all seed servers are gone.
  *
  * Invariants:
  *
- * - The current address is one of these, or one that a server has named as the leader's.
- * - The given servers change only when their names lead to other addresses.
- * - New members replace those named before, so nothing grows with what servers say.
+ * - The current address is a seed server, a discovered member or a leader hint.
+ * - The seed servers change only when their names resolve to other addresses.
+ * - A new member list replaces the previous one, so responses cannot make the state grow.
  */
 
 import { assert } from '../../base/assert.ts';
 import { ELECTION_TIMEOUT_FLOOR_MS, RESEND_CEILING_MS, SERVERS_MAX } from '../../base/limits.ts';
 import { RoundTripEstimate } from '../../base/round-trip.ts';
 import type { Address } from '../../transport/interface.ts';
-import { QueuedTogether } from '../lock/queued-acquires.ts';
-import { LeaderSearch } from './leader-search.ts';
-import { LeaderlessTime } from './member-refresh.ts';
-import { ComeBackTimes } from './retry-after.ts';
+import { MemberRefresh } from './member-refresh.ts';
+import { QueuedAcquires } from './queued-acquires.ts';
+import { RetryAfterTimes } from './retry-after.ts';
+import { RetryQueue } from './retry-queue.ts';
 
 /** One server: its address, or several addresses if it may listen on any of them. */
 export type ServerAddresses = Address | readonly Address[];
@@ -25,28 +25,28 @@ export type ServerAddresses = Address | readonly Address[];
 export class LeaderTracker {
   #given: readonly (readonly Address[])[];
   #servers: readonly Address[];
-  /** The requests that wait until there is a leader. */
-  readonly search = new LeaderSearch();
-  /** The requests that were sent more than once and have no answer. */
-  readonly unanswered = new LeaderSearch();
-  /** The acquires that wait in the queues of their locks. */
-  readonly queued = new QueuedTogether();
+  /** The requests that wait for a leader. */
+  readonly search = new RetryQueue();
+  /** The requests that have timed out more than once. */
+  readonly unanswered = new RetryQueue();
+  /** The acquires that wait in a lock's queue. */
+  readonly queued = new QueuedAcquires();
   #current: Address;
   #at = 0;
   #known: readonly Address[];
   /** Called with the address of a server that may know members that this client does not know. */
-  onStranger: (address: Address) => void = () => {};
-  /** Called when servers were asked in vain. They may have other addresses by now. */
-  onVain: () => void = () => {};
+  onUnknownServer: (address: Address) => void = () => {};
+  /** Called when all servers have timed out. Their addresses may have changed. */
+  onAllTimedOut: () => void = () => {};
   readonly #estimates = new Map<Address, RoundTripEstimate>();
-  /** How often the client has left a silent server since one last served it. */
+  /** The number of rotations caused by timeouts since a request was last served. */
   #silences = 0;
-  /** For each silent server, when the client noticed its silence. */
+  /** When each unresponsive server timed out. */
   readonly #silentSince = new Map<Address, number>();
-  /** For each server that is not silent, when it last answered. */
+  /** When each responsive server last responded. */
   readonly #heardAt = new Map<Address, number>();
-  readonly #comeBack = new ComeBackTimes();
-  readonly #leaderless = new LeaderlessTime();
+  readonly #comeBack = new RetryAfterTimes();
+  readonly #leaderless = new MemberRefresh();
   #knowsMembers = false;
   #lastLeader: Address | null = null;
   #shortestRoundTripMs = Number.POSITIVE_INFINITY;
@@ -59,27 +59,24 @@ export class LeaderTracker {
     this.#current = this.#servers[0] as Address;
   }
 
-  /** The given servers, each with all its addresses. */
+  /** The seed servers, each with all its addresses. */
   get given(): readonly (readonly Address[])[] {
     return this.#given;
   }
 
-  /** The first given server. If it has several addresses, the one at which it has answered. */
+  /** The first seed server. If it has several addresses, the one that has responded. */
   get first(): Address {
     const addresses = this.#given[0] as readonly Address[];
     const heard = addresses.find((address) => this.estimate(address).smoothedMs !== null);
     return heard ?? (addresses[0] as Address);
   }
 
-  /** The addresses of the given servers: first one for each server, then the others. */
+  /** The addresses of the seed servers: one for each server first, then the rest. */
   get servers(): readonly Address[] {
     return this.#servers;
   }
 
-  /**
-   * Takes the given servers' present addresses, after their names were looked up again. If one has moved, the client
-   * asks it next.
-   */
+  /** Updates the seed servers after a DNS lookup. If one has a new address, it becomes the current server. */
   replace(servers: readonly ServerAddresses[]): void {
     if (servers.length === 0) return;
     const before = this.#servers;
@@ -93,7 +90,7 @@ export class LeaderTracker {
     this.#silences = 0;
   }
 
-  /** How many times the client has asked all servers in vain since one last served it. */
+  /** How many times all servers have timed out since a request was last served. */
   get tours(): number {
     return Math.floor(this.#silences / this.#known.length);
   }
@@ -105,7 +102,7 @@ export class LeaderTracker {
   estimate(address: Address): RoundTripEstimate {
     let estimate = this.#estimates.get(address);
     if (estimate === undefined) {
-      // Servers may name more and more addresses as the leader's, so the oldest measurement is dropped.
+      // Leader hints can name any number of addresses, so evict the oldest estimate.
       if (this.#estimates.size >= 2 * SERVERS_MAX) {
         this.#estimates.delete(this.#estimates.keys().next().value as Address);
       }
@@ -115,20 +112,19 @@ export class LeaderTracker {
     return estimate;
   }
 
-  /** `isRough` is true if the time may include a hello. */
+  /** `isRough` is true if the time may include a handshake. */
   sample(address: Address, roundTripMs: number, isRough: boolean): void {
     this.#shortestRoundTripMs = Math.min(this.#shortestRoundTripMs, roundTripMs);
     this.estimate(address).sample(roundTripMs, isRough);
   }
 
-  /** Returns the part of a round trip that the distance does not explain. */
+  /** Returns how far a round trip exceeds the shortest one observed. */
   lateMs(roundTripMs: number): number {
     return Math.max(0, roundTripMs - this.#shortestRoundTripMs);
   }
 
   /**
-   * How long to wait for an answer from this server, in milliseconds. If the client never heard from it, it gets as
-   * long as the slowest of the others.
+   * The retransmission timeout for a server. A server that has never responded gets that of the slowest known server.
    */
   timeoutMs(address: Address): number {
     const estimate = this.estimate(address);
@@ -137,7 +133,7 @@ export class LeaderTracker {
     return heard.length === 0 ? estimate.timeoutMs : Math.max(...heard.map(({ timeoutMs }) => timeoutMs));
   }
 
-  /** The server at `address` has not answered, so the client asks the next one. */
+  /** The server at `address` has timed out. Rotates to the next one. */
   silent(address: Address, now: number): void {
     if (this.#silentSince.size >= 2 * SERVERS_MAX) this.#silentSince.clear();
     this.#silentSince.set(address, now);
@@ -145,22 +141,21 @@ export class LeaderTracker {
     this.#comeBack.note(address, null, now);
     if (address === this.#current) this.#silences++;
     this.leave(address);
-    if (this.tours > 0) this.onVain();
+    if (this.tours > 0) this.onAllTimedOut();
   }
 
   /**
-   * The server at `address` has answered as the leader. If the client has asked all servers in vain, it asks this one
-   * next.
+   * The server at `address` has responded as the leader. After an outage, it becomes the current server.
    *
-   * After an outage n1 may answer an old request while the client is trying n3. If that answer grants a lock, the client
-   * must renew it at once. Its lease could end before the client came round to n1 again.
+   * n1 may respond to an old request while the client is trying n3. If that response grants a lock, the client must
+   * renew it at once, because the lease could expire before the rotation returns to n1.
    */
   leads(address: Address): void {
     this.#lastLeader = address;
     if (this.tours > 0 && this.#known.includes(address)) this.#current = address;
   }
 
-  /** A server has begun or done what the client asked for. */
+  /** A server has acknowledged or completed a request. */
   served(): void {
     this.#comeBack.clear();
     this.#leaderless.clear();
@@ -173,33 +168,31 @@ export class LeaderTracker {
     this.#heardAt.set(address, now);
   }
 
-  /** True if the server at `address` has answered a moment ago, and has not fallen silent since. */
+  /** True if the server at `address` has responded recently and has not timed out since. */
   isAlive(address: Address, now: number): boolean {
     const at = this.#heardAt.get(address);
     return at !== undefined && now - at < RESEND_CEILING_MS;
   }
 
   /**
-   * True if the server at `address` has fallen silent a moment ago.
+   * True if the server at `address` has timed out recently.
    *
-   * If the leader n1 dies, n2 still names it until n2 misses its heartbeats, which mostly takes no longer than this.
-   * Then the client need not follow n2's hint. One more datagram to n1 is worth it: n1 may live, and only datagrams
-   * were lost.
+   * If the leader n1 dies, n2 keeps naming it until n2's election timeout, which usually falls within this period.
    */
   isSilent(address: Address, now: number): boolean {
     const since = this.#silentSince.get(address);
     return since !== undefined && now - since < 2 * ELECTION_TIMEOUT_FLOOR_MS;
   }
 
-  /** A server has named the leader, so the client asks that one next. */
+  /** Follows a leader hint. */
   follow(leader: Address): void {
     this.#current = leader;
-    if (!this.#known.includes(leader)) this.onStranger(leader);
+    if (!this.#known.includes(leader)) this.onUnknownServer(leader);
   }
 
   /**
-   * A server has named the cluster's members. They replace those named before. If requests wait for a leader, they ask a
-   * new member at once: their pause came from the servers that the client knew until now.
+   * Replaces the discovered members. Requests that wait for a leader retry at a new member at once, because their
+   * backoff came from the previously known servers.
    */
   learn(members: readonly Address[]): void {
     const before = this.#known;
@@ -207,7 +200,7 @@ export class LeaderTracker {
     this.#knowsMembers = true;
     const newAt = this.#known.findIndex((address) => !before.includes(address));
     if (newAt === -1 || this.search.isEmpty) return;
-    // If a server has just named one of the new members as the leader, the client stays with that one.
+    // If a leader hint has just named one of the new members, stay with it.
     if (before.includes(this.#current)) {
       this.#at = newAt;
       this.#current = this.#known[newAt] as Address;
@@ -222,29 +215,30 @@ export class LeaderTracker {
   }
 
   /**
-   * The server at `address` has said, `lateMs` late, that it knows of no leader. It may have been removed from the
-   * cluster, but still know the members.
+   * The server at `address` has refused with no-leader, `lateMs` late. It may have been removed from the cluster but
+   * still know the members.
    */
   leaderless(address: Address, now: number, lateMs: number): void {
-    // A leader that still answers and no longer leads was removed or cut off. Then it has no election to work on.
+    // A former leader that still responds was removed or partitioned, so the request does not slow down an election.
     const isUrgent = !this.#knowsMembers || address === this.#lastLeader;
-    if (this.#known.length === 1 || this.#leaderless.isOver(now, lateMs, isUrgent)) this.onStranger(address);
+    if (this.#known.length === 1 || this.#leaderless.isOver(now, lateMs, isUrgent))
+      this.onUnknownServer(address);
   }
 
-  /** The server at `address` has refused a request, and wants the next one after `waitMs` at the earliest. */
+  /** Records the retry-after time of the server at `address`. */
   told(address: Address, waitMs: number, now: number): void {
     this.#comeBack.note(address, waitMs, now);
   }
 
-  /** How long the servers want the client to pause before it asks for the leader again. */
+  /** The shortest retry-after time of any known server. */
   comeBackMs(now: number): number {
     return this.#comeBack.shortestMs(this.#known, now);
   }
 
   /**
-   * The server at `address` has answered that it cannot help now, as during an election. The client turns to the next one.
-   * It passes over servers that want a longer pause. It also passes over those that have just fallen silent: it would wait
-   * there while the others elect a leader.
+   * The server at `address` is unavailable, for example during an election. Rotates to the next server, skipping those
+   * with a longer retry-after time and those that have just timed out: the client would wait there while the others
+   * elect a leader.
    */
   refused(address: Address, now: number): void {
     if (address !== this.#current) return;
@@ -256,15 +250,11 @@ export class LeaderTracker {
       this.leave(this.#current);
   }
 
-  /**
-   * The server at `address` is silent or cannot help now, so the client turns to the next one. If several requests
-   * report the same server, only the first report counts.
-   */
+  /** Rotates to the next server. If several requests report the same server, only the first report counts. */
   leave(address: Address): void {
     if (address !== this.#current) return;
-    // If n2 named a leader that does not help, the client goes on with the server after n2. It must not go on from the
-    // named leader's place in the list. If n2 still names an old leader, the client would ask n2 again and again, and
-    // never the servers behind it.
+    // If n2's leader hint was useless, continue with the server after n2, not the one after the hinted leader.
+    // Otherwise a stale hint could send the client back to n2 forever, and it would never try the remaining servers.
     do this.#at = (this.#at + 1) % this.#known.length;
     while (this.#known[this.#at] === address && this.#known.length > 1);
     this.#current = this.#known[this.#at] as Address;

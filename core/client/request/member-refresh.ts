@@ -1,25 +1,25 @@
 /**
- * Decides when the client asks a server without a leader for the cluster's members.
+ * Decides when the client requests the member list from a server that has no leader.
  *
- * Such a server may have been removed, and then the client needs the new members. But mostly an election is under way.
- * The answer is a whole status in several datagrams, and a crowd that asked for it would keep slow servers from ending
- * the election.
+ * Such a server may have been removed, in which case the client needs the new members. But usually an election is in
+ * progress. The response is a full status of several datagrams, and many clients requesting it would delay the election
+ * on slow servers.
  */
 
 /** Most elections end within this time, in milliseconds. */
 const ELECTION_MS = 500;
-/** If an answer was more than SLOW_MS late, the client waits this long instead. It is less than ANSWER_TIMEOUT_MS. */
+/** Replaces ELECTION_MS if a response was more than SLOW_MS late. It is below the default request timeout. */
 const SLOW_ELECTION_MS = 8_000;
 const SLOW_MS = 100;
 
-export class LeaderlessTime {
-  /** When the first server said that it has no leader, or when the client last asked for the members. */
+export class MemberRefresh {
+  /** When the first no-leader refusal arrived, or when the client last requested the members. */
   #since: number | null = null;
   #isSlow = false;
 
   /**
-   * A server has said, `lateMs` late, that it has no leader. Returns true if the client should ask it for the members.
-   * If `isUrgent`, the client asks after the first refusal, unless that was late.
+   * Records a no-leader refusal that was `lateMs` late. Returns true if the client should request the members. With
+   * `isUrgent` the first refusal is enough, unless it was late.
    */
   isOver(now: number, lateMs: number, isUrgent: boolean): boolean {
     this.#isSlow ||= lateMs > SLOW_MS;

@@ -1,6 +1,6 @@
 /**
- * Turns the outcome of an exchange into the error that the caller gets, and each reason into words. An error is
- * definite only if the request cannot have had an effect.
+ * Converts the outcome of an exchange into the caller's error, and each reason into a message. An error is definite
+ * only if the request cannot have taken effect.
  */
 
 import { CODES, type Code, codeRow, type Reason } from '../../base/codes.ts';
@@ -21,24 +21,24 @@ type AnswerBody = Exclude<ResponseBody, { type: 'ack' | 'refused' }>;
 /** How an exchange ended. */
 export type Outcome =
   | { readonly type: 'response'; readonly body: AnswerBody; readonly attempt: number }
-  /** A server refused the request. `inDoubt`: an attempt other than the refused ones may have been begun. */
-  | { readonly type: 'refused'; readonly code: Code; readonly reason: Reason; readonly inDoubt: boolean }
+  /** A server refused the request. `isIndefinite` is true if another attempt may have been started. */
+  | { readonly type: 'refused'; readonly code: Code; readonly reason: Reason; readonly isIndefinite: boolean }
   /**
-   * The client gave up. `sent`: the number of transmissions; `to`: the last server asked; `refusal`: the reason of the
-   * last refusal, or null if no server refused; `hint`: see hintOf.
+   * The client gave up. `sent` is the number of attempts, `to` the last server tried, and `refusal` the reason of the
+   * last refusal, if any. For `hint`, see `connectivityHint`.
    */
   | {
-      readonly type: 'silent';
+      readonly type: 'timed-out';
       readonly sent: number;
       readonly to: Address;
-      readonly inDoubt: boolean;
+      readonly isIndefinite: boolean;
       readonly refusal: Reason | null;
       readonly hint: string;
     }
   /** The session ended or the client was closed. */
-  | { readonly type: 'withdrawn'; readonly inDoubt: boolean };
+  | { readonly type: 'withdrawn'; readonly isIndefinite: boolean };
 
-/** What a request was about, for error messages. */
+/** The context of a request, for error messages. */
 export interface About {
   /** The action and its object, such as `Cannot append to "file_7"`. */
   readonly action: string;
@@ -46,10 +46,7 @@ export interface About {
   readonly log?: string;
   readonly key?: string;
   readonly token?: number;
-  /**
-   * The token of the lock's current exclusive holder, as the refusal of another token carries it; 0 if there is no such
-   * holder.
-   */
+  /** The token of the lock's current exclusive holder, as reported by a refusal; 0 if there is no such holder. */
   readonly currentToken?: number;
 }
 
@@ -57,70 +54,70 @@ type Words = string | ((about: About) => string);
 
 const holderNow = (about: About): string => {
   if (about.currentToken === undefined) return '';
-  return about.currentToken === 0 ? ' (there is no holder)' : ` (token ${about.currentToken} is)`;
+  return about.currentToken === 0 ? ' (there is no holder)' : ` (the current token is ${about.currentToken})`;
 };
 
 const WORDS: Readonly<Partial<Record<Reason, Words>>> = {
   malformed:
-    'the server does not understand this; it may run an older program: upgrade all servers, then `bramble cluster-version raise`',
-  'no-such-log': 'there is no such log; `bramble log list` shows those that are there',
+    'the server does not understand the request and may run an older release; upgrade all servers, then run `bramble cluster-version raise`',
+  'no-such-log': 'there is no such log; `bramble log list` shows the existing logs',
   'no-such-lock': 'no client holds it or waits for it',
   'no-such-key': 'there is no such key',
-  'not-guarded-by-this-lock': ({ lock }) => `another lock than "${lock}" guards it`,
-  'token-required': 'it is guarded, and no token was given; acquire its lock first',
+  'not-guarded-by-this-lock': ({ lock }) => `it is not guarded by lock "${lock}"`,
+  'token-required': 'it is guarded, and no fencing token was given; acquire its lock first',
   'token-not-current': (about) =>
     `token ${about.token} is no longer the holder of lock "${about.lock}"${holderNow(about)}; acquire it again`,
-  'token-is-shared': ({ token, lock }) => `token ${token} holds lock "${lock}" only shared`,
-  'not-this-owner': ({ lock, token }) => `token ${token} of lock "${lock}" is not this owner's`,
+  'token-is-shared': ({ token, lock }) => `token ${token} holds lock "${lock}" in shared mode only`,
+  'not-this-owner': ({ lock, token }) => `token ${token} of lock "${lock}" belongs to another owner`,
   'lock-is-held': 'it is held',
-  'wait-cancelled': 'the time to wait for it was over',
-  'waiter-not-heard': 'this waiter was not heard for too long and lost its place',
-  'already-waiting': 'this owner waits for it already',
-  'shared-holder-asks-exclusive': 'a shared holder cannot become the exclusive one; release it first',
-  'too-many-waiters': 'too many wait for it',
-  'log-exists': 'there is one of this name',
-  'value-differs': 'it has another value, or none',
-  'key-exists': 'the key is there',
+  'wait-cancelled': 'timed out waiting for it',
+  'waiter-not-heard': 'this waiter was unresponsive for too long and was removed from the queue',
+  'already-waiting': 'this owner is already waiting for it',
+  'shared-holder-asks-exclusive': 'a shared holder cannot upgrade to exclusive mode; release it first',
+  'too-many-waiters': 'it has too many waiters',
+  'log-exists': 'a log of this name already exists',
+  'value-differs': 'the key has a different value or does not exist',
+  'key-exists': 'the key already exists',
   'session-unknown': 'the session has ended, and all its locks with it',
-  'too-many-sessions': 'the service has no room for another session',
+  'too-many-sessions': 'the cluster has reached its session limit',
   'no-leader': 'the servers have no leader',
   'no-cluster':
-    'the cluster has yet to form: start all servers that --peers names; the log of each says for which it waits',
-  'not-leader': 'no server that answered is the leader',
-  'disk-full': 'the disk is full; releases, renewals and reads go on',
-  'disk-stalled': 'the disk does not keep up; try again later',
-  'queue-full': 'too many requests wait; try again later',
-  'shutting-down': 'the server is stopping',
-  'not-allowed-for-this-key': 'the key file given is not for this',
-  'trimmed-away': 'these records are trimmed away; `bramble log list` shows where the log begins',
-  'history-trimmed': 'changes that old are not kept',
-  'server-not-heard': 'no server of that name asks to join; start it with --join',
+    'the cluster has not formed yet: start all servers listed in --peers; each server logs which peers it is waiting for',
+  'not-leader': 'no server that responded is the leader',
+  'disk-full': 'the disk is full; releases, renewals and reads still work',
+  'disk-stalled': 'the disk is stalled; retry later',
+  'queue-full': 'too many requests are pending; retry later',
+  'shutting-down': 'the server is shutting down',
+  'not-allowed-for-this-key': 'the role of the key file does not permit this request',
+  'trimmed-away': 'these records have been trimmed; `bramble log list` shows where the log begins',
+  'history-trimmed': 'the requested history has been compacted',
+  'server-not-heard': 'no server of that name is requesting to join; start it with --join',
   'no-such-member': 'there is no voter of that name',
-  'last-voter': 'it is the only one that votes',
+  'last-voter': 'it is the last voter',
   'too-few-left':
-    'without it no majority would be left that answers; start or replace the silent servers first',
+    'the remaining responsive servers would not form a majority; start or replace the unresponsive servers first',
   'version-not-supported':
-    'not every member supports a higher one, or is heard; `bramble cluster-version` shows them',
+    'a member is unreachable or supports no higher version; see `bramble cluster-version`',
   'version-too-low':
-    'the cluster is at a version that does not have it; once all servers run the new program, `bramble cluster-version raise`',
-  'change-under-way': 'another change of members or leader is under way',
+    'the cluster version is too low for this feature; once all servers run the new release, run `bramble cluster-version raise`',
+  'change-under-way': 'another membership change or leadership transfer is in progress',
   'no-successor': 'no other server could take over',
-  'lease-ended': 'it has ended, or never was',
-  'lease-of-another-lock': ({ lock }) => `it is one of lock "${lock}"`,
+  'lease-ended': 'the lease has ended or never existed',
+  'lease-of-another-lock': ({ lock }) => `the lease belongs to lock "${lock}"`,
   'bad-size': `a record has ${RECORD_BYTES_MIN} to ${RECORD_BYTES_MAX} bytes`,
-  'bad-range': 'the log is not that long',
-  'too-many-logs': `there are ${LOGS_MAX} logs, which is the most; delete one first`,
-  'too-many-keys': `there are ${KEYS_MAX} keys, which is the most; delete one first`,
+  'bad-range': 'the offset is beyond the end of the log',
+  'too-many-logs': `the limit of ${LOGS_MAX} logs is reached; delete one first`,
+  'too-many-keys': `the limit of ${KEYS_MAX} keys is reached; delete one first`,
   'too-many-grants': 'too many locks are held or waited for',
   'key-of-another-request':
     'its idempotency key or sequence number belongs to another request; use a new one for each request',
   'too-many-idempotency-keys':
-    'the table of idempotency keys has no room for this sender; each key expires after ten minutes, and a client id with sequence numbers needs none',
-  'revision-differs': 'it has another revision, or none',
-  'not-a-number': 'its value is no whole number',
+    'the idempotency table is full for this sender; each key expires after ten minutes, and a client id with sequence numbers needs none',
+  'revision-differs': 'the key has a different revision or does not exist',
+  'not-a-number': 'its value is not an integer',
   'number-too-large': 'the sum is beyond ±9,007,199,254,740,991',
-  'values-full': 'all values together have 205 MB, which is the most; delete some first',
-  damaged: 'the records are damaged, or cannot be read, on the server that was asked; its log says where',
+  'values-full': 'the total size of all values has reached the limit of 205 MB; delete some first',
+  damaged: 'the records are corrupt or unreadable on the server that responded; see its log',
   'internal-error':
     'the server failed while it handled this request; its log has the cause, please report it',
   'release-pending': 'a new leader has yet to write an earlier release of this lock; retry later',
@@ -139,16 +136,15 @@ const WORDS: Readonly<Partial<Record<Reason, Words>>> = {
 };
 
 /**
- * Refusals for what the request itself contains. Every server refuses every attempt for the same reason, so the refusal
- * is final. Any other refusal may come from a server that does not know what became of an earlier attempt.
+ * Refusals caused by the request's content. Every server refuses every attempt for the same reason, so they are
+ * definite. Any other refusal may come from a server that does not know the outcome of an earlier attempt.
  */
-const FOR_ITS_BYTES: readonly Reason[] = [
+const CONTENT_REASONS: readonly Reason[] = [
   ...(['bad-name', 'bad-key', 'bad-value', 'bad-size', 'bad-range', 'bad-ttl'] as const),
   'bad-idempotency-key',
   'not-allowed-for-this-key',
 ];
 
-/** Says a reason in words. */
 export function inWords(reason: Reason, about: About): string {
   const words = WORDS[reason];
   if (words === undefined) return reason.replaceAll('-', ' ');
@@ -161,11 +157,10 @@ export function refusal(about: About, code: Code, reason: Reason): RefusedError 
 }
 
 /**
- * What the caller can do about servers that do not answer. Where the network says what is wrong, that is the reason.
- * Servers do not answer a client with a wrong key, so that an attacker learns nothing by trying. To the client this
- * looks like silence, hence the question.
+ * Advice for the caller about servers that do not respond. A network error, if known, is reported as the cause. Servers
+ * ignore a client with a wrong key, so that an attacker learns nothing; the client sees only a timeout.
  */
-export function hintOf(endpoint: Endpoint, servers: readonly Address[]): string {
+export function connectivityHint(endpoint: Endpoint, servers: readonly Address[]): string {
   const addresses = new Map<string, Address[]>();
   for (const address of servers) {
     const complaint = endpoint.complaint(address);
@@ -175,11 +170,11 @@ export function hintOf(endpoint: Endpoint, servers: readonly Address[]): string 
     return Array.from(addresses, ([complaint, about]) => `. ${about.join(', ')}: ${complaint}`).join('');
   }
   const known = servers.find((address) => endpoint.way(address) !== null);
-  if (known === undefined) return '. Does a server run there, and with this key?';
-  return `. The server at ${known} has this key, but did not answer in time; its log may say why`;
+  if (known === undefined) return '. Is a server running there, and does it use this key?';
+  return `. The server at ${known} accepts this key, but did not respond in time; its log may say why`;
 }
 
-/** The error for an exchange that ended without the answer that the caller asked for. */
+/** The error for an exchange that ended without the expected response. */
 export function failure(
   about: About,
   outcome: Exclude<Outcome, { type: 'response' }>,
@@ -187,38 +182,41 @@ export function failure(
 ): BrambleError {
   switch (outcome.type) {
     case 'refused': {
-      if (!outcome.inDoubt || FOR_ITS_BYTES.includes(outcome.reason)) {
+      if (!outcome.isIndefinite || CONTENT_REASONS.includes(outcome.reason)) {
         return refusal(about, outcome.code, outcome.reason);
       }
       const words = inWords(outcome.reason, about);
       return new UnknownOutcomeError(
-        `${about.action} for certain: ${words}, but an earlier attempt may have had its effect`,
+        `${about.action}: ${words}, but an earlier attempt may have taken effect`,
       );
     }
-    case 'silent': {
+    case 'timed-out': {
       const within = Number.isFinite(timeoutMs) ? ` within ${timeoutMs} ms` : '';
       const attempts = `${outcome.sent} attempt${outcome.sent === 1 ? '' : 's'}, the last to ${outcome.to}`;
-      const said = outcome.refusal === null ? '' : `; last heard: ${inWords(outcome.refusal, about)}`;
-      const message = `${about.action}: no answer${within} (${attempts}${said})`;
-      return outcome.inDoubt
+      const said = outcome.refusal === null ? '' : `; last refusal: ${inWords(outcome.refusal, about)}`;
+      const message = `${about.action}: no response${within} (${attempts}${said})`;
+      return outcome.isIndefinite
         ? new UnknownOutcomeError(`${message}; it may or may not have happened`)
         : new UnreachableError(
-            `${message}; nothing was begun${outcome.refusal === null ? outcome.hint : ''}`,
+            `${message}; the request was not executed${outcome.refusal === null ? outcome.hint : ''}`,
           );
     }
     case 'withdrawn':
-      return outcome.inDoubt
+      return outcome.isIndefinite
         ? new UnknownOutcomeError(
-            `${about.action}: the session ended or was closed before the answer came; it may or may not have happened`,
+            `${about.action}: the session ended or was closed before the response arrived; it may or may not have happened`,
           )
-        : new UnavailableError(`${about.action}: the session ended or was closed; nothing was begun`, {
-            code: CODES.sessionEnded,
-            definite: true,
-          });
+        : new UnavailableError(
+            `${about.action}: the session ended or was closed; the request was not executed`,
+            {
+              code: CODES.sessionEnded,
+              definite: true,
+            },
+          );
   }
 }
 
-/** The same for a request that changes nothing. Its failure is always definite. */
+/** Like `failure`, for a read-only request. The error is always definite. */
 export function readFailure(
   about: About,
   outcome: Exclude<Outcome, { type: 'response' }>,
@@ -226,5 +224,5 @@ export function readFailure(
 ): BrambleError {
   if (outcome.type === 'refused') return refusal(about, outcome.code, outcome.reason);
   if (outcome.type === 'withdrawn') return new UsageError(`${about.action}: the client was closed`);
-  return failure(about, { ...outcome, inDoubt: false }, timeoutMs);
+  return failure(about, { ...outcome, isIndefinite: false }, timeoutMs);
 }

@@ -1,18 +1,18 @@
 /**
- * A large answer that is on its way to one request.
+ * Tracks a fragmented response that is still arriving.
  *
- * Over a slow line the answer takes longer than the pause before a repetition. So the client does not send the request
- * again while parts of the answer arrive. If it has sent the request twice, it turns the second answer down, because
- * that would slow down the first.
+ * On a slow link the response takes longer than the retransmission timeout, so the client does not retransmit while
+ * fragments arrive. If it has already sent the request twice, it declines the second response, which would slow down
+ * the first.
  */
 
 import { ANSWER_SILENT_MS } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 
-export class Arrival {
+export class PartialResponse {
   readonly #ports: { readonly clock: Clock; readonly endpoint: Endpoint };
-  /** The message that carries the answer, and the server that sends it. */
+  /** The id of the message that carries the response, and its sender. */
   #message = '';
   #from: Address | null = null;
 
@@ -20,7 +20,7 @@ export class Arrival {
     this.#ports = ports;
   }
 
-  /** The time by which the next part must arrive, on the clock; null if no answer is on its way. */
+  /** The deadline for the next fragment; null if no response is arriving. */
   get until(): number | null {
     const progressAt =
       this.#from === null ? null : (this.#ports.endpoint.way(this.#from)?.progressAt ?? null);
@@ -28,7 +28,7 @@ export class Arrival {
     return until > this.#ports.clock.now() ? until : null;
   }
 
-  /** Notes that an answer has begun to arrive. Returns false if another one is still arriving. */
+  /** Records the first fragment of a response. Returns false if another response is still arriving. */
   begin(message: string, from: Address): boolean {
     if (message !== this.#message && this.until !== null) return false;
     this.#message = message;

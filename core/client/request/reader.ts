@@ -1,7 +1,4 @@
-/**
- * Requests that change nothing. They need no session, the client may repeat them freely, and their failures are always
- * definite.
- */
+/** Read-only requests. They need no session, are always safe to retry, and fail only with definite errors. */
 
 import { assert } from '../../base/assert.ts';
 import { RefusedError } from '../../base/errors.ts';
@@ -15,15 +12,15 @@ type Request<R extends RequestBody['type']> = Extract<RequestBody, { type: R }>;
 type Answer<T extends ResponseBody['type']> = Extract<ResponseBody, { type: T }>;
 
 /**
- * How long the client leaves out the newer fields after an older server has refused them, in milliseconds. By then the
- * server may have been upgraded.
+ * How long the client omits newer fields after an older server has refused them. By then the server may have been
+ * upgraded.
  */
 const OLDER_MS = 30_000;
 
 export class Reader {
   readonly #channel: Channel;
   readonly #timeoutMs: number;
-  /** For each type of request that an older server has refused: the form to send instead, and until when. */
+  /** For each request type that an older server has refused: the variant to send instead, and until when. */
   readonly #older = new Map<RequestBody['type'], { readonly form: number; readonly until: number }>();
   #listings = 0;
 
@@ -32,16 +29,16 @@ export class Reader {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Grows when another cluster answers. What was read before came from the cluster before. */
+  /** Increases when a different cluster responds, which invalidates earlier reads. */
   get clusters(): number {
     return this.#channel.clusters;
   }
 
   /**
-   * Asks until a server answers. If the request waits for news (`waitMs`), that time is added to the timeout.
+   * Retries until a server responds. For a long poll, `waitMs` is added to the timeout.
    *
    * @throws RefusedError if a server refuses the request
-   * @throws UnreachableError if no server answers within the timeout
+   * @throws UnreachableError if no server responds within the timeout
    * @throws the signal's reason if the signal is aborted
    */
   async ask<T extends ResponseBody['type']>(
@@ -64,23 +61,25 @@ export class Reader {
     signal?.removeEventListener('abort', aborted);
     signal?.throwIfAborted();
     if (outcome.type !== 'response') throw readFailure(about, outcome, timeoutMs);
-    assert(outcome.body.type === type, () => `${body.type} answered with ${outcome.body.type}`);
+    assert(outcome.body.type === type, () => `${body.type} got a response of type ${outcome.body.type}`);
     return outcome.body as Answer<T>;
   }
 
-  /** Sends `body` with the additional fields in `more`, or without them if the server is too old to know them. */
-  askMore<T extends ResponseBody['type'], R extends RequestBody['type']>(
+  /** Sends `body` with the `extensions` fields, or without them if the server is too old to know them. */
+  readWithExtensions<T extends ResponseBody['type'], R extends RequestBody['type']>(
     about: About,
     body: Request<R>,
     more: Partial<Request<R>>,
     type: T,
     signal?: AbortSignal,
   ): Promise<Answer<T>> {
-    return this.askNewest(about, [{ ...body, ...more } as RequestBody, body], type, signal);
+    return this.readNewestVariant(about, [{ ...body, ...more } as RequestBody, body], type, signal);
   }
 
-  /** Sends the first of several forms of one request that the server understands. `forms` begins with the newest. */
-  async askNewest<T extends ResponseBody['type']>(
+  /**
+   * Sends the first of several variants of a request that the server understands. `variants` starts with the newest.
+   */
+  async readNewestVariant<T extends ResponseBody['type']>(
     about: About,
     forms: readonly [RequestBody, ...RequestBody[]],
     type: T,
@@ -99,7 +98,7 @@ export class Reader {
     }
   }
 
-  /** A number for a listing that this client has not used before. */
+  /** Returns a listing id that this client has not used before. */
   nextListing(): number {
     return ++this.#listings;
   }

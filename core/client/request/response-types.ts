@@ -1,6 +1,5 @@
-/** Which response answers which request, and which of them come without delay. */
+/** Classifies requests: their response type, whether they need the leader, and whether the response is immediate. */
 
-import type { Reason } from '../../base/codes.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 
 export const ANSWER_OF: Readonly<Record<RequestBody['type'], ResponseBody['type']>> = {
@@ -31,29 +30,15 @@ export const ANSWER_OF: Readonly<Record<RequestBody['type'], ResponseBody['type'
   'fault-list': 'faults',
 };
 
-/** True if only the leader can do what the request asks for. */
+/** True if only the leader can serve the request. */
 export function needsLeader(body: RequestBody): boolean {
   if (body.type === 'ping' || body.type === 'status' || body.type === 'lock-incidents') return false;
   if (body.type === 'raft-notes') return false;
   return !body.type.startsWith('fault-') && !('stale' in body && body.stale === true);
 }
 
-/** After one of these refusals the client sends the request to another server, or to the same one a little later. */
-export const TRANSIENT: readonly Reason[] = ['not-leader', 'no-leader', 'no-cluster', 'shutting-down'];
-/**
- * With one of these refusals a server says that it cannot begin the request yet. The client retries at the same server,
- * which slows the callers down to the server's pace.
- */
-export const BUSY: readonly Reason[] = [
-  'queue-full',
-  'disk-stalled',
-  'release-pending',
-  'session-ending',
-  'lease-expiring',
-];
-
-/** True if the answer comes at once, so that it measures the round trip. Some answers come only when there is news. */
-export function answersAtOnce(body: RequestBody): boolean {
+/** True if the server responds without waiting for an event, so that the response is a valid round-trip sample. */
+export function respondsImmediately(body: RequestBody): boolean {
   if (body.type === 'operation') return body.operation.type !== 'acquire';
   if (ANSWER_OF[body.type] === 'changed') return false;
   return !('waitMs' in body) || body.waitMs === 0;

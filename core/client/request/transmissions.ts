@@ -1,6 +1,6 @@
 /**
- * Remembers the transmissions of one request. It keeps the newest ones, and of the older ones only whether any may have
- * been begun.
+ * Records the attempts of one request. It keeps the newest ones, and for older ones only whether any may have been
+ * started.
  */
 
 import { SENT_TIMES_KEPT } from '../../base/limits.ts';
@@ -10,16 +10,15 @@ export interface Transmission {
   readonly at: number;
   readonly to: Address;
   readonly small: boolean;
+  /** True if this server had never responded. The round trip may then include the handshake or the server's startup. */
+  readonly isFirstContact: boolean;
   /**
-   * True if the client had never heard from this server. The answer may then have waited for the hello, or for the
-   * server to start.
+   * True if it was sent immediately in one datagram, so that only the network and the server can delay the response.
    */
-  readonly first: boolean;
-  /** True if it left at once and whole. Then only the network and the server can make its answer late. */
   readonly isTimely: boolean;
-  /** True if every part of the message has arrived. */
+  /** True if every fragment was delivered. */
   isDelivered: boolean;
-  /** True if this attempt certainly did not begin the request: a server refused it, or it was never sent. */
+  /** True if this attempt definitely did not start the request: a server refused it, or it was never sent. */
   isRefused: boolean;
 }
 
@@ -27,14 +26,23 @@ export class Transmissions {
   /** The newest attempts, and the number of the first one kept. */
   readonly #newest: Transmission[] = [];
   #first = 1;
-  /** True if an attempt that is no longer kept was not refused. */
-  #isOldInDoubt = false;
+  /** True if an evicted attempt was not refused. */
+  #isEvictedIndefinite = false;
+
+  /** The number of attempts so far, which is also the number of the latest one. */
+  get count(): number {
+    return this.#first + this.#newest.length - 1;
+  }
+
+  get latest(): Transmission {
+    return this.#newest.at(-1) as Transmission;
+  }
 
   add(transmission: Transmission): void {
     this.#newest.push(transmission);
     if (this.#newest.length <= SENT_TIMES_KEPT) return;
     const { isRefused } = this.#newest.shift() as Transmission;
-    this.#isOldInDoubt ||= !isRefused;
+    this.#isEvictedIndefinite ||= !isRefused;
     this.#first++;
   }
 
@@ -43,8 +51,8 @@ export class Transmissions {
     return this.#newest[attempt - this.#first];
   }
 
-  /** True if any attempt may have been begun. */
-  get inDoubt(): boolean {
-    return this.#isOldInDoubt || this.#newest.some(({ isRefused }) => !isRefused);
+  /** True if any attempt may have been started. */
+  get isIndefinite(): boolean {
+    return this.#isEvictedIndefinite || this.#newest.some(({ isRefused }) => !isRefused);
   }
 }

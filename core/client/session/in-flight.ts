@@ -1,17 +1,15 @@
-/**
- * Counts the requests that a client is performing. A client that closes waits until they are answered, but not for
- * servers that do nothing.
- */
+/** Counts a client's requests in flight, so that `close` can wait for them unless the servers make no progress. */
 
 import { CLOSE_TIMEOUT_MS, TRANSFER_BYTES_PER_MS_MIN } from '../../base/limits.ts';
+import type { BatchWrite, Operation } from '../../state-machine/commands.ts';
 import type { Channel } from '../request/channel.ts';
 
-export class UnderWay {
+export class InFlightRequests {
   readonly #channel: Channel;
   #requests = 0;
   /** The size of the records and values that are being written. */
   #bytes = 0;
-  /** Called when no request is under way any more. */
+  /** Called when the last request in flight completes. */
   readonly #whenIdle: (() => void)[] = [];
 
   constructor(channel: Channel) {
@@ -31,8 +29,8 @@ export class UnderWay {
   }
 
   /**
-   * Waits until no request is under way. Gives up if the servers do nothing for CLOSE_TIMEOUT_MS and the time that the
-   * records need on their way.
+   * Waits until no request is in flight. Gives up if the servers make no progress for CLOSE_TIMEOUT_MS plus the
+   * transfer time of the pending records.
    *
    * @returns false if it gave up
    */
@@ -53,4 +51,23 @@ export class UnderWay {
     }
     return true;
   }
+}
+
+/** How many bytes of records and values an operation carries. */
+export function contentBytes(operation: Operation): number {
+  switch (operation.type) {
+    case 'once':
+    case 'fenced':
+      return contentBytes(operation.operation);
+    case 'batch':
+      return operation.writes.reduce((bytes, write) => bytes + bytesOf(write), 0);
+    default:
+      return bytesOf(operation);
+  }
+}
+
+function bytesOf(write: Operation | BatchWrite): number {
+  if (write.type === 'append') return write.data.length;
+  const value = 'value' in write ? write.value.length : 0;
+  return write.type === 'kv-cas' ? value + (write.expect ?? '').length : value;
 }

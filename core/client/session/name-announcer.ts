@@ -1,9 +1,8 @@
 /**
- * Tells the servers what this client calls itself, so that people see by name who holds a lock and who waits.
+ * Announces the client's name to the leader, so that operators can see who holds or waits for a lock.
  *
- * The servers keep names only in the leader's memory. So the client tells the leader with its first request for a lock
- * in a session, and tells each later leader again. No call of the program waits for that, and none fails with it: a
- * server of an earlier release knows no names and refuses them.
+ * Names live only in the leader's memory. The client announces its name with the first acquire in a session, and again
+ * to each new leader. No API call waits for an announcement or fails with it; servers of older releases refuse it.
  */
 
 import { clientNameOf } from '../../base/client-name.ts';
@@ -14,23 +13,23 @@ import type { ClientName } from '../../wire/client-messages.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 
-/** A new leader has much to do at first. So the clients introduce themselves spread over this time, in milliseconds. */
+/** A new leader is busy, so clients spread their announcements over this period. */
 const AGAIN_WITHIN_MS = 500;
-/** How many leases the client remembers that it has told the present leader about. */
+/** The maximum number of leases remembered as announced to the current leader. */
 const LEASES_MAX = 10_000;
 
-/** Throws if `name` is given and is no text. */
+/** Throws if `name` is set and is not a string. */
 export function checkClientName(name: string | undefined, what: string, action: string): void {
   if (name === undefined || typeof name === 'string') return;
-  throw new UsageError(`${action}: ${what} is ${String(name)}, not text`);
+  throw new UsageError(`${action}: ${what} is ${String(name)}, not a string`);
 }
 
-export class Introductions {
+export class NameAnnouncer {
   readonly #channel: Channel;
   readonly #name: string | null;
-  /** The sessions in which this client asks for locks, each with its owners that have names of their own. */
+  /** The sessions in which this client acquires locks, each with the owners that have their own names. */
   readonly #sessions = new Map<number, Map<number, string>>();
-  /** The sessions of leases whose holders the present leader knows. */
+  /** The sessions of the leases that were announced to the current leader. */
   readonly #leases = new Set<number>();
   #isOlder = false;
   #again: Timer | null = null;
@@ -39,10 +38,10 @@ export class Introductions {
   constructor(channel: Channel, name: string | null) {
     this.#channel = channel;
     this.#name = name;
-    channel.onLeader = () => this.#introduceAgain();
+    channel.onLeader = () => this.#announceAgain();
   }
 
-  /** Call this when a request for a lock was sent. `holder`: a name for this owner alone. */
+  /** Call this after sending an acquire. `holder` overrides the name for this owner. */
   asks(session: number, owner: number, holder: string | undefined): void {
     const name = clientNameOf(holder ?? '');
     if (name === null && this.#name === null) return;
@@ -69,7 +68,7 @@ export class Introductions {
     this.#sessions.delete(session);
   }
 
-  /** Call this when the client asks for a lease or renews it. `session`: the one that stands for the lease. */
+  /** Call this when acquiring or renewing a lease. `session` is the lease's own session. */
   leases(session: number, holder: string | undefined): void {
     const name = clientNameOf(holder ?? '') ?? this.#name;
     if (name === null || this.#leases.has(session)) return;
@@ -82,7 +81,7 @@ export class Introductions {
     this.#again?.cancel();
   }
 
-  #introduceAgain(): void {
+  #announceAgain(): void {
     this.#isOlder = false;
     this.#leases.clear();
     this.#again?.cancel();

@@ -1,7 +1,7 @@
 /**
- * How a session numbers its requests, so that the servers execute each at most once, and how many may be under way.
- * There are two kinds of sessions: with a table and with a window. They differ only in this and in how an acquire is
- * taken back (cancel-acquire.ts).
+ * Assigns sequence numbers to a session's requests, so that the servers execute each at most once, and limits how many
+ * are in flight. A session uses either a slot table or a sliding window. The two differ only here and in how an acquire
+ * is cancelled (lock/cancel-acquire.ts).
  */
 
 import { assert } from '../../base/assert.ts';
@@ -10,44 +10,41 @@ import { REQUESTS_UNDER_WAY_MAX } from '../../base/limits.ts';
 import type { Answer, Operation } from '../../state-machine/commands.ts';
 
 /**
- * What a request needs room for. A request that ends something ("ending") must not wait for others, because they may be
- * waiting for that very end.
+ * The kind of capacity that a request needs. An 'ending' request, such as a release, must not wait for other requests,
+ * because they may be waiting for it.
  */
 export type Need = 'ordinary' | 'acquire' | 're-enter' | 'ending';
 
 export interface RequestNumber {
   readonly sequence: number;
-  /** The request's place in the table of open requests; undefined in a window. */
+  /** The request's slot in the table of open requests; undefined with a window. */
   readonly slot: number | undefined;
 }
 
 export interface RequestNumbers {
-  /** The client has the answers of all requests with lower numbers. 1 in a table, where the slots say it. */
+  /** All requests with lower sequence numbers have completed. Always 1 with a table, where slot reuse conveys this. */
   readonly answeredBelow: number;
-  /** True if no request is under way and no room is kept for a lock that is held. */
+  /** True if no request is in flight and no capacity is reserved for a held lock. */
   readonly idle: boolean;
   /** True if a request can begin now. */
-  hasRoom(need: Need): boolean;
-  /**
-   * True if a request can begin once the requests under way are answered. If false, only another session has room for
-   * it.
-   */
-  willHaveRoom(need: Need): boolean;
+  hasCapacity(need: Need): boolean;
+  /** True if a request can start once those in flight complete. If false, it needs another session. */
+  willHaveCapacity(need: Need): boolean;
   begin(operation: Operation): RequestNumber;
-  /** The answer may take long: the request waits in a lock's queue, or is a release that was acknowledged early. */
+  /** Marks a request as long-running: it waits in a lock's queue, or is a deferred release. */
   queued(sequence: number): void;
   /**
-   * The answer has come. `answer` is null if the client gave the request up and will never send it again. `isInDoubt`:
-   * the client gave it up, but a server may have it.
+   * Frees a request's number. `answer` is null if the client has abandoned the request; `isIndefinite` is true if a server
+   * may still have it.
    */
-  finish(sequence: number, answer: Answer | null, isInDoubt: boolean): void;
-  /** This owner sends nothing more for its lock, apart from the requests under way. */
+  finish(sequence: number, answer: Answer | null, isIndefinite: boolean): void;
+  /** This owner will send no further requests for its lock. */
   leave(owner: number): void;
 }
 
 /**
- * Numbers for a table of open requests. Each open request has a slot of its own. The next request in the same slot
- * tells the servers that the client has the answer to the one before.
+ * Sequence numbers for a session with a slot table. Each open request has its own slot. Reusing a slot tells the
+ * servers that the client has received the previous result in it.
  */
 export class TableNumbers implements RequestNumbers {
   readonly answeredBelow = 1;
@@ -59,17 +56,17 @@ export class TableNumbers implements RequestNumbers {
     { readonly slot: number; readonly mayWait: boolean; isQueued: boolean }
   >();
   /** How many open requests are not `queued`. */
-  #underWay = 0;
+  #inFlight = 0;
 
   get idle(): boolean {
     return this.#open.size === 0;
   }
 
-  hasRoom(need: Need): boolean {
-    return need === 'ending' || this.#underWay < REQUESTS_UNDER_WAY_MAX;
+  hasCapacity(need: Need): boolean {
+    return need === 'ending' || this.#inFlight < REQUESTS_UNDER_WAY_MAX;
   }
 
-  willHaveRoom(): boolean {
+  willHaveCapacity(): boolean {
     return true;
   }
 
@@ -78,7 +75,7 @@ export class TableNumbers implements RequestNumbers {
     const mayWait = operation.type === 'acquire' && operation.wait;
     const slot = this.#free.pop() ?? this.#slots++;
     this.#open.set(sequence, { slot, mayWait, isQueued: false });
-    this.#underWay++;
+    this.#inFlight++;
     return { sequence, slot };
   }
 
@@ -86,17 +83,17 @@ export class TableNumbers implements RequestNumbers {
     const request = this.#open.get(sequence);
     if (request === undefined || request.isQueued) return;
     request.isQueued = true;
-    this.#underWay--;
+    this.#inFlight--;
   }
 
-  finish(sequence: number, _answer: Answer | null, isInDoubt: boolean): void {
+  finish(sequence: number, _answer: Answer | null, isIndefinite: boolean): void {
     const request = this.#open.get(sequence);
     assert(request !== undefined, () => `request ${sequence} finished twice`);
     this.#open.delete(sequence);
-    // The acquire may still wait at the servers. They would refuse any other request in its slot, so the slot is not
-    // used again.
-    if (!isInDoubt || !request.mayWait) this.#free.push(request.slot);
-    if (!request.isQueued) this.#underWay--;
+    // The acquire may still be queued on the servers, which would refuse any other request in its slot. Retire the
+    // slot.
+    if (!isIndefinite || !request.mayWait) this.#free.push(request.slot);
+    if (!request.isQueued) this.#inFlight--;
   }
 
   leave(): void {}

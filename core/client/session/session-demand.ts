@@ -1,9 +1,9 @@
 /**
- * Decides when a client needs more than one session. This happens only below cluster version 3, where a session has a
- * window: a session with a table has room for all requests.
+ * Decides when a client needs additional sessions. This happens only below cluster version 3, where a session has a
+ * window of 32 requests; one session with a slot table has capacity for all requests.
  *
- * An acquire that waits for its lock pins the window, which holds 32 requests however many callers there are. The
- * client then opens one more session, and closes it when it has been of no use for a while.
+ * A blocked acquire pins the window. The client then opens another session, and closes it after it has been idle for a
+ * while.
  */
 
 import {
@@ -15,14 +15,14 @@ import {
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Session } from './session.ts';
 
-export class MoreSessions {
+export class SessionDemand {
   readonly #clock: Clock;
   /** All sessions of the client. The first one stays open. */
   readonly #sessions: readonly Session[];
   readonly #close: (session: Session) => void;
-  /** The sessions that are out of use, each with the timer that checks it again. */
+  /** The idle sessions, each with the timer that closes it. */
   readonly #idle = new Map<Session, Timer>();
-  /** Before this time no session is opened merely for speed, because the last attempt to open one failed. */
+  /** After a failed open, no session is opened just for throughput before this time. */
   #growAt = Number.NEGATIVE_INFINITY;
   #closed = false;
 
@@ -36,7 +36,7 @@ export class MoreSessions {
     return this.#sessions.length >= SESSIONS_PER_CLIENT_MAX;
   }
 
-  /** True if one more session would speed up the small requests that wait for a place; `waiting` is their number. */
+  /** True if another session would speed up the `waiting` small requests that are queued in the client. */
   wouldHelp(waiting: number): boolean {
     return (
       waiting >= SESSION_WINDOW / 2 &&
@@ -50,7 +50,7 @@ export class MoreSessions {
     this.#growAt = this.#clock.now() + KEEP_ALIVE_MS;
   }
 
-  /** A request in this session was finished. If the session is of no use any more, it may soon be closed. */
+  /** Called when a request in this session finishes. Schedules the closing of an idle additional session. */
   noteIdle(session: Session): void {
     if (this.#closed || this.#idle.has(session) || !this.#isSpare(session)) return;
     const timer = this.#clock.after(KEEP_ALIVE_MS, () => {

@@ -1,11 +1,11 @@
 /**
- * Opens sessions, one at a time. If the client gives an attempt up, a server may have opened the session all the same.
- * So the next attempt sends the same nonce, and gets that session.
+ * Opens sessions, one at a time. An abandoned attempt may still have opened a session, so the next attempt reuses the
+ * nonce and gets that session.
  */
 
 import { hex } from '../../base/bytes.ts';
 import type { SessionProfile } from '../../state-machine/commands.ts';
-import type { Pace } from '../request/backoff.ts';
+import type { Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import { Session, type SessionOptions } from './session.ts';
@@ -13,11 +13,11 @@ import { Session, type SessionOptions } from './session.ts';
 export interface SessionOpenerOptions {
   readonly timeoutMs: number;
   readonly profile: SessionProfile;
-  readonly pace: Pace;
+  readonly pace: Backoff;
 }
 
 type Opened = { readonly session: Session } | { readonly failed: Exclude<Outcome, { type: 'response' }> };
-type Callbacks = Pick<SessionOptions, 'onRoom' | 'onEnd'>;
+type Callbacks = Pick<SessionOptions, 'onCapacity' | 'onEnd'>;
 
 export class SessionOpener {
   readonly #channel: Channel;
@@ -45,7 +45,7 @@ export class SessionOpener {
     const { timeoutMs, profile, pace } = this.#options;
     this.#nonce ??= hex(this.#channel.entropy.bytes(16));
     const body = { type: 'open-session', nonce: this.#nonce, profile } as const;
-    // `answeredBelow` 0 asks for a session with a table of open requests. Servers that know no such table ignore that.
+    // `answeredBelow` 0 requests a session with a slot table. Older servers ignore it.
     this.#exchange = this.#channel.start({ body, answeredBelow: () => 0, pace, timeoutMs });
     const outcome = await this.#exchange.outcome;
     this.#exchange = null;
@@ -54,8 +54,13 @@ export class SessionOpener {
     this.#nonce = null;
     const { session: id, hasTable = false } = outcome.body;
     const callbacks = this.#callbacks(() => session);
-    const isForOne = profile === 'coursework';
-    const session: Session = new Session(id, this.#channel, { timeoutMs, hasTable, isForOne, ...callbacks });
+    const isSequential = profile === 'coursework';
+    const session: Session = new Session(id, this.#channel, {
+      timeoutMs,
+      hasTable,
+      isSequential,
+      ...callbacks,
+    });
     return { session };
   }
 }

@@ -1,12 +1,12 @@
 /**
- * One session, as its client sees it. The session numbers the client's requests, keeps itself alive, and ends once.
+ * The client side of one session: assigns sequence numbers, sends keep-alives, and ends once.
  *
  * Invariants:
  *
- * - Each request is finished once, which frees its number.
+ * - Each request is finished once, which frees its sequence number.
  * - Nothing is sent in a session that has ended.
- * - If this process or its machine stood still, the session may have ended. A server must then say that it lives before
- *   a new request begins in it, unless that request only ends something.
+ * - After this process was paused or its machine suspended, the session may have expired. A server must confirm that it
+ *   is alive before a new request starts in it, except for an 'ending' request.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -16,68 +16,66 @@ import type { Entropy, Timer } from '../../base/ports.ts';
 import type { Answer, Operation } from '../../state-machine/commands.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 import { WILL_REPEAT } from '../../wire/deferred-release.ts';
-import { type Acquire, TableTakingBack, type TakingBack } from '../lock/cancel-acquire.ts';
-import { EarlyReleases } from '../lock/deferred-releases.ts';
-import { afterOrAwake } from '../lock/suspend-aware-timers.ts';
-import { WindowTakingBack } from '../lock/window-cancel.ts';
-import { adaptivePace, type Pace } from '../request/backoff.ts';
+import { afterOrResume } from '../lock/suspend-aware-timers.ts';
+import { adaptivePace, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
+import { DeferredReleases } from './deferred-releases.ts';
 import { type Need, type RequestNumber, type RequestNumbers, TableNumbers } from './request-numbers.ts';
 import { WindowNumbers } from './window-numbers.ts';
 
-export interface Begun extends RequestNumber {
+export interface StartedRequest extends RequestNumber {
   readonly session: Session;
   readonly exchange: Exchange;
 }
 
 export interface BeginOptions {
-  readonly pace: Pace;
+  readonly pace: Backoff;
   readonly timeoutMs: number;
-  readonly patient?: boolean;
+  readonly blocking?: boolean;
   readonly onAck?: () => void;
-  /** True: the caller finishes the request itself, because it may have to ask for the answer once more. */
+  /** If true, the caller calls `finish` itself, because it may have to resend the request. */
   readonly keep?: boolean;
-  /** True for a kept release that the leader may acknowledge early. If it does, the session finishes the request. */
-  readonly mayBeEarly?: boolean;
+  /** True for a `finishManually` release that the leader may defer. If it does, the session finishes the request. */
+  readonly mayDefer?: boolean;
 }
 
-type Hooks = Partial<Pick<ExchangeOptions, 'answeredBelow' | 'onEarly' | 'onSettled'>>;
+type Hooks = Partial<Pick<ExchangeOptions, 'answeredBelow' | 'onDeferred' | 'onSettled'>>;
 
 export interface SessionOptions {
   readonly timeoutMs: number;
-  /** True: the servers keep a table of the session's open requests. False: they keep a window. */
+  /** True if the servers track the session's open requests in a slot table, false if they use a window. */
   readonly hasTable: boolean;
-  /** True: the session has one request under way at a time. */
-  readonly isForOne: boolean;
-  /** Called whenever there may be room for another request. */
-  readonly onRoom: () => void;
+  /** True if the session has at most one request in flight. */
+  readonly isSequential: boolean;
+  /** Called whenever there may be capacity for another request. */
+  readonly onCapacity: () => void;
   /** Called with the reason when the session has ended. */
   readonly onEnd: (why: string) => void;
 }
 
-/** A session that is silent for so long stood still: while its process runs, it sends a keep-alive earlier. */
-const STOOD_STILL_MS = 2 * KEEP_ALIVE_MS;
+/** A running process sends keep-alives sooner than this, so a longer gap means that it was paused. */
+const PAUSE_THRESHOLD_MS = 2 * KEEP_ALIVE_MS;
 
 export class Session {
   readonly id: number;
   readonly #channel: Channel;
   readonly #options: SessionOptions;
   readonly #numbers: RequestNumbers;
-  readonly #early = new EarlyReleases();
+  readonly #early = new DeferredReleases();
   #ended = false;
   #sentAt: number;
-  /** True until a server has said whether the session still lives. */
-  #isInDoubt = false;
+  /** True until a server has confirmed whether the session is still alive. */
+  #isUnconfirmed = false;
   #keepAlive: Timer | null = null;
 
   constructor(id: number, channel: Channel, options: SessionOptions) {
     this.id = id;
     this.#channel = channel;
     this.#options = options;
-    this.#numbers = options.hasTable ? new TableNumbers() : new WindowNumbers(!options.isForOne);
+    this.#numbers = options.hasTable ? new TableNumbers() : new WindowNumbers(!options.isSequential);
     this.#sentAt = channel.clock.now();
-    this.#watchSilence(LEARN_AFTER_MS);
+    this.#scheduleKeepAlive(LEARN_AFTER_MS);
   }
 
   get entropy(): Entropy {
@@ -92,28 +90,28 @@ export class Session {
     return this.#ended;
   }
 
-  /** True if no request is open and no room is kept for a lock. */
+  /** True if no request is open and no capacity is reserved for a lock. */
   get idle(): boolean {
     return this.#numbers.idle;
   }
 
   /** True if a request can begin now. */
-  hasRoom(need: Need): boolean {
+  hasCapacity(need: Need): boolean {
     if (this.#ended) return false;
-    if (need === 'ending') return this.#numbers.hasRoom(need);
-    this.#noteStandstill(0);
-    return !this.#isInDoubt && this.#numbers.hasRoom(need);
+    if (need === 'ending') return this.#numbers.hasCapacity(need);
+    this.#checkAfterPause(0);
+    return !this.#isUnconfirmed && this.#numbers.hasCapacity(need);
   }
 
-  /** True if a request can begin once the requests under way are answered. */
-  willHaveRoom(need: Need): boolean {
-    return this.#numbers.willHaveRoom(need);
+  /** True if a request can start once those in flight complete. */
+  willHaveCapacity(need: Need): boolean {
+    return this.#numbers.willHaveCapacity(need);
   }
 
-  begin(operation: Operation, options: BeginOptions): Begun {
+  begin(operation: Operation, options: BeginOptions): StartedRequest {
     const { sequence, slot } = this.#numbers.begin(operation);
     const body = { type: 'operation', operation, ...(slot === undefined ? {} : { slot }) } as const;
-    if (options.mayBeEarly === true && this.hasTable && operation.type === 'release')
+    if (options.mayDefer === true && this.hasTable && operation.type === 'release')
       return {
         session: this,
         sequence,
@@ -124,10 +122,10 @@ export class Session {
     const onAck = (): void => {
       this.#numbers.queued(sequence);
       options.onAck?.();
-      if (this.hasTable) this.#options.onRoom();
+      if (this.hasTable) this.#options.onCapacity();
     };
-    const { pace, timeoutMs, patient } = options;
-    const waits = patient === true ? { pace, timeoutMs, patient, onAck } : options;
+    const { pace, timeoutMs, blocking } = options;
+    const waits: BeginOptions = blocking === true ? { pace, timeoutMs, blocking, onAck } : options;
     const answeredBelow = this.#early.conditionFor(operation) ?? this.#answeredBelow;
     const exchange = this.#start(body, sequence, waits, { onSettled, answeredBelow });
     return { session: this, sequence, slot, exchange };
@@ -137,10 +135,10 @@ export class Session {
   #release(body: RequestBody, lock: string, sequence: number, options: BeginOptions): Exchange {
     const exchange: Exchange = this.#start(body, sequence, options, {
       answeredBelow: willRepeat,
-      onEarly: (term) => {
+      onDeferred: (term) => {
         this.#early.acknowledged(lock, { sequence, exchange, term });
         this.#numbers.queued(sequence);
-        this.#options.onRoom();
+        this.#options.onCapacity();
       },
       onSettled: (outcome) => {
         if (this.#early.settled(lock, sequence)) this.finish(sequence, answerOf(outcome));
@@ -150,43 +148,36 @@ export class Session {
     return exchange;
   }
 
-  /** Sends a kept request again, under the same number, after its first exchange was given up. */
+  /** Resends an unfinished request with the same sequence number, after its first exchange gave up. */
   again({ sequence, slot }: RequestNumber, operation: Operation, options: BeginOptions): Exchange {
     const body = { type: 'operation', operation, ...(slot === undefined ? {} : { slot }) } as const;
     return this.#start(body, sequence, options);
   }
 
-  /** Repeats a kept request until a server has answered it. Null if a server refused it or the session has ended. */
+  /** Retries an unfinished request without a deadline. Returns null if a server refused it or the session has ended. */
   async insist(begun: RequestNumber, operation: Operation): Promise<Answer | null> {
-    const options = { pace: adaptivePace(this.entropy), timeoutMs: Number.POSITIVE_INFINITY };
+    const options: BeginOptions = { pace: adaptivePace(this.entropy), timeoutMs: Number.POSITIVE_INFINITY };
     const answer = answerOf(await this.again(begun, operation, options).outcome);
     this.finish(begun.sequence, answer);
     return answer;
   }
 
-  /** The means to take back an acquire that was begun in this session. */
-  takingBack(acquire: Begun, operation: Acquire): TakingBack {
-    return this.hasTable
-      ? new TableTakingBack(this, acquire, operation)
-      : new WindowTakingBack(this, acquire, operation);
-  }
-
   /**
-   * Frees the number of a request whose answer has come. `answer` is null if the request will never be sent again.
-   * `isInDoubt`: the client gave the request up, but a server may have it.
+   * Frees a request's sequence number. `answer` is null if the client has abandoned the request; `isIndefinite` is true if
+   * a server may still have it.
    */
-  finish(sequence: number, answer: Answer | null, isInDoubt = false): void {
-    this.#numbers.finish(sequence, answer, isInDoubt);
-    this.#options.onRoom();
+  finish(sequence: number, answer: Answer | null, isIndefinite = false): void {
+    this.#numbers.finish(sequence, answer, isIndefinite);
+    this.#options.onCapacity();
   }
 
-  /** This owner no longer holds its lock and has nothing more to send for it, so the room kept for it is free. */
+  /** Frees the capacity reserved for an owner that no longer holds its lock and will send nothing more for it. */
   leave(owner: number): void {
     this.#numbers.leave(owner);
-    this.#options.onRoom();
+    this.#options.onCapacity();
   }
 
-  /** Sends a request without a number, such as a renewal or a keep-alive. */
+  /** Sends a request without a sequence number, such as a renewal or a keep-alive. */
   ask(body: RequestBody, timeoutMs: number): Exchange {
     return this.#start(body, 0, { pace: adaptivePace(this.entropy), timeoutMs });
   }
@@ -199,7 +190,7 @@ export class Session {
   };
 
   readonly #whenFinished = (outcome: Outcome, sequence: number): void => {
-    this.finish(sequence, answerOf(outcome), outcome.type !== 'response' && outcome.inDoubt);
+    this.finish(sequence, answerOf(outcome), outcome.type !== 'response' && outcome.isIndefinite);
     this.#whenSettled(outcome);
   };
 
@@ -207,10 +198,10 @@ export class Session {
     body: RequestBody,
     sequence: number,
     options: BeginOptions,
-    { onSettled = this.#whenSettled, answeredBelow = this.#answeredBelow, onEarly }: Hooks = {},
+    { onSettled = this.#whenSettled, answeredBelow = this.#answeredBelow, onDeferred }: Hooks = {},
   ): Exchange {
     assert(!this.#ended, () => `session ${this.id} has ended`);
-    this.#noteStandstill(0);
+    this.#checkAfterPause(0);
     this.#sentAt = this.#channel.clock.now();
     return this.#channel.start({
       body,
@@ -219,15 +210,15 @@ export class Session {
       answeredBelow,
       pace: options.pace,
       timeoutMs: options.timeoutMs,
-      patient: options.patient ?? false,
+      blocking: options.blocking ?? false,
       onSettled,
-      onEarly,
+      onDeferred,
       ...(options.onAck === undefined ? {} : { onAck: options.onAck }),
     });
   }
 
   /**
-   * Ends the session because the client closes it or another cluster answers. The locks in it are gone, and the results
+   * Ends the session because the client closes it or a different cluster responds. Its locks are lost, and the outcomes
    * of its open requests are unknown.
    */
   end(why = 'its session has ended'): void {
@@ -237,8 +228,8 @@ export class Session {
   }
 
   /**
-   * Marks the session as ended. Acquires that wait for a lock are withdrawn, and their callers queue again in another
-   * session. The other open requests go on until a server tells each one that nothing was begun.
+   * Marks the session as ended. Blocked acquires are withdrawn, and their callers queue again in another session. The
+   * other open requests continue until a server refuses them.
    */
   #over(why: string): void {
     if (this.#ended) return;
@@ -246,37 +237,37 @@ export class Session {
     this.#keepAlive?.cancel();
     this.#channel.withdrawWaiting(this.id);
     this.#options.onEnd(why);
-    this.#options.onRoom();
+    this.#options.onCapacity();
   }
 
   /**
-   * Asks a server whether the session lives, if this process or its machine stood still. `sleptMs`: how long the
-   * machine has slept since the last look. Only timers find that out, because it takes longer than a request.
+   * Checks with a server that the session is alive, if this process was paused or its machine suspended. `sleptMs` is
+   * the time spent suspended since the last check. Only timers measure it, because that costs more than a request.
    */
-  #noteStandstill(sleptMs: number): void {
+  #checkAfterPause(sleptMs: number): void {
     const { clock } = this.#channel;
-    if (clock.now() - this.#sentAt + sleptMs < STOOD_STILL_MS || this.#isInDoubt) return;
-    this.#isInDoubt = true;
+    if (clock.now() - this.#sentAt + sleptMs < PAUSE_THRESHOLD_MS || this.#isUnconfirmed) return;
+    this.#isUnconfirmed = true;
     this.#sentAt = clock.now();
     void this.ask({ type: 'keep-alive' }, Number.POSITIVE_INFINITY).outcome.then(() => {
-      this.#isInDoubt = false;
-      this.#options.onRoom();
+      this.#isUnconfirmed = false;
+      this.#options.onCapacity();
     });
   }
 
-  #watchSilence(delayMs: number): void {
+  #scheduleKeepAlive(delayMs: number): void {
     const { clock } = this.#channel;
     const sleptMs = clock.sleptMs?.() ?? 0;
-    this.#keepAlive = afterOrAwake(clock, delayMs, () => {
+    this.#keepAlive = afterOrResume(clock, delayMs, () => {
       if (this.#ended) return;
       this.#channel.learnMembers();
-      this.#noteStandstill((clock.sleptMs?.() ?? 0) - sleptMs);
+      this.#checkAfterPause((clock.sleptMs?.() ?? 0) - sleptMs);
       const silentMs = clock.now() - this.#sentAt;
       if (silentMs >= KEEP_ALIVE_MS) {
         this.ask({ type: 'keep-alive' }, Math.min(this.#options.timeoutMs, KEEP_ALIVE_MS));
-        this.#watchSilence(KEEP_ALIVE_MS);
-        // At least 1 ms: where only timers move the time, rounding could leave a rest that never passes.
-      } else this.#watchSilence(Math.max(1, KEEP_ALIVE_MS - silentMs));
+        this.#scheduleKeepAlive(KEEP_ALIVE_MS);
+        // At least 1 ms: with a simulated clock, rounding could leave a remainder that never elapses.
+      } else this.#scheduleKeepAlive(Math.max(1, KEEP_ALIVE_MS - silentMs));
     });
   }
 }

@@ -1,15 +1,14 @@
 /**
- * Numbered requests. Each one waits for a place in a session, begins there, and gets its answer.
+ * The client's session pool. A sequenced request waits here for capacity in a session, and then runs in that session.
  *
- * The client opens a session for the first request that needs one, and closes it when the client closes. One session
- * with a table of open requests is enough. If the servers keep a window instead, the client may open more
- * (session-demand.ts).
+ * The client opens a session on demand and closes it in `close`. One session with a slot table is enough. If the
+ * servers use windows, the client may open more (session-demand.ts).
  *
  * Invariants:
  *
- * - A request that may have been begun in one session is never sent in another, unless it has an idempotency key.
- * - After such a move, only a stored answer ends the doubt: every other failure is an unknown outcome.
- * - The queue of requests that wait for a place is bounded.
+ * - A request that may have started in one session is never sent in another, unless it has an idempotency key.
+ * - After such a move, only a cached result is definite: every other failure is an unknown outcome.
+ * - The queue of waiting requests is bounded.
  * - The client opens one session at a time.
  */
 
@@ -25,40 +24,41 @@ import {
 } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Answer, Operation, SessionProfile } from '../../state-machine/commands.ts';
-import { contentBytes } from '../data/idempotent-writes.ts';
-import { adaptivePace, type Pace } from '../request/backoff.ts';
+import { adaptivePace, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
-import { afterDoubt, keyedRetry, NOT_REMEMBERED } from '../request/indefinite-errors.ts';
-import { type About, failure, hintOf, inWords, readFailure, refusal } from '../request/outcome.ts';
-import { UnderWay } from './in-flight.ts';
+import { afterDoubt, keyedRetry, UNCACHED_REASONS } from '../request/indefinite-errors.ts';
+import { type About, connectivityHint, failure, inWords, readFailure, refusal } from '../request/outcome.ts';
+import { mayRetryInNewSession } from '../request/retry-policy.ts';
+import { contentBytes, InFlightRequests } from './in-flight.ts';
 import type { Need } from './request-numbers.ts';
-import type { Begun, Session } from './session.ts';
-import { MoreSessions } from './session-demand.ts';
+import type { BeginOptions, Session, StartedRequest } from './session.ts';
+import { SessionDemand } from './session-demand.ts';
 import { SessionOpener } from './session-opener.ts';
 
 export interface SessionsOptions {
   readonly timeoutMs: number;
   readonly profile: SessionProfile;
-  /** The pace of every request; by default it adapts to the round trip. */
-  readonly pace?: Pace;
+  /** The backoff of every request; adaptive by default. */
+  readonly pace?: Backoff;
 }
 
-/** A request that needs a place: in `session` alone, or in any session if that is null. */
-export interface Placing {
+/** A request that needs capacity in `session`, or in any session if that is null. */
+export interface Admission {
   readonly need: Need;
-  /** How much it takes of the room for large records and values, in units of LARGE_SHARE_BYTES; 0 for all other requests. */
+  /**
+   * The request's share of the budget for large records and values, in units of LARGE_SHARE_BYTES; 0 if it is small.
+   */
   readonly large: number;
   readonly session: Session | null;
   readonly about: About;
   /**
-   * How long it may wait for its place, in milliseconds. By default it waits for the client's timeout, and longer while
-   * servers answer other requests.
+   * How long it may be queued. By default this is the client's timeout, extended while servers complete other requests.
    */
   readonly timeoutMs?: number;
 }
 
-interface Job extends Placing {
+interface Job extends Admission {
   readonly since: number;
   timer: Timer;
   start(session: Session): void;
@@ -66,44 +66,38 @@ interface Job extends Placing {
 }
 
 export interface PerformOptions {
-  /** The request may begin in this session alone. */
+  /** Restricts the request to this session. */
   readonly session?: Session;
   readonly need?: Need;
   /** Called just before the request is sent. If it throws, the request is not sent. */
   readonly onStart?: () => void;
   /**
-   * Called with the late answer of a request that got none in time: the client repeats the request under its number
-   * until a server has answered it. The answer is null if the request was refused or its session has ended.
+   * If set, a request that times out is retried in the background with the same sequence number. Called with its late
+   * result, or with null if it was refused or its session has ended.
    */
   readonly onLate?: (answer: Answer | null) => void;
-  /** For a release, beside `onLate`: the leader's early acknowledgement counts as the answer. */
-  readonly mayBeEarly?: boolean;
+  /** For a release with `onLate`: the leader may defer it, and its acknowledgement then counts as the result. */
+  readonly mayDefer?: boolean;
 }
 
-/** The answer to a release that the leader has acknowledged but not written yet. Callers compare it by identity. */
-export const RELEASED_EARLY: Answer = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
+/** The result of a deferred release. Callers compare it by identity. */
+export const RELEASE_DEFERRED: Answer = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
 
-const isEarly = (outcome: Outcome): boolean =>
+const isDeferred = (outcome: Outcome): boolean =>
   outcome.type === 'response' && outcome.body.type === 'released-early';
 
 export class Sessions {
   readonly #channel: Channel;
   readonly #options: SessionsOptions;
-  readonly #pace: Pace;
+  readonly #pace: Backoff;
   readonly #sessions: Session[] = [];
   readonly #opener: SessionOpener;
-  readonly #more: MoreSessions;
-  readonly #underWay: UnderWay;
-  /**
-   * The requests that wait for a place, in the order of their arrival: those that any session may take, and those that
-   * belong to one session.
-   */
+  readonly #more: SessionDemand;
+  readonly #inFlight: InFlightRequests;
+  /** The queued requests in arrival order: those that any session may take, and those restricted to one session. */
   readonly #jobs = new ChurnSet<Job>();
   readonly #boundJobs = new ChurnSet<Job>();
-  /**
-   * The room taken by large records that are sent and not answered. It is bounded, because too many at a time would all
-   * be answered too late.
-   */
+  /** The budget used by large requests in flight. It is bounded, because too many at once would all time out. */
   #largeSent = 0;
   #closed = false;
 
@@ -114,15 +108,15 @@ export class Sessions {
     this.#channel = channel;
     this.#options = options;
     this.#pace = options.pace ?? adaptivePace(channel.entropy);
-    this.#underWay = new UnderWay(channel);
-    this.#more = new MoreSessions(channel.clock, this.#sessions, (session) => this.#close(session));
+    this.#inFlight = new InFlightRequests(channel);
+    this.#more = new SessionDemand(channel.clock, this.#sessions, (session) => this.#close(session));
     this.#opener = new SessionOpener(channel, { ...options, pace: this.#pace }, (session) => ({
-      onRoom: () => this.#onRoom(session()),
+      onCapacity: () => this.#onCapacity(session()),
       onEnd: (why) => this.#onEnd(session(), why),
     }));
-    // A session of the other cluster may have the same number, but belong to another client.
+    // In a different cluster the same session id may belong to another client.
     channel.onOtherCluster = (address) => {
-      const why = `a server of another cluster answers, ${address}; was one given by mistake?`;
+      const why = `a server of a different cluster responded at ${address}; check the list of servers`;
       for (const session of [...this.#sessions]) session.end(why);
     };
   }
@@ -132,52 +126,45 @@ export class Sessions {
     await this.place({ need: 'ordinary', large: 0, session: null, about }, () => {});
   }
 
-  /**
-   * True if the servers number requests in a table, as they do from cluster version 3 on. Opens a session if there is
-   * none.
-   */
+  /** True if the servers use slot tables, as they do from cluster version 3. Opens a session if there is none. */
   hasTable(about: About): Promise<boolean> {
     return this.place({ need: 'ordinary', large: 0, session: null, about }, ({ hasTable }) => hasTable);
   }
 
   /**
-   * Performs one numbered request and returns its answer, whatever its code. If the session ended before the request
-   * was begun, the client begins it in another session.
+   * Performs one sequenced request and returns its result, whatever its code. If the session ended before the request
+   * started, the client retries it in another session.
    *
-   * @throws UnreachableError if no server answered and nothing was begun
-   * @throws UnknownOutcomeError if the request may have been executed, but no answer came
-   * @throws RefusedError if a server refused to begin it
+   * @throws UnreachableError if no server responded and the request was not executed
+   * @throws UnknownOutcomeError if the request may have been executed, but no response arrived
+   * @throws RefusedError if a server refused to start it
    */
   perform(about: About, operation: Operation, options: PerformOptions = {}): Promise<Answer> {
     const bytes = contentBytes(operation);
-    return this.#underWay.during(bytes, async () => {
+    return this.#inFlight.during(bytes, async () => {
       const since = this.#channel.clock.now();
-      // The coursework's calls must tell their caller that the session has ended.
+      // The coursework profile must report an ended session to its caller.
       const mayMove = options.session === undefined && this.#options.profile !== 'coursework';
       const onRetry = operation.type === 'once' ? keyedRetry(this.#channel, about, options.onStart) : null;
-      let isInDoubt = false;
+      let isIndefinite = false;
       try {
         for (;;) {
-          const how = isInDoubt && onRetry !== null ? { ...options, onStart: onRetry } : options;
+          const how = isIndefinite && onRetry !== null ? { ...options, onStart: onRetry } : options;
           const outcome = await this.#performOnce(about, operation, how, { since, bytes });
           if (outcome.type === 'response' && outcome.body.type === 'answer') {
             const { answer } = outcome.body;
-            if (isInDoubt && NOT_REMEMBERED.includes(answer.reason))
+            if (isIndefinite && UNCACHED_REASONS.includes(answer.reason))
               throw refusal(about, answer.code, answer.reason);
             return answer;
           }
-          if (isEarly(outcome)) return RELEASED_EARLY;
+          if (isDeferred(outcome)) return RELEASE_DEFERRED;
           if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
-          const mayRepeat =
-            outcome.type === 'refused' &&
-            outcome.code === CODES.sessionEnded &&
-            (!outcome.inDoubt || onRetry !== null);
-          if (!mayRepeat || !mayMove || this.#leftMs(since) <= 0)
+          if (!mayRetryInNewSession(outcome, onRetry !== null) || !mayMove || this.#leftMs(since) <= 0)
             throw failure(about, outcome, this.#options.timeoutMs);
-          isInDoubt ||= outcome.inDoubt;
+          isIndefinite ||= outcome.isIndefinite;
         }
       } catch (error) {
-        throw isInDoubt ? afterDoubt(error) : error;
+        throw isIndefinite ? afterDoubt(error) : error;
       }
     });
   }
@@ -188,24 +175,24 @@ export class Sessions {
     options: PerformOptions,
     { since, bytes }: { readonly since: number; readonly bytes: number },
   ): Promise<Outcome> {
-    const { need = 'ordinary', session = null, onStart, onLate, mayBeEarly = false } = options;
-    // Only some large records are sent at once: more would only wait for the servers' disks.
+    const { need = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
+    // Limit the large requests in flight: more would only wait for the servers' disks.
     const large = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
     const job = { need, session, about, large };
-    const start = (placed: Session): Begun => {
+    const start = (placed: Session): StartedRequest => {
       onStart?.();
       this.#largeSent += large;
       const keep = onLate !== undefined;
-      return placed.begin(operation, { pace: this.#pace, timeoutMs: this.#leftMs(since), keep, mayBeEarly });
+      return placed.begin(operation, { pace: this.#pace, timeoutMs: this.#leftMs(since), keep, mayDefer });
     };
-    const begun = this.placeNow(job, start) ?? (await this.place(job, start));
+    const begun = this.admitNow(job, start) ?? (await this.place(job, start));
     const outcome = await begun.exchange.outcome;
     if (large > 0) {
       this.#largeSent -= large;
       this.#pump();
     }
-    if (onLate === undefined || isEarly(outcome)) return outcome;
-    const isLate = outcome.type === 'silent' && !begun.session.ended;
+    if (onLate === undefined || isDeferred(outcome)) return outcome;
+    const isLate = outcome.type === 'timed-out' && !begun.session.ended;
     const answer = outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
     if (isLate) void begun.session.insist(begun, operation).then(onLate);
     else begun.session.finish(begun.sequence, answer);
@@ -214,20 +201,20 @@ export class Sessions {
   }
 
   /**
-   * Calls `start` at once if a session has room and no earlier request waits for it, which is nearly always so.
-   * Otherwise returns null and queues nothing.
+   * The fast path: calls `start` if a session has capacity and no earlier request is queued. Otherwise returns null
+   * without queueing.
    */
-  placeNow<T>(job: Placing, start: (session: Session) => T): T | null {
+  admitNow<T>(job: Admission, start: (session: Session) => T): T | null {
     const free = this.#freeNow(job);
     return free === null ? null : start(free);
   }
 
   #hint(): string {
-    return hintOf(this.#channel.endpoint, this.#channel.tracker.servers);
+    return connectivityHint(this.#channel.endpoint, this.#channel.tracker.servers);
   }
 
-  /** Calls `start` as soon as a session has room for the request. If `job` names a session, only that one is used. */
-  place<T>(job: Placing, start: (session: Session) => T): Promise<T> {
+  /** Calls `start` as soon as a session has capacity. If `job` names a session, only that one is used. */
+  place<T>(job: Admission, start: (session: Session) => T): Promise<T> {
     const { clock } = this.#channel;
     const { timeoutMs = this.#options.timeoutMs } = job;
     return new Promise((resolve, reject) => {
@@ -236,7 +223,7 @@ export class Sessions {
       if (this.#closed) throw new UsageError(`${job.about.action}: the client is closed`);
       if (this.#jobs.size + this.#boundJobs.size >= CLIENT_QUEUE_MAX) {
         throw new RefusedError(
-          `${job.about.action}: ${CLIENT_QUEUE_MAX} requests of this client wait already`,
+          `${job.about.action}: this client already has ${CLIENT_QUEUE_MAX} requests queued`,
           CODES.unavailable,
           'queue-full',
         );
@@ -252,7 +239,7 @@ export class Sessions {
           leftMs > 0 &&
           job.timeoutMs === undefined &&
           job.session === null &&
-          this.#willHaveRoom(job.need)
+          this.#willHaveCapacity(job.need)
         ) {
           queued.timer = clock.after(leftMs, timedOut);
           return;
@@ -260,7 +247,7 @@ export class Sessions {
         const hint =
           this.#sessions.length === 0 && this.#opener.exchange?.refusal === null ? this.#hint() : '';
         const message = `${job.about.action}: not sent within ${timeoutMs} ms, ${this.#whyNot(job.about)}`;
-        queued.fail(new UnreachableError(`${message}; nothing was begun${hint}`));
+        queued.fail(new UnreachableError(`${message}; the request was not executed${hint}`));
       };
       const queued: Job = {
         ...job,
@@ -284,47 +271,44 @@ export class Sessions {
     });
   }
 
-  /**
-   * What is left of a request's time, in milliseconds. The time begins anew whenever a server answers a numbered
-   * request.
-   */
+  /** The time until a request's deadline. The timeout restarts whenever a server completes a sequenced request. */
   #leftMs(since: number): number {
     const { answeredAt, clock } = this.#channel;
     return Math.max(since, answeredAt) + this.#options.timeoutMs - clock.now();
   }
 
-  /** Says, for an error message, why a request found no place in a session. */
+  /** Explains, for an error message, why a request stayed in the queue. */
   #whyNot(about: About): string {
     if (this.#more.isAtLimit) {
-      return 'this client holds and awaits as many locks as it can; release some, or open another client';
+      return 'this client has reached its limit of held and awaited locks; release some, or open another client';
     }
     const { exchange } = this.#opener;
     const isAnswered = this.#sessions.length > 0 && this.#channel.tracker.tours === 0;
     if (exchange === null) {
-      return isAnswered ? 'too many of its requests are unanswered' : 'no server answered';
+      return isAnswered ? 'too many of its requests are unanswered' : 'no server responded';
     }
     const { refusal } = exchange;
     if (refusal === null && isAnswered)
-      return 'more was asked for at once than the service does in that time';
-    const said = refusal === null ? 'no server answered' : inWords(refusal, about);
-    return `${said} (asked last: ${this.#channel.tracker.current})`;
+      return 'the client submitted more requests than the cluster can process in that time';
+    const said = refusal === null ? 'no server responded' : inWords(refusal, about);
+    return `${said} (last tried: ${this.#channel.tracker.current})`;
   }
 
   #pump(): void {
     for (const job of this.#boundJobs) {
       const session = job.session as Session;
       if (session.ended) {
-        job.fail(failure(job.about, { type: 'withdrawn', inDoubt: false }, this.#options.timeoutMs));
-      } else if (session.hasRoom(job.need)) job.start(session);
+        job.fail(failure(job.about, { type: 'withdrawn', isIndefinite: false }, this.#options.timeoutMs));
+      } else if (session.hasCapacity(job.need)) job.start(session);
     }
     let mustOpen = false;
     let isSlowedDown = false;
-    // The needs for which no session has room now. Each answer leads here, and thousands of requests may wait, so the
-    // sessions are searched only once for each need.
+    // The kinds of request for which no session has capacity. This runs after every response, with up to thousands of
+    // queued requests, so the sessions are searched only once for each kind.
     const full = new Set<Need>();
     for (const job of this.#jobs) {
       if (job.large > 0 && this.#largeSent >= SESSION_WINDOW) continue;
-      const session = full.has(job.need) ? null : this.#roomFor(job.need);
+      const session = full.has(job.need) ? null : this.#sessionWithCapacity(job.need);
       if (session !== null) {
         job.start(session);
         continue;
@@ -332,28 +316,28 @@ export class Sessions {
       isSlowedDown ||= job.large === 0;
       if (full.has(job.need)) continue;
       full.add(job.need);
-      mustOpen ||= !this.#willHaveRoom(job.need);
-      // If there is no room for even an ordinary request, no later one can begin either.
-      if (this.#roomFor('ordinary') === null) break;
+      mustOpen ||= !this.#willHaveCapacity(job.need);
+      // If not even an ordinary request fits, no later request can start either.
+      if (this.#sessionWithCapacity('ordinary') === null) break;
     }
     mustOpen ||= isSlowedDown && this.#more.wouldHelp(this.#jobs.size);
     if (mustOpen && !this.#closed && !this.#more.isAtLimit) void this.#open();
   }
 
   /** The session in which the request can begin now without overtaking an earlier one, or null. */
-  #freeNow({ need, session, large }: Placing): Session | null {
+  #freeNow({ need, session, large }: Admission): Session | null {
     if (this.#closed || (large > 0 && this.#largeSent >= SESSION_WINDOW)) return null;
-    if (session === null) return this.#jobs.size === 0 ? this.#roomFor(need) : null;
-    return this.#boundJobs.size === 0 && session.hasRoom(need) ? session : null;
+    if (session === null) return this.#jobs.size === 0 ? this.#sessionWithCapacity(need) : null;
+    return this.#boundJobs.size === 0 && session.hasCapacity(need) ? session : null;
   }
 
-  #roomFor(need: Need): Session | null {
-    return this.#sessions.find((session) => session.hasRoom(need)) ?? null;
+  #sessionWithCapacity(need: Need): Session | null {
+    return this.#sessions.find((session) => session.hasCapacity(need)) ?? null;
   }
 
-  /** True if some session will have room once the requests under way in it are answered. */
-  #willHaveRoom(need: Need): boolean {
-    return this.#sessions.some((session) => session.willHaveRoom(need));
+  /** True if some session will have capacity once its requests in flight complete. */
+  #willHaveCapacity(need: Need): boolean {
+    return this.#sessions.some((session) => session.willHaveCapacity(need));
   }
 
   async #open(): Promise<void> {
@@ -365,7 +349,7 @@ export class Sessions {
       const { failed } = opened;
       for (const job of [...this.#jobs]) {
         const over = failed.type === 'refused' || job.since <= since;
-        if (over && !this.#willHaveRoom(job.need))
+        if (over && !this.#willHaveCapacity(job.need))
           job.fail(readFailure(job.about, failed, this.#options.timeoutMs));
       }
       this.#more.wasRefused();
@@ -373,7 +357,7 @@ export class Sessions {
     this.#pump();
   }
 
-  #onRoom(session: Session): void {
+  #onCapacity(session: Session): void {
     if (this.#jobs.size + this.#boundJobs.size > 0) this.#pump();
     if (!this.#closed) this.#more.noteIdle(session);
   }
@@ -396,38 +380,41 @@ export class Sessions {
   }
 
   #farewell(session: Session, timeoutMs = CLOSE_TIMEOUT_MS): Promise<Outcome> {
-    const options = { pace: this.#pace, timeoutMs: Math.min(timeoutMs, this.#options.timeoutMs) };
+    const options: BeginOptions = {
+      pace: this.#pace,
+      timeoutMs: Math.min(timeoutMs, this.#options.timeoutMs),
+    };
     return session.begin({ type: 'close-session' }, options).exchange.outcome;
   }
 
   /**
-   * Waits for the requests under way, then closes the sessions, which releases every lock. It must wait, because a
-   * release is sent only after the appends under its lock are answered.
+   * Waits for the requests in flight, then closes the sessions, which releases every lock. It must wait, because a
+   * release is sent only after the appends under its lock have completed.
    *
-   * A session whose closing is not answered within `timeoutMs` ends by itself, at the servers. If servers are silent,
-   * the requests under way soon fail, as unknown if they were sent.
+   * A session whose close request times out expires on the servers. If the servers do not respond, the requests in
+   * flight soon fail, with an unknown outcome if they were sent.
    *
-   * @returns how the closing of a session failed, or null
+   * @returns the outcome of a failed close request, or null
    */
   async close(timeoutMs?: number): Promise<Exclude<Outcome, { type: 'response' }> | null> {
     if (this.#closed) return null;
     this.#closed = true;
     this.#more.close();
-    const isFinished = await this.#underWay.over();
+    const isFinished = await this.#inFlight.over();
     for (const job of [...this.#jobs, ...this.#boundJobs])
-      job.fail(new UsageError(`${job.about.action}: the client is closed; nothing was begun`));
+      job.fail(new UsageError(`${job.about.action}: the client is closed; the request was not executed`));
     if (!isFinished) {
       for (const session of [...this.#sessions]) session.end();
       return null;
     }
-    // A session may have no room for its closing, because a release in it has no answer yet. It ends by itself.
-    const open = this.#sessions.filter((session) => session.hasRoom('ending'));
+    // A pending release may leave a session without capacity for the close request. That session expires by itself.
+    const open = this.#sessions.filter((session) => session.hasCapacity('ending'));
     const farewells = open.map((session) => this.#farewell(session, timeoutMs));
     const outcomes = await Promise.all(farewells);
     for (const session of [...this.#sessions]) session.end();
     for (const outcome of outcomes) {
       if (outcome.type === 'response') continue;
-      // A session that had ended before needs no closing, and its end was already reported.
+      // A session that had already ended needs no closing, and its end was reported before.
       if (outcome.type !== 'refused' || outcome.code !== CODES.sessionEnded) return outcome;
     }
     return null;

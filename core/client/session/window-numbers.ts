@@ -1,11 +1,10 @@
 /**
- * Numbers for a session with a window, which servers use below cluster version 3. Only 32 requests may be under way,
- * counted from the oldest open one.
+ * Sequence numbers for a session with a sliding window, which servers use below cluster version 3. The window spans 32
+ * numbers from the oldest open request.
  *
- * The window is a range of numbers, not a count. An acquire that waits for hours pins it: after 31 further requests the
- * client could send nothing more, not even the release that the waiter waits for. So the session keeps numbers for what
- * each owner of a lock must still send: 2 while it waits (a cancel, and the release if the grant comes first), then 1
- * for each entry that it holds.
+ * An acquire that waits for hours pins the window: after 31 further requests the client could not even send the release
+ * that the acquire waits for. So the session reserves numbers for what each lock owner must still send: 2 while it
+ * waits (a cancel, and a release if the grant wins the race), then 1 for each reentrant hold.
  */
 
 import { ChurnMap } from '../../base/churn.ts';
@@ -14,8 +13,8 @@ import type { Answer, Operation } from '../../state-machine/commands.ts';
 import { SequenceWindow } from '../../transport/request-window.ts';
 import type { Need, RequestNumber, RequestNumbers } from './request-numbers.ts';
 
-/** How many numbers a request needs: its own, and those kept for the requests that must follow it. */
-const ROOM_OF: Readonly<Record<Need, number>> = { ordinary: 1, acquire: 3, 're-enter': 2, ending: 1 };
+/** How many numbers a request needs: its own, plus those reserved for the requests that must follow it. */
+const NUMBERS_NEEDED: Readonly<Record<Need, number>> = { ordinary: 1, acquire: 3, 're-enter': 2, ending: 1 };
 
 interface OpenAcquire {
   readonly owner: number;
@@ -24,17 +23,17 @@ interface OpenAcquire {
 
 export class WindowNumbers implements RequestNumbers {
   readonly #window = new SequenceWindow();
-  /** How many numbers are kept for each owner. */
+  /** How many numbers are reserved for each owner. */
   readonly #kept = new ChurnMap<number, number>();
-  #keptForAll = 0;
+  #reservedTotal = 0;
   readonly #acquires = new ChurnMap<number, OpenAcquire>();
-  /** How many acquires may wait for long. */
+  /** The number of acquires that may block. */
   #waiting = 0;
-  readonly #keepsRoom: boolean;
+  readonly #reservesNumbers: boolean;
 
-  /** `keepsRoom`: false for a caller that has only one request under way at a time. */
-  constructor(keepsRoom: boolean) {
-    this.#keepsRoom = keepsRoom;
+  /** `reservesNumbers` is false for a caller that has only one request in flight at a time. */
+  constructor(reservesNumbers: boolean) {
+    this.#reservesNumbers = reservesNumbers;
   }
 
   get answeredBelow(): number {
@@ -42,22 +41,22 @@ export class WindowNumbers implements RequestNumbers {
   }
 
   get idle(): boolean {
-    return this.#window.openCount === 0 && this.#keptForAll === 0;
+    return this.#window.openCount === 0 && this.#reservedTotal === 0;
   }
 
-  hasRoom(need: Need): boolean {
+  hasCapacity(need: Need): boolean {
     const { room } = this.#window;
-    return need === 'ending' ? room >= 1 : room - this.#keptForAll >= ROOM_OF[need];
+    return need === 'ending' ? room >= 1 : room - this.#reservedTotal >= NUMBERS_NEEDED[need];
   }
 
-  willHaveRoom(need: Need): boolean {
-    return this.#waiting === 0 && SESSION_WINDOW - this.#keptForAll >= ROOM_OF[need];
+  willHaveCapacity(need: Need): boolean {
+    return this.#waiting === 0 && SESSION_WINDOW - this.#reservedTotal >= NUMBERS_NEEDED[need];
   }
 
   begin(operation: Operation): RequestNumber {
     const sequence = this.#window.begin();
     if (operation.type === 'release') this.#keep(operation.owner, -1);
-    if (operation.type === 'acquire' && this.#keepsRoom) {
+    if (operation.type === 'acquire' && this.#reservesNumbers) {
       const { owner } = operation;
       const isFirst = !this.#kept.has(owner);
       this.#acquires.set(sequence, { owner, isFirst });
@@ -89,7 +88,7 @@ export class WindowNumbers implements RequestNumbers {
   #keep(owner: number, change: number): void {
     const before = this.#kept.get(owner) ?? 0;
     const kept = Math.max(0, before + change);
-    this.#keptForAll += kept - before;
+    this.#reservedTotal += kept - before;
     if (kept === 0) this.#kept.delete(owner);
     else this.#kept.set(owner, kept);
   }

@@ -1,10 +1,10 @@
 /**
- * The releases of one session that a leader has acknowledged early, and not yet answered for good. Their exchanges go on
- * and repeat them.
+ * Tracks the releases of one session that a leader has acknowledged but not yet committed. Their exchanges keep
+ * retransmitting them.
  *
- * Suppose n1 acknowledges a release and dies before it writes it. n2 still takes this client for the holder. It would
+ * Suppose n1 acknowledges a release and crashes before writing it. n2 still considers this client the holder: it would
  * refuse the client's next `try`, and accept a write under the old token. So until n2 has the release, the client's
- * requests for that lock say that only the leader of n1's term may begin them.
+ * requests for that lock carry the condition that only the leader of n1's term may start them.
  */
 
 import { ChurnMap } from '../../base/churn.ts';
@@ -20,8 +20,8 @@ interface Open {
   term: number;
 }
 
-export class EarlyReleases {
-  /** By lock. Several handles of one client may have shared it. */
+export class DeferredReleases {
+  /** By lock name. Several handles of one client may have held it in shared mode. */
   readonly #open = new ChurnMap<string, Open[]>();
 
   acknowledged(lock: string, release: Open): void {
@@ -32,7 +32,7 @@ export class EarlyReleases {
     else this.#open.set(lock, [release]);
   }
 
-  /** The release with this number is over. Returns true if it had been acknowledged early. */
+  /** Removes a completed release. Returns true if it had been deferred. */
   settled(lock: string, sequence: number): boolean {
     const all = this.#open.get(lock) ?? [];
     const at = all.findIndex((open) => open.sequence === sequence);
@@ -43,16 +43,16 @@ export class EarlyReleases {
   }
 
   /**
-   * What each attempt of a request says about the leader that may begin it (wire/deferred-release.ts). Null if no release of
-   * its lock is open.
+   * The term condition for each attempt of a request (wire/deferred-release.ts). Null if its lock has no pending
+   * release.
    */
   conditionFor(operation: Operation): ((attempt: number) => number) | null {
     const lock = operation.type === 'release' ? null : lockOf(operation);
     if (lock === null || !this.#open.has(lock)) return null;
     return (attempt) => {
       const all = this.#open.get(lock) ?? [];
-      // The request may go to a new leader now, so the releases go ahead of it.
-      if (attempt > 1) for (const { exchange } of all) exchange.repeat();
+      // The retry may reach a new leader, so send the releases ahead of it.
+      if (attempt > 1) for (const { exchange } of all) exchange.retransmit();
       return all.length === 0 ? NOTHING_SAID : onlyInTerm(Math.min(...all.map(({ term }) => term)));
     };
   }

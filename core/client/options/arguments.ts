@@ -1,10 +1,10 @@
 /**
- * Checks what callers hand in, before anything is begun. A program without types can pass any value. A request that
- * cannot be encoded would keep its number in the session for ever, because no answer could free it.
+ * Validates arguments before a request starts, because untyped callers can pass any value. A request that cannot be
+ * encoded would never get a response, and so would hold its sequence number forever.
  */
 
-import { utf8 } from '../base/bytes.ts';
-import { UsageError } from '../base/errors.ts';
+import { utf8 } from '../../base/bytes.ts';
+import { UsageError } from '../../base/errors.ts';
 import {
   IDEMPOTENCY_KEY_PATTERN,
   KEY_PATTERN,
@@ -14,26 +14,26 @@ import {
   SLOTS_MAX,
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
-} from '../base/limits.ts';
-import type { LockMode, Sharing } from '../state-machine/commands.ts';
+} from '../../base/limits.ts';
+import type { LockMode, Sharing } from '../../state-machine/commands.ts';
 
 /** Checks the name of a log or a lock. */
 export function checkName(name: string, action: string): void {
   if (typeof name === 'string' && NAME_PATTERN.test(name)) return;
   throw new UsageError(
-    `${action}: a name is 1 to 64 of A-Z a-z 0-9 . _ - and does not begin with "."`,
+    `${action}: a name is 1 to 64 characters of A-Z a-z 0-9 . _ - and does not begin with "."`,
     'bad-name',
   );
 }
 
-/** A value as an error message shows it. Text stands in quotes: without them, the text "5" would look like a number. */
+/** Formats a value for an error message. Strings are quoted, so that "5" does not look like a number. */
 export function shown(value: unknown): string {
   return typeof value === 'string' ? `"${value}"` : String(value);
 }
 
 export function checkOffset(value: number, what: string, action: string): void {
   if (Number.isSafeInteger(value) && value >= 0) return;
-  throw new UsageError(`${action}: ${what} is ${shown(value)}, not a whole number from 0`, 'bad-range');
+  throw new UsageError(`${action}: ${what} is ${shown(value)}, not a non-negative integer`, 'bad-range');
 }
 
 export function checkIdempotencyKey(key: string, action: string): void {
@@ -46,10 +46,7 @@ export function checkIdempotencyKey(key: string, action: string): void {
 
 export function checkTtl(ttlMs: number, action: string, maxMs = TTL_MAX_MS): void {
   if (Number.isSafeInteger(ttlMs) && ttlMs >= 1 && ttlMs <= maxMs) return;
-  throw new UsageError(
-    `${action}: ttlMs is ${shown(ttlMs)}, not a whole number from 1 to ${maxMs}`,
-    'bad-ttl',
-  );
+  throw new UsageError(`${action}: ttlMs is ${shown(ttlMs)}, not an integer from 1 to ${maxMs}`, 'bad-ttl');
 }
 
 export function checkWait(waitMs: number, action: string): void {
@@ -57,7 +54,7 @@ export function checkWait(waitMs: number, action: string): void {
   throw new UsageError(`${action}: waitMs is ${shown(waitMs)}, not a number of milliseconds`, 'bad-range');
 }
 
-/** Checks `slots`, and returns how the lock is shared then. With one slot it is exclusive, as without the option. */
+/** Validates `slots` and returns the sharing mode. A semaphore with one slot is an exclusive lock. */
 export function slotsOf(
   {
     slots,
@@ -72,13 +69,10 @@ export function slotsOf(
 ): Partial<Sharing> {
   if (slots === undefined) return {};
   if (shared !== undefined || mode !== undefined)
-    throw new UsageError(
-      `${action}: slots say how the lock is shared; give no mode beside them`,
-      'bad-slots',
-    );
+    throw new UsageError(`${action}: slots cannot be combined with mode or shared`, 'bad-slots');
   if (!Number.isSafeInteger(slots) || slots < 1 || slots > SLOTS_MAX)
     throw new UsageError(
-      `${action}: slots is ${shown(slots)}, not a whole number from 1 to ${SLOTS_MAX}`,
+      `${action}: slots is ${shown(slots)}, not an integer from 1 to ${SLOTS_MAX}`,
       'bad-slots',
     );
   return slots === 1 ? {} : { mode: 'shared', slots };
@@ -89,31 +83,29 @@ export function checkMode(mode: LockMode, action: string): void {
   throw new UsageError(`${action}: mode is "${mode}", neither "shared" nor "exclusive"`);
 }
 
-/** `example`: valid options, for the error message. */
+/** `example` shows valid options in the error message. */
 export function checkOptions(options: object, example: string, action: string): void {
   if (typeof options === 'object' && options !== null) return;
   throw new UsageError(`${action}: the options are ${options}, not an object such as ${example}`);
 }
 
-/**
- * Checks a callback early. A value that is no function would otherwise throw later, where the caller cannot catch it.
- */
+/** Validates a callback early. A non-function would otherwise throw later, where the caller cannot catch it. */
 export function checkFunction(value: unknown, what: string, action: string): void {
   if (value === undefined || value === null || typeof value === 'function') return;
-  throw new UsageError(`${action}: ${what} is no function`);
+  throw new UsageError(`${action}: ${what} is not a function`);
 }
 
 /** Half of a surrogate pair without the other half. ECMAScript's isWellFormed is missing in older runtimes. */
 const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;
 
-/** False if UTF-8 cannot hold the text, which would then be stored as a different text. */
+/** False if the string cannot be encoded as UTF-8 without loss. */
 export function isWellFormed(text: string): boolean {
   return !LONE_SURROGATE.test(text);
 }
 
 export function checkSignal(signal: AbortSignal | undefined, action: string): void {
   if (signal === undefined || signal === null || typeof signal.throwIfAborted === 'function') return;
-  throw new UsageError(`${action}: signal is no AbortSignal`);
+  throw new UsageError(`${action}: signal is not an AbortSignal`);
 }
 
 export function checkKey(key: string, action: string): void {
@@ -127,9 +119,9 @@ export function checkKey(key: string, action: string): void {
 export function checkValue(value: string, action: string): void {
   const wrong =
     typeof value !== 'string'
-      ? 'is no text'
+      ? 'is not a string'
       : !isWellFormed(value)
-        ? 'has a lone surrogate, which UTF-8 cannot hold'
+        ? 'has a lone surrogate, which UTF-8 cannot encode'
         : utf8(value).length > VALUE_BYTES_MAX
           ? `has ${utf8(value).length} bytes, more than ${VALUE_BYTES_MAX}`
           : null;
@@ -140,7 +132,7 @@ export function checkValue(value: string, action: string): void {
 export function recordOf(data: string | Uint8Array, action: string): Uint8Array {
   if (typeof data === 'string' && !isWellFormed(data)) {
     throw new UsageError(
-      `${action}: the text has a lone surrogate, which UTF-8 cannot hold; give its bytes`,
+      `${action}: the string has a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`,
       'bad-value',
     );
   }

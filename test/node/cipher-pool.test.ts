@@ -1,9 +1,9 @@
-// Ciphers that are set up ahead. A cipher for the wrong nonce would make a datagram unreadable, or use a nonce twice.
+// Precomputed ciphers. A cipher for the wrong nonce would make a datagram unreadable, or reuse a nonce.
 
 import test from 'ava';
 import { hex } from '#core/base/bytes.ts';
 import { Prng } from '#core/base/prng.ts';
-import { CipherStock } from '#core/node/cipher-stock.ts';
+import { CipherPool } from '#core/node/cipher-pool.ts';
 import { nodeCrypto } from '#core/node/crypto.ts';
 
 function nonceOf(counter: number): Uint8Array {
@@ -12,17 +12,17 @@ function nonceOf(counter: number): Uint8Array {
   return nonce;
 }
 
-/** A stock whose ciphers only say which nonce they are for. `made` lists all of them. */
+/** A pool whose ciphers only record their nonce. `made` lists all of them. */
 function counted() {
   const made: { nonce: string }[] = [];
-  const stock = new CipherStock((nonce) => {
+  const stock = new CipherPool((nonce) => {
     made.push({ nonce: hex(nonce) });
     return made.at(-1) as { nonce: string };
   });
   return { stock, made };
 }
 
-test('CipherStock: gives each cipher once and for its own nonce, while datagrams are lost, doubled and late', (t) => {
+test('CipherPool: gives each cipher once and for its own nonce, while datagrams are lost, duplicated and late', (t) => {
   const prng = new Prng(7);
   for (const start of [1, 65_000, 2 ** 32 - 500]) {
     const { stock, made } = counted();
@@ -40,13 +40,13 @@ test('CipherStock: gives each cipher once and for its own nonce, while datagrams
   }
 });
 
-test('CipherStock: a key with few datagrams has no cipher in stock', (t) => {
+test('CipherPool: a key with few datagrams has no precomputed ciphers', (t) => {
   const { stock, made } = counted();
   for (let counter = 1; counter <= 32; counter++) stock.take(nonceOf(counter));
   t.is(made.length, 32);
 });
 
-test('CipherStock: when a thousand keys are busy, only the latest ones keep their ciphers', (t) => {
+test('CipherPool: when a thousand keys are busy, only the latest ones keep their ciphers', (t) => {
   const keys = Array.from({ length: 1_000 }, counted);
   for (const { stock } of keys) for (let counter = 1; counter <= 33; counter++) stock.take(nonceOf(counter));
   const stocked = keys.filter(({ stock, made }) => {

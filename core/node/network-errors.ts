@@ -1,9 +1,9 @@
 /**
- * What the network says about servers that do not answer: nothing listens on the port, or there is no way to the host.
+ * Diagnoses unresponsive servers from network errors, such as a closed port or no route to the host.
  *
- * A socket for many addresses is not told of this. So while an address is silent, an empty datagram goes there from a
- * socket of its own, which is connected to it (udp(7)). Linux keeps even from such a socket that the host is gone, and
- * tells it only to TCP. So a TCP connection is tried, too, and given up at once if the host answers in any way.
+ * An unconnected UDP socket does not receive these errors. So while an address is unresponsive, a separate connected
+ * socket sends it an empty datagram (udp(7)). Linux reports an unreachable host only to TCP, so the probe also opens a
+ * TCP connection, and closes it as soon as the host responds.
  */
 
 import { createSocket } from 'node:dgram';
@@ -13,55 +13,55 @@ import { parseAddress } from '../transport/address.ts';
 import type { Address } from '../transport/interface.ts';
 
 /**
- * An address is silent if it has sent nothing for this long, and so many datagrams went there. A new leader
- * answers sooner. A single datagram, such as the acknowledgement of an answer, gets no answer.
+ * An address is unresponsive after this time and this many datagrams without a reply. A new leader responds sooner, and
+ * a single datagram, such as an acknowledgement, expects no reply.
  */
 const SILENT_MS = 1_000;
 const SILENT_AFTER = 3;
-/** The network needs up to 3 s to find out that a host is gone. */
+/** The network needs up to 3 s to report an unreachable host. */
 const ASK_MS = 4_000;
 
 const WORDS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'no program listens there (ECONNREFUSED). Start the server, or correct the address',
-  /** So Windows calls the same. */
+  /** The Windows equivalent of ECONNREFUSED. */
   ECONNRESET: 'no program listens there (ECONNRESET). Start the server, or correct the address',
-  EHOSTUNREACH: 'no way leads to that machine (EHOSTUNREACH). Is it on, and is the address right?',
-  EHOSTDOWN: 'that machine does not answer (EHOSTDOWN). Is it on, and is the address right?',
-  ENETUNREACH: 'no way leads to that network (ENETUNREACH). Is this machine connected?',
+  EHOSTUNREACH: 'no route to that machine (EHOSTUNREACH). Is it on, and is the address right?',
+  EHOSTDOWN: 'that machine is down (EHOSTDOWN). Is it on, and is the address right?',
+  ENETUNREACH: 'no route to that network (ENETUNREACH). Is this machine connected?',
   EACCES: 'this machine may not send there (EACCES). Does its firewall allow it?',
   EPERM: 'this machine may not send there (EPERM). Does its firewall allow it?',
 };
 
-/** What only TCP is told, about the host and not about its ports. */
+/** The errors about a host, as opposed to a port, that only TCP receives. */
 const ABOUT_HOSTS: readonly (string | undefined)[] = ['EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH'];
 
-/** macOS 15 reports this also while the program that started this one may not use the local network. */
+/** macOS 15 also reports this if the parent application lacks the Local Network permission. */
 const ON_MACS = {
   EHOSTUNREACH:
-    'macOS found no way to that machine (EHOSTUNREACH). Allow your terminal the local network in System Settings, Privacy & Security, Local Network; then start the terminal anew. If it is allowed already, is the machine on, and the address right?',
+    'macOS found no route to that machine (EHOSTUNREACH). Allow your terminal to use the local network in System Settings, Privacy & Security, Local Network; then restart the terminal. If it is already allowed, is the machine on, and the address right?',
 };
 
-/** Says in words what an error of a datagram socket means, and what to do about it. */
+/** Explains a socket error and suggests a fix. */
 export function inWords(code: string, platform: NodeJS.Platform = process.platform): string {
   const words: Readonly<Record<string, string>> = platform === 'darwin' ? { ...WORDS, ...ON_MACS } : WORDS;
-  return words[code] ?? `the network says ${code}`;
+  return words[code] ?? `network error ${code}`;
 }
 
 interface Correspondent {
-  /** When the first datagram went there that has no answer; null: none is open. */
+  /** When the oldest unanswered datagram was sent; null if there is none. */
   waitingSince: number | null;
-  /** How many datagrams went there since then. */
+  /** The number of datagrams sent since then. */
   unanswered: number;
-  /** What the network last said about it. */
+  /** The last network error for this address. */
   code: string | null;
-  /** Ends the question to the network that is under way. */
+  /** Cancels the probe in flight. */
   end: (() => void) | null;
 }
 
-export class Complaints {
+export class NetworkErrors {
   readonly #correspondents = new Map<Address, Correspondent>();
 
-  /** What the network last said about an address that is silent; null if it said nothing. */
+  /** Describes the last network error for an unresponsive address; null if there was none. */
   about(to: Address): string | null {
     const code = this.#correspondents.get(to)?.code ?? null;
     return code === null ? null : inWords(code);

@@ -1,32 +1,32 @@
 /**
- * Lets the requests of one client take turns in asking, while there is no leader or no server answers.
+ * Serializes the retries of one client's requests while there is no leader or no server responds.
  *
- * One request asks at a time, because its answer serves them all. If hundreds of waiting locks each asked for
- * themselves, they would keep slow servers too busy to elect a leader or to answer. Once a leader answers, all requests
- * go on together and share datagrams.
+ * One request probes at a time, because its result applies to all. If hundreds of blocked acquires retried
+ * independently, they would keep slow servers too busy to elect a leader. Once a leader responds, all requests resume
+ * together and share datagrams.
  *
- * Invariant: while any request waits, one of them will ask.
+ * Invariant: while any request waits, a probe is scheduled.
  */
 
 import type { Clock, Timer } from '../../base/ports.ts';
 
 interface Waiting {
   readonly ask: () => void;
-  /** Ends the wait when the request's own time is over, which may be before its turn. */
+  /** Ends the wait at the request's deadline, which may come before its turn. */
   timer: Timer | null;
 }
 
 export interface Turn {
-  /** The pause before the `asked`th question in a row (from 1) that stays in vain, in milliseconds. */
+  /** The delay before the `probes`th consecutive unsuccessful probe, starting at 1. */
   readonly pauseMs: (asked: number) => number;
-  /** `ask` is called after this time at the latest, in milliseconds. */
+  /** `retry` is called after this time at the latest. */
   readonly withinMs: number;
-  /** True: the request has already paused. It asks at once, unless another one has just asked. */
-  readonly hasPaused?: boolean;
+  /** True if the request has already waited. It retries at once, unless another request has just probed. */
+  readonly hasWaited?: boolean;
 }
 
-export class LeaderSearch {
-  /** The waiting requests, in the order in which they will ask. */
+export class RetryQueue {
+  /** The waiting requests, in the order in which they will probe. */
   readonly #waiting = new Set<Waiting>();
   #turn: Timer | null = null;
   #asked = 0;
@@ -36,13 +36,13 @@ export class LeaderSearch {
     return this.#waiting.size === 0;
   }
 
-  /** Calls `ask` once: when its turn comes, when its time is over, or at `found`. */
-  wait(clock: Clock, { pauseMs, withinMs, hasPaused = false }: Turn, ask: () => void): Timer {
+  /** Calls `retry` once: on its turn, at its deadline, or on `resumeAll`. */
+  wait(clock: Clock, { pauseMs, withinMs, hasWaited = false }: Turn, ask: () => void): Timer {
     const waiting: Waiting = { ask, timer: null };
     if (Number.isFinite(withinMs))
       waiting.timer = clock.after(Math.max(0, withinMs), () => this.#go(waiting));
     this.#waiting.add(waiting);
-    const pausedMs = hasPaused ? clock.now() - this.#askedAt : 0;
+    const pausedMs = hasWaited ? clock.now() - this.#askedAt : 0;
     if (this.#turn === null) this.#arm(clock, pauseMs, pausedMs);
     return { cancel: () => this.#leave(waiting) };
   }
@@ -55,7 +55,7 @@ export class LeaderSearch {
       this.#asked += 1;
       this.#askedAt = clock.now();
       this.#go(next);
-      // The request that asks may get no answer at all, so the next turn is planned now.
+      // The probe may never get a response, so schedule the next one now.
       if (this.#turn === null && this.#waiting.size > 0) this.#arm(clock, pauseMs);
     });
   }
@@ -73,7 +73,7 @@ export class LeaderSearch {
     waiting.ask();
   }
 
-  /** A leader has answered, or the client has learnt of another server. So all waiting requests go on. */
+  /** Resumes all waiting requests, because a leader has responded or the client has discovered another server. */
   found(): void {
     this.#asked = 0;
     for (const waiting of [...this.#waiting]) this.#go(waiting);

@@ -1,11 +1,11 @@
 /**
- * The acquires of one client that wait in the queues of their locks. The client must repeat each one at its own
- * interval, or the servers pass it over when the lock is free.
+ * Batches the retransmissions of one client's queued acquires. The client must retransmit each at its interval, or the
+ * servers skip it when the lock becomes free.
  *
- * Acquires with the same interval are repeated together, so that they share datagrams. Some hundred acquires that were
- * repeated one by one would keep slow servers busy with nothing else.
+ * Acquires with the same interval are retransmitted together, so that they share datagrams. A few hundred separate
+ * retransmissions would saturate slow servers.
  *
- * Invariant: each acquire is repeated within its interval, never later.
+ * Invariant: each acquire is retransmitted within its interval.
  */
 
 import type { Clock, Timer } from '../../base/ports.ts';
@@ -15,12 +15,13 @@ interface Group {
   readonly timer: Timer;
 }
 
-export class QueuedTogether {
+export class QueuedAcquires {
   /** The groups by their interval in milliseconds. */
   readonly #groups = new Map<number, Group>();
 
   /**
-   * Calls `ask` once, within `everyMs`: together with the acquires that wait already, or else at the end of that time.
+   * Calls `retransmit` once within `intervalMs`: with the pending batch if there is one, or else at the end of the
+   * interval.
    */
   wait(clock: Clock, everyMs: number, ask: () => void): Timer {
     const group = this.#groups.get(everyMs) ?? this.#open(clock, everyMs);

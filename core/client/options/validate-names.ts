@@ -1,12 +1,12 @@
 /**
- * Checks the names of options, for callers without types. A misspelt `ifRevision` would otherwise turn a conditional
- * write into an unconditional one.
+ * Validates option names, for untyped callers. A misspelled `ifRevision` would otherwise turn a conditional write into
+ * an unconditional one.
  *
- * Programs may pass objects that carry fields of their own, so an unknown name is refused only if it was clearly meant as
- * a known one. It is tolerated if its value is undefined, or if the known option is given as well.
+ * Callers may pass objects with extra fields, so an unknown name is rejected only if it was clearly meant as a known
+ * one. It is tolerated if its value is undefined, or if the known option is also set.
  */
 
-import { UsageError } from '../base/errors.ts';
+import { UsageError } from '../../base/errors.ts';
 import { checkOptions, shown } from './arguments.ts';
 
 export type OptionsCheck = (options: object, action: string) => void;
@@ -14,7 +14,7 @@ export type OptionsCheck = (options: object, action: string) => void;
 /** 'switch': only `true` turns the option on, so another truthy value is refused instead of being read as false. */
 export type OptionKinds<T> = Readonly<Record<keyof T, 'value' | 'switch'>>;
 
-/** What other libraries and bramble's other calls name an option, in the form that `folded` returns. */
+/** Other names for each option, used by other libraries or other bramble calls, in normalized form. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   ifRevision: [
     'revision',
@@ -49,7 +49,7 @@ const LONG_NAME = 8;
 
 const folded = (name: string): string => name.toLowerCase().replace(/[-_ ]/g, '');
 
-/** Whether `given` differs from `known` by one slip. Both are folded. */
+/** Whether `given` differs from `known` by one typing error. Both are normalized. */
 function isTypo(given: string, known: string): boolean {
   let at = 0;
   while (at < given.length && given[at] === known[at]) at++;

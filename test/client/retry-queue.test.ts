@@ -1,11 +1,11 @@
 // Many requests of one client while no server leads.
 
 import test from 'ava';
-import { LeaderSearch } from '#core/client/request/leader-search.ts';
+import { RetryQueue } from '#core/client/request/retry-queue.ts';
 import { A, pass, refused, scene, willing } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-test('LeaderSearch: hundreds of waiting requests ask no more often than one would, and all finish once a server leads', async (t) => {
+test('RetryQueue: hundreds of waiting requests retry no more often than one would, and all finish once a server leads', async (t) => {
   let leads = false;
   const value = { type: 'kv-value', entry: null, revision: 1 } as const;
   const { clock, servers, client } = scene(
@@ -25,17 +25,17 @@ test('LeaderSearch: hundreds of waiting requests ask no more often than one woul
   t.is(answered, 300);
 });
 
-/** A search whose waiting requests have names. `asked` lists the names of those that have asked. */
+/** A queue whose waiting requests have names. `asked` lists those that have retried. */
 function search() {
   const clock = new ManualClock();
-  const search = new LeaderSearch();
+  const search = new RetryQueue();
   const asked: string[] = [];
   const wait = (name: string, withinMs = Number.POSITIVE_INFINITY) =>
     search.wait(clock, { pauseMs: (times) => 10 * times, withinMs }, () => void asked.push(name));
   return { clock, search, asked, wait };
 }
 
-test('LeaderSearch: requests ask in turn, even if the one before got no answer or was cancelled', (t) => {
+test('RetryQueue: requests retry in turn, even if the one before got no response or was cancelled', (t) => {
   const { clock, asked, wait } = search();
   wait('a');
   const b = wait('b');
@@ -48,7 +48,7 @@ test('LeaderSearch: requests ask in turn, even if the one before got no answer o
   t.is(clock.timers, 0);
 });
 
-test('LeaderSearch: a request that times out does not wait for its turn', (t) => {
+test('RetryQueue: a request that times out does not wait for its turn', (t) => {
   const { clock, asked, wait } = search();
   wait('a');
   wait('b', 5);
@@ -56,7 +56,7 @@ test('LeaderSearch: a request that times out does not wait for its turn', (t) =>
   t.deepEqual(asked, ['b']);
 });
 
-test('LeaderSearch: once a leader is found, the pauses start again from the shortest', (t) => {
+test('RetryQueue: once a leader is found, the backoff is reset', (t) => {
   const { clock, search: leader, asked, wait } = search();
   for (const name of ['a', 'b', 'c']) wait(name);
   clock.advance(30);

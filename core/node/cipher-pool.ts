@@ -1,26 +1,26 @@
 /**
- * Sets up the ciphers for a busy key's next datagrams, several in one go.
+ * Precomputes the ciphers for a busy key's next datagrams, in batches.
  *
- * OpenSSL needs a new cipher for each nonce. A process that has just woken up runs that code from cold processor caches,
- * which takes several times as long as running it again right away. Nonces count up, so the next ones are known.
+ * OpenSSL needs a new cipher for each nonce. A process that has just woken up runs that code with cold CPU caches,
+ * which takes several times as long as running it again right away. Nonces are counters, so the next ones are known.
  *
- * Invariant: `take` hands out each cipher once, and only for the nonce that it was set up with.
+ * Invariant: `take` returns each cipher once, and only for the nonce with which it was created.
  */
 
 import { equalBytes } from '../base/bytes.ts';
 import { NONCE_BYTES } from '../wire/seal.ts';
 
 const AT_ONCE = 16;
-/** A key counts as busy after this many nonces in a row. So at most a third of all ciphers is set up in vain. */
+/** A key counts as busy after this many consecutive nonces, so at most a third of all ciphers are wasted. */
 const BUSY_AFTER = 2 * AT_ONCE;
-/** A server may have thousands of clients. Only the stocks that were filled last keep their ciphers. */
+/** A server may have thousands of clients. Only the most recently filled pools keep their ciphers. */
 const FILLED_MAX = 32;
 /** The nonce's counter begins at this byte, with its lowest byte (wire/frame.ts). */
 const COUNTER_AT = 4;
 
 const filled = new Set<{ empty(): void }>();
 
-export class CipherStock<Cipher> {
+export class CipherPool<Cipher> {
   readonly #setUp: (nonce: Uint8Array) => Cipher;
   /** The nonce that follows the last one. `#ready` has its cipher first. */
   readonly #expected = new Uint8Array(NONCE_BYTES);

@@ -1,0 +1,270 @@
+/** The options of the client's API calls. schemas.ts validates their names at run time. */
+
+import type { UnreachableError } from '../../base/errors.ts';
+import type { Fence, LockMode } from '../../state-machine/commands.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+
+/** The options of `client.lock`. */
+export interface LockOptions {
+  /** 'shared' or 'exclusive'; 'exclusive' by default. */
+  readonly mode?: LockMode | undefined;
+  /** True is the same as mode 'shared'. */
+  readonly shared?: boolean | undefined;
+  /**
+   * Uses the lock as a semaphore with at most this many holders, from 1 to 1,000. If clients disagree, the smallest
+   * value among the holders and the requester applies. A client without `slots` requests an exclusive lock.
+   *
+   * Each holder has its own fencing token, with which it can write to keys and to logs without a guard.
+   */
+  readonly slots?: number | undefined;
+  /**
+   * The lease's TTL in milliseconds; 2,000 by default. The servers raise a TTL that is too short to survive a failover.
+   */
+  readonly ttlMs?: number | undefined;
+  /**
+   * How long to wait for the lock, in milliseconds; unlimited by default. Once a server has queued the request, the
+   * wait continues through outages.
+   *
+   * If no server accepts the request, the call fails after `waitMs`, but no sooner than two seconds and no later than
+   * the client's `timeoutMs`.
+   */
+  readonly waitMs?: number | undefined;
+  /** If true, the call fails at once when the lock is held. */
+  readonly try?: boolean | undefined;
+  /** Cancels the wait; the call rejects with the signal's reason. It has no effect once the lock is held. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called once, when a server has added this request to the lock's queue. */
+  readonly onQueued?: (() => void) | undefined;
+  /** If false, the client does not renew the lease, and the lock is lost when it expires. True by default. */
+  readonly autoRenew?: boolean | undefined;
+  /** The holder's name in lock listings, instead of the client's name. */
+  readonly holder?: string | undefined;
+}
+
+/** Names the holder of a lease. */
+export interface HolderOptions {
+  /** The holder's name, as shown in lock listings. Defaults to the name of the client that acquired the lease. */
+  readonly holder?: string | undefined;
+}
+
+/** The options of `leases.renew`. */
+export interface RenewOptions extends HolderOptions {
+  /**
+   * The expected fencing token. If the lease has a different token or is still waiting, the call fails with
+   * `lease-ended`.
+   */
+  readonly token?: number | undefined;
+}
+
+/** The options of `leases.acquire`. */
+export interface LeaseOptions extends HolderOptions {
+  /**
+   * The lease's id: a secret of 32 hexadecimal digits, random by default. A retry with the same id, from any client,
+   * joins the same wait or gets the same grant, with the TTL of the first call. After the lease has ended, a retry
+   * acquires the lock again with a new token.
+   */
+  readonly lease?: string | undefined;
+  /**
+   * If true, the call fails with `lease-ended` if this id has already held and lost a lock; the error's `cause` then
+   * has the reason `lease-used`. The servers remember the last 10,000 such ids until they restart. Servers of older
+   * releases remember none.
+   */
+  readonly once?: boolean | undefined;
+  /** How long the lease lasts without a renewal, in milliseconds; 2,000 by default, and 1,600 at least. */
+  readonly ttlMs?: number | undefined;
+  /** If true, acquires the lock in shared mode. */
+  readonly shared?: boolean | undefined;
+  /** Uses the lock as a semaphore with this many holders; see `LockOptions.slots`. */
+  readonly slots?: number | undefined;
+  /** How long this call waits for the lock, in milliseconds; 10,000 by default. */
+  readonly waitMs?: number | undefined;
+  /**
+   * Aborts the call, which rejects with the signal's reason. If `lease` is set, the lease stays in the lock's queue.
+   */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Makes a write conditional on holding a lock. Set at most one of the two options. */
+export interface FenceOptions {
+  /** A lock that this client holds. */
+  readonly lock?: LockHandle | undefined;
+  /** The name and fencing token of a lock that another client or a lease holds. */
+  readonly token?: Fence | undefined;
+}
+
+/** The options of every write. */
+export interface WriteOptions extends FenceOptions, OnceOptions {}
+
+/** Identifies on whose behalf a write is made. */
+export interface SenderOptions {
+  /**
+   * The originator of the write, for a proxy such as the gateway. When the tables of idempotency keys and client ids
+   * are nearly full, each sender is limited to its share. A client id works only for the sender that obtained it.
+   * Defaults to this client.
+   */
+  readonly sender?: string | undefined;
+}
+
+/** Makes a write idempotent, so that any client can retry it safely. */
+export interface OnceOptions extends SenderOptions {
+  /**
+   * 1 to 255 printable ASCII characters, unique for each request. If the cluster has executed a request with the same
+   * key and content in the last ten minutes, from any client, the call returns the cached result.
+   *
+   * After an UnknownOutcomeError, retry with the same key. After a definite refusal use a new key, because the refusal
+   * is cached too.
+   */
+  readonly idempotencyKey?: string | undefined;
+  /**
+   * An id from `newClientId`. With `sequence` it replaces `idempotencyKey`, and uses constant memory on the servers.
+   */
+  readonly clientId?: string | undefined;
+  /**
+   * The sequence number of this write under `clientId`, starting at 1. A retry gets the cached result while its number
+   * is within the 8 that end at the highest one used. An older number fails with `sequence-too-old`, and an expired id
+   * with `client-id-unknown`. In both cases the write is not executed, and the outcome of an earlier call stays
+   * unknown.
+   */
+  readonly sequence?: number | undefined;
+}
+
+/** Makes a write conditional on the key's revision. */
+export interface RevisionOptions {
+  /** The write succeeds only if the key has this revision. With 0, only if the key does not exist. */
+  readonly ifRevision?: number | undefined;
+}
+
+/** The options of a write that sets a key. */
+export interface PutOptions extends RevisionOptions {
+  /**
+   * If true, the key is ephemeral: it is deleted when the exclusive or shared lock under which it was written is
+   * released or expires. A later write without `bound` makes the key permanent.
+   */
+  readonly bound?: boolean | undefined;
+  /**
+   * The key is deleted after this time, from 1 ms to a year, unless it changes first: a later write without `ttlMs` makes
+   * it permanent. The time counts while the cluster has a leader, and a failover can extend it. Needs cluster version 5.
+   */
+  readonly ttlMs?: number | undefined;
+}
+
+/** One write of a transaction. The field that names the operation holds the key or the log. */
+export type Write =
+  | ({ readonly put: string; readonly value: string } & PutOptions)
+  | ({ readonly delete: string } & RevisionOptions)
+  /** Puts `value` if the key's current value is `expect`; with null, if the key is absent. */
+  | ({ readonly cas: string; readonly expect: string | null; readonly value: string } & PutOptions)
+  /** Adds `by`, 1 by default, to the key's integer value. An absent key counts as 0. */
+  | ({ readonly add: string; readonly by?: number | undefined } & PutOptions)
+  | { readonly append: string; readonly data: string | Uint8Array };
+
+/** The options of `kv.snapshot` and `kv.list`. */
+export interface SnapshotOptions {
+  /** If true, any server may respond from its local state, which may be out of date. */
+  readonly stale?: boolean | undefined;
+  /** Aborts the call, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called after each page with the length of the keys and values read so far. If it throws, the call rejects with that
+   * error.
+   */
+  readonly onProgress?: ((characters: number) => void) | undefined;
+}
+
+/** The options of `kv.watch`. */
+export interface WatchOptions {
+  /** If true, first yields the existing entries, in revision order. */
+  readonly initial?: boolean | undefined;
+  /**
+   * Starts after this revision. If the servers have compacted it, the watch yields the latest change of each key, and
+   * reports compacted deletions only for the keys in `keys`.
+   */
+  readonly since?: number | undefined;
+  /** With `since`: the keys that the caller has cached, such as a map's `keys()`. */
+  readonly keys?: Iterable<string> | undefined;
+  /** Aborts the iteration, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called once per outage, when no server responds within the timeout. The watch resumes after the outage. Without
+   * this callback, it rejects with the UnreachableError.
+   */
+  readonly onOutage?: ((error: UnreachableError) => void) | undefined;
+  /**
+   * With `since` but without `keys`: called first if the servers have compacted that revision. The watch may then miss
+   * deletions, so the caller should rebuild its cache.
+   */
+  readonly onGap?: (() => void) | undefined;
+}
+
+/**
+ * Where to start reading: an offset in the log that currently has the name, or a `cursor`, which also identifies the
+ * log's incarnation.
+ */
+export type From = number | string;
+
+/** The options of `client.read`. */
+export interface ReadOptions {
+  /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
+  readonly from?: From | undefined;
+  /** Reads the last `last` records. Cannot be combined with `from`. */
+  readonly last?: number | undefined;
+  /** The maximum number of records to return; 4,096 by default. */
+  readonly limit?: number | undefined;
+  /** If true, any server may respond from its local state, which may be out of date. */
+  readonly stale?: boolean | undefined;
+}
+
+/** The options of `client.tail`. */
+export interface TailOptions {
+  /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
+  readonly from?: From | undefined;
+  /**
+   * Starts with the last `last` records. With 0 and `follow`, yields only new records. Cannot be combined with `from`.
+   */
+  readonly last?: number | undefined;
+  /** If true, any server may respond from its local state, which may be out of date. */
+  readonly stale?: boolean | undefined;
+  /** Aborts the iteration, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** If true, the iteration waits for new records at the end of the log. By default it ends there. */
+  readonly follow?: boolean | undefined;
+  /**
+   * With `follow`: called once per outage, when no server responds within the timeout. The iteration resumes after the
+   * outage. Without this callback, or if no server has ever responded, it rejects with the UnreachableError.
+   */
+  readonly onOutage?: ((error: UnreachableError) => void) | undefined;
+}
+
+/** The options of `logs.list`. */
+export interface ListOptions {
+  /** If true, any server may respond from its local state, which may be out of date. */
+  readonly stale?: boolean | undefined;
+}
+
+/** The retention policy of a log. */
+export interface KeepOptions {
+  /**
+   * The maximum total size of the records. When the log exceeds it, the servers delete its older half, within a second
+   * after a burst. The newest record is always retained.
+   */
+  readonly bytes?: number | undefined;
+  /**
+   * The maximum age of a record in milliseconds. The servers delete a record when its age is between `ageMs` and 1.25
+   * times that. Records age only while the cluster has a leader.
+   */
+  readonly ageMs?: number | undefined;
+}
+
+/** The options of `logs.create`. */
+export interface CreateLogOptions extends OnceOptions {
+  /** The retention policy. By default the log retains everything. */
+  readonly keep?: KeepOptions | undefined;
+  /** The name of a lock. The log then accepts appends only with the fencing token of that lock's exclusive holder. */
+  readonly guard?: string | undefined;
+}
+
+/** The options of `client.status`. */
+export interface StatusOptions {
+  /** If true, the client also queries the members that the seed servers report, so one address is enough to see all. */
+  readonly everyMember?: boolean | undefined;
+}

@@ -1,0 +1,407 @@
+/**
+ * The client's retry policy: whether, when and where a request is retried.
+ *
+ * | Event                                | Retry | When                                  | Where                      |
+ * | ------------------------------------ | ----- | ------------------------------------- | -------------------------- |
+ * | first timeout                        | yes   | at once                               | same server (a)            |
+ * | further timeouts                     | yes   | exponential backoff, serialized (b)   | next server from the third |
+ * | large request not delivered in time  | yes   | as after a timeout                    | next server                |
+ * | large response still arriving        | no    | the deadline is extended              |                            |
+ * | ACK (in progress)                    | yes   | after `afterAck` (c)                  | same server                |
+ * | deferred release acknowledged        | yes   | every 500 ms, without a deadline      | the leader                 |
+ * | not-leader with a leader hint        | yes   | at once, at most twice in a row       | the hinted leader          |
+ * | not-leader, hinted leader timed out  | yes   | after `afterRefusal`, serialized (b)  | the hinted leader (probed) |
+ * | any other NO_LEADER_REASONS          | yes   | after `afterRefusal` or the server's  | next server that is        |
+ * |                                      |       | retry-after time, serialized (b)      | responsive and not waiting |
+ * | BUSY_REASONS                         | yes   | after `afterRefusal` or retry-after   | same server                |
+ * | other code 5, after an attempt of a  | yes   | after `afterRefusal` or retry-after   | same server                |
+ * |   write with an indefinite outcome   |       |                                       |                            |
+ * | session ended (code 7)               | (d)   | at once                               | a new session              |
+ * | the target server has restarted      | yes   | at once                               | same server                |
+ * | a server responds after an outage    | yes   | at once                               | that server                |
+ * | any other refusal                    | no    |                                       |                            |
+ * | deadline or `triesMax` reached       | no    |                                       |                            |
+ *
+ * (a) The next server, if this one has never responded or all servers have timed out.
+ * (b) The client's requests share a RetryQueue: one probes at a time, and all resume when it succeeds.
+ * (c) An acknowledged blocking acquire has no deadline. The client retransmits such acquires in batches.
+ * (d) Only if no attempt can have been executed, or if the write is idempotent (`mayRetryInNewSession`).
+ *
+ * A pinned request never changes servers. NO_LEADER_REASONS fail it, except that it retries no-cluster until its
+ * deadline. A backoff with `triesMax` keeps its fixed delays and does not use the queues.
+ *
+ * exchange.ts executes the decisions. backoff.ts computes the delays, and leader-tracker.ts holds what all requests of a
+ * client know about the servers.
+ */
+
+import { CODES, type Reason } from '../../base/codes.ts';
+import {
+  ANSWER_SILENT_MS,
+  EARLY_RELEASE_REPEAT_MS,
+  NO_LEADER_PAUSE_MS,
+  RESEND_CEILING_MS,
+  RESEND_INITIAL_MS,
+  ROTATE_AFTER_SILENT,
+  SUSPECT_AFTER_SILENT,
+  TRANSFER_BYTES_PER_MS_MIN,
+} from '../../base/limits.ts';
+import type { Clock } from '../../base/ports.ts';
+import type { Address, Endpoint } from '../../transport/interface.ts';
+import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
+import type { Backoff } from './backoff.ts';
+import type { LeaderTracker } from './leader-tracker.ts';
+import { connectivityHint, type Outcome } from './outcome.ts';
+import { ANSWER_OF, needsLeader } from './response-types.ts';
+import type { Turn } from './retry-queue.ts';
+import type { Transmission, Transmissions } from './transmissions.ts';
+
+/** The server cannot serve as the leader now. The client retries at another server, or at this one later. */
+export const NO_LEADER_REASONS: readonly Reason[] = [
+  'not-leader',
+  'no-leader',
+  'no-cluster',
+  'shutting-down',
+];
+
+/** The server cannot start the request yet. The client retries at the same server, which applies backpressure. */
+const BUSY_REASONS: readonly Reason[] = [
+  'queue-full',
+  'disk-stalled',
+  'release-pending',
+  'session-ending',
+  'lease-expiring',
+];
+
+/** Consecutive redirects that are followed without a delay. The limit breaks a loop between two servers. */
+const IMMEDIATE_REDIRECTS_MAX = 2;
+/** The retransmission delays of queued acquires are rounded up to a multiple of this, so that they form batches. */
+const QUEUED_DELAY_STEP_MS = 100;
+const OVERLOAD_DELAY_MS_MAX = 500;
+
+export type Refusal = Extract<ResponseBody, { type: 'refused' }>;
+
+/** What the exchange does next. */
+export type Decision =
+  /** Leave the current timer running. */
+  | { readonly type: 'ignore' }
+  | { readonly type: 'send'; readonly to: Address }
+  /** Call `onTimeout` after the delay. */
+  | { readonly type: 'wait'; readonly delayMs: number }
+  /** Send when it is this request's turn among the unanswered requests. */
+  | { readonly type: 'await-server'; readonly turn: Turn }
+  /** Send to `probe` now, if set. Call `onTimeout` when it is this request's turn among those that need a leader. */
+  | { readonly type: 'await-leader'; readonly turn: Turn; readonly probe: Address | null }
+  /** Process pending responses, then call `giveUp` if the deadline has still passed. */
+  | { readonly type: 'expire' }
+  | { readonly type: 'fail'; readonly outcome: Outcome };
+
+const IGNORE: Decision = { type: 'ignore' };
+
+export interface RetryOptions {
+  readonly body: RequestBody;
+  readonly sequence?: number;
+  readonly pace: Backoff;
+  /** The time until the exchange gives up. With Infinity, only `triesMax` limits it. */
+  readonly timeoutMs: number;
+  /** True for an acquire that may wait in a lock's queue. An ACK removes its deadline, until `expedite` sets one. */
+  readonly blocking?: boolean;
+  /** Sends the request to this server only. */
+  readonly pinned?: Address;
+}
+
+export interface RetryPorts {
+  readonly clock: Clock;
+  readonly endpoint: Endpoint;
+  readonly tracker: LeaderTracker;
+  /** When the client last received a response other than a refusal. */
+  readonly servedAt: number;
+}
+
+/** The retry state of one request. */
+export class RetryPolicy {
+  readonly #ports: RetryPorts;
+  readonly #options: RetryOptions;
+  readonly #attempts: Transmissions;
+  #pace: Backoff;
+  #deadline: number;
+  #server: Address;
+  /** Transmissions since the last response: in total, and to the current server. */
+  #unanswered = 0;
+  #unansweredAtServer = 0;
+  #refusals = 0;
+  #redirects = 0;
+  #lastRefusal: Reason | null = null;
+  #isAcknowledged = false;
+  #isExpedited = false;
+
+  constructor(ports: RetryPorts, options: RetryOptions, attempts: Transmissions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#attempts = attempts;
+    this.#pace = options.pace;
+    this.#server = this.nextServer;
+    this.#deadline = ports.clock.now() + options.timeoutMs;
+  }
+
+  /** The target of the latest attempt. */
+  get server(): Address {
+    return this.#server;
+  }
+
+  get nextServer(): Address {
+    return this.#options.pinned ?? this.#ports.tracker.current;
+  }
+
+  /** The time until the deadline; zero or negative once it has passed. */
+  get remainingMs(): number {
+    return this.#deadline - this.#ports.clock.now();
+  }
+
+  get lastRefusal(): Reason | null {
+    return this.#lastRefusal;
+  }
+
+  get isAcknowledged(): boolean {
+    return this.#isAcknowledged;
+  }
+
+  /** True if a server may have started the request. */
+  get isIndefinite(): boolean {
+    return this.#isAcknowledged || this.#attempts.isIndefinite;
+  }
+
+  /** True if the request waits in a lock's queue, without a deadline. */
+  get isQueued(): boolean {
+    return this.#options.blocking === true && this.#deadline === Number.POSITIVE_INFINITY;
+  }
+
+  /** Records that an attempt is about to be sent. Returns its backoff step. */
+  beforeSend(to: Address): number {
+    const { clock, endpoint, tracker } = this.#ports;
+    if (to !== this.#server) {
+      this.#unansweredAtServer = 0;
+      // The server may have restarted, and after an outage the backoff is too long to detect that by timeouts. Skip the
+      // handshake with a live server: during an election the client switches often, and would double the servers' load.
+      if (!tracker.isAlive(to, clock.now())) endpoint.suspect(to);
+    }
+    this.#server = to;
+    this.#unanswered++;
+    this.#unansweredAtServer++;
+    // The backoff restarts with each server, and keeps growing only once all servers have timed out. A pinned request
+    // does not rotate, so its own timeouts count as well.
+    const step = tracker.tours > 0 ? tracker.tours + SUSPECT_AFTER_SILENT : this.#unansweredAtServer;
+    return this.#options.pinned === undefined ? step : Math.max(step, this.#unansweredAtServer);
+  }
+
+  /** Sets the retransmission timeout of an attempt that was just sent. */
+  afterSend(transmission: Transmission, step: number, sizeBytes: number): Decision {
+    if (this.isQueued) {
+      const steps = Math.ceil(this.#retransmitDelayMs(transmission, step) / QUEUED_DELAY_STEP_MS);
+      return wait(steps * QUEUED_DELAY_STEP_MS);
+    }
+    if (transmission.isDelivered || transmission.isRefused)
+      return wait(this.#retransmitDelayMs(transmission, step));
+    // Retransmitting a fragmented message would only slow it down, so the regular timeout starts in `onDelivered`.
+    return wait(RESEND_CEILING_MS + sizeBytes / TRANSFER_BYTES_PER_MS_MIN);
+  }
+
+  /** The last fragment of a large request was delivered. The leader needs about as long again to replicate it. */
+  onDelivered(transmission: Transmission, step: number): Decision {
+    if (this.#unanswered === 0) return IGNORE;
+    const delayMs = this.#retransmitDelayMs(transmission, step);
+    return wait(Math.max(delayMs, RESEND_INITIAL_MS, 2 * (this.#ports.clock.now() - transmission.at)));
+  }
+
+  #retransmitDelayMs({ to }: Transmission, step: number): number {
+    return this.#pace.afterTimeout(step, this.#ports.tracker.timeoutMs(to));
+  }
+
+  /** The timer has fired. `nextFragmentBy` is set while a large response is arriving. */
+  onTimeout(nextFragmentBy: number | null): Decision {
+    const { clock, tracker } = this.#ports;
+    const { triesMax } = this.#pace;
+    if (nextFragmentBy !== null) {
+      this.#deadline = Math.max(this.#deadline, clock.now() + this.#options.timeoutMs);
+      return wait(nextFragmentBy - clock.now());
+    }
+    if (this.remainingMs <= 0) return { type: 'expire' };
+    if (triesMax !== null && (this.#unanswered >= triesMax || this.#refusals >= triesMax))
+      return this.giveUp();
+    this.#rotateIfUnresponsive();
+    // One timeout may be a single lost datagram. After more, the client's unanswered requests take turns.
+    if (triesMax !== null || this.#unanswered < SUSPECT_AFTER_SILENT || this.#options.pinned !== undefined)
+      return { type: 'send', to: this.nextServer };
+    // Dividing removes the jitter. This request has already waited, and must not wait again if it is the only one.
+    const delayMs = (probes: number) =>
+      this.#pace.afterTimeout(probes, tracker.timeoutMs(this.#server)) / 1.1;
+    return { type: 'await-server', turn: { pauseMs: delayMs, withinMs: this.remainingMs, hasWaited: true } };
+  }
+
+  #rotateIfUnresponsive(): void {
+    const { clock, endpoint, tracker, servedAt } = this.#ports;
+    // A large message timed out undelivered, and nothing was served since. That is more than one lost datagram.
+    const { at, isDelivered, isRefused } = this.#attempts.latest;
+    if (!isDelivered && !isRefused && servedAt < at) this.#unansweredAtServer = ROTATE_AFTER_SILENT;
+    // Fixed delays are so long that the first timeout already triggers the check for a restart.
+    const suspectAfter = this.#pace.triesMax === null ? SUSPECT_AFTER_SILENT : 1;
+    if (this.#unansweredAtServer >= suspectAfter) endpoint.suspect(this.#server);
+    const hasEverResponded = tracker.estimate(this.#server).smoothedMs !== null;
+    const mustRotate =
+      !hasEverResponded || tracker.tours > 0 || this.#unansweredAtServer >= ROTATE_AFTER_SILENT;
+    if (this.#unansweredAtServer > 0 && this.#options.pinned === undefined && mustRotate) {
+      tracker.silent(this.#server, clock.now());
+      this.#unansweredAtServer = 0;
+    }
+  }
+
+  /** The request is out of time or tries. */
+  giveUp(): Decision {
+    const { endpoint, tracker } = this.#ports;
+    const { pinned } = this.#options;
+    // A short timeout may allow only one attempt. Without a handshake the client would never detect a server's restart.
+    if (this.#unansweredAtServer > 0) endpoint.suspect(this.#server);
+    const { isIndefinite, lastRefusal: refusal, server: to } = this;
+    const isForming = refusal === 'no-cluster' && pinned !== undefined;
+    if (!isIndefinite && refusal !== null && (isForming || BUSY_REASONS.includes(refusal)))
+      return fail({ type: 'refused', code: CODES.unavailable, reason: refusal, isIndefinite });
+    const hint = connectivityHint(endpoint, pinned === undefined ? tracker.servers : [to]);
+    return fail({ type: 'timed-out', sent: this.#attempts.count, to, isIndefinite, refusal, hint });
+  }
+
+  /** A suspected server has completed a handshake. If it has restarted, it has lost the request. */
+  onHandshake(address: Address, hasRestarted: boolean): Decision {
+    const { pinned = address } = this.#options;
+    if (this.#unanswered === 0 || pinned !== address) return IGNORE;
+    const isLost = hasRestarted && address === this.#server;
+    const endsOutage = this.#pace.triesMax === null && this.#ports.tracker.tours > 0;
+    return isLost || endsOutage ? { type: 'send', to: address } : IGNORE;
+  }
+
+  /** The first fragment of a large response has arrived. */
+  onFirstFragment(from: Address): Decision {
+    this.#ports.tracker.heard(from, this.#ports.clock.now());
+    this.#unanswered = 0;
+    this.#unansweredAtServer = 0;
+    return wait(ANSWER_SILENT_MS);
+  }
+
+  /** Called first for every response. Resets the backoff, and resumes the requests that waited for a server or leader. */
+  onResponse(attempt: number, body: ResponseBody): void {
+    const { clock, tracker } = this.#ports;
+    const from = this.#attempts.get(attempt)?.to;
+    if (from !== undefined) tracker.heard(from, clock.now());
+    tracker.unanswered.found();
+    this.#unanswered = 0;
+    this.#unansweredAtServer = 0;
+    if (body.type !== 'refused' && this.#options.pinned === undefined) tracker.served();
+    const isServing = body.type !== 'refused' || !NO_LEADER_REASONS.includes(body.reason);
+    if (isServing && needsLeader(this.#options.body)) tracker.search.found();
+  }
+
+  onAck(): Decision {
+    this.#acknowledge();
+    if (this.#options.blocking === true && !this.#isExpedited) this.#deadline = Number.POSITIVE_INFINITY;
+    return wait(this.#pace.afterAck(this.#ports.tracker.timeoutMs(this.#server)));
+  }
+
+  /** The leader has acknowledged a release but not written it. Retransmissions carry it to the next leader. */
+  onDeferredRelease(): Decision {
+    this.#acknowledge();
+    this.#deadline = Number.POSITIVE_INFINITY;
+    return wait(EARLY_RELEASE_REPEAT_MS);
+  }
+
+  #acknowledge(): void {
+    this.#isAcknowledged = true;
+    this.#refusals = 0;
+    this.#redirects = 0;
+  }
+
+  /** The caller is cancelling a blocking request, so a response is now expected soon. */
+  expedite(pace: Backoff): Decision {
+    this.#pace = pace;
+    this.#isExpedited = true;
+    // An unacknowledged request still has its original deadline.
+    if (this.#isAcknowledged) this.#deadline = this.#ports.clock.now() + this.#options.timeoutMs;
+    this.#unanswered = 0;
+    return { type: 'send', to: this.nextServer };
+  }
+
+  /**
+   * A refusal covers one attempt only: if n2 refuses the second attempt, the first may be in n1's log or still in flight.
+   * So code 5 is final for a write only if no other attempt has an indefinite outcome.
+   */
+  onRefusal(attempt: number, refusal: Refusal): Decision {
+    const { code, reason } = refusal;
+    const { body, pinned, sequence = 0 } = this.#options;
+    this.#lastRefusal = reason;
+    const refused = this.#attempts.get(attempt);
+    if (refused !== undefined) refused.isRefused = true;
+    // The cluster may still form before the deadline, so treat this like a timeout.
+    if (reason === 'no-cluster' && pinned !== undefined) return IGNORE;
+    const isRetriable =
+      code === CODES.unavailable &&
+      (NO_LEADER_REASONS.includes(reason)
+        ? pinned === undefined
+        : (sequence > 0 && this.isIndefinite) || BUSY_REASONS.includes(reason));
+    const isWrite = sequence > 0 || ANSWER_OF[body.type] === 'changed';
+    if (!isRetriable)
+      return fail({ type: 'refused', code, reason, isIndefinite: isWrite && this.isIndefinite });
+    // The refusal of an older attempt says nothing about the current server. It matters only after an outage.
+    if (attempt < this.#attempts.count && this.#ports.tracker.tours === 0) return IGNORE;
+    return this.#redirectOrBackOff(refusal, refused);
+  }
+
+  /**
+   * n2 may name n1 as the leader although n1 has just timed out. That hint is stale: n2 will soon name the next leader,
+   * so the client backs off instead of following it. It still sends n1 one probe, because n1 may be alive.
+   */
+  #redirectOrBackOff(
+    { reason, leader, comeBackMs = 0 }: Refusal,
+    refused: Transmission | undefined,
+  ): Decision {
+    const { clock, tracker } = this.#ports;
+    const hasHint = reason === 'not-leader' && leader !== '';
+    const isHintStale = hasHint && tracker.isSilent(leader, clock.now());
+    if (hasHint && leader !== this.#server && !isHintStale && this.#redirects < IMMEDIATE_REDIRECTS_MAX) {
+      this.#redirects++;
+      tracker.follow(leader);
+      return { type: 'send', to: this.nextServer };
+    }
+    this.#redirects = 0;
+    this.#refusals++;
+    const from = refused?.to ?? this.#server;
+    const lateMs = refused?.isTimely === true ? tracker.lateMs(clock.now() - refused.at) : 0;
+    tracker.told(from, Math.max(comeBackMs, overloadDelayMs(lateMs)), clock.now());
+    if (reason === 'no-leader') tracker.leaderless(from, clock.now(), lateMs);
+    if (hasHint) {
+      if (!isHintStale) tracker.follow(leader);
+    } else if (NO_LEADER_REASONS.includes(reason)) tracker.refused(this.#server, clock.now());
+    if (this.#pace.triesMax !== null || !NO_LEADER_REASONS.includes(reason))
+      return wait(Math.max(comeBackMs, this.#pace.afterRefusal(this.#refusals)));
+    const delayMs = (probes: number): number =>
+      Math.max(tracker.comeBackMs(clock.now()), this.#pace.afterRefusal(probes));
+    const probe = isHintStale && this.#attempts.latest.small ? leader : null;
+    return { type: 'await-leader', turn: { pauseMs: delayMs, withinMs: this.remainingMs }, probe };
+  }
+}
+
+/** Whether a request may be retried after its session ended. A new session does not deduplicate earlier attempts. */
+export function mayRetryInNewSession(outcome: Outcome, isIdempotent: boolean): boolean {
+  return (
+    outcome.type === 'refused' &&
+    outcome.code === CODES.sessionEnded &&
+    (!outcome.isIndefinite || isIdempotent)
+  );
+}
+
+/**
+ * The retry-after time that the client assumes for a refusal that was `lateMs` late. Such a server has a backlog in its
+ * socket buffer, which it cannot see and so cannot report.
+ */
+function overloadDelayMs(lateMs: number): number {
+  return lateMs > NO_LEADER_PAUSE_MS ? Math.min(2 * lateMs, OVERLOAD_DELAY_MS_MAX) : 0;
+}
+
+const wait = (delayMs: number): Decision => ({ type: 'wait', delayMs });
+const fail = (outcome: Outcome): Decision => ({ type: 'fail', outcome });
