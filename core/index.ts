@@ -154,8 +154,8 @@ export async function connect(options: ConnectOptions): Promise<Client> {
   if (typeof logger.log !== 'function') {
     throw new UsageError('Cannot connect: logger has no method log(level, message, fields)');
   }
-  const tell = (problem: string): void => logger.log('warn', problem);
-  const servers = await resolveServers(options.servers, tell);
+  const warn = (problem: string): void => logger.log('warn', problem);
+  const servers = await resolveServers(options.servers, warn);
   const lookUp = () => resolveServers(options.servers, () => {});
   const endpoint = await openClientEndpoint({ ...options, logger, towards: servers.flat() });
   try {

@@ -89,15 +89,15 @@ export class RpcConnection {
         name,
         logger,
         open: async (sourcePort, serverPort, serverHost) => {
-          const tell = (problem: string): void => logger.log('warn', problem);
-          const servers = await resolveHosts(serverHost, serverPort, tell);
+          const warn = (problem: string): void => logger.log('warn', problem);
+          const servers = await resolveHosts(serverHost, serverPort, warn);
           // The socket uses the address family of the first server. Servers without an address of that family are
           // skipped.
           const isIPv6 = servers[0]?.startsWith('[') === true;
-          const ofFamily = (all: readonly string[]) =>
+          const sameFamily = (all: readonly string[]) =>
             all.filter((server) => server.startsWith('[') === isIPv6);
-          const towards = ofFamily(servers);
-          const lookUp = async () => ofFamily(await resolveHosts(serverHost, serverPort, () => {}));
+          const towards = sameFamily(servers);
+          const lookUp = async () => sameFamily(await resolveHosts(serverHost, serverPort, () => {}));
           const localAddress = `${isIPv6 ? '[::]' : '0.0.0.0'}:${sourcePort}`;
           const endpoint = await openClientEndpoint({ ...options, logger, localAddress, towards });
           return { endpoint, servers: towards, lookUp };

@@ -12,7 +12,7 @@ const GROUPS = 8;
 export function canonicalIPv6(text: string): string | null {
   const [address = '', ...zone] = text.split('%');
   if (zone.length > 1) return null;
-  const halves = address.split('::').map((half) => (half === '' ? [] : groupsOf(half)));
+  const halves = address.split('::').map((half) => (half === '' ? [] : parseGroups(half)));
   const [head, tail] = halves;
   if (halves.length > 2 || head === undefined || head === null || tail === null) return null;
   const missing = GROUPS - head.length - (tail?.length ?? 0);
@@ -22,7 +22,7 @@ export function canonicalIPv6(text: string): string | null {
 }
 
 /** Parses colon-separated groups; null if they are invalid. The last two may be written as an IPv4 address. */
-function groupsOf(text: string): number[] | null {
+function parseGroups(text: string): number[] | null {
   const groups: number[] = [];
   const parts = text.split(':');
   for (const [at, part] of parts.entries()) {

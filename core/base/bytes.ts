@@ -108,65 +108,65 @@ export function discard(bytes: Uint8Array, kept?: Uint8Array): void {
  * The buffer that a Writer writes to. Small buffers are pooled, because allocating one takes longer than writing most
  * messages.
  */
-interface Sheet {
+interface Slab {
   readonly bytes: Uint8Array;
   readonly view: DataView;
 }
 
-const SHEET_BYTES = 8_192;
-const SPARE_SHEETS_MAX = 16;
-const spareSheets: Sheet[] = [];
+const SLAB_BYTES = 8_192;
+const SPARE_SLABS_MAX = 16;
+const spareSlabs: Slab[] = [];
 
-function newSheet(size: number): Sheet {
+function newSlab(size: number): Slab {
   const bytes = new Uint8Array(size);
   return { bytes, view: new DataView(bytes.buffer) };
 }
 
-function keepSpare(sheet: Sheet): void {
-  if (sheet.bytes.length === SHEET_BYTES && spareSheets.length < SPARE_SHEETS_MAX) spareSheets.push(sheet);
+function recycle(slab: Slab): void {
+  if (slab.bytes.length === SLAB_BYTES && spareSlabs.length < SPARE_SLABS_MAX) spareSlabs.push(slab);
 }
 
 /** The placeholder of a Writer that has finished or has lent its buffer. */
-const NO_SHEET = newSheet(0);
+const NO_SLAB = newSlab(0);
 
 /** After lending, a Writer reuses its buffer unless it is larger than this. */
 const LENT_BYTES_KEPT = 2 * 1_048_576;
 /** Lent bytes are overwritten with this value on return, so that a use after free fails at once. */
-const BACK = 0xdb;
+const POISON = 0xdb;
 
 /** Writes bytes into memory that grows as needed. `finish` returns exactly what was written, and ends the writer. */
 export class Writer {
-  #sheet: Sheet;
+  #slab: Slab;
   #at = 0;
 
-  constructor(capacity = SHEET_BYTES) {
-    this.#sheet = capacity > SHEET_BYTES ? newSheet(capacity) : (spareSheets.pop() ?? newSheet(SHEET_BYTES));
+  constructor(capacity = SLAB_BYTES) {
+    this.#slab = capacity > SLAB_BYTES ? newSlab(capacity) : (spareSlabs.pop() ?? newSlab(SLAB_BYTES));
   }
 
   get size(): number {
     return this.#at;
   }
 
-  #room(size: number): number {
+  #reserve(size: number): number {
     const at = this.#at;
     this.#at = at + size;
-    if (this.#at > this.#sheet.bytes.length) this.#grow(at);
+    if (this.#at > this.#slab.bytes.length) this.#grow(at);
     return at;
   }
 
   #grow(written: number): void {
-    const { bytes } = this.#sheet;
+    const { bytes } = this.#slab;
     assert(bytes.length > 0, 'write after finish');
     // Allocate only a little extra: a large field is written in one piece, and little follows it.
-    const grown = newSheet(Math.max(this.#at + (this.#at >>> 4) + 64, bytes.length * 2));
+    const grown = newSlab(Math.max(this.#at + (this.#at >>> 4) + 64, bytes.length * 2));
     grown.bytes.set(bytes.subarray(0, written));
-    keepSpare(this.#sheet);
-    this.#sheet = grown;
+    recycle(this.#slab);
+    this.#slab = grown;
   }
 
   u8(value: number): this {
-    const at = this.#room(1);
-    this.#sheet.bytes[at] = value;
+    const at = this.#reserve(1);
+    this.#slab.bytes[at] = value;
     return this;
   }
 
@@ -175,22 +175,22 @@ export class Writer {
   }
 
   u16(value: number): this {
-    const at = this.#room(2);
-    this.#sheet.view.setUint16(at, value, true);
+    const at = this.#reserve(2);
+    this.#slab.view.setUint16(at, value, true);
     return this;
   }
 
   u32(value: number): this {
-    const at = this.#room(4);
-    this.#sheet.view.setUint32(at, value, true);
+    const at = this.#reserve(4);
+    this.#slab.view.setUint32(at, value, true);
     return this;
   }
 
   /** An integer in [0, 2^53), in eight bytes. */
   u64(value: number): this {
     assert(Number.isSafeInteger(value) && value >= 0, () => `not a counter: ${value}`);
-    const at = this.#room(8);
-    const { view } = this.#sheet;
+    const at = this.#reserve(8);
+    const { view } = this.#slab;
     view.setUint32(at, value % 0x1_0000_0000, true);
     view.setUint32(at + 4, Math.floor(value / 0x1_0000_0000), true);
     return this;
@@ -209,8 +209,8 @@ export class Writer {
 
   /** Writes the bytes without a length. */
   raw(bytes: Uint8Array): this {
-    const at = this.#room(bytes.length);
-    this.#sheet.bytes.set(bytes, at);
+    const at = this.#reserve(bytes.length);
+    this.#slab.bytes.set(bytes, at);
     return this;
   }
 
@@ -228,8 +228,8 @@ export class Writer {
       return this;
     }
     // Names are short and nearly always ASCII, so their characters are their bytes.
-    const start = this.#room(1 + text.length);
-    const { bytes } = this.#sheet;
+    const start = this.#reserve(1 + text.length);
+    const { bytes } = this.#slab;
     bytes[start] = text.length;
     for (let index = 0; index < text.length; index++) {
       const character = text.charCodeAt(index);
@@ -257,7 +257,7 @@ export class Writer {
 
   /** Passes the written bytes to `use`, then starts again in the same memory. They are valid only during `use`. */
   clear(use: (written: Uint8Array) => void): void {
-    use(this.#sheet.bytes.subarray(0, this.#at));
+    use(this.#slab.bytes.subarray(0, this.#at));
     this.#at = 0;
   }
 
@@ -266,28 +266,28 @@ export class Writer {
    * bytes are overwritten.
    */
   lend<T>(use: (written: Uint8Array) => Promise<T>): Promise<T> {
-    const sheet = this.#sheet;
-    assert(sheet !== NO_SHEET, 'the buffer is already lent');
-    const written = sheet.bytes.subarray(0, this.#at);
-    this.#sheet = NO_SHEET;
+    const slab = this.#slab;
+    assert(slab !== NO_SLAB, 'the buffer is already lent');
+    const written = slab.bytes.subarray(0, this.#at);
+    this.#slab = NO_SLAB;
     return use(written).finally(() => {
-      written.fill(BACK);
-      this.#sheet = sheet.bytes.length > LENT_BYTES_KEPT ? newSheet(SHEET_BYTES) : sheet;
+      written.fill(POISON);
+      this.#slab = slab.bytes.length > LENT_BYTES_KEPT ? newSlab(SLAB_BYTES) : slab;
       this.#at = 0;
     });
   }
 
   finish(): Uint8Array {
-    const sheet = this.#sheet;
-    const { bytes } = sheet;
-    assert(sheet !== NO_SHEET, 'the writer has already finished');
-    this.#sheet = NO_SHEET;
-    if (bytes.length > SHEET_BYTES) {
+    const slab = this.#slab;
+    const { bytes } = slab;
+    assert(slab !== NO_SLAB, 'the writer has already finished');
+    this.#slab = NO_SLAB;
+    if (bytes.length > SLAB_BYTES) {
       // Return a nearly full buffer without copying, since it wastes little memory.
       const isFull = this.#at >= bytes.length - (bytes.length >>> 3);
       return isFull ? bytes.subarray(0, this.#at) : bytes.slice(0, this.#at);
     }
-    keepSpare(sheet);
+    recycle(slab);
     return bytes.slice(0, this.#at);
   }
 }
@@ -384,8 +384,8 @@ export class Reader {
     if (size <= Math.min(sizeMax, SHORT_TEXT_BYTES)) {
       const at = this.#take(size);
       let text = '';
-      for (let place = at; place < at + size && (this.#bytes[place] as number) < 0x80; place++)
-        text += String.fromCharCode(this.#bytes[place] as number);
+      for (let index = at; index < at + size && (this.#bytes[index] as number) < 0x80; index++)
+        text += String.fromCharCode(this.#bytes[index] as number);
       if (text.length === size) return text;
     }
     this.#at = start;

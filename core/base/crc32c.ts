@@ -74,17 +74,17 @@ function overAligned(bytes: Uint8Array, before: number, low: number, high: numbe
 function overWords(words: Int32Array, before: number): number {
   let crc = before;
   for (let at = 0; at < words.length; at += 2) {
-    const one = (words[at] as number) ^ crc;
-    const other = words[at + 1] as number;
+    const low = (words[at] as number) ^ crc;
+    const high = words[at + 1] as number;
     crc =
-      (T7[one & 0xff] as number) ^
-      (T6[(one >>> 8) & 0xff] as number) ^
-      (T5[(one >>> 16) & 0xff] as number) ^
-      (T4[one >>> 24] as number) ^
-      (T3[other & 0xff] as number) ^
-      (T2[(other >>> 8) & 0xff] as number) ^
-      (T1[(other >>> 16) & 0xff] as number) ^
-      (T0[other >>> 24] as number);
+      (T7[low & 0xff] as number) ^
+      (T6[(low >>> 8) & 0xff] as number) ^
+      (T5[(low >>> 16) & 0xff] as number) ^
+      (T4[low >>> 24] as number) ^
+      (T3[high & 0xff] as number) ^
+      (T2[(high >>> 8) & 0xff] as number) ^
+      (T1[(high >>> 16) & 0xff] as number) ^
+      (T0[high >>> 24] as number);
   }
   return crc;
 }

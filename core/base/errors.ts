@@ -146,12 +146,12 @@ export function watchSuppressedErrors(): void {
   if (SuppressedError === undefined || isWatching) return;
   isWatching = true;
   for (const field of WATCHED) {
-    const usual: unknown = Reflect.get(SuppressedError.prototype, field);
+    const original: unknown = Reflect.get(SuppressedError.prototype, field);
     Reflect.defineProperty(SuppressedError.prototype, field, {
       configurable: true,
       get(this: object): unknown {
         const loss = adoptLockLoss(this) ? suppressedLoss(this) : null;
-        return loss === null ? usual : Reflect.get(loss, field);
+        return loss === null ? original : Reflect.get(loss, field);
       },
       set(this: object, value: unknown) {
         Reflect.defineProperty(this, field, { value, configurable: true, writable: true, enumerable: true });

@@ -137,13 +137,13 @@ export interface KindRow extends Offer {
 }
 
 /** The console's choices for the share of the datagrams that a fault hits. */
-const share = (preset: number): Amount => ({
+const percentAmount = (preset: number): Amount => ({
   field: 'percent',
   label: 'How many',
   choices: [1, 5, 20, 50],
   preset,
 });
-const halfAtMost = (strength: number) => ({ percent: Math.round(5 + 45 * strength) });
+const percentForStrength = (strength: number) => ({ percent: Math.round(5 + 45 * strength) });
 const none = () => ({});
 
 /** Returns a copy with one bit flipped. `fraction` says which one. */
@@ -189,11 +189,11 @@ const TABLE = {
     takes: [],
     label: 'Lose',
     hint: 'Some datagrams never arrive.',
-    amount: share(20),
+    amount: percentAmount(20),
     sentence: ({ link, percent }) => `${link} loses ${percent} %`,
     effect: (amount) => `loses ${amount}`,
     order: (place, amount) => `Lose ${amount} on ${place}`,
-    measures: halfAtMost,
+    measures: percentForStrength,
     shaper: (_, fate, { isPicked }) => (isPicked ? null : fate),
     tc: { netem: ({ percent }) => ({ loss: `${percent}%` }), counter: 'drops' },
     simulator: { weight: 2, conditions: (prng) => ({ loss: 0.05 + prng.fraction() * 0.3 }) },
@@ -204,11 +204,11 @@ const TABLE = {
     takes: [],
     label: 'Double',
     hint: 'Some datagrams arrive twice.',
-    amount: share(20),
+    amount: percentAmount(20),
     sentence: ({ link, percent }) => `${link} doubles ${percent} %`,
     effect: (amount) => `doubles ${amount}`,
     order: (place, amount) => `Double ${amount} on ${place}`,
-    measures: halfAtMost,
+    measures: percentForStrength,
     shaper: (_, fate, { isPicked }) => (isPicked ? { ...fate, copies: fate.copies + 1 } : fate),
     // A second netem could duplicate the copy again, without end.
     tc: { netem: ({ percent }) => ({ duplicate: `${percent}%` }), counter: null, needsOnlyNetem: true },
@@ -220,11 +220,11 @@ const TABLE = {
     takes: [],
     label: 'Reorder',
     hint: 'Some datagrams overtake others.',
-    amount: share(20),
+    amount: percentAmount(20),
     sentence: ({ link, percent }) => `${link} reorders ${percent} %`,
     effect: (amount) => `reorders ${amount}`,
     order: (place, amount) => `Reorder ${amount} on ${place}`,
-    measures: halfAtMost,
+    measures: percentForStrength,
     // As in netem, the picked datagrams overtake all others.
     shaper: (_, fate, { isPicked }) =>
       isPicked ? fate : { ...fate, delayMs: fate.delayMs + REORDER_DELAY_MS },
@@ -239,11 +239,11 @@ const TABLE = {
     takes: [],
     label: 'Corrupt',
     hint: 'Some datagrams arrive corrupted.',
-    amount: share(5),
+    amount: percentAmount(5),
     sentence: ({ link, percent }) => `${link} corrupts ${percent} %`,
     effect: (amount) => `corrupts ${amount}`,
     order: (place, amount) => `Corrupt ${amount} on ${place}`,
-    measures: halfAtMost,
+    measures: percentForStrength,
     shaper: (_, fate, { isPicked, fraction }) =>
       isPicked ? { ...fate, datagram: flipped(fate.datagram, fraction()) } : fate,
     // A datagram that netem corrupts fails the receiver's checksum, and never reaches the server.

@@ -63,12 +63,16 @@ export const FAULT_ID_PATTERN = /^[a-z0-9-]{1,64}$/;
 
 /** True if `kind` acts on a server's disk. */
 export function isDiskFault(kind: string): kind is DiskFaultKind {
-  return SERVER_FAULT_KINDS.some((one) => one === kind && FAULT_KINDS[one].place === 'disk');
+  return SERVER_FAULT_KINDS.some(
+    (candidate) => candidate === kind && FAULT_KINDS[candidate].place === 'disk',
+  );
 }
 
 /** True if `kind` acts on the datagrams between servers. */
 export function isNetworkFault(kind: string): kind is NetworkFaultKind {
-  return SERVER_FAULT_KINDS.some((one) => one === kind && FAULT_KINDS[one].place === 'network');
+  return SERVER_FAULT_KINDS.some(
+    (candidate) => candidate === kind && FAULT_KINDS[candidate].place === 'network',
+  );
 }
 
 /** Validates a fault's parameters. Returns an error message, or null if they are valid. */

@@ -72,7 +72,7 @@ export const EARLY_RELEASES_MAX = 256;
  * How often a client retransmits a deferred release, so that it detects a new leader. That costs no more than renewing
  * a lock with the default TTL.
  */
-export const EARLY_RELEASE_REPEAT_MS = 500;
+export const DEFERRED_RELEASE_RESEND_MS = 500;
 /**
  * How many client names a leader remembers. Each takes up to half a kilobyte. A client without a name is shown by its
  * session id.
@@ -169,7 +169,7 @@ export const SESSION_TIMEOUT_MS = 30_000;
 /** A client that sends nothing else sends a keep-alive this often. */
 export const KEEP_ALIVE_MS = 10_000;
 /** A client fetches the member list after this time. Shorter-lived commands skip the request. */
-export const LEARN_AFTER_MS = 1_000;
+export const MEMBER_DISCOVERY_DELAY_MS = 1_000;
 /** A waiter that misses this many retransmission intervals is skipped when the lock is granted. */
 export const WAITER_SILENT_INTERVALS = 3;
 /** The maximum duration of a long poll (tail, watch). The server then responds even without changes. */
@@ -363,19 +363,19 @@ export const RESEND_CEILING_MS = 2_000;
  * it rotates to another server: the backoff doubles, so a further attempt would cost more than getting a leader hint
  * from a follower.
  */
-export const SUSPECT_AFTER_SILENT = 2;
-export const ROTATE_AFTER_SILENT = 3;
+export const SUSPECT_AFTER_TIMEOUTS = 2;
+export const ROTATE_AFTER_TIMEOUTS = 3;
 /**
  * The retry delay while there is no leader. It stays constant for the first retries, because most elections end within
  * them and a longer delay would add latency. Then it doubles, up to the maximum.
  */
 export const NO_LEADER_PAUSE_MS = 25;
-export const NO_LEADER_PAUSES_SAME = 12;
+export const NO_LEADER_CONSTANT_RETRIES = 12;
 export const NO_LEADER_PAUSE_MAX_MS = 200;
 /** The client considers a fragmented message lost if its throughput is below this. */
 export const TRANSFER_BYTES_PER_MS_MIN = 256;
 /** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */
-export const ANSWER_SILENT_MS = 1_500;
+export const RESPONSE_STALL_MS = 1_500;
 /** A client retransmits a long poll this often, so one lost datagram delays an update by at most this time. */
 export const PARKED_RESEND_MS = 1_000;
 /** The duration of a client's long poll. It is well below PARK_MS_MAX and the session timeout. */
@@ -389,7 +389,7 @@ export const SENT_TIMES_KEPT = 64;
  * The maximum number of requests in flight in one session with a table, not counting queued acquires. This bounds one
  * client's load on the leader.
  */
-export const REQUESTS_UNDER_WAY_MAX = 256;
+export const REQUESTS_IN_FLIGHT_MAX = 256;
 /** How many requests may be queued in the client for session capacity. */
 export const CLIENT_QUEUE_MAX = 16_384;
 /** How many sessions one client may open because waiting acquires block the windows of the sessions that it has. */

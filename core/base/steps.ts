@@ -20,13 +20,13 @@ export const BYTES_PER_WEIGHT = 128;
 const TURN_MS = 4;
 const TURN_STEPS = 32;
 
-const one = (): number => 1;
+const unitWeight = (): number => 1;
 
 /** Visits all items, and pauses after each step's weight of them. */
 export function* each<T>(
   items: Iterable<T>,
   visit: (item: T) => void,
-  weigh: (item: T) => number = one,
+  weigh: (item: T) => number = unitWeight,
 ): Steps {
   let weight = 0;
   for (const item of items) {
@@ -42,7 +42,7 @@ export function* each<T>(
 export function* eachBatch<T>(
   items: Iterable<T>,
   visit: (batch: readonly T[]) => void,
-  weigh: (item: T) => number = one,
+  weigh: (item: T) => number = unitWeight,
 ): Steps {
   let batch: T[] = [];
   for (const _ of each(items, (item) => batch.push(item), weigh)) {

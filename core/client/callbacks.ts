@@ -11,12 +11,12 @@ export async function runCallback(callback: () => void): Promise<void> {
 }
 
 /** Isolates the client from a logger's exceptions: the caller must learn of a lost lock even if logging it fails. */
-export function guarded(logger: Logger): Logger {
+export function guardLogger(logger: Logger): Logger {
   return { log: (...entry) => void runCallback(() => logger.log(...entry)) };
 }
 
 /** An AbortController that calls `onThrown` when its signal's throwIfAborted() throws the reason to the caller. */
-export function telling(onThrown: () => void): AbortController {
+export function observedAbortController(onThrown: () => void): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
   const throwIfAborted = (): void => {
@@ -29,9 +29,9 @@ export function telling(onThrown: () => void): AbortController {
 }
 
 /** For each signal, its callbacks and the one listener that calls them. */
-const waiting = new WeakMap<
+const subscriptions = new WeakMap<
   AbortSignal,
-  { readonly callbacks: Set<() => void>; readonly tell: () => void }
+  { readonly callbacks: Set<() => void>; readonly listener: () => void }
 >();
 
 /**
@@ -42,20 +42,20 @@ const waiting = new WeakMap<
  * `AbortSignal.any` for as long as it has a listener.
  */
 export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
-  let known = waiting.get(signal);
-  if (known === undefined) {
+  let subscription = subscriptions.get(signal);
+  if (subscription === undefined) {
     const callbacks = new Set<() => void>();
-    const tell = (): void => {
+    const listener = (): void => {
       for (const each of callbacks) each();
     };
-    known = { callbacks, tell };
-    waiting.set(signal, known);
+    subscription = { callbacks, listener };
+    subscriptions.set(signal, subscription);
   }
-  const { callbacks, tell } = known;
-  if (callbacks.size === 0) signal.addEventListener('abort', tell);
+  const { callbacks, listener } = subscription;
+  if (callbacks.size === 0) signal.addEventListener('abort', listener);
   callbacks.add(callback);
   return () => {
     callbacks.delete(callback);
-    if (callbacks.size === 0) signal.removeEventListener('abort', tell);
+    if (callbacks.size === 0) signal.removeEventListener('abort', listener);
   };
 }

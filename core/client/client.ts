@@ -14,7 +14,7 @@
  * Reads, ping and status need no session, so they write nothing on the servers.
  */
 
-import { clientNameOf } from '../base/client-name.ts';
+import { toClientName } from '../base/client-name.ts';
 import { UsageError } from '../base/errors.ts';
 import { ANSWER_TIMEOUT_MS, SERVERS_MAX } from '../base/limits.ts';
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
@@ -24,18 +24,18 @@ import type { RaftNotes } from '../wire/raft-trace.ts';
 import { readRecords, readState } from './admin/backups.ts';
 import { ServerFaults } from './admin/faults.ts';
 import { Members } from './admin/members.ts';
-import { fetchRaftNotes } from './admin/raft-trace.ts';
+import { fetchRaftTrace } from './admin/raft-trace.ts';
 import { type ClusterStatus, type Pinged, pingAll, statusOfAll } from './admin/status.ts';
 import { AppendLogs, type ListedLog, type ReadResult } from './data/append-log.ts';
 import { newClientId } from './data/idempotent-writes.ts';
 import { KeyValues } from './data/kv.ts';
 import type { LogRecord } from './data/log-record.ts';
-import { writeAll } from './data/transaction.ts';
+import { commitTransaction } from './data/transaction.ts';
 import { Leases } from './lock/leases.ts';
 import type { LockHandle } from './lock/lock.ts';
 import { listIncidents, listLocks } from './lock/lock-list.ts';
 import { Locks } from './lock/locks.ts';
-import { shown } from './options/arguments.ts';
+import { formatValue } from './options/arguments.ts';
 import type {
   CreateLogOptions,
   KeepOptions,
@@ -52,7 +52,7 @@ import type {
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
 import { Reader } from './request/reader.ts';
-import { followNames, type LookUp } from './request/server-names.ts';
+import { type LookUp, refreshAddresses } from './request/server-names.ts';
 import { checkClientName, NameAnnouncer } from './session/name-announcer.ts';
 import { Sessions } from './session/sessions.ts';
 
@@ -153,20 +153,20 @@ export class Client {
     }
     if (!(timeoutMs > 0) || !Number.isFinite(timeoutMs)) {
       throw new UsageError(
-        `Cannot connect: timeoutMs is ${shown(timeoutMs)}, not a number of milliseconds above 0`,
+        `Cannot connect: timeoutMs is ${formatValue(timeoutMs)}, not a number of milliseconds above 0`,
       );
     }
     checkClientName(options.name, 'name', 'Cannot connect');
     const tracker = new LeaderTracker(servers);
-    if (options.lookUp !== undefined) followNames(tracker, clock, options.lookUp);
+    if (options.lookUp !== undefined) refreshAddresses(tracker, clock, options.lookUp);
     const logger = options.logger ?? SILENT_LOGGER;
     this.clock = clock;
     this.#timeoutMs = timeoutMs;
-    this.#channel = new Channel({ endpoint, clock, entropy, tracker, logger, learnsMembers: true });
+    this.#channel = new Channel({ endpoint, clock, entropy, tracker, logger, discoversMembers: true });
     this.#sessions = new Sessions(this.#channel, { timeoutMs, profile: 'default' });
     this.#reader = new Reader(this.#channel, timeoutMs);
     const logs = new AppendLogs(this.#sessions, this.#reader);
-    this.#announcer = new NameAnnouncer(this.#channel, clientNameOf(options.name ?? ''));
+    this.#announcer = new NameAnnouncer(this.#channel, toClientName(options.name ?? ''));
     const locks = new Locks(this.#channel, this.#sessions, this.#announcer, timeoutMs);
     this.#appendLogs = logs;
     this.#locks = locks;
@@ -207,7 +207,7 @@ export class Client {
    * @throws RefusedError with reason malformed if the server runs an older release
    */
   raftNotes(since = 0): Promise<RaftNotes> {
-    return fetchRaftNotes(this.#channel, this.#timeoutMs, since);
+    return fetchRaftTrace(this.#channel, this.#timeoutMs, since);
   }
 
   /**
@@ -257,7 +257,7 @@ export class Client {
     writes: readonly Write[],
     options: WriteOptions = {},
   ): Promise<{ readonly results: readonly number[] }> {
-    return { results: await writeAll(this.#sessions, writes, options) };
+    return { results: await commitTransaction(this.#sessions, writes, options) };
   }
 
   /**

@@ -22,7 +22,7 @@ import type {
 } from './options/types.ts';
 import { knownOptions, type OptionKinds } from './options/validate-names.ts';
 
-const each = (names: readonly string[], reason: string): Record<string, string> =>
+const withReason = (names: readonly string[], reason: string): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, reason]));
 
 const ONCE: OptionKinds<OnceOptions> = {
@@ -71,7 +71,7 @@ export const CHECK_OPTIONS = {
   write: knownOptions<WriteOptions>(
     '{ lock }',
     WRITE,
-    each(Object.keys(PUT), 'belongs in the individual write'),
+    withReason(Object.keys(PUT), 'belongs in the individual write'),
   ),
   append: knownOptions<WriteOptions>('{ lock }', WRITE, NOT_FOR_LOGS),
   read: knownOptions<ReadOptions>('{ from: 0, limit: 10 }', {
@@ -91,11 +91,11 @@ export const CHECK_OPTIONS = {
   createLog: knownOptions<CreateLogOptions>(
     '{ guard: "files" }',
     { ...ONCE, guard: 'value', keep: 'value' },
-    each(Object.keys(KEEP), 'belongs in keep: { keep: { ageMs: 86_400_000 } }'),
+    withReason(Object.keys(KEEP), 'belongs in keep: { keep: { ageMs: 86_400_000 } }'),
   ),
   keep: knownOptions<KeepOptions>('{ ageMs: 86_400_000 }', KEEP, {
     keep: 'is one level too deep: pass { bytes, ageMs } directly',
-    ...each(['ttl', 'ttlMs'], 'is for keys and locks; records have ageMs'),
+    ...withReason(['ttl', 'ttlMs'], 'is for keys and locks; records have ageMs'),
   }),
   once: knownOptions<OnceOptions>("{ idempotencyKey: 'order-17' }", ONCE),
   sender: knownOptions<SenderOptions>("{ sender: 'importer' }", { sender: 'value' }),
@@ -133,8 +133,8 @@ export const WRITE_FIELDS: { readonly [V in Verb]: OptionKinds<WriteOf<V>> } = {
 export const VERBS = Object.keys(WRITE_FIELDS) as readonly Verb[];
 
 const MISPLACED_IN_WRITES = {
-  ...each(VERBS, 'is a second operation; use one write for each operation'),
-  ...each(['lock', 'token', 'idempotencyKey'], 'is for the whole transaction; pass it in the options'),
+  ...withReason(VERBS, 'is a second operation; use one write for each operation'),
+  ...withReason(['lock', 'token', 'idempotencyKey'], 'is for the whole transaction; pass it in the options'),
   ...NOT_FOR_LOGS,
   ...ONLY_FOR_CAS,
 };

@@ -11,7 +11,7 @@
  */
 
 import { utf8 } from '../base/bytes.ts';
-import { clientNameOf } from '../base/client-name.ts';
+import { toClientName } from '../base/client-name.ts';
 import { CODES, type Code } from '../base/codes.ts';
 import { BrambleError, LockLostError, UsageError } from '../base/errors.ts';
 import { COURSEWORK_RESEND_MS, COURSEWORK_TTL_MS, FILES_LOCK, RECORD_BYTES_MAX } from '../base/limits.ts';
@@ -24,8 +24,8 @@ import { isWellFormed } from './options/arguments.ts';
 import { COURSEWORK_BACKOFF } from './request/backoff.ts';
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
-import { type About, failure, refusal } from './request/outcome.ts';
-import { followNames, type LookUp } from './request/server-names.ts';
+import { failure, type RequestContext, refusal } from './request/outcome.ts';
+import { type LookUp, refreshAddresses } from './request/server-names.ts';
 import { NameAnnouncer } from './session/name-announcer.ts';
 import { Sessions } from './session/sessions.ts';
 
@@ -65,7 +65,7 @@ export class RpcCalls {
   readonly #ports: RpcPorts;
   readonly #profile: RpcProfile;
   #engine: Engine | null = null;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   #message = '';
 
   constructor(ports: RpcPorts, profile: RpcProfile) {
@@ -81,15 +81,15 @@ export class RpcCalls {
   init(sourcePort: number, serverPort: number, serverHost: ServerHost): Promise<Code> {
     return this.#call('Connected!', async () => {
       if (this.#engine !== null) throw new UsageError('Cannot connect: this connection is already open');
-      const ground = await this.#ports.open(sourcePort, serverPort, serverHost);
+      const transport = await this.#ports.open(sourcePort, serverPort, serverHost);
       const engine =
         this.#profile === 'coursework'
-          ? new CourseworkEngine(ground, this.#ports)
-          : new AdaptiveEngine(ground, this.#ports);
+          ? new CourseworkEngine(transport, this.#ports)
+          : new AdaptiveEngine(transport, this.#ports);
       try {
         await engine.init();
       } catch (error) {
-        await ground.endpoint.close();
+        await transport.endpoint.close();
         throw error;
       }
       this.#engine = engine;
@@ -97,7 +97,7 @@ export class RpcCalls {
   }
 
   acquire(): Promise<Code> {
-    return this.#call('', () => this.#open.acquire());
+    return this.#call('', () => this.#openEngine.acquire());
   }
 
   append(name: string, data: string | Uint8Array): Promise<Code> {
@@ -115,23 +115,23 @@ export class RpcCalls {
         const message = `Cannot append to "${name}": ${bytes.length} bytes, more than ${RECORD_BYTES_MAX}`;
         throw new UsageError(message, 'bad-size');
       }
-      await this.#open.append(name, bytes);
+      await this.#openEngine.append(name, bytes);
     });
   }
 
   release(): Promise<Code> {
-    return this.#call('', () => this.#open.release());
+    return this.#call('', () => this.#openEngine.release());
   }
 
   close(): Promise<Code> {
     return this.#call('Disconnected!', async () => {
-      const engine = this.#open;
+      const engine = this.#openEngine;
       this.#engine = null;
       await engine.close();
     });
   }
 
-  get #open(): Engine {
+  get #openEngine(): Engine {
     if (this.#engine === null) {
       throw new Error('Cannot call the server: this connection is not open; call RPC_init first');
     }
@@ -143,7 +143,7 @@ export class RpcCalls {
    * unknown.
    */
   #call(message: string, run: () => Promise<void>): Promise<Code> {
-    const result = this.#turn.then(async (): Promise<Code> => {
+    const result = this.#queue.then(async (): Promise<Code> => {
       try {
         await run();
         this.#message = message;
@@ -154,7 +154,7 @@ export class RpcCalls {
         throw error;
       }
     });
-    this.#turn = result.catch(() => {});
+    this.#queue = result.catch(() => {});
     return result;
   }
 }
@@ -179,18 +179,18 @@ class CourseworkEngine implements Engine {
     { clock, entropy, name = '', logger = SILENT_LOGGER }: RpcPorts,
   ) {
     const tracker = new LeaderTracker(servers);
-    if (lookUp !== undefined) followNames(tracker, clock, lookUp);
-    this.#channel = new Channel({ endpoint, clock, entropy, tracker, logger, learnsMembers: true });
+    if (lookUp !== undefined) refreshAddresses(tracker, clock, lookUp);
+    this.#channel = new Channel({ endpoint, clock, entropy, tracker, logger, discoversMembers: true });
     const timeoutMs = Number.POSITIVE_INFINITY;
     this.#sessions = new Sessions(this.#channel, {
       timeoutMs,
       profile: 'coursework',
-      pace: COURSEWORK_BACKOFF,
+      backoff: COURSEWORK_BACKOFF,
     });
-    this.#announcer = new NameAnnouncer(this.#channel, clientNameOf(name));
+    this.#announcer = new NameAnnouncer(this.#channel, toClientName(name));
     // In another cluster the same token may belong to another client.
     this.#sessions.onSessionEnd = ({ id }) => {
-      this.#announcer.ended(id);
+      this.#announcer.onSessionEnd(id);
       this.#token = null;
     };
   }
@@ -199,14 +199,14 @@ class CourseworkEngine implements Engine {
     return this.#sessions.open({ action: 'Cannot connect' });
   }
 
-  async #perform(about: About, operation: Operation): Promise<number> {
-    const answer = await this.#sessions.perform(about, operation);
-    if (answer.code === CODES.done) return answer.value;
-    throw refusal({ ...about, currentToken: answer.value }, answer.code, answer.reason);
+  async #perform(about: RequestContext, operation: Operation): Promise<number> {
+    const result = await this.#sessions.perform(about, operation);
+    if (result.code === CODES.done) return result.value;
+    throw refusal({ ...about, currentToken: result.value }, result.code, result.reason);
   }
 
   async acquire(): Promise<void> {
-    const about: About = { action: `Cannot acquire lock "${FILES_LOCK}"`, lock: FILES_LOCK };
+    const about: RequestContext = { action: `Cannot acquire lock "${FILES_LOCK}"`, lock: FILES_LOCK };
     const operation = {
       type: 'acquire',
       lock: FILES_LOCK,
@@ -217,7 +217,7 @@ class CourseworkEngine implements Engine {
       wait: true,
     } as const;
     const admission = { need: 'ordinary', large: 0, session: null, about } as const;
-    this.#sessions.admitNow(admission, ({ id }) => this.#announcer.asks(id, OWNER, undefined));
+    this.#sessions.admitNow(admission, ({ id }) => this.#announcer.onAcquire(id, OWNER, undefined));
     for (;;) {
       try {
         const token = await this.#perform(about, operation);
@@ -237,13 +237,13 @@ class CourseworkEngine implements Engine {
 
   async append(name: string, data: Uint8Array): Promise<void> {
     const fence = this.#token === null ? null : { lock: FILES_LOCK, token: this.#token };
-    const about: About = { action: `Cannot append to "${name}"`, log: name, ...(fence ?? {}) };
+    const about: RequestContext = { action: `Cannot append to "${name}"`, log: name, ...(fence ?? {}) };
     await this.#perform(about, { type: 'append', log: name, data, fence });
   }
 
   async release(): Promise<void> {
     const token = this.#token ?? 0;
-    const about: About = { action: `Cannot release lock "${FILES_LOCK}"`, lock: FILES_LOCK, token };
+    const about: RequestContext = { action: `Cannot release lock "${FILES_LOCK}"`, lock: FILES_LOCK, token };
     const operation = { type: 'release', lock: FILES_LOCK, owner: OWNER, token } as const;
     try {
       let depth = await this.#perform(about, operation);

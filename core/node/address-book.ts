@@ -8,15 +8,15 @@
 import type { Clock, Logger } from '../base/ports.ts';
 import { formatAddress, isNumeric, parseAddress } from '../transport/address.ts';
 import type { Address, DatagramSocket } from '../transport/interface.ts';
-import { type Find, findAll } from './resolve.ts';
+import { type Resolver, systemResolver } from './resolve.ts';
 
-const LOOK_UP_EVERY_MS = 2_000;
+const LOOKUP_INTERVAL_MS = 2_000;
 
 interface Entry {
   /** An IP address and port. Null while the name cannot be resolved. */
   address: Address | null;
   lookedUpAt: number;
-  isUnknown: boolean;
+  isUnresolved: boolean;
 }
 
 export interface AddressBookOptions {
@@ -24,7 +24,7 @@ export interface AddressBookOptions {
   readonly logger: Logger;
   /** True if the sending socket is IPv6-only, false if it is IPv4-only. */
   readonly isIPv6: boolean;
-  readonly find?: Find;
+  readonly find?: Resolver;
 }
 
 export class AddressBook {
@@ -37,8 +37,8 @@ export class AddressBook {
   }
 
   #entry(name: string): Entry {
-    const known = this.#entries.get(name);
-    if (known !== undefined) return known;
+    const existing = this.#entries.get(name);
+    if (existing !== undefined) return existing;
     const entry = { address: null, lookedUpAt: Number.NEGATIVE_INFINITY, isUnknown: false };
     this.#entries.set(name, entry);
     return entry;
@@ -48,26 +48,26 @@ export class AddressBook {
   at(name: string): Address | null {
     if (isNumeric(name)) return name;
     const entry = this.#entry(name);
-    if (this.#options.clock.now() - entry.lookedUpAt >= LOOK_UP_EVERY_MS) void this.lookUp(name);
+    if (this.#options.clock.now() - entry.lookedUpAt >= LOOKUP_INTERVAL_MS) void this.lookUp(name);
     return entry.address;
   }
 
   /** Looks a name up now. The promise resolves when `at` returns the new result. */
   async lookUp(name: string): Promise<void> {
-    const { isIPv6, clock, logger, find = findAll } = this.#options;
+    const { isIPv6, clock, logger, find = systemResolver } = this.#options;
     const parsed = parseAddress(name);
     if (parsed === null || isNumeric(name)) return;
     const { host, port } = parsed;
     const entry = this.#entry(name);
     entry.lookedUpAt = clock.now();
     const found = await find(host).catch((error: NodeJS.ErrnoException) => error.code ?? error.message);
-    const one =
+    const match =
       typeof found === 'string' ? undefined : found.find(({ address }) => address.includes(':') === isIPv6);
-    if (one !== undefined) {
-      entry.address = formatAddress({ host: one.address, port });
-      entry.isUnknown = false;
-    } else if (!entry.isUnknown) {
-      entry.isUnknown = true;
+    if (match !== undefined) {
+      entry.address = formatAddress({ host: match.address, port });
+      entry.isUnresolved = false;
+    } else if (!entry.isUnresolved) {
+      entry.isUnresolved = true;
       const problem = typeof found === 'string' ? found : `it has no ${isIPv6 ? 'IPv6' : 'IPv4'} address`;
       logger.log('warn', `Cannot resolve "${host}": ${problem}`, {
         do: 'the lookup is retried until it succeeds',

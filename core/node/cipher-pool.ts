@@ -10,9 +10,9 @@
 import { equalBytes } from '../base/bytes.ts';
 import { NONCE_BYTES } from '../wire/seal.ts';
 
-const AT_ONCE = 16;
+const BATCH_SIZE = 16;
 /** A key counts as busy after this many consecutive nonces, so at most a third of all ciphers are wasted. */
-const BUSY_AFTER = 2 * AT_ONCE;
+const BUSY_AFTER = 2 * BATCH_SIZE;
 /** A server may have thousands of clients. Only the most recently filled pools keep their ciphers. */
 const FILLED_MAX = 32;
 /** The nonce's counter begins at this byte, with its lowest byte (wire/frame.ts). */
@@ -25,7 +25,7 @@ export class CipherPool<Cipher> {
   /** The nonce that follows the last one. `#ready` has its cipher first. */
   readonly #expected = new Uint8Array(NONCE_BYTES);
   #ready: Cipher[] = [];
-  #inARow = 0;
+  #consecutive = 0;
 
   /** `setUp` must not keep the nonce's bytes. */
   constructor(setUp: (nonce: Uint8Array) => Cipher) {
@@ -37,15 +37,15 @@ export class CipherPool<Cipher> {
       this.empty();
       this.#expected.set(nonce);
     }
-    this.#inARow += 1;
-    if (this.#ready.length === 0 && this.#inARow > BUSY_AFTER) this.#fill();
-    countUp(this.#expected);
+    this.#consecutive += 1;
+    if (this.#ready.length === 0 && this.#consecutive > BUSY_AFTER) this.#fill();
+    increment(this.#expected);
     return this.#ready.shift() ?? this.#setUp(nonce);
   }
 
   empty(): void {
     this.#ready = [];
-    this.#inARow = 0;
+    this.#consecutive = 0;
     filled.delete(this);
   }
 
@@ -54,14 +54,14 @@ export class CipherPool<Cipher> {
     if (filled.size >= FILLED_MAX) filled.values().next().value?.empty();
     filled.add(this);
     const nonce = this.#expected.slice();
-    for (let count = 0; count < AT_ONCE; count++) {
+    for (let count = 0; count < BATCH_SIZE; count++) {
       this.#ready.push(this.#setUp(nonce));
-      countUp(nonce);
+      increment(nonce);
     }
   }
 }
 
-function countUp(nonce: Uint8Array): void {
+function increment(nonce: Uint8Array): void {
   for (let at = COUNTER_AT; at < nonce.length; at++) {
     nonce[at] = (nonce[at] as number) + 1;
     if (nonce[at] !== 0) return;

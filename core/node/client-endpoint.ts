@@ -33,7 +33,7 @@ export async function openClientEndpoint(options: ClientEndpointOptions): Promis
   const socket = await openSocket(options);
   const { logger, loseArriving } = options;
   return createEndpoint({
-    socket: loseArriving === undefined ? socket : deafened(socket, loseArriving),
+    socket: loseArriving === undefined ? socket : withInboundLoss(socket, loseArriving),
     clock: nodeClock,
     entropy: nodeEntropy,
     crypto: nodeCrypto,
@@ -44,14 +44,14 @@ export async function openClientEndpoint(options: ClientEndpointOptions): Promis
   });
 }
 
-function deafened(socket: DatagramSocket, lose: () => boolean): DatagramSocket {
+function withInboundLoss(socket: DatagramSocket, shouldDrop: () => boolean): DatagramSocket {
   return {
     address: socket.address,
     send: (datagram, to) => socket.send(datagram, to),
     complaint: (to) => socket.complaint?.(to) ?? null,
     onDatagram: (handler) =>
       socket.onDatagram((datagram, from) => {
-        if (!lose()) handler(datagram, from);
+        if (!shouldDrop()) handler(datagram, from);
       }),
     close: () => socket.close(),
   };
@@ -70,7 +70,7 @@ async function readKeys({
   if (typeof insecure !== 'boolean') {
     throw new UsageError(`Cannot connect: insecure is "${insecure}", neither true nor false`);
   }
-  const given = [keyFile, key, insecure || undefined].filter((one) => one !== undefined);
+  const given = [keyFile, key, insecure || undefined].filter((option) => option !== undefined);
   if (given.length !== 1) {
     throw new UsageError('Cannot connect: give one of keyFile, key and insecure');
   }

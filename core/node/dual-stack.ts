@@ -21,7 +21,7 @@ export function cannotBind({ host, port }: HostPort): (error: NodeJS.ErrnoExcept
 export class DualStackSocket implements DatagramSocket {
   readonly #sockets = new Map<string, Promise<UdpSocket>>();
   readonly #opened = new Map<string, UdpSocket>();
-  readonly #complaints = new NetworkErrors();
+  readonly #networkErrors = new NetworkErrors();
   #handler: Parameters<DatagramSocket['onDatagram']>[0] = () => {};
   #closed = false;
 
@@ -34,14 +34,14 @@ export class DualStackSocket implements DatagramSocket {
   }
 
   #open(host: string): Promise<UdpSocket> {
-    const known = this.#sockets.get(host);
-    if (known !== undefined) return known;
+    const existing = this.#sockets.get(host);
+    if (existing !== undefined) return existing;
     const opening = openUdpSocket({ host, port: 0 }).catch(cannotBind({ host, port: 0 }));
     this.#sockets.set(host, opening);
     return opening.then((socket) => {
       this.#opened.set(host, socket);
       socket.onDatagram((datagram, from) => {
-        this.#complaints.onHeard(from);
+        this.#networkErrors.onReceived(from);
         this.#handler(datagram, from);
       });
       return this.#closed ? socket.close().then(() => socket) : socket;
@@ -59,14 +59,14 @@ export class DualStackSocket implements DatagramSocket {
   send(datagram: Uint8Array, to: Address): void {
     const host = anyHost(to);
     const socket = this.#opened.get(host);
-    if (!this.#closed) this.#complaints.onSent(to);
+    if (!this.#closed) this.#networkErrors.onSent(to);
     if (socket !== undefined) socket.send(datagram, to);
     // Datagrams are dropped until the socket is open, and always if the machine does not support this family.
     else if (!this.#closed) this.#open(host).catch(() => {});
   }
 
   complaint(to: Address): string | null {
-    return this.#complaints.about(to);
+    return this.#networkErrors.about(to);
   }
 
   onDatagram(handler: Parameters<DatagramSocket['onDatagram']>[0]): void {
@@ -75,7 +75,7 @@ export class DualStackSocket implements DatagramSocket {
 
   async close(): Promise<void> {
     this.#closed = true;
-    this.#complaints.close();
+    this.#networkErrors.close();
     await Promise.all(Array.from(this.#opened.values(), (socket) => socket.close()));
   }
 }

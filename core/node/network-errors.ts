@@ -16,12 +16,12 @@ import type { Address } from '../transport/interface.ts';
  * An address is unresponsive after this time and this many datagrams without a reply. A new leader responds sooner, and
  * a single datagram, such as an acknowledgement, expects no reply.
  */
-const SILENT_MS = 1_000;
-const SILENT_AFTER = 3;
+const UNRESPONSIVE_MS = 1_000;
+const UNRESPONSIVE_DATAGRAMS = 3;
 /** The network needs up to 3 s to report an unreachable host. */
-const ASK_MS = 4_000;
+const PROBE_TIMEOUT_MS = 4_000;
 
-const WORDS: Readonly<Record<string, string>> = {
+const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'no program listens there (ECONNREFUSED). Start the server, or correct the address',
   /** The Windows equivalent of ECONNREFUSED. */
   ECONNRESET: 'no program listens there (ECONNRESET). Start the server, or correct the address',
@@ -33,21 +33,22 @@ const WORDS: Readonly<Record<string, string>> = {
 };
 
 /** The errors about a host, as opposed to a port, that only TCP receives. */
-const ABOUT_HOSTS: readonly (string | undefined)[] = ['EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH'];
+const HOST_ERRORS: readonly (string | undefined)[] = ['EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH'];
 
 /** macOS 15 also reports this if the parent application lacks the Local Network permission. */
-const ON_MACS = {
+const MACOS_DESCRIPTIONS = {
   EHOSTUNREACH:
     'macOS found no route to that machine (EHOSTUNREACH). Allow your terminal to use the local network in System Settings, Privacy & Security, Local Network; then restart the terminal. If it is already allowed, is the machine on, and the address right?',
 };
 
 /** Explains a socket error and suggests a fix. */
-export function inWords(code: string, platform: NodeJS.Platform = process.platform): string {
-  const words: Readonly<Record<string, string>> = platform === 'darwin' ? { ...WORDS, ...ON_MACS } : WORDS;
-  return words[code] ?? `network error ${code}`;
+export function describeSocketError(code: string, platform: NodeJS.Platform = process.platform): string {
+  const descriptions: Readonly<Record<string, string>> =
+    platform === 'darwin' ? { ...DESCRIPTIONS, ...MACOS_DESCRIPTIONS } : DESCRIPTIONS;
+  return descriptions[code] ?? `network error ${code}`;
 }
 
-interface Correspondent {
+interface Destination {
   /** When the oldest unanswered datagram was sent; null if there is none. */
   waitingSince: number | null;
   /** The number of datagrams sent since then. */
@@ -59,38 +60,39 @@ interface Correspondent {
 }
 
 export class NetworkErrors {
-  readonly #correspondents = new Map<Address, Correspondent>();
+  readonly #destinations = new Map<Address, Destination>();
 
   /** Describes the last network error for an unresponsive address; null if there was none. */
   about(to: Address): string | null {
-    const code = this.#correspondents.get(to)?.code ?? null;
-    return code === null ? null : inWords(code);
+    const code = this.#destinations.get(to)?.code ?? null;
+    return code === null ? null : describeSocketError(code);
   }
 
   onSent(to: Address): void {
-    let known = this.#correspondents.get(to);
-    if (known === undefined) {
-      if (this.#correspondents.size >= 4 * SERVERS_MAX) return;
-      known = { waitingSince: null, unanswered: 0, code: null, end: null };
-      this.#correspondents.set(to, known);
+    let destination = this.#destinations.get(to);
+    if (destination === undefined) {
+      if (this.#destinations.size >= 4 * SERVERS_MAX) return;
+      destination = { waitingSince: null, unanswered: 0, code: null, end: null };
+      this.#destinations.set(to, destination);
     }
     const now = performance.now();
-    known.waitingSince ??= now;
-    known.unanswered += 1;
-    const isSilent = known.unanswered >= SILENT_AFTER && now - known.waitingSince >= SILENT_MS;
-    if (isSilent && known.end === null) this.#ask(to, known);
+    destination.waitingSince ??= now;
+    destination.unanswered += 1;
+    const isUnresponsive =
+      destination.unanswered >= UNRESPONSIVE_DATAGRAMS && now - destination.waitingSince >= UNRESPONSIVE_MS;
+    if (isUnresponsive && destination.end === null) this.#probe(to, destination);
   }
 
-  onHeard(from: Address): void {
-    const known = this.#correspondents.get(from);
-    if (known === undefined) return;
-    known.waitingSince = null;
-    known.unanswered = 0;
-    known.code = null;
-    known.end?.();
+  onReceived(from: Address): void {
+    const destination = this.#destinations.get(from);
+    if (destination === undefined) return;
+    destination.waitingSince = null;
+    destination.unanswered = 0;
+    destination.code = null;
+    destination.end?.();
   }
 
-  #ask(to: Address, about: Correspondent): void {
+  #probe(to: Address, about: Destination): void {
     const parsed = parseAddress(to);
     if (parsed === null) return;
     const socket = createSocket(parsed.host.includes(':') ? 'udp6' : 'udp4');
@@ -102,7 +104,7 @@ export class NetworkErrors {
       socket.close();
       probe.destroy();
     };
-    const hear = (error: Error | null | undefined): void => {
+    const onError = (error: Error | null | undefined): void => {
       const code = (error as NodeJS.ErrnoException | null | undefined)?.code;
       if (code === undefined || about.end !== end) return;
       about.code = code;
@@ -111,24 +113,24 @@ export class NetworkErrors {
     const timer = setTimeout(() => {
       about.code = null;
       end();
-    }, ASK_MS);
+    }, PROBE_TIMEOUT_MS);
     timer.unref();
     about.end = end;
-    socket.on('error', hear);
+    socket.on('error', onError);
     socket.unref();
     probe.unref();
     probe.on('error', (error: NodeJS.ErrnoException) => {
-      if (ABOUT_HOSTS.includes(error.code)) hear(error);
+      if (HOST_ERRORS.includes(error.code)) onError(error);
     });
     probe.on('connect', () => probe.destroy());
     socket.connect(parsed.port, parsed.host, (error?: Error) => {
-      if (error !== undefined && error !== null) hear(error);
-      else if (about.end === end) socket.send(new Uint8Array(0), hear);
+      if (error !== undefined && error !== null) onError(error);
+      else if (about.end === end) socket.send(new Uint8Array(0), onError);
     });
   }
 
   close(): void {
-    for (const { end } of this.#correspondents.values()) end?.();
-    this.#correspondents.clear();
+    for (const { end } of this.#destinations.values()) end?.();
+    this.#destinations.clear();
   }
 }

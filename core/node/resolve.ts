@@ -14,15 +14,15 @@ import type { Address } from '../transport/interface.ts';
  * may succeed: a name such as `pi3.local` is known only while that machine is up.
  */
 export async function resolveAddress(text: string): Promise<HostPort> {
-  return (await resolveAll(text, findAll))[0] as HostPort;
+  return (await resolveAll(text, systemResolver))[0] as HostPort;
 }
 
 /** Returns the IP addresses of a host name, at least one. */
-export type Find = (host: string) => Promise<readonly { readonly address: string }[]>;
+export type Resolver = (host: string) => Promise<readonly { readonly address: string }[]>;
 
-export const findAll: Find = (host) => lookup(host, { all: true, order: 'ipv4first' });
+export const systemResolver: Resolver = (host) => lookup(host, { all: true, order: 'ipv4first' });
 
-async function resolveAll(text: string, find: Find): Promise<HostPort[]> {
+async function resolveAll(text: string, resolver: Resolver): Promise<HostPort[]> {
   const parsed = typeof text === 'string' ? parseAddress(text) : null;
   if (parsed === null) {
     throw new UsageError(
@@ -31,7 +31,7 @@ async function resolveAll(text: string, find: Find): Promise<HostPort[]> {
   }
   if (isIP(parsed.host) !== 0) return [parsed];
   try {
-    return (await find(parsed.host)).map(({ address }) => ({ host: address, port: parsed.port }));
+    return (await resolver(parsed.host)).map(({ address }) => ({ host: address, port: parsed.port }));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new UnreachableError(
@@ -41,8 +41,8 @@ async function resolveAll(text: string, find: Find): Promise<HostPort[]> {
 }
 
 /** Resolves the address of a server to all its IP addresses, as strings. Refuses port 0, where no server listens. */
-async function resolveToAddresses(text: string, find: Find): Promise<Address[]> {
-  const addresses = await resolveAll(text, find);
+async function resolveToAddresses(text: string, resolver: Resolver): Promise<Address[]> {
+  const addresses = await resolveAll(text, resolver);
   if (addresses[0]?.port === 0) {
     throw new UsageError(`Cannot use address "${text}": no program can be reached at port 0`);
   }
@@ -58,22 +58,22 @@ async function resolveToAddresses(text: string, find: Find): Promise<Address[]> 
  */
 export async function resolveServers(
   servers: readonly string[],
-  tell: (problem: string) => void,
-  find: Find = findAll,
+  warn: (problem: string) => void,
+  resolver: Resolver = systemResolver,
 ): Promise<(readonly Address[])[]> {
-  const results = await Promise.allSettled(servers.map((server) => resolveToAddresses(server, find)));
-  const known = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  const results = await Promise.allSettled(servers.map((server) => resolveToAddresses(server, resolver)));
+  const resolved = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   for (const result of results) {
     if (result.status === 'fulfilled') continue;
-    if (known.length === 0 || !(result.reason instanceof UnreachableError)) throw result.reason;
-    tell(result.reason.message);
+    if (resolved.length === 0 || !(result.reason instanceof UnreachableError)) throw result.reason;
+    warn(result.reason.message);
   }
-  const met = new Set<Address>();
-  return known
+  const seen = new Set<Address>();
+  return resolved
     .map((addresses) => {
-      const strangers = [...new Set(addresses)].filter((address) => !met.has(address));
-      for (const address of strangers) met.add(address);
-      return strangers;
+      const unseen = [...new Set(addresses)].filter((address) => !seen.has(address));
+      for (const address of unseen) seen.add(address);
+      return unseen;
     })
     .filter((addresses) => addresses.length > 0);
 }
@@ -82,7 +82,7 @@ export async function resolveServers(
 export async function resolveHosts(
   given: string | readonly string[],
   port: number,
-  tell: (problem: string) => void,
+  warn: (problem: string) => void,
 ): Promise<Address[]> {
   const hosts = typeof given === 'string' ? [given] : given;
   if (!Array.isArray(hosts) || hosts.length === 0 || hosts.some((host) => typeof host !== 'string')) {
@@ -92,6 +92,6 @@ export async function resolveHosts(
     const parsed = typeof given === 'string' || isIP(host) !== 0 ? { host, port } : parseAddress(host, port);
     return parsed === null ? host : formatAddress(parsed);
   });
-  const servers = await resolveServers(addresses, tell);
+  const servers = await resolveServers(addresses, warn);
   return servers.map(([first]) => first as Address);
 }

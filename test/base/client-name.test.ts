@@ -1,7 +1,7 @@
 import test from 'ava';
-import { CLIENT_NAME_CHARACTERS_MAX, clientNameOf, isClientName } from '#core/base/client-name.ts';
+import { CLIENT_NAME_CHARACTERS_MAX, isClientName, toClientName } from '#core/base/client-name.ts';
 
-test('clientNameOf: turns any text into a name that servers accept, or into null if nothing is left', (t) => {
+test('toClientName: turns any text into a name that servers accept, or into null if nothing is left', (t) => {
   const right = '\u202e';
   const cases: [string, string | null][] = [
     ['backup.sh', 'backup.sh'],
@@ -14,10 +14,10 @@ test('clientNameOf: turns any text into a name that servers accept, or into null
     [' \n\x00 ', null],
   ];
   for (const [text, name] of cases) {
-    t.is(clientNameOf(text), name, JSON.stringify(text));
+    t.is(toClientName(text), name, JSON.stringify(text));
     if (name !== null) t.true(isClientName(name), name);
   }
-  t.is([...(clientNameOf('🐢'.repeat(1_000_000)) ?? '')].length, CLIENT_NAME_CHARACTERS_MAX);
+  t.is([...(toClientName('🐢'.repeat(1_000_000)) ?? '')].length, CLIENT_NAME_CHARACTERS_MAX);
 });
 
 test('isClientName: refuses control characters, the empty name and names that are too long', (t) => {

@@ -18,9 +18,9 @@ test('cancellableIterator: return() ends a waiting tail or watch, and the client
     await settled(clock, Promise.resolve());
     t.deepEqual(await settled<unknown>(clock, waiting.return()), { done: true, value: undefined });
     t.deepEqual(await next, { done: true, value: undefined });
-    const asked = servers.sent.length;
+    const requested = servers.sent.length;
     clock.advance(60_000);
-    t.is(servers.sent.length, asked);
+    t.is(servers.sent.length, requested);
   }
 });
 
@@ -33,9 +33,9 @@ test('cancellableIterator: a stream over a waiting tail or watch closes when the
     stream.destroy(new Error('its reader has gone'));
     await pass(clock, 20);
     t.true(stream.closed);
-    const asked = servers.sent.length;
+    const requested = servers.sent.length;
     clock.advance(60_000);
-    t.is(servers.sent.length, asked);
+    t.is(servers.sent.length, requested);
   }
 });
 

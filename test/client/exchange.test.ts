@@ -62,16 +62,16 @@ test('Exchange: when the leader responds late after an outage, the next request 
   const handlers = { [A]: willing({ append: silent }), [B]: silent, [C]: silent };
   const { clock, servers, client } = scene(handlers, { servers: [A, B, C] });
   const first = client.append('log', 'x');
-  const asked = () => servers.of('append');
+  const requested = () => servers.of('append');
   // The client has rotated through all servers more than once, and its current server is not the leader.
-  while (asked().filter(({ to }) => to === C).length < 2 && clock.now() < 9_000) await pass(clock, 10);
-  t.is(asked().at(-1)?.to, C);
-  servers.respond(asked()[0] as Sent, answer(1));
+  while (requested().filter(({ to }) => to === C).length < 2 && clock.now() < 9_000) await pass(clock, 10);
+  t.is(requested().at(-1)?.to, C);
+  servers.respond(requested()[0] as Sent, answer(1));
   await settled(clock, first);
-  const before = asked().length;
+  const before = requested().length;
   client.append('log', 'y').catch(() => {});
   await pass(clock, 1);
-  t.is(asked()[before]?.to, A);
+  t.is(requested()[before]?.to, A);
 });
 
 test('Exchange: after an ACK the client waits longer before it retransmits', async (t) => {
@@ -152,13 +152,13 @@ test('Exchange: the client keeps polling a server that names an unresponsive lea
     willing({ append: (_request, reply) => reply(refused(5, 'not-leader', noticed() ? C : A)) }),
   );
   await settled(clock, client.append('log', 'y'));
-  const asked = servers.of('append').filter(({ at }) => at > diedAt);
+  const requested = servers.of('append').filter(({ at }) => at > diedAt);
   t.deepEqual(
-    asked.slice(2, 7).map(({ to }) => to),
+    requested.slice(2, 7).map(({ to }) => to),
     [B, A, B, A, B],
     'the unresponsive leader gets one probe each time, but the client does not wait for it',
   );
-  t.is(asked.at(-1)?.to, C);
+  t.is(requested.at(-1)?.to, C);
   t.true(clock.now() - diedAt < 400, `${clock.now() - diedAt} ms`);
 });
 
@@ -198,8 +198,8 @@ test('Exchange: the client retries slowly while a server’s disk stalls, and re
   });
   const slowed = client.append('log', 'x');
   await pass(clock, 500);
-  const asked = servers.of('append').length;
-  t.true(asked > 1 && asked < 20, `asked ${asked} times`);
+  const requested = servers.of('append').length;
+  t.true(requested > 1 && requested < 20, `asked ${requested} times`);
   behind = false;
   t.deepEqual(await settled(clock, slowed), { offset: 1 });
   behind = true;
@@ -430,11 +430,11 @@ test('Exchange: when a server has restarted, the client retransmits its open req
   isUp = false;
   const appending = client.append('log', 'y');
   await pass(clock, 3_000);
-  const asked = servers.of('append').length;
+  const requested = servers.of('append').length;
   isUp = true;
   servers.found(A, true, false);
   await pass(clock, 5);
-  t.is(servers.of('append').length, asked + 1);
+  t.is(servers.of('append').length, requested + 1);
   t.deepEqual(await appending, { offset: 2 });
 });
 
@@ -488,7 +488,7 @@ test('Exchange: the backoff of a pinned request grows, even after all servers ha
   const endpoint = new FakeServers(clock);
   const tracker = new LeaderTracker([A]);
   tracker.estimate(A).sample(1);
-  tracker.silent(A, clock.now());
+  tracker.onTimeout(A, clock.now());
   const options = {
     body: { type: 'status' },
     pinned: A,

@@ -10,7 +10,7 @@ for (const version of [4, 5]) {
       const waiting = 'cd'.repeat(16);
       await a.leases.acquire('data', { lease, slots: 2, ttlMs: 60_000 });
       await a.leases.acquire('data', { lease: waiting, ttlMs: 60_000, waitMs: 0 });
-      const asked = [
+      const requested = [
         { lease },
         { lease, shared: true },
         { lease, slots: 3 },
@@ -18,7 +18,7 @@ for (const version of [4, 5]) {
         { lease, slots: 2 },
       ];
       const reasons = [];
-      for (const options of asked)
+      for (const options of requested)
         reasons.push(await reasonOf(b.leases.acquire('data', { ...options, waitMs: 0 })));
       return reasons;
     }, version);

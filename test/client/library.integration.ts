@@ -194,8 +194,8 @@ test('a new cluster at the same address does not mistake a client of the old clu
   t.true(lock.signal.aborted);
   t.is((await young.read('log')).records.map(({ text }) => text).join(''), 'abcd');
   // If the watch found the new cluster before the key was written, it first reports the key as deleted.
-  const told = (await change).value;
-  const last = told?.value === null ? (await changes.next()).value : told;
+  const announced = (await change).value;
+  const last = announced?.value === null ? (await changes.next()).value : announced;
   t.like(last, { key: 'k', value: 'new' });
 });
 

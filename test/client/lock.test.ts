@@ -421,8 +421,8 @@ test('LockHandle: a shared holder that re-enters as exclusive is refused, and ge
   });
   const lock = await hold(clock, client, { shared: true });
   for (let count = 0; count < SESSION_WINDOW; count++) {
-    const asked = count % 2 === 0 ? { shared: false } : ({ mode: 'exclusive' } as const);
-    await t.throwsAsync(settled(clock, lock.reenter(asked)), { instanceOf: RefusedError });
+    const requested = count % 2 === 0 ? { shared: false } : ({ mode: 'exclusive' } as const);
+    await t.throwsAsync(settled(clock, lock.reenter(requested)), { instanceOf: RefusedError });
   }
   t.is(lock.depth, 1);
   t.is(await settled(clock, lock.reenter()), lock);

@@ -5,7 +5,7 @@ import { utf8 } from '#core/base/bytes.ts';
 import { RefusedError, UsageError } from '#core/base/errors.ts';
 import { NAME_PATTERN } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import { justBefore } from '#core/client/data/log-pages.ts';
+import { precedingName } from '#core/client/data/log-pages.ts';
 import type { ReadOptions } from '#core/client/options/types.ts';
 import { A, type Handler, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
@@ -23,8 +23,8 @@ function logs(state: { id: number; start: number; count: number }, isOlder: bool
       const records = Array.from({ length: Math.max(0, state.count - from) }, (_, at) =>
         utf8(`${from + at}`),
       );
-      const told = identity === undefined ? {} : { identity: own };
-      reply({ type: 'records', from, count: state.count, records, ...told });
+      const announced = identity === undefined ? {} : { identity: own };
+      reply({ type: 'records', from, count: state.count, records, ...announced });
     },
     'log-list': ({ body }, reply) => {
       const { after } = body as { after: string };
@@ -94,7 +94,7 @@ test('LogRecord.cursor: reading continues after the record, and fails on another
   await t.throwsAsync(client.read('log', { from: '2' }), { instanceOf: UsageError, message: /from is "2"/ });
 });
 
-test('justBefore: no name sorts between the result and the given name', (t) => {
+test('precedingName: no name sorts between the result and the given name', (t) => {
   const prng = new Prng(1);
   const letters = [...'-.059AZ_az'];
   const some = (): string =>
@@ -103,7 +103,7 @@ test('justBefore: no name sorts between the result and the given name', (t) => {
       .replace(/^\./, '-');
   const names = Array.from({ length: 300 }, some);
   for (const name of names) {
-    const before = justBefore(name);
+    const before = precedingName(name);
     t.true(before === '' || NAME_PATTERN.test(before), before);
     t.true(before < name, `${before} before ${name}`);
     for (const other of names)

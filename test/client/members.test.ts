@@ -24,12 +24,12 @@ function pair(
 ) {
   let leader = 'n1';
   let hasHung = false;
-  let asked = 0;
+  let requested = 0;
   const server = (node: string): Handler =>
     willing({
       status: (_request, reply) => {
         if (hasHung && node === 'n1') return;
-        if (hasHung && ++asked === 3) leader = 'n2';
+        if (hasHung && ++requested === 3) leader = 'n2';
         const members = [
           // With `hangs`, the cluster knows n1 by another address than the client does.
           { ...MEMBER, id: 'n1', address: hangs ? '10.9.9.9:7700' : A },

@@ -10,7 +10,7 @@ const keptAlive = {
 };
 
 /** The announcer that the client has sent, and the server that each went to. */
-function told(servers: FakeServers): { to: string; session: number; names: readonly ClientName[] }[] {
+function announced(servers: FakeServers): { to: string; session: number; names: readonly ClientName[] }[] {
   return servers.of('introduce').map(({ to, request: { session, body } }) => ({
     to,
     session,
@@ -21,10 +21,10 @@ function told(servers: FakeServers): { to: string; session: number; names: reado
 test('NameAnnouncer: the client sends its own name with its first lock, and a holder’s name with the lock that has one', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing(keptAlive) }, { name: ' gate\nway ' });
   await settled(clock, client.kv.put('a', 'b'));
-  t.deepEqual(told(servers), [], 'a client that acquires no lock announces nothing');
+  t.deepEqual(announced(servers), [], 'a client that acquires no lock announces nothing');
   const first = await settled(clock, client.lock('files'));
   await settled(clock, client.lock('other', { holder: 'alice' }));
-  t.deepEqual(told(servers), [
+  t.deepEqual(announced(servers), [
     { to: A, session: 1, names: [{ owner: 0, name: 'gate way' }] },
     { to: A, session: 1, names: [{ owner: 2, name: 'alice' }] },
   ]);
@@ -50,7 +50,7 @@ test('NameAnnouncer: the client sends a new leader the names that are still in u
   servers.sent.length = 0;
   leader = B;
   await pass(clock, 2_000, 10);
-  t.deepEqual(told(servers), [
+  t.deepEqual(announced(servers), [
     {
       to: B,
       session: 1,
@@ -70,14 +70,14 @@ test('NameAnnouncer: when an older server refuses names, the client stops sendin
   await pass(clock, 5_000, 10);
   await settled(clock, client.lock('other', { holder: 'alice' }));
   t.true(lock.held);
-  t.is(told(servers).length, 1);
+  t.is(announced(servers).length, 1);
   await settled(clock, client.close());
 });
 
 test('NameAnnouncer: a client without a name sends no announcement', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() }, { name: '' });
   await settled(clock, client.lock('files'));
-  t.deepEqual(told(servers), []);
+  t.deepEqual(announced(servers), []);
   await settled(clock, client.close());
 });
 
@@ -92,6 +92,6 @@ test('NameAnnouncer: the client sends the name of a lease’s holder only once, 
   const lease = '0'.repeat(32);
   for (let times = 3; times > 0; times--)
     await settled(clock, client.leases.renew(lease, { holder: 'curl' }));
-  t.deepEqual(told(servers), [{ to: A, session: 7, names: [{ owner: 0, name: 'curl' }] }]);
+  t.deepEqual(announced(servers), [{ to: A, session: 7, names: [{ owner: 0, name: 'curl' }] }]);
   await settled(clock, client.close());
 });

@@ -26,15 +26,16 @@ function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60
   const ask = (count: number): void => {
     for (let left = count; left > 0; left--) get().catch(() => {});
   };
-  const asked = (address?: string) => servers.of('kv-get').filter(({ to }) => to === (address ?? to)).length;
-  return { clock, get, ask, asked };
+  const requested = (address?: string) =>
+    servers.of('kv-get').filter(({ to }) => to === (address ?? to)).length;
+  return { clock, get, ask, asked: requested };
 }
 
 test('retry-after: the client does not retry at its only server before the time has passed', async (t) => {
-  const { clock, ask, asked } = cluster({ [A]: () => later(1_500) });
+  const { clock, ask, asked: requested } = cluster({ [A]: () => later(1_500) });
   ask(20);
   await pass(clock, 4_000);
-  t.is(asked(), 20 + 2);
+  t.is(requested(), 20 + 2);
 });
 
 test('retry-after: servers without a leader do not keep the client from the one that leads', async (t) => {
@@ -47,57 +48,63 @@ test('retry-after: servers without a leader do not keep the client from the one 
 
 test('retry-after: if all servers are overloaded, the client tries each once, and then one after each delay', async (t) => {
   const say = () => later(1_500);
-  const { clock, ask, asked } = cluster({ [A]: say, [B]: say, [C]: say });
+  const { clock, ask, asked: requested } = cluster({ [A]: say, [B]: say, [C]: say });
   ask(1);
   await pass(clock, 1_400);
-  t.is(asked(), 3);
+  t.is(requested(), 3);
   await pass(clock, 2_600);
-  t.is(asked(), 3 + 2);
+  t.is(requested(), 3 + 2);
 });
 
 test('retry-after: a dead server does not make the client retry the overloaded ones more often', async (t) => {
   const say = () => later(1_500);
-  const { clock, ask, asked } = cluster({ [A]: () => null, [B]: say, [C]: say });
+  const { clock, ask, asked: requested } = cluster({ [A]: () => null, [B]: say, [C]: say });
   ask(1);
   await pass(clock, 30_000);
-  t.true(asked(B) + asked(C) <= 2 + 30_000 / 1_500, `${asked(B)} and ${asked(C)} questions`);
+  t.true(requested(B) + requested(C) <= 2 + 30_000 / 1_500, `${requested(B)} and ${requested(C)} questions`);
 });
 
 for (const requests of [1, 2, 20]) {
   test(`retry-after, ${requests} waiting: a removed server does not delay the client after an election`, async (t) => {
     let isElected = false;
     const voter = () => (isElected ? VALUE : later(0));
-    const { clock, get, asked } = cluster({ [A]: () => later(2_000), [B]: voter, [C]: voter }, 1_000);
+    const {
+      clock,
+      get,
+      asked: requested,
+    } = cluster({ [A]: () => later(2_000), [B]: voter, [C]: voter }, 1_000);
     const all = Promise.all(Array.from({ length: requests }, get));
     await pass(clock, 300);
     isElected = true;
     await t.notThrowsAsync(settled(clock, all));
-    t.is(asked(A), requests);
+    t.is(requested(A), requests);
   });
 
   test(`retry-after, ${requests} waiting: the client obeys servers that become overloaded during an election`, async (t) => {
     let waitMs = 0;
     const say = () => later(waitMs);
-    const { clock, ask, asked } = cluster({ [A]: say, [B]: say, [C]: say });
+    const { clock, ask, asked: requested } = cluster({ [A]: say, [B]: say, [C]: say });
     ask(requests);
     await pass(clock, 100);
     waitMs = 2_000;
     await pass(clock, 500);
-    const before = asked();
+    const before = requested();
     await pass(clock, 10_000);
-    t.is(asked() - before, 5);
+    t.is(requested() - before, 5);
   });
 }
 
 test('retry-after: a time from an earlier outage does not delay a later request', async (t) => {
   let leads = false;
-  const { clock, get, ask, asked } = cluster(
-    { [A]: () => later(2_000), [B]: () => (leads ? VALUE : later(2_000)) },
-    1_000,
-  );
+  const {
+    clock,
+    get,
+    ask,
+    asked: requested,
+  } = cluster({ [A]: () => later(2_000), [B]: () => (leads ? VALUE : later(2_000)) }, 1_000);
   ask(1);
   await pass(clock, 60_000, 10);
   leads = true;
   t.is(await settled(clock, get()), null);
-  t.deepEqual([asked(A), asked(B)], [2, 2]);
+  t.deepEqual([requested(A), requested(B)], [2, 2]);
 });

@@ -17,8 +17,8 @@ test('RetryQueue: hundreds of waiting requests retry no more often than one woul
   await pass(clock, 500);
   const { length } = servers.of('kv-get');
   await pass(clock, 10_000);
-  const asked = servers.of('kv-get').length - length;
-  t.true(asked >= 40 && asked <= 60, `${asked} questions in 10 s`);
+  const requested = servers.of('kv-get').length - length;
+  t.true(requested >= 40 && requested <= 60, `${requested} questions in 10 s`);
   t.is(answered, 0);
   leads = true;
   await pass(clock, 250);
@@ -29,40 +29,40 @@ test('RetryQueue: hundreds of waiting requests retry no more often than one woul
 function search() {
   const clock = new ManualClock();
   const search = new RetryQueue();
-  const asked: string[] = [];
+  const requested: string[] = [];
   const wait = (name: string, withinMs = Number.POSITIVE_INFINITY) =>
-    search.wait(clock, { pauseMs: (times) => 10 * times, withinMs }, () => void asked.push(name));
-  return { clock, search, asked, wait };
+    search.wait(clock, { delayMs: (times) => 10 * times, withinMs }, () => void requested.push(name));
+  return { clock, search, asked: requested, wait };
 }
 
 test('RetryQueue: requests retry in turn, even if the one before got no response or was cancelled', (t) => {
-  const { clock, asked, wait } = search();
+  const { clock, asked: requested, wait } = search();
   wait('a');
   const b = wait('b');
   wait('c');
   clock.advance(10);
-  t.deepEqual(asked, ['a']);
+  t.deepEqual(requested, ['a']);
   b.cancel();
   clock.advance(20);
-  t.deepEqual(asked, ['a', 'c']);
+  t.deepEqual(requested, ['a', 'c']);
   t.is(clock.timers, 0);
 });
 
 test('RetryQueue: a request that times out does not wait for its turn', (t) => {
-  const { clock, asked, wait } = search();
+  const { clock, asked: requested, wait } = search();
   wait('a');
   wait('b', 5);
   clock.advance(5);
-  t.deepEqual(asked, ['b']);
+  t.deepEqual(requested, ['b']);
 });
 
 test('RetryQueue: once a leader is found, the backoff is reset', (t) => {
-  const { clock, search: leader, asked, wait } = search();
+  const { clock, search: leader, asked: requested, wait } = search();
   for (const name of ['a', 'b', 'c']) wait(name);
   clock.advance(30);
-  leader.found();
-  t.deepEqual(asked, ['a', 'b', 'c']);
+  leader.resumeAll();
+  t.deepEqual(requested, ['a', 'b', 'c']);
   wait('d');
   clock.advance(10);
-  t.is(asked.at(-1), 'd');
+  t.is(requested.at(-1), 'd');
 });

@@ -363,16 +363,16 @@ test('Sessions: close does not wait out the timeout of requests to servers that 
 test('Sessions: closing a client ends its waits for locks', async (t) => {
   const { clock, client } = scene({ [A]: willing({ acquire: (_request, reply) => reply({ type: 'ack' }) }) });
   const waiting = client.lock('files');
-  const told = t.throwsAsync(waiting, { instanceOf: BrambleError });
+  const announced = t.throwsAsync(waiting, { instanceOf: BrambleError });
   await pass(clock, 100);
   await settled(clock, client.close());
-  await told;
+  await announced;
 });
 
 test('Sessions: a client that holds as many locks as it can gets an error that says so', async (t) => {
   const { clock, client } = scene({ [A]: willing() }, { timeoutMs: 2_000 });
-  const asked = Array.from({ length: 2_000 }, (_, at) => client.lock(`l${at}`, { ttlMs: 60_000 }));
-  const results = await settled(clock, Promise.allSettled(asked));
+  const requested = Array.from({ length: 2_000 }, (_, at) => client.lock(`l${at}`, { ttlMs: 60_000 }));
+  const results = await settled(clock, Promise.allSettled(requested));
   const refused = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
   t.true(refused.length > 0 && refused.length < 100, `${refused.length}`);
   t.true(refused.every((error) => /limit of held and awaited locks; release some/.test(error.message)));

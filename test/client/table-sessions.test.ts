@@ -3,7 +3,7 @@
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError } from '#core/base/errors.ts';
-import { KEEP_ALIVE_MS, REQUESTS_UNDER_WAY_MAX, SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
+import { KEEP_ALIVE_MS, REQUESTS_IN_FLIGHT_MAX, SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
 import type { RequestBody } from '#core/wire/client-messages.ts';
 import {
@@ -47,12 +47,12 @@ test('Sessions: one client holds many locks, and waits for others, in one sessio
   for (let number = 0; number < 300; number++) client.lock(`busy${number}`, options).catch(() => {});
   await pass(clock, 20);
   t.is(servers.of('acquire').length, 300, 'queued acquires free capacity for other requests');
-  const asked = Array.from({ length: 600 }, (_, at) => client.lock(`l${at}`, options));
-  const locks = await settled(clock, Promise.all(asked));
+  const requested = Array.from({ length: 600 }, (_, at) => client.lock(`l${at}`, options));
+  const locks = await settled(clock, Promise.all(requested));
   t.true(locks.every(({ held }) => held));
   t.is(servers.of('open-session').length, 1);
   const slots = servers.of('acquire').map((sent) => placeOf(sent).slot ?? -1);
-  t.true(Math.max(...slots) < 300 + REQUESTS_UNDER_WAY_MAX);
+  t.true(Math.max(...slots) < 300 + REQUESTS_IN_FLIGHT_MAX);
 });
 
 test('lock: when waitMs is over, the client cancels the acquire by slot and number, even if no server acknowledged it', async (t) => {

@@ -14,45 +14,46 @@ function nonceOf(counter: number): Uint8Array {
 
 /** A pool whose ciphers only record their nonce. `made` lists all of them. */
 function counted() {
-  const made: { nonce: string }[] = [];
-  const stock = new CipherPool((nonce) => {
-    made.push({ nonce: hex(nonce) });
-    return made.at(-1) as { nonce: string };
+  const created: { nonce: string }[] = [];
+  const pool = new CipherPool((nonce) => {
+    created.push({ nonce: hex(nonce) });
+    return created.at(-1) as { nonce: string };
   });
-  return { stock, made };
+  return { stock: pool, made: created };
 }
 
 test('CipherPool: gives each cipher once and for its own nonce, while datagrams are lost, duplicated and late', (t) => {
   const prng = new Prng(7);
   for (const start of [1, 65_000, 2 ** 32 - 500]) {
-    const { stock, made } = counted();
+    const { stock: pool, made: created } = counted();
     const given = new Set<object>();
     let counter = start;
     for (let count = 0; count < 5_000; count++) {
       const step = prng.fraction() < 0.02 ? Math.floor(prng.fraction() * 7) - 3 : 1;
       counter = Math.max(1, counter + step);
-      const cipher = stock.take(nonceOf(counter));
+      const cipher = pool.take(nonceOf(counter));
       t.is(cipher.nonce, hex(nonceOf(counter)));
       given.add(cipher);
     }
     t.is(given.size, 5_000);
-    t.true(made.length > 5_000 && made.length <= 7_500, `${made.length} ciphers`);
+    t.true(created.length > 5_000 && created.length <= 7_500, `${created.length} ciphers`);
   }
 });
 
 test('CipherPool: a key with few datagrams has no precomputed ciphers', (t) => {
-  const { stock, made } = counted();
-  for (let counter = 1; counter <= 32; counter++) stock.take(nonceOf(counter));
-  t.is(made.length, 32);
+  const { stock: pool, made: created } = counted();
+  for (let counter = 1; counter <= 32; counter++) pool.take(nonceOf(counter));
+  t.is(created.length, 32);
 });
 
 test('CipherPool: when a thousand keys are busy, only the latest ones keep their ciphers', (t) => {
   const keys = Array.from({ length: 1_000 }, counted);
-  for (const { stock } of keys) for (let counter = 1; counter <= 33; counter++) stock.take(nonceOf(counter));
-  const stocked = keys.filter(({ stock, made }) => {
-    const before = made.length;
-    stock.take(nonceOf(34));
-    return made.length === before;
+  for (const { stock: pool } of keys)
+    for (let counter = 1; counter <= 33; counter++) pool.take(nonceOf(counter));
+  const stocked = keys.filter(({ stock: pool, made: created }) => {
+    const before = created.length;
+    pool.take(nonceOf(34));
+    return created.length === before;
   });
   t.deepEqual(stocked, keys.slice(-32));
 });

@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import test from 'ava';
-import { inWords, NetworkErrors } from '#core/node/network-errors.ts';
+import { describeSocketError, NetworkErrors } from '#core/node/network-errors.ts';
 import { eventually } from '../support/processes.ts';
 
 test('NetworkErrors: reports a port on which nothing listens, until a datagram comes from that port', async (t) => {
@@ -9,24 +9,27 @@ test('NetworkErrors: reports a port on which nothing listens, until a datagram c
   await once(socket, 'listening');
   const address = `127.0.0.1:${socket.address().port}`;
   await new Promise<void>((closed) => socket.close(closed));
-  const complaints = new NetworkErrors();
-  t.teardown(() => complaints.close());
-  for (let count = 0; count < 100; count++) complaints.onSent(address);
-  t.is(complaints.about(address), null);
+  const networkErrors = new NetworkErrors();
+  t.teardown(() => networkErrors.close());
+  for (let count = 0; count < 100; count++) networkErrors.onSent(address);
+  t.is(networkErrors.about(address), null);
   await eventually(() => {
-    complaints.onSent(address);
-    return complaints.about(address) !== null;
+    networkErrors.onSent(address);
+    return networkErrors.about(address) !== null;
   }, 'the network reports an error');
-  t.regex(complaints.about(address) ?? '', /^no program listens there \(ECONNREFUSED\)\. Start the server/);
-  complaints.onHeard(address);
-  t.is(complaints.about(address), null);
+  t.regex(
+    networkErrors.about(address) ?? '',
+    /^no program listens there \(ECONNREFUSED\)\. Start the server/,
+  );
+  networkErrors.onReceived(address);
+  t.is(networkErrors.about(address), null);
 });
 
-test('inWords: on a Mac, the message for an unreachable host points to the local network permission', (t) => {
+test('describeSocketError: on a Mac, the message for an unreachable host points to the local network permission', (t) => {
   t.regex(
-    inWords('EHOSTUNREACH', 'darwin'),
+    describeSocketError('EHOSTUNREACH', 'darwin'),
     /Allow your terminal to use the local network in System Settings/,
   );
-  t.notRegex(inWords('EHOSTUNREACH', 'linux'), /System Settings/);
-  t.is(inWords('ENOBUFS', 'linux'), 'network error ENOBUFS');
+  t.notRegex(describeSocketError('EHOSTUNREACH', 'linux'), /System Settings/);
+  t.is(describeSocketError('ENOBUFS', 'linux'), 'network error ENOBUFS');
 });

@@ -6,14 +6,14 @@ const ABOUT = { action: 'Cannot back up the state' };
 
 /** Reads the state, part by part. Returns the payload of a snapshot (wire/peer-codec.ts). */
 export async function readState(reader: Reader): Promise<Uint8Array> {
-  const first = await reader.ask(ABOUT, { type: 'backup', index: 0, offset: 0 }, 'backup-part');
+  const first = await reader.read(ABOUT, { type: 'backup', index: 0, offset: 0 }, 'backup-part');
   const { index, sizeBytes } = first;
   const state = new Uint8Array(sizeBytes);
   for (let part = first, offset = 0; ; ) {
     state.set(part.bytes, offset);
     offset += part.bytes.length;
     if (offset >= sizeBytes) return state;
-    part = await reader.ask(ABOUT, { type: 'backup', index, offset }, 'backup-part');
+    part = await reader.read(ABOUT, { type: 'backup', index, offset }, 'backup-part');
   }
 }
 
@@ -23,6 +23,6 @@ export async function readRecords(
   { id, from }: { readonly id: number; readonly from: number },
 ): Promise<readonly Uint8Array[]> {
   const about = { action: `Cannot back up the records of log ${id} from ${from}` };
-  const answer = await reader.ask(about, { type: 'backup-records', index, log: id, from }, 'records');
-  return answer.records;
+  const response = await reader.read(about, { type: 'backup-records', index, log: id, from }, 'records');
+  return response.records;
 }

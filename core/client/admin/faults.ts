@@ -46,25 +46,26 @@ export class ServerFaults {
     }
     checkId(id, action);
     checkOffset(ttlMs, 'ttlMs', action);
-    return this.#ask({ type: 'fault-add', id, ttlMs, fault }, action);
+    return this.#request({ type: 'fault-add', id, ttlMs, fault }, action);
   }
 
   /** Clears the fault with this id, or all faults if `id` is ''. Resolves to the remaining active faults. */
   async clear(id = ''): Promise<readonly StandingFault[]> {
     checkId(id, 'Cannot end a fault');
-    return this.#ask({ type: 'fault-clear', id }, 'Cannot end a fault');
+    return this.#request({ type: 'fault-clear', id }, 'Cannot end a fault');
   }
 
   /** Lists the active faults. */
   list(): Promise<readonly StandingFault[]> {
-    return this.#ask({ type: 'fault-list' }, 'Cannot list the faults');
+    return this.#request({ type: 'fault-list' }, 'Cannot list the faults');
   }
 
-  async #ask(body: FaultBody, action: string): Promise<readonly StandingFault[]> {
+  async #request(body: FaultBody, action: string): Promise<readonly StandingFault[]> {
     const { entropy, tracker } = this.#channel;
     const timeoutMs = this.#timeoutMs;
-    const pace = adaptivePace(entropy);
-    const outcome = await this.#channel.start({ body, pinned: tracker.first, pace, timeoutMs }).outcome;
+    const backoff = adaptivePace(entropy);
+    const outcome = await this.#channel.start({ body, pinned: tracker.first, pace: backoff, timeoutMs })
+      .outcome;
     // The server may have been starting, and may have executed the last attempt. So the outcome of a change is unknown.
     if (outcome.type !== 'response' && outcome.type !== 'refused' && body.type !== 'fault-list')
       throw failure({ action }, outcome, timeoutMs);

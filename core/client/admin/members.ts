@@ -14,13 +14,13 @@ import { isNumeric } from '../../transport/address.ts';
 import type { Address } from '../../transport/interface.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
-import { type Doubt, keepingDoubt } from '../request/indefinite-errors.ts';
-import { type About, failure, refusal } from '../request/outcome.ts';
+import { type CallOutcome, keepingDoubt } from '../request/indefinite-errors.ts';
+import { failure, type RequestContext, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { findLeader } from './status.ts';
 
 /** Sends the request only to `pinned`, with its own timeout. */
-interface Only {
+interface Target {
   readonly pinned?: Address;
   readonly timeoutMs?: number;
 }
@@ -80,8 +80,8 @@ export class Members {
   async transferLeader(node = ''): Promise<void> {
     const action = `Cannot transfer leadership${node === '' ? '' : ` to ${node}`}`;
     if (node !== '') checkNode(node, action);
-    else if (!(await this.#isNumbered({ action })))
-      return keepingDoubt((doubt) => this.#relieve({ action }, doubt));
+    else if (!(await this.#isSequenced({ action })))
+      return keepingDoubt((callOutcome) => this.#transferFromLeader({ action }, callOutcome));
     return this.#change({ type: 'transfer-leader', node }, { action });
   }
 
@@ -92,30 +92,30 @@ export class Members {
    * transfer leadership again, perhaps back to n1. If n1 is unresponsive and another server is now the leader, the
    * transfer is done.
    */
-  async #relieve(about: About, doubt: Doubt): Promise<void> {
+  async #transferFromLeader(about: RequestContext, callOutcome: CallOutcome): Promise<void> {
     const { clock } = this.#channel;
-    const until = clock.now() + this.#timeoutMs;
-    let asked: string | null = null;
+    const deadline = clock.now() + this.#timeoutMs;
+    let firstLeader: string | null = null;
     for (;;) {
-      const leader = await findLeader(this.#channel, about, Math.max(1, until - clock.now()));
-      if (leader !== null && leader.node !== (asked ?? leader.node)) return;
-      asked = leader?.node ?? asked;
+      const leader = await findLeader(this.#channel, about, Math.max(1, deadline - clock.now()));
+      if (leader !== null && leader.node !== (firstLeader ?? leader.node)) return;
+      firstLeader = leader?.node ?? firstLeader;
       try {
         if (leader === null) throw refusal(about, CODES.unavailable, 'no-leader');
         const timeoutMs = Math.min(this.#timeoutMs, 2 * FAILOVER_BOUND_MS);
-        return await this.#retry({ type: 'transfer-leader', node: '' }, about, doubt, {
+        return await this.#retry({ type: 'transfer-leader', node: '' }, about, callOutcome, {
           pinned: leader.address,
           timeoutMs,
         });
       } catch (error) {
         const reason = error instanceof RefusedError ? error.reason : null;
         if (reason === 'not-leader') return;
-        const isSilent = error instanceof UnknownOutcomeError || error instanceof UnreachableError;
+        const isUnresponsive = error instanceof UnknownOutcomeError || error instanceof UnreachableError;
         // The leader may have just been elected and not be serving yet.
-        const isBetween = reason === 'no-leader' || reason === 'shutting-down';
-        if (!(isSilent || isBetween) || clock.now() >= until) throw error;
+        const isInTransition = reason === 'no-leader' || reason === 'shutting-down';
+        if (!(isUnresponsive || isInTransition) || clock.now() >= deadline) throw error;
       }
-      await this.#pause(NO_LEADER_PAUSE_MS);
+      await this.#sleep(NO_LEADER_PAUSE_MS);
     }
   }
 
@@ -129,37 +129,42 @@ export class Members {
     return this.#change({ type: 'raise-version' }, { action: 'Cannot raise the cluster version' });
   }
 
-  #change(body: ClusterChange, about: About): Promise<void> {
-    return keepingDoubt((doubt) => this.#retry(body, about, doubt));
+  #change(body: ClusterChange, about: RequestContext): Promise<void> {
+    return keepingDoubt((callOutcome) => this.#retry(body, about, callOutcome));
   }
 
   /**
    * Requests a change. While the joining server has not been seen or another change is in progress, retries until the
    * timeout.
    */
-  async #retry(body: ClusterChange, about: About, doubt: Doubt, only: Only = {}): Promise<void> {
+  async #retry(
+    body: ClusterChange,
+    about: RequestContext,
+    callOutcome: CallOutcome,
+    target: Target = {},
+  ): Promise<void> {
     const { clock } = this.#channel;
-    const until = clock.now() + this.#timeoutMs;
+    const deadline = clock.now() + this.#timeoutMs;
     for (;;) {
       try {
-        return await this.#ask(body, about, doubt, only);
+        return await this.#request(body, about, callOutcome, target);
       } catch (error) {
-        const waits =
+        const isRetriable =
           error instanceof RefusedError && ['server-not-heard', 'change-under-way'].includes(error.reason);
-        if (!waits || clock.now() >= until) throw error;
+        if (!isRetriable || clock.now() >= deadline) throw error;
       }
-      await this.#pause(MEMBER_RETRY_MS);
+      await this.#sleep(MEMBER_RETRY_MS);
     }
   }
 
   /** Sleeps for `ms` milliseconds with ±50% jitter. */
-  #pause(ms: number): Promise<void> {
+  #sleep(ms: number): Promise<void> {
     const { clock, entropy } = this.#channel;
     return new Promise((resolve) => clock.after(ms * (0.5 + entropy.fraction()), resolve));
   }
 
   /** True if changes have sequence numbers, so that the servers ignore late or duplicate requests. */
-  async #isNumbered(about: About): Promise<boolean> {
+  async #isSequenced(about: RequestContext): Promise<boolean> {
     try {
       return await this.#sessions.hasTable(about);
     } catch (error) {
@@ -169,23 +174,33 @@ export class Members {
     }
   }
 
-  async #ask(change: ClusterChange, about: About, doubt: Doubt, only: Only): Promise<void> {
-    if (only.pinned !== undefined || !(await this.#isNumbered(about)))
-      return this.#askOnce(change, about, doubt, only);
+  async #request(
+    change: ClusterChange,
+    about: RequestContext,
+    callOutcome: CallOutcome,
+    target: Target,
+  ): Promise<void> {
+    if (target.pinned !== undefined || !(await this.#isSequenced(about)))
+      return this.#requestUnsequenced(change, about, callOutcome, target);
     const { code, reason } = await this.#sessions.perform(about, { type: 'administer', change });
     // A previous leader started this change, and the current one does not know its outcome.
-    doubt.isRaised ||= code === CODES.inProgress;
+    callOutcome.isRaised ||= code === CODES.inProgress;
     // The old leader had started the transfer, so it has stepped down.
-    const isOver = code === CODES.inProgress && change.type === 'transfer-leader' && change.node === '';
-    if (code !== CODES.done && !isOver) throw refusal(about, code, reason);
+    const isDone = code === CODES.inProgress && change.type === 'transfer-leader' && change.node === '';
+    if (code !== CODES.done && !isDone) throw refusal(about, code, reason);
   }
 
-  async #askOnce(body: ClusterChange, about: About, doubt: Doubt, only: Only): Promise<void> {
-    const pace = adaptivePace(this.#channel.entropy);
-    const { timeoutMs = this.#timeoutMs } = only;
-    const outcome = await this.#channel.start({ body, pace, ...only, timeoutMs }).outcome;
+  async #requestUnsequenced(
+    body: ClusterChange,
+    about: RequestContext,
+    callOutcome: CallOutcome,
+    target: Target,
+  ): Promise<void> {
+    const backoff = adaptivePace(this.#channel.entropy);
+    const { timeoutMs = this.#timeoutMs } = target;
+    const outcome = await this.#channel.start({ body, pace: backoff, ...target, timeoutMs }).outcome;
     if (outcome.type === 'response') return;
-    doubt.isRaised ||= outcome.isIndefinite;
+    callOutcome.isRaised ||= outcome.isIndefinite;
     // A refusal keeps its reason, which decides whether the caller retries.
     if (outcome.type === 'refused') throw refusal(about, outcome.code, outcome.reason);
     throw failure(about, outcome, timeoutMs);

@@ -6,7 +6,7 @@ import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { readFailure } from '../request/outcome.ts';
 
-export async function fetchRaftNotes(channel: Channel, timeoutMs: number, since: number): Promise<RaftNotes> {
+export async function fetchRaftTrace(channel: Channel, timeoutMs: number, since: number): Promise<RaftNotes> {
   const action = 'Cannot fetch the Raft trace';
   checkOffset(since, 'since', action);
   const { entropy, tracker } = channel;

@@ -10,7 +10,7 @@ import type { StatusOptions } from '../options/types.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
-import { type About, connectivityHint, inWords, readFailure } from '../request/outcome.ts';
+import { connectivityHint, describeReason, type RequestContext, readFailure } from '../request/outcome.ts';
 import { NO_LEADER_REASONS } from '../request/retry-policy.ts';
 
 /** The result of pinging one server. */
@@ -54,28 +54,32 @@ export interface ClusterStatus {
   readonly servers: readonly ServerView[];
 }
 
-interface Question {
-  readonly about: About;
+interface Query {
+  readonly about: RequestContext;
   readonly body: RequestBody;
   /** The servers, each with all its addresses. */
   readonly servers: readonly (readonly Address[])[];
   readonly timeoutMs: number;
 }
 
-interface Answer {
+interface QueryResult {
   readonly address: Address;
   readonly body: ResponseBody | null;
   readonly roundTripMs: number | null;
   readonly problem: string | null;
 }
 
-const silence = (timeoutMs: number): string => `no response within ${timeoutMs} ms`;
+const timeoutMessage = (timeoutMs: number): string => `no response within ${timeoutMs} ms`;
 
-function problemOf(about: About, outcome: Exclude<Outcome, { type: 'response' }>, timeoutMs: number): string {
+function describeFailure(
+  about: RequestContext,
+  outcome: Exclude<Outcome, { type: 'response' }>,
+  timeoutMs: number,
+): string {
   if (outcome.type === 'withdrawn') return 'no response';
-  if (outcome.type === 'timed-out' && outcome.refusal === null) return silence(timeoutMs);
+  if (outcome.type === 'timed-out' && outcome.refusal === null) return timeoutMessage(timeoutMs);
   if (outcome.type === 'refused' && NO_LEADER_REASONS.includes(outcome.reason))
-    return inWords(outcome.reason, about);
+    return describeReason(outcome.reason, about);
   return readFailure(about, outcome, timeoutMs).message;
 }
 
@@ -83,36 +87,36 @@ function problemOf(about: About, outcome: Exclude<Outcome, { type: 'response' }>
  * For a server with several addresses, returns the exchange that got a response, and its outcome. Failing that, prefers
  * a refusal, which is more informative than a timeout.
  */
-async function firstAnswer(exchanges: readonly Exchange[]): Promise<readonly [Exchange, Outcome]> {
-  const ends = await Promise.all(
+async function firstResponse(exchanges: readonly Exchange[]): Promise<readonly [Exchange, Outcome]> {
+  const outcomes = await Promise.all(
     exchanges.map(async (exchange) => {
       const outcome = await exchange.outcome;
       if (outcome.type === 'response') for (const other of exchanges) other.withdraw();
       return [exchange, outcome] as const;
     }),
   );
-  const best = ['response', 'refused'].map((type) => ends.find(([, outcome]) => outcome.type === type));
-  return best[0] ?? best[1] ?? (ends[0] as (typeof ends)[0]);
+  const best = ['response', 'refused'].map((type) => outcomes.find(([, outcome]) => outcome.type === type));
+  return best[0] ?? best[1] ?? (outcomes[0] as (typeof outcomes)[0]);
 }
 
 /** Queries each server. After the first response, the others have STATUS_GRACE_MS left. */
-async function askEach(
+async function queryEach(
   channel: Channel,
-  { about, body, servers, timeoutMs }: Question,
-): Promise<readonly Answer[]> {
+  { about, body, servers, timeoutMs }: Query,
+): Promise<readonly QueryResult[]> {
   const { clock, entropy } = channel;
   const exchanges = servers.map((addresses) =>
     addresses.map((pinned) => channel.start({ body, pinned, pace: adaptivePace(entropy), timeoutMs })),
   );
-  const answers: Answer[] = [];
+  const results: QueryResult[] = [];
   let grace: Timer | null = null;
-  const waits = exchanges.map(async (ofServer, index) => {
-    const [exchange, outcome] = await firstAnswer(ofServer);
+  const waits = exchanges.map(async (serverExchanges, index) => {
+    const [exchange, outcome] = await firstResponse(serverExchanges);
     const address = exchange.server;
     if (outcome.type === 'response') {
       const sentAt = exchange.sentAt(outcome.attempt);
       const roundTripMs = sentAt === null ? null : clock.now() - sentAt;
-      answers[index] = { address, body: outcome.body, roundTripMs, problem: null };
+      results[index] = { address, body: outcome.body, roundTripMs, problem: null };
       grace ??= clock.after(STATUS_GRACE_MS, () => {
         for (const slow of exchanges.flat()) {
           // The server may have restarted. A caller that polls with short deadlines would otherwise never detect that.
@@ -121,22 +125,27 @@ async function askEach(
         }
       });
     } else {
-      const problem = problemOf(about, outcome, timeoutMs);
+      const problem = describeFailure(about, outcome, timeoutMs);
       if (outcome.type === 'timed-out') channel.tracker.onAllTimedOut();
-      answers[index] = { address, body: null, roundTripMs: null, problem };
+      results[index] = { address, body: null, roundTripMs: null, problem };
     }
   });
   await Promise.all(waits);
   (grace as Timer | null)?.cancel();
-  return answers;
+  return results;
 }
 
 /** Explains why each server failed, grouping the servers by reason. */
-function whyNone(channel: Channel, { servers, timeoutMs }: Question, answers: readonly Answer[]): string {
+function explainFailures(
+  channel: Channel,
+  { servers, timeoutMs }: Query,
+  results: readonly QueryResult[],
+): string {
   const reasons = new Map<string, Address[]>();
-  for (const { address, problem } of answers) {
-    const silent = problem === null || problem === silence(timeoutMs);
-    const reason = (silent ? channel.endpoint.complaint(address) : null) ?? problem ?? silence(timeoutMs);
+  for (const { address, problem } of results) {
+    const hasTimedOut = problem === null || problem === timeoutMessage(timeoutMs);
+    const reason =
+      (hasTimedOut ? channel.endpoint.complaint(address) : null) ?? problem ?? timeoutMessage(timeoutMs);
     reasons.set(reason, [...(reasons.get(reason) ?? []), address]);
   }
   const [[reason] = ['']] = reasons;
@@ -145,25 +154,25 @@ function whyNone(channel: Channel, { servers, timeoutMs }: Question, answers: re
     return `none of the servers responded. ${each.join('. ')}`;
   }
   const all = servers.flat();
-  const hint = reason === silence(timeoutMs) ? connectivityHint(channel.endpoint, all) : '';
+  const hint = reason === timeoutMessage(timeoutMs) ? connectivityHint(channel.endpoint, all) : '';
   return `none of the servers (${all.join(', ')}) responded: ${reason}${hint}`;
 }
 
 /** Like `queryEach`, but throws UnreachableError if no server responded. */
-async function askAll(channel: Channel, question: Question): Promise<readonly Answer[]> {
-  const answers = await askEach(channel, question);
-  if (answers.every((answer) => answer.body === null)) {
-    if (channel.closed) throw new UsageError(`${question.about.action}: the client was closed`);
-    throw new UnreachableError(`${question.about.action}: ${whyNone(channel, question, answers)}`);
+async function queryAll(channel: Channel, query: Query): Promise<readonly QueryResult[]> {
+  const results = await queryEach(channel, query);
+  if (results.every((answer) => answer.body === null)) {
+    if (channel.closed) throw new UsageError(`${query.about.action}: the client was closed`);
+    throw new UnreachableError(`${query.about.action}: ${explainFailures(channel, query, results)}`);
   }
-  return answers;
+  return results;
 }
 
 export async function pingAll(channel: Channel, timeoutMs: number): Promise<Pinged[]> {
-  const servers = channel.tracker.given;
+  const servers = channel.tracker.seeds;
   const about = { action: 'Cannot ping' };
-  const answers = await askAll(channel, { about, body: { type: 'ping' }, servers, timeoutMs });
-  return answers.map(({ address, body, roundTripMs, problem }) => ({
+  const results = await queryAll(channel, { about, body: { type: 'ping' }, servers, timeoutMs });
+  return results.map(({ address, body, roundTripMs, problem }) => ({
     address,
     node: body?.type === 'pong' ? body.node : null,
     roundTripMs,
@@ -178,38 +187,38 @@ export async function statusOfAll(
 ): Promise<ClusterStatus> {
   CHECK_OPTIONS.status(options, 'Cannot get the status');
   const { everyMember = false } = options;
-  const servers = channel.tracker.given;
-  const question = { about: { action: 'Cannot get the status' }, body: { type: 'status' } } as const;
-  const views = (await askAll(channel, { ...question, servers, timeoutMs })).map(viewOf);
+  const servers = channel.tracker.seeds;
+  const query = { about: { action: 'Cannot get the status' }, body: { type: 'status' } } as const;
+  const views = (await queryAll(channel, { ...query, servers, timeoutMs })).map(toView);
   const status = mergeStatus(views);
   if (!everyMember) return status;
   // A member may have responded at a different address than the one in the cluster's configuration.
-  const met = new Set(views.flatMap((view) => [view.address, view.status?.node]));
-  const others = status.members.filter(({ id, address }) => !met.has(id) && !met.has(address));
+  const seen = new Set(views.flatMap((view) => [view.address, view.status?.node]));
+  const others = status.members.filter(({ id, address }) => !seen.has(id) && !seen.has(address));
   if (others.length === 0) return status;
-  const rest = await askEach(channel, {
-    ...question,
+  const rest = await queryEach(channel, {
+    ...query,
     servers: others.map(({ address }) => [address]),
     timeoutMs: Math.min(timeoutMs, STATUS_GRACE_MS),
   });
-  return mergeStatus([...views, ...rest.map(viewOf)]);
+  return mergeStatus([...views, ...rest.map(toView)]);
 }
 
 /** The leader's name and address; null if none is known. */
 export async function findLeader(
   channel: Channel,
-  about: About,
+  about: RequestContext,
   timeoutMs: number,
 ): Promise<{ readonly node: string; readonly address: Address } | null> {
-  const { given: servers } = channel.tracker;
-  const answers = await askAll(channel, { about, body: { type: 'status' }, servers, timeoutMs });
-  const { leader: node, members, servers: views } = mergeStatus(answers.map(viewOf));
+  const { seeds: servers } = channel.tracker;
+  const results = await queryAll(channel, { about, body: { type: 'status' }, servers, timeoutMs });
+  const { leader: node, members, servers: views } = mergeStatus(results.map(toView));
   const own = views.find(({ status }) => status !== null && status.node === node);
   const address = own?.address ?? members.find(({ id }) => id === node)?.address;
   return node === null || address === undefined ? null : { node, address };
 }
 
-function viewOf({ address, body, problem }: Answer): ServerView {
+function toView({ address, body, problem }: QueryResult): ServerView {
   return { address, status: body?.type === 'status' ? body.status : null, problem };
 }
 
@@ -217,7 +226,7 @@ function viewOf({ address, body, problem }: Answer): ServerView {
  * If the seed servers belong to two clusters, keeps the cluster of the first one that responded. The other cluster's
  * servers get a problem instead of a status.
  */
-function ofOneCluster(servers: readonly ServerView[]): readonly ServerView[] {
+function keepFirstCluster(servers: readonly ServerView[]): readonly ServerView[] {
   const first = servers.find(({ status }) => status !== null && status.clusterId !== '')?.status;
   return servers.map((server) => {
     const { clusterId = '', cluster } = server.status ?? {};
@@ -229,7 +238,7 @@ function ofOneCluster(servers: readonly ServerView[]): readonly ServerView[] {
 
 /** Combines the views of several servers into one. At least one view must have a status. */
 export function mergeStatus(given: readonly ServerView[]): ClusterStatus {
-  const servers = ofOneCluster(given);
+  const servers = keepFirstCluster(given);
   const views = servers.flatMap((server) => (server.status === null ? [] : [server.status]));
   const newest = views.reduce((best, view) => {
     if (view.term !== best.term) return view.term > best.term ? view : best;
@@ -238,14 +247,14 @@ export function mergeStatus(given: readonly ServerView[]): ClusterStatus {
     return view.leader === view.node || best.leader === null ? view : best;
   });
   const own = new Map(views.map((view) => [view.node, view]));
-  const asked = new Set(servers.map((server) => server.address));
+  const queried = new Set(servers.map((server) => server.address));
   const members = newest.members.map((member): MemberStatus => {
-    const mine = own.get(member.id)?.members.find((one) => one.id === member.id);
+    const selfReported = own.get(member.id)?.members.find((other) => other.id === member.id);
     // A member that responded knows its own role and indexes best. But it reports its listen address, not its
     // advertised address.
     const address = member.id === newest.node ? addressForOthers(newest, views) : member.address;
-    if (mine !== undefined) return { ...mine, address, reachable: true };
-    return { ...member, reachable: member.reachable && !asked.has(member.address) };
+    if (selfReported !== undefined) return { ...selfReported, address, reachable: true };
+    return { ...member, reachable: member.reachable && !queried.has(member.address) };
   });
   const { leader, term, cluster, clusterId } = newest;
   return { leader, term, cluster, clusterId, members, servers };
@@ -254,14 +263,14 @@ export function mergeStatus(given: readonly ServerView[]): ClusterStatus {
 /**
  * The address at which the other servers reach `server`. If none of them responded, the address that it reports itself.
  */
-function addressForOthers(of: ServerStatus, views: readonly ServerStatus[]): Address {
+function addressForOthers(server: ServerStatus, views: readonly ServerStatus[]): Address {
   const entry = (view: ServerStatus): MemberStatus | undefined =>
-    view.members.find(({ id }) => id === of.node);
+    view.members.find(({ id }) => id === server.node);
   // A server that was down may not know of a new address yet. So use only views of the same term, preferring the
   // highest applied index.
-  const current = views.filter(({ node, term }) => node !== of.node && term === of.term);
+  const current = views.filter(({ node, term }) => node !== server.node && term === server.term);
   const applied = (view: ServerStatus): number =>
     view.members.find(({ id }) => id === view.node)?.appliedIndex ?? 0;
-  const [best = of] = current.sort((a, b) => applied(b) - applied(a));
-  return (entry(best) ?? entry(of))?.address ?? '';
+  const [best = server] = current.sort((a, b) => applied(b) - applied(a));
+  return (entry(best) ?? entry(server))?.address ?? '';
 }

@@ -11,7 +11,14 @@ import {
 } from '../../base/limits.ts';
 import type { Keep, LogInfo } from '../../state-machine/commands.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
-import { checkFunction, checkName, checkOffset, checkSignal, recordOf, shown } from '../options/arguments.ts';
+import {
+  checkFunction,
+  checkName,
+  checkOffset,
+  checkSignal,
+  encodeRecord,
+  formatValue,
+} from '../options/arguments.ts';
 import type {
   CreateLogOptions,
   KeepOptions,
@@ -26,7 +33,7 @@ import type { Reader } from '../request/reader.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
-import { once } from './idempotent-writes.ts';
+import { makeIdempotent } from './idempotent-writes.ts';
 import { listing } from './listing.ts';
 import { LogPages } from './log-pages.ts';
 import type { LogRecord } from './log-record.ts';
@@ -67,15 +74,15 @@ export class AppendLogs {
   ): Promise<{ readonly offset: number }> {
     const action = `Cannot append to "${log}"`;
     checkName(log, action);
-    const bytes = recordOf(data, action);
+    const bytes = encodeRecord(data, action);
     checkWriteOptions(options, CHECK_OPTIONS.append, action);
-    const answer = await performFenced(this.#sessions, { action, log }, options, (fence) => ({
+    const result = await performFenced(this.#sessions, { action, log }, options, (fence) => ({
       type: 'append',
       log,
       data: bytes,
       fence,
     }));
-    return { offset: answer.value };
+    return { offset: result.value };
   }
 
   async read(log: string, options: ReadOptions = {}): Promise<ReadResult> {
@@ -124,24 +131,24 @@ export class AppendLogs {
     checkFunction(onOutage, 'onOutage', action);
     checkName(log, action);
     const pages = await this.#pages(log, options, { stale, signal });
-    let isHeard = options.last !== undefined;
-    let isOut = false;
+    let hasResponded = options.last !== undefined;
+    let isInOutage = false;
     for (;;) {
       // With `onOutage` the iteration survives outages. But the address or the key may be wrong, so the first request
       // is not a long poll.
-      const waitMs = follow && (isHeard || onOutage === undefined) ? PARK_MS_DEFAULT : 0;
+      const waitMs = follow && (hasResponded || onOutage === undefined) ? PARK_MS_DEFAULT : 0;
       let records: LogRecord[];
       try {
         records = await pages.page({ limit: PAGE_RECORDS_MAX, stale, waitMs, signal });
       } catch (error) {
-        if (!follow || !isHeard || onOutage === undefined || !(error instanceof UnreachableError))
+        if (!follow || !hasResponded || onOutage === undefined || !(error instanceof UnreachableError))
           throw error;
-        if (!isOut) onOutage(error);
-        isOut = true;
+        if (!isInOutage) onOutage(error);
+        isInOutage = true;
         continue;
       }
-      isHeard = true;
-      isOut = false;
+      hasResponded = true;
+      isInOutage = false;
       for (const record of records) {
         signal.throwIfAborted();
         yield record;
@@ -154,17 +161,17 @@ export class AppendLogs {
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
     CHECK_OPTIONS.get(options, LIST.action);
-    return listing(this.#reader, LIST, (number) => this.#list(number, options.stale ?? false));
+    return listing(this.#reader, LIST, (listingId) => this.#list(listingId, options.stale ?? false));
   }
 
-  async #list(number: number, stale: boolean): Promise<ListedLog[]> {
+  async #list(listingId: number, stale: boolean): Promise<ListedLog[]> {
     const logs: ListedLog[] = [];
     for (let after = ''; ; ) {
       const body = { type: 'log-list', after, limit: LOGS_MAX, ...(stale ? { stale } : {}) } as const;
-      const all = { ...body, keeps: true };
+      const extended = { ...body, keeps: true };
       const page = await this.#reader.readNewestVariant(
         LIST,
-        [{ ...all, listing: number }, all, body],
+        [{ ...extended, listing: listingId }, extended, body],
         'logs',
       );
       const keeps = new Map(page.keeps?.map(({ log, keep }) => [log, keep]));
@@ -184,29 +191,33 @@ export class AppendLogs {
     CHECK_OPTIONS.createLog(options, action);
     const guard = options.guard ?? null;
     if (guard !== null) checkName(guard, `${action} guarded by "${guard}"`);
-    const keep = options.keep === undefined ? {} : { keep: keepOf(options.keep, action) };
-    const operation = once({ type: 'create-log', log, guard, ...keep }, options, action);
-    const answer = await this.#sessions.perform({ action, log }, operation);
-    if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
-    return { id: answer.value };
+    const keep = options.keep === undefined ? {} : { keep: parseRetention(options.keep, action) };
+    const operation = makeIdempotent({ type: 'create-log', log, guard, ...keep }, options, action);
+    const result = await this.#sessions.perform({ action, log }, operation);
+    if (result.code !== CODES.done) throw refusal({ action, log }, result.code, result.reason);
+    return { id: result.value };
   }
 
   async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot set the retention of log "${log}"`;
     checkName(log, action);
     CHECK_OPTIONS.once(options, action);
-    const operation = once({ type: 'keep-log', log, keep: keepOf(keep, action) }, options, action);
-    const answer = await this.#sessions.perform({ action, log }, operation);
-    if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
+    const operation = makeIdempotent(
+      { type: 'keep-log', log, keep: parseRetention(keep, action) },
+      options,
+      action,
+    );
+    const result = await this.#sessions.perform({ action, log }, operation);
+    if (result.code !== CODES.done) throw refusal({ action, log }, result.code, result.reason);
   }
 
   async delete(log: string, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot delete log "${log}"`;
     checkName(log, action);
     CHECK_OPTIONS.once(options, action);
-    const operation = once({ type: 'delete-log', log }, options, action);
-    const answer = await this.#sessions.perform({ action, log }, operation);
-    if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
+    const operation = makeIdempotent({ type: 'delete-log', log }, options, action);
+    const result = await this.#sessions.perform({ action, log }, operation);
+    if (result.code !== CODES.done) throw refusal({ action, log }, result.code, result.reason);
   }
 
   /** Deletes the records below `before`. The other records keep their offsets. */
@@ -215,23 +226,23 @@ export class AppendLogs {
     checkName(log, action);
     checkOffset(before, 'before', action);
     CHECK_OPTIONS.once(options, action);
-    const operation = once({ type: 'trim-log', log, before }, options, action);
-    const answer = await this.#sessions.perform({ action, log }, operation);
-    if (answer.code === CODES.done) return;
-    const refused = refusal({ action, log }, answer.code, answer.reason);
-    if (answer.reason !== 'bad-range') throw refused;
-    const end = await this.#end(log);
+    const operation = makeIdempotent({ type: 'trim-log', log, before }, options, action);
+    const result = await this.#sessions.perform({ action, log }, operation);
+    if (result.code === CODES.done) return;
+    const refused = refusal({ action, log }, result.code, result.reason);
+    if (result.reason !== 'bad-range') throw refused;
+    const end = await this.#endOffset(log);
     throw end === null
       ? refused
       : new RefusedError(
           `${action}: its next record will have offset ${end}; the highest allowed value is ${end}, which deletes all records`,
-          answer.code,
-          answer.reason,
+          result.code,
+          result.reason,
         );
   }
 
   /** The next offset of a log, for an error message; null if the request fails. */
-  async #end(log: string): Promise<number | null> {
+  async #endOffset(log: string): Promise<number | null> {
     try {
       const pages = new LogPages(this.#reader, log, COUNTER_MAX - 1);
       await pages.page({ limit: 1, stale: false });
@@ -242,12 +253,12 @@ export class AppendLogs {
   }
 }
 
-function keepOf(keep: KeepOptions, action: string): Keep {
+function parseRetention(keep: KeepOptions, action: string): Keep {
   CHECK_OPTIONS.keep(keep, action);
   const { bytes, ageMs } = keep;
-  for (const [what, limit] of Object.entries({ bytes, ageMs })) {
+  for (const [label, limit] of Object.entries({ bytes, ageMs })) {
     if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 1)) continue;
-    throw new UsageError(`${action}: ${what} is ${shown(limit)}, not a positive integer`, 'bad-keep');
+    throw new UsageError(`${action}: ${label} is ${formatValue(limit)}, not a positive integer`, 'bad-keep');
   }
   return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
 }

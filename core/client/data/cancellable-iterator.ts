@@ -12,32 +12,32 @@ type Iterator<T> = AsyncGenerator<T, void, undefined>;
  * closes the iterator. After a close, a pending next() ends the iteration without an error.
  */
 export function cancellableIterator<T>(
-  given: AbortSignal | undefined,
+  callerSignal: AbortSignal | undefined,
   run: (signal: AbortSignal) => Iterator<T>,
 ): Iterator<T> {
-  const over = new AbortController();
-  let isLeft = false;
-  const leave = (): void => {
-    isLeft = true;
-    over.abort();
+  const controller = new AbortController();
+  let isClosed = false;
+  const close = (): void => {
+    isClosed = true;
+    controller.abort();
   };
-  const inner = run(over.signal);
-  const unlessLeft = async (step: Promise<IteratorResult<T, void>>): Promise<IteratorResult<T, void>> => {
+  const inner = run(controller.signal);
+  const unlessClosed = async (step: Promise<IteratorResult<T, void>>): Promise<IteratorResult<T, void>> => {
     try {
       return await step;
     } catch (error) {
-      if (isLeft) return { done: true, value: undefined };
+      if (isClosed) return { done: true, value: undefined };
       throw error;
     }
   };
   // Listen to the caller's signal only during next(), so that an abandoned iterator leaks no listener.
   const next = async (): Promise<IteratorResult<T, void>> => {
-    if (!(given instanceof AbortSignal)) return unlessLeft(inner.next());
-    const stop = (): void => over.abort(given.reason);
-    if (given.aborted) stop();
-    const stopListening = whenAborted(given, stop);
+    if (!(callerSignal instanceof AbortSignal)) return unlessClosed(inner.next());
+    const stop = (): void => controller.abort(callerSignal.reason);
+    if (callerSignal.aborted) stop();
+    const stopListening = whenAborted(callerSignal, stop);
     try {
-      return await unlessLeft(inner.next());
+      return await unlessClosed(inner.next());
     } finally {
       stopListening();
     }
@@ -45,12 +45,12 @@ export function cancellableIterator<T>(
   return {
     next,
     return(value) {
-      leave();
-      return unlessLeft(inner.return(value));
+      close();
+      return unlessClosed(inner.return(value));
     },
     // A stream that wraps this iterator may close it with throw() when its consumer disconnects.
     throw(error) {
-      leave();
+      close();
       return inner.throw(error);
     },
     [Symbol.asyncIterator]() {

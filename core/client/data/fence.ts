@@ -10,9 +10,9 @@ import { HeldLock } from '../lock/lock.ts';
 import { checkName, checkOffset } from '../options/arguments.ts';
 import type { FenceOptions, WriteOptions } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
-import { type About, refusal } from '../request/outcome.ts';
+import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
-import { once } from './idempotent-writes.ts';
+import { makeIdempotent } from './idempotent-writes.ts';
 
 /** Every write calls this before `performFenced`. */
 export function checkWriteOptions(options: WriteOptions, check: OptionsCheck, action: string): void {
@@ -32,10 +32,10 @@ export function checkWriteOptions(options: WriteOptions, check: OptionsCheck, ac
  */
 export async function performFenced(
   sessions: Sessions,
-  { action, ...object }: About,
+  { action, ...object }: RequestContext,
   options: WriteOptions,
-  under: (fence: Fence | null) => WriteOperation,
-  failed: (answer: Answer) => string | null = () => null,
+  build: (fence: Fence | null) => WriteOperation,
+  describeFailure: (result: Answer) => string | null = () => null,
 ): Promise<Answer> {
   const { lock: handle = null } = options;
   if (handle !== null && !(handle instanceof HeldLock)) {
@@ -55,16 +55,16 @@ export async function performFenced(
     checkOffset(fence.token, 'the token', action);
   }
   handle?.assertHeld(action);
-  const about: About = { action, ...object, ...(fence ?? {}) };
+  const about: RequestContext = { action, ...object, ...(fence ?? {}) };
   // Check again just before sending, because the operation may have been queued.
   const onStart = (): void => handle?.assertHeld(action, true);
-  const operation = once(under(fence), options, action);
+  const operation = makeIdempotent(build(fence), options, action);
   const performing = sessions.perform(about, operation, { onStart });
-  const answer = await (handle === null ? performing : handle.track(performing));
-  if (answer.code === CODES.done) return answer;
-  const failure = { ...about, currentToken: answer.value, action: failed(answer) ?? action };
-  const refused = refusal(failure, answer.code, answer.reason);
-  if (handle !== null && answer.reason === 'token-not-current') {
+  const result = await (handle === null ? performing : handle.track(performing));
+  if (result.code === CODES.done) return result;
+  const failure = { ...about, currentToken: result.value, action: describeFailure(result) ?? action };
+  const refused = refusal(failure, result.code, result.reason);
+  if (handle !== null && result.reason === 'token-not-current') {
     const message = `lock "${handle.name}" (token ${handle.token}) is lost: a write under it was refused`;
     handle.lose(message, { isThrown: true });
     refused.isLockLost = true;

@@ -7,7 +7,7 @@ import { CLIENT_ID_SALT_DIGITS } from '../../base/limits.ts';
 import type { Entropy } from '../../base/ports.ts';
 import type { Operation, WriteOperation } from '../../state-machine/commands.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
-import { checkIdempotencyKey, shown } from '../options/arguments.ts';
+import { checkIdempotencyKey, formatValue } from '../options/arguments.ts';
 import type { OnceOptions, SenderOptions } from '../options/types.ts';
 import { refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
@@ -19,10 +19,10 @@ const SALTS = 10 ** CLIENT_ID_SALT_DIGITS;
  *
  * @throws UsageError if these options are malformed
  */
-export function once(operation: WriteOperation, options: OnceOptions, action: string): Operation {
+export function makeIdempotent(operation: WriteOperation, options: OnceOptions, action: string): Operation {
   const { idempotencyKey: key, clientId, sequence } = options;
   if (key === undefined && clientId === undefined && sequence === undefined) return operation;
-  const sender = senderOf(options, action);
+  const sender = hashSender(options, action);
   if (clientId === undefined && sequence === undefined && key !== undefined) {
     checkIdempotencyKey(key, action);
     return { type: 'once', key, digest: sender === 0 ? '' : sender.toString(16).padStart(8, '0'), operation };
@@ -30,14 +30,14 @@ export function once(operation: WriteOperation, options: OnceOptions, action: st
   if (key !== undefined)
     throw new UsageError(`${action}: pass an idempotencyKey or a clientId with a sequence, not both`);
   if (typeof clientId !== 'string' || !/^[1-9]\d{0,21}$/.test(clientId))
-    throw new UsageError(`${action}: clientId is ${shown(clientId)}, not an id from newClientId`);
+    throw new UsageError(`${action}: clientId is ${formatValue(clientId)}, not an id from newClientId`);
   if (sequence === undefined || !Number.isSafeInteger(sequence) || sequence < 1)
-    throw new UsageError(`${action}: sequence is ${shown(sequence)}, not an integer from 1`);
+    throw new UsageError(`${action}: sequence is ${formatValue(sequence)}, not an integer from 1`);
   const number = Number(clientId.slice(0, -CLIENT_ID_SALT_DIGITS));
   const salted = sender * SALTS + Number(clientId.slice(-CLIENT_ID_SALT_DIGITS));
   // The cluster issues no id 0.
-  const named = { clientId: Number.isSafeInteger(number) ? number : 0, sequence, sender: salted };
-  return { type: 'once', key: named, digest: '', operation };
+  const writeId = { clientId: Number.isSafeInteger(number) ? number : 0, sequence, sender: salted };
+  return { type: 'once', key: writeId, digest: '', operation };
 }
 
 export async function newClientId(
@@ -50,7 +50,7 @@ export async function newClientId(
   const salt = Math.floor(entropy.fraction() * SALTS);
   const operation = {
     type: 'new-client-id',
-    sender: senderOf(options, about.action) * SALTS + salt,
+    sender: hashSender(options, about.action) * SALTS + salt,
   } as const;
   const { code, reason, value } = await sessions.perform(about, operation).catch((error: unknown) => {
     const isOlderLeader = error instanceof RefusedError && error.reason === 'malformed';
@@ -61,9 +61,10 @@ export async function newClientId(
 }
 
 /** The wire encoding of a sender; 0 for this client itself. */
-function senderOf({ sender }: SenderOptions, action: string): number {
+function hashSender({ sender }: SenderOptions, action: string): number {
   if (sender === undefined) return 0;
-  if (typeof sender !== 'string') throw new UsageError(`${action}: sender is ${shown(sender)}, not a string`);
+  if (typeof sender !== 'string')
+    throw new UsageError(`${action}: sender is ${formatValue(sender)}, not a string`);
   return crc32c(new TextEncoder().encode(sender)) || 1;
 }
 

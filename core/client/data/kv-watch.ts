@@ -12,7 +12,7 @@ import { UnreachableError } from '../../base/errors.ts';
 import { KV_CHANGES_KEPT, PARK_MS_DEFAULT } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { WatchOptions } from '../options/types.ts';
-import type { About } from '../request/outcome.ts';
+import type { RequestContext } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
 
@@ -25,12 +25,12 @@ const RECENT_CHANGES = (KV_CHANGES_KEPT / 4) * 3;
 export class KeyWatch {
   readonly #reader: Reader;
   readonly #prefix: string;
-  readonly #about: About;
+  readonly #about: RequestContext;
   readonly #signal: AbortSignal;
   /** For each key that the caller knows, the revision of its value. */
   readonly #known = new Map<string, number>();
   /** True if `#known` contains every key that the caller has. The deletion of any other key is then not reported. */
-  #isWhole: boolean;
+  #isComplete: boolean;
   /** The caller has all changes up to this revision; -1 if its revisions belong to another cluster. */
   #since: number;
 
@@ -41,7 +41,7 @@ export class KeyWatch {
     this.#signal = options.signal;
     this.#since = options.since ?? 0;
     for (const key of options.keys ?? []) this.#known.set(key, this.#since);
-    this.#isWhole = options.since === undefined ? options.initial === true : options.keys !== undefined;
+    this.#isComplete = options.since === undefined ? options.initial === true : options.keys !== undefined;
   }
 
   async *changes(options: WatchOptions): AsyncGenerator<KvChange, void, undefined> {
@@ -52,15 +52,15 @@ export class KeyWatch {
       const first = await this.#list();
       for (const { key, revision } of first.entries) this.#known.set(key, revision);
       this.#since = first.revision;
-      if (initial) yield* this.#whileWanted([...first.entries].sort((a, b) => a.revision - b.revision));
+      if (initial) yield* this.#untilAborted([...first.entries].sort((a, b) => a.revision - b.revision));
     }
     // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.
     let waitMs = options.since === undefined ? PARK_MS_DEFAULT : 0;
-    let isOut = false;
+    let isInOutage = false;
     for (let isTrimmed = false; ; ) {
       if (clusters !== this.#reader.clusters) {
         clusters = this.#reader.clusters;
-        this.#forget();
+        this.#resetRevisions();
         isTrimmed = true;
       }
       try {
@@ -71,29 +71,29 @@ export class KeyWatch {
           }
           const changes = await this.#differences();
           isTrimmed = false;
-          isOut = false;
-          this.#isWhole = true;
+          isInOutage = false;
+          this.#isComplete = true;
           isListed = true;
-          yield* this.#whileWanted(changes);
+          yield* this.#untilAborted(changes);
           // The caller may have been slow, and a different cluster may respond by now. Check that first.
           continue;
         }
-        const answer = await this.#changesSince(this.#since, waitMs);
+        const response = await this.#changesSince(this.#since, waitMs);
         waitMs = PARK_MS_DEFAULT;
-        isOut = false;
-        if (answer.revision < this.#since) {
+        isInOutage = false;
+        if (response.revision < this.#since) {
           // Revisions only grow within a cluster, so the caller's belong to another one.
-          this.#forget();
+          this.#resetRevisions();
           isTrimmed = true;
           continue;
         }
-        yield* this.#whileWanted(answer.changes.filter((change) => this.#isNews(change)));
-        this.#since = answer.revision;
+        yield* this.#untilAborted(response.changes.filter((change) => this.#recordChange(change)));
+        this.#since = response.revision;
       } catch (error) {
         if (isHistoryTrimmed(error)) isTrimmed = true;
         else if (error instanceof UnreachableError && onOutage !== undefined) {
-          if (!isOut) onOutage(error);
-          isOut = true;
+          if (!isInOutage) onOutage(error);
+          isInOutage = true;
         } else throw error;
       }
     }
@@ -101,7 +101,7 @@ export class KeyWatch {
 
   #changesSince(since: number, waitMs: number): Promise<{ changes: readonly KvChange[]; revision: number }> {
     const body = { type: 'kv-changes', prefix: this.#prefix, since, waitMs } as const;
-    return this.#reader.ask(this.#about, body, 'kv-changes', this.#signal);
+    return this.#reader.read(this.#about, body, 'kv-changes', this.#signal);
   }
 
   #list(): Promise<KvSnapshot> {
@@ -109,7 +109,7 @@ export class KeyWatch {
   }
 
   /** Yields the changes one by one, until the caller aborts the signal. */
-  *#whileWanted(changes: readonly KvChange[]): Generator<KvChange, void> {
+  *#untilAborted(changes: readonly KvChange[]): Generator<KvChange, void> {
     for (const change of changes) {
       this.#signal.throwIfAborted();
       yield change;
@@ -117,14 +117,14 @@ export class KeyWatch {
   }
 
   /** A different cluster has its own revisions, so the recorded ones are meaningless. */
-  #forget(): void {
+  #resetRevisions(): void {
     for (const key of this.#known.keys()) this.#known.set(key, -1);
     this.#since = -1;
   }
 
   /** Remembers a change. Returns false for the deletion of a key that the caller does not know. */
-  #isNews({ key, value, revision }: KvChange): boolean {
-    if (value === null) return this.#known.delete(key) || !this.#isWhole;
+  #recordChange({ key, value, revision }: KvChange): boolean {
+    if (value === null) return this.#known.delete(key) || !this.#isComplete;
     this.#known.set(key, revision);
     return true;
   }
@@ -140,11 +140,11 @@ export class KeyWatch {
     const deletions = await this.#recentDeletions(list.revision);
     const before = this.#since;
     const changes: KvChange[] = [];
-    const there = new Set(list.entries.map(({ key }) => key));
-    const gone = this.#isWhole ? this.#known.keys() : [...this.#known.keys(), ...deletions.keys()];
-    for (const key of new Set(gone)) {
+    const present = new Set(list.entries.map(({ key }) => key));
+    const candidates = this.#isComplete ? this.#known.keys() : [...this.#known.keys(), ...deletions.keys()];
+    for (const key of new Set(candidates)) {
       const revision = deletions.get(key) ?? Math.max(0, before);
-      if (there.has(key)) continue;
+      if (present.has(key)) continue;
       if (this.#known.delete(key) || revision > before) changes.push({ key, value: null, revision });
     }
     for (const entry of list.entries) {

@@ -19,7 +19,7 @@ import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { KeyWatch } from './kv-watch.ts';
 import { type KvSnapshot, readSnapshot } from './listing.ts';
-import { checked, type KeyChange, keySteps, performBatch } from './transaction.ts';
+import { type KeyChange, keySteps, performTransaction, validateChange } from './transaction.ts';
 
 function checkPrefix(prefix: string, action: string): void {
   if (prefix !== '') checkKey(prefix, action);
@@ -41,7 +41,7 @@ export class KeyValues {
     checkKey(key, action);
     CHECK_OPTIONS.get(options, action);
     const body = { type: 'kv-get', key, stale: options.stale ?? false } as const;
-    return (await this.#reader.ask({ action, key }, body, 'kv-value')).entry;
+    return (await this.#reader.read({ action, key }, body, 'kv-value')).entry;
   }
 
   /**
@@ -121,11 +121,11 @@ export class KeyValues {
     options: WriteOptions & PutOptions,
     check: OptionsCheck,
   ): Promise<Answer> {
-    const about = { action, key: checked(change, action).key };
+    const about = { action, key: validateChange(change, action).key };
     checkWriteOptions(options, check, action);
-    const steps = keySteps(change, options, { under: options, action });
+    const steps = keySteps(change, options, { fenceOptions: options, action });
     if (steps.length > 1 || change.type === 'kv-add')
-      return performBatch(this.#sessions, about, steps, options);
+      return performTransaction(this.#sessions, about, steps, options);
     return performFenced(this.#sessions, about, options, (fence) =>
       fence === null ? change : { type: 'fenced', fence, operation: change },
     );

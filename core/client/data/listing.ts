@@ -14,11 +14,11 @@ import { PAGE_RECORDS_MAX } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import type { SnapshotOptions } from '../options/types.ts';
-import { type About, refusal } from '../request/outcome.ts';
+import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 
 /** The maximum number of attempts at one listing. */
-const STARTS_MAX = 8;
+const ATTEMPTS_MAX = 8;
 
 /** The entries under a prefix, as of one revision. */
 export interface KvSnapshot {
@@ -37,10 +37,10 @@ export function isHistoryTrimmed(error: unknown): boolean {
  */
 export async function listing<T>(
   reader: Reader,
-  about: About,
+  about: RequestContext,
   read: (listing: number) => Promise<T>,
 ): Promise<T> {
-  for (let start = 0; start < STARTS_MAX; start++) {
+  for (let start = 0; start < ATTEMPTS_MAX; start++) {
     const { clusters } = reader;
     try {
       const result = await read(reader.nextListing());
@@ -50,7 +50,7 @@ export async function listing<T>(
     }
   }
   throw new RefusedError(
-    `${about.action}: no consistent listing in ${STARTS_MAX} attempts, because the data changes too fast; retry later, and upgrade any server of an earlier release`,
+    `${about.action}: no consistent listing in ${ATTEMPTS_MAX} attempts, because the data changes too fast; retry later, and upgrade any server of an earlier release`,
     CODES.unavailable,
     'history-trimmed',
   );
@@ -59,13 +59,13 @@ export async function listing<T>(
 export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOptions): Promise<KvSnapshot> {
   const { stale = false, signal, onProgress } = options;
   const about = { action: `Cannot list "${prefix}"` };
-  return listing(reader, about, async (number) => {
+  return listing(reader, about, async (listingId) => {
     const entries = new Map<string, KvEntry>();
     let revision: number | null = null;
     let characters = 0;
     for (let after = '', more = true; more; ) {
       const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
-      const page = await reader.readWithExtensions(about, body, { listing: number }, 'kv-entries', signal);
+      const page = await reader.readWithExtensions(about, body, { listing: listingId }, 'kv-entries', signal);
       for (const entry of page.entries) {
         entries.set(entry.key, entry);
         characters += entry.key.length + entry.value.length;
@@ -104,12 +104,12 @@ interface Range {
  */
 export async function* changesBetween(
   reader: Reader,
-  about: About,
+  about: RequestContext,
   { prefix, since, until, signal }: Range,
 ): AsyncGenerator<KvChange, void, undefined> {
   for (let at = since; at < until; ) {
     const body = { type: 'kv-changes', prefix, since: at, waitMs: 0 } as const;
-    const { changes, revision } = await reader.ask(about, body, 'kv-changes', signal);
+    const { changes, revision } = await reader.read(about, body, 'kv-changes', signal);
     // Revisions only increase within a cluster, so a different cluster has responded.
     if (revision <= at) throw refusal(about, CODES.trimmed, 'history-trimmed');
     yield* changes.filter((change) => change.revision <= until);

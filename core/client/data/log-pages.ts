@@ -36,7 +36,7 @@ export class LogPages {
   #isFromStart: boolean;
   /** The offset at which this reader began. */
   #first: number;
-  #isHeard = false;
+  #hasResponded = false;
   #clusters: number;
 
   constructor(reader: Reader, log: string, from: From | undefined) {
@@ -91,17 +91,17 @@ export class LogPages {
       const about = { action: `Cannot read "${log}" from ${from}`, log };
       const body = { type: 'read-log', log, from, limit, waitMs, stale } as const;
       try {
-        const more = { identity: this.#identity };
-        const answer = await this.#reader.readWithExtensions(about, body, more, 'records', signal);
-        this.#look(answer.count, answer.identity);
-        const records = answer.records
+        const extensions = { identity: this.#identity };
+        const response = await this.#reader.readWithExtensions(about, body, extensions, 'records', signal);
+        this.#checkIdentity(response.count, response.identity);
+        const records = response.records
           .slice(0, limit)
           .map((data, index) => new LogRecord(log, from + index, data, this.#identity));
         this.#next += records.length;
         return records;
       } catch (error) {
         if (!(error instanceof RefusedError)) throw error;
-        if (error.reason === 'no-such-log' && this.#identity !== '') throw this.#replaced();
+        if (error.reason === 'no-such-log' && this.#identity !== '') throw this.#replacedError();
         if (error.reason !== 'trimmed-away' || !this.#isFromStart) throw error;
         const start = await this.#start(stale, signal);
         // With `stale`, the listing reflects what the server has applied, but its files may already be trimmed further.
@@ -116,20 +116,20 @@ export class LogPages {
    * Checks that the response comes from the same incarnation of the log. An older server reports no identity; the
    * client then detects only a shorter log or a different cluster.
    */
-  #look(count: number, identity: string | undefined): void {
+  #checkIdentity(count: number, identity: string | undefined): void {
     const { clusters } = this.#reader;
     // A reader that began beyond the end waits until the log is that long.
     const isShorter = this.#next > this.#first && count < this.#next;
-    const isElsewhere = this.#isHeard && clusters !== this.#clusters;
-    if (identity === undefined && (isShorter || isElsewhere)) throw this.#replaced();
+    const isOtherCluster = this.#hasResponded && clusters !== this.#clusters;
+    if (identity === undefined && (isShorter || isOtherCluster)) throw this.#replacedError();
     this.#identity = identity ?? this.#identity;
     this.#clusters = clusters;
     this.#count = count;
-    this.#isHeard = true;
+    this.#hasResponded = true;
     this.#isFromStart = false;
   }
 
-  #replaced(): RefusedError {
+  #replacedError(): RefusedError {
     return new RefusedError(
       `Cannot read "${this.#log}" from ${this.#next}: the log was deleted or replaced; read any new log of this name from its beginning`,
       CODES.notFound,
@@ -142,11 +142,11 @@ export class LogPages {
     const action = `Cannot read "${this.#log}"`;
     const body = {
       type: 'log-list',
-      after: justBefore(this.#log),
+      after: precedingName(this.#log),
       limit: 1,
       ...(stale ? { stale } : {}),
     } as const;
-    const { logs } = await this.#reader.ask({ action, log: this.#log }, body, 'logs', signal);
+    const { logs } = await this.#reader.read({ action, log: this.#log }, body, 'logs', signal);
     return logs.find(({ name }) => name === this.#log)?.start ?? 0;
   }
 }
@@ -155,7 +155,7 @@ export class LogPages {
 const LETTERS = '-.0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz';
 
 /** The greatest possible name that sorts before this one; '' if there is none. */
-export function justBefore(name: string): string {
+export function precedingName(name: string): string {
   const head = name.slice(0, -1);
   const last = LETTERS.indexOf(name.at(-1) as string);
   if (last === 0) return head;

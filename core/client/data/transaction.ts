@@ -12,11 +12,11 @@ import {
   checkOffset,
   checkTtl,
   checkValue,
-  recordOf,
-  shown,
+  encodeRecord,
+  formatValue,
 } from '../options/arguments.ts';
 import type { PutOptions, Write, WriteOptions } from '../options/types.ts';
-import type { About } from '../request/outcome.ts';
+import type { RequestContext } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 
@@ -31,7 +31,7 @@ const FORMS = '{ put, value }, { delete }, { cas, expect, value }, { add } or { 
 export function keySteps(
   change: KeyChange,
   { ifRevision, bound, ttlMs }: PutOptions,
-  { under, action }: { readonly under: WriteOptions; readonly action: string },
+  { fenceOptions, action }: { readonly fenceOptions: WriteOptions; readonly action: string },
 ): BatchWrite[] {
   const { key } = change;
   const steps: BatchWrite[] = [change];
@@ -41,7 +41,7 @@ export function keySteps(
   }
   if (change.type === 'kv-delete') return steps;
   if (bound === true) {
-    if ((under.lock ?? under.token) === undefined)
+    if ((fenceOptions.lock ?? fenceOptions.token) === undefined)
       throw new UsageError(
         `${action}: an ephemeral key needs the lock to which it is bound: { lock, bound: true }`,
       );
@@ -55,32 +55,35 @@ export function keySteps(
 }
 
 /** Checks a write, and returns the step that has its result. */
-function changeOf(write: Write, action: string): KeyChange | Extract<BatchWrite, { type: 'append' }> {
+function parseWrite(write: Write, action: string): KeyChange | Extract<BatchWrite, { type: 'append' }> {
   if (typeof write !== 'object' || write === null)
-    throw new UsageError(`${action}: ${shown(write)} is not one of ${FORMS}`);
+    throw new UsageError(`${action}: ${formatValue(write)} is not one of ${FORMS}`);
   const verb = VERBS.find((each) => each in write);
   if (verb === undefined) throw new UsageError(`${action}: a write must be one of ${FORMS}`);
   CHECK_WRITE.get(verb)?.(write, action);
   if ('append' in write) {
     checkName(write.append, action);
-    return { type: 'append', log: write.append, data: recordOf(write.data, action) };
+    return { type: 'append', log: write.append, data: encodeRecord(write.data, action) };
   }
-  if ('put' in write) return checked({ type: 'kv-put', key: write.put, value: write.value }, action);
-  if ('delete' in write) return checked({ type: 'kv-delete', key: write.delete }, action);
+  if ('put' in write) return validateChange({ type: 'kv-put', key: write.put, value: write.value }, action);
+  if ('delete' in write) return validateChange({ type: 'kv-delete', key: write.delete }, action);
   if ('cas' in write)
-    return checked({ type: 'kv-cas', key: write.cas, expect: write.expect, value: write.value }, action);
+    return validateChange(
+      { type: 'kv-cas', key: write.cas, expect: write.expect, value: write.value },
+      action,
+    );
   const { by = 1 } = write;
-  return checked({ type: 'kv-add', key: write.add, by }, action);
+  return validateChange({ type: 'kv-add', key: write.add, by }, action);
 }
 
 /** Checks the key and the values of a change, and returns it. */
-export function checked(change: KeyChange, action: string): KeyChange {
+export function validateChange(change: KeyChange, action: string): KeyChange {
   checkKey(change.key, action);
   if ('expect' in change && change.expect !== null) checkValue(change.expect, action);
   if ('value' in change) checkValue(change.value, action);
   if ('by' in change && !Number.isSafeInteger(change.by))
     throw new UsageError(
-      `${action}: ${shown(change.by)} is not an integer within ±${COUNTER_MAX}`,
+      `${action}: ${formatValue(change.by)} is not an integer within ±${COUNTER_MAX}`,
       'number-too-large',
     );
   return change;
@@ -95,12 +98,12 @@ const sizeOf = (write: BatchWrite): number =>
       );
 
 /** Sends a transaction whose steps are already validated. */
-export function performBatch(
+export function performTransaction(
   sessions: Sessions,
-  about: About,
+  about: RequestContext,
   steps: readonly BatchWrite[],
   options: WriteOptions,
-  failedAt?: (place: number) => string,
+  failedAt?: (position: number) => string,
 ): Promise<Answer> {
   return performFenced(
     sessions,
@@ -115,7 +118,7 @@ export function performBatch(
 }
 
 /** Applies all writes in order, or none. Resolves to the result of each. */
-export async function writeAll(
+export async function commitTransaction(
   sessions: Sessions,
   writes: readonly Write[],
   options: WriteOptions,
@@ -125,24 +128,24 @@ export async function writeAll(
   checkWriteOptions(options, CHECK_OPTIONS.write, action);
   const steps: BatchWrite[] = [];
   /** For each write, the position of the step with its result, and where its steps end. */
-  const places: { readonly result: number; readonly end: number }[] = [];
+  const positions: { readonly result: number; readonly end: number }[] = [];
   for (const [at, write] of writes.entries()) {
     const numbered = `${action}: operation ${at + 1}`;
-    const change = changeOf(write, numbered);
+    const change = parseWrite(write, numbered);
     if (change.type === 'append') steps.push(change);
-    else steps.push(...keySteps(change, write as PutOptions, { under: options, action: numbered }));
-    places.push({ result: steps.lastIndexOf(change), end: steps.length });
+    else steps.push(...keySteps(change, write as PutOptions, { fenceOptions: options, action: numbered }));
+    positions.push({ result: steps.lastIndexOf(change), end: steps.length });
   }
   if (steps.length === 0 || steps.length > BATCH_WRITES_MAX) {
-    const most = `${BATCH_WRITES_MAX}, where ifRevision, bound and ttlMs count as one more each`;
-    throw new UsageError(`${action}: there are ${steps.length} writes, not 1 to ${most}`, 'bad-size');
+    const limit = `${BATCH_WRITES_MAX}, where ifRevision, bound and ttlMs count as one more each`;
+    throw new UsageError(`${action}: there are ${steps.length} writes, not 1 to ${limit}`, 'bad-size');
   }
   if (steps.reduce((bytes, step) => bytes + sizeOf(step), 0) > RECORD_BYTES_MAX)
     throw new UsageError(`${action}: the writes total more than ${RECORD_BYTES_MAX} bytes`, 'bad-size');
-  const failedAt = (place: number): string =>
-    `${action}: operation ${places.findIndex(({ end }) => place <= end) + 1} failed`;
-  const { results = [] } = await performBatch(sessions, { action }, steps, options, failedAt);
-  return places.map(({ result }) => results[result] as number);
+  const failedAt = (position: number): string =>
+    `${action}: operation ${positions.findIndex(({ end }) => position <= end) + 1} failed`;
+  const { results = [] } = await performTransaction(sessions, { action }, steps, options, failedAt);
+  return positions.map(({ result }) => results[result] as number);
 }
 
 export type { Write };

@@ -14,9 +14,9 @@ export type Acquire = Extract<Operation, { type: 'acquire' }>;
 
 export interface Cancellation {
   /** Sends the cancellation as soon as that is safe. Call it again whenever a server acknowledges the acquire. */
-  ask(): void;
+  send(): void;
   /** Waits without a deadline for the result of the acquire; null if the session has ended. */
-  answer(): Promise<Answer | null>;
+  result(): Promise<Answer | null>;
 }
 
 export function cancellationFor(session: Session, acquire: StartedRequest, operation: Acquire): Cancellation {
@@ -32,7 +32,7 @@ class TableCancellation implements Cancellation {
   readonly #session: Session;
   readonly #acquire: StartedRequest;
   readonly #operation: Acquire;
-  #asked: StartedRequest | null = null;
+  #request: StartedRequest | null = null;
 
   constructor(session: Session, acquire: StartedRequest, operation: Acquire) {
     this.#session = session;
@@ -40,18 +40,18 @@ class TableCancellation implements Cancellation {
     this.#operation = operation;
   }
 
-  ask(): void {
-    if (this.#asked !== null || this.#session.ended) return;
+  send(): void {
+    if (this.#request !== null || this.#session.ended) return;
     const { lock, owner } = this.#operation;
     const { sequence, slot = 0 } = this.#acquire;
-    const pace = adaptivePace(this.#session.entropy);
-    const takeBack = { type: 'take-back', lock, owner, slot, sequence } as const;
-    this.#asked = this.#session.begin(takeBack, { pace, timeoutMs: Number.POSITIVE_INFINITY });
+    const backoff = adaptivePace(this.#session.entropy);
+    const cancel = { type: 'take-back', lock, owner, slot, sequence } as const;
+    this.#request = this.#session.begin(cancel, { backoff, timeoutMs: Number.POSITIVE_INFINITY });
   }
 
-  async answer(): Promise<Answer | null> {
-    this.ask();
-    const outcome = await this.#asked?.exchange.outcome;
+  async result(): Promise<Answer | null> {
+    this.send();
+    const outcome = await this.#request?.exchange.outcome;
     return outcome?.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
   }
 }
@@ -73,11 +73,11 @@ class WindowCancellation implements Cancellation {
     this.#operation = operation;
   }
 
-  get #endless(): BeginOptions {
-    return { pace: adaptivePace(this.#session.entropy), timeoutMs: Number.POSITIVE_INFINITY };
+  get #noDeadline(): BeginOptions {
+    return { backoff: adaptivePace(this.#session.entropy), timeoutMs: Number.POSITIVE_INFINITY };
   }
 
-  ask(): void {
+  send(): void {
     if (this.#acquire.exchange.acknowledged) this.#cancel();
   }
 
@@ -87,7 +87,7 @@ class WindowCancellation implements Cancellation {
     if (this.#isCancelled || !this.#session.hasCapacity('ending')) return;
     this.#isCancelled = true;
     const { lock, owner } = this.#operation;
-    const { exchange } = this.#session.begin({ type: 'cancel', lock, owner }, this.#endless);
+    const { exchange } = this.#session.begin({ type: 'cancel', lock, owner }, this.#noDeadline);
     void exchange.outcome.then((outcome) => {
       if (outcome.type !== 'response' || outcome.body.type !== 'answer') return;
       const { code, value } = outcome.body.answer;
@@ -97,9 +97,9 @@ class WindowCancellation implements Cancellation {
     });
   }
 
-  async answer(): Promise<Answer | null> {
-    const options = { ...this.#endless, onAck: () => this.#cancel() };
-    const outcome = await this.#session.again(this.#acquire, this.#operation, options).outcome;
+  async result(): Promise<Answer | null> {
+    const options = { ...this.#noDeadline, onAck: () => this.#cancel() };
+    const outcome = await this.#session.resend(this.#acquire, this.#operation, options).outcome;
     return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
   }
 }

@@ -19,13 +19,20 @@ import {
 import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
-import { checkName, checkOffset, checkSignal, checkTtl, checkWait, slotsOf } from '../options/arguments.ts';
+import {
+  checkName,
+  checkOffset,
+  checkSignal,
+  checkTtl,
+  checkWait,
+  parseSlots,
+} from '../options/arguments.ts';
 import type { LeaseOptions, RenewOptions } from '../options/types.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
-import { type About, failure, refusal } from '../request/outcome.ts';
+import { failure, type RequestContext, refusal } from '../request/outcome.ts';
 import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
 
 /** The state of a named lease. */
@@ -53,9 +60,13 @@ type Acquire = Extract<Operation, { type: 'acquire' }>;
 
 const LEASE_PATTERN = /^[0-9a-f]{32}$/;
 const WAIT_DEFAULT_MS = 10_000;
-const MOMENT_MS = 250;
+const UNCHECKED_RELEASE_MS_MAX = 250;
 /** Refusals that reveal the lease's state. Any other failure after the acquire is indefinite. */
-const ABOUT_THE_LEASE: readonly Reason[] = ['lease-ended', 'lease-of-another-lock', 'lease-of-another-mode'];
+const LEASE_STATE_REASONS: readonly Reason[] = [
+  'lease-ended',
+  'lease-of-another-lock',
+  'lease-of-another-mode',
+];
 const ACQUIRE = { slot: 0, sequence: 1 } as const;
 const CLOSE = { type: 'close-session' } as const;
 const END = { slot: 1, sequence: 2 } as const;
@@ -80,12 +91,12 @@ export class Leases {
    * reason lease-of-another-mode if it uses a different `shared` or `slots`
    */
   async acquire(lock: string, options: LeaseOptions = {}): Promise<Lease> {
-    const about: About = { action: `Cannot acquire lock "${lock}" with a lease`, lock };
+    const about: RequestContext = { action: `Cannot acquire lock "${lock}" with a lease`, lock };
     const { action } = about;
     checkName(lock, action);
     CHECK_OPTIONS.lease(options, action);
     const { ttlMs = TTL_DEFAULT_MS, waitMs = WAIT_DEFAULT_MS, shared = false, signal } = options;
-    const slots = slotsOf(options, action);
+    const slots = parseSlots(options, action);
     checkTtl(ttlMs, action);
     checkWait(waitMs, action);
     checkSignal(signal, action);
@@ -93,28 +104,32 @@ export class Leases {
     signal?.throwIfAborted();
     const { lease = hex(this.#channel.entropy.bytes(16)) } = options;
     checkLease(lease, action);
-    const until = this.#channel.clock.now() + waitMs;
-    const known = options.lease === undefined ? null : await this.#find(lease, about, options.once === true);
-    if (known !== null && known.lock !== lock)
-      throw refusal({ ...about, lock: known.lock }, CODES.badRequest, 'lease-of-another-lock');
-    const session = known?.session ?? (await this.#open(lease, about));
-    this.#announcer.leases(session, options.holder);
+    const deadline = this.#channel.clock.now() + waitMs;
+    const existing =
+      options.lease === undefined ? null : await this.#find(lease, about, options.once === true);
+    if (existing !== null && existing.lock !== lock)
+      throw refusal({ ...about, lock: existing.lock }, CODES.badRequest, 'lease-of-another-lock');
+    const session = existing?.session ?? (await this.#open(lease, about));
+    this.#announcer.onLease(session, options.holder);
     const resendMs = Math.ceil(Math.min(ttlMs, SESSION_TIMEOUT_MS) / WAITER_SILENT_INTERVALS);
     const mode = shared ? 'shared' : 'exclusive';
     const operation = {
       ...({ type: 'acquire', lock, owner: 1, mode, ttlMs, resendMs, wait: true } as const),
       ...slots,
     };
-    let isAsked = false;
+    let isRequested = false;
     try {
-      await this.#wait(session, operation, { about, until, signal });
-      isAsked = true;
-      return this.#leaseOf(lease, matching(await this.#ask(lease, about, 'join'), operation, about));
+      await this.#wait(session, operation, { about, deadline, signal });
+      isRequested = true;
+      return this.#toLease(
+        lease,
+        checkMatches(await this.#requestState(lease, about, 'join'), operation, about),
+      );
     } catch (error) {
       // The lock may be granted now or later. If the caller does not know the lease's id, nobody else can end it.
       if (options.lease === undefined && !this.#channel.closed) this.#begin(session, CLOSE, END);
-      const isSettled = error instanceof RefusedError && ABOUT_THE_LEASE.includes(error.reason);
-      throw isAsked && !isSettled ? afterDoubt(error) : error;
+      const isSettled = error instanceof RefusedError && LEASE_STATE_REASONS.includes(error.reason);
+      throw isRequested && !isSettled ? afterDoubt(error) : error;
     }
   }
 
@@ -130,11 +145,11 @@ export class Leases {
     CHECK_OPTIONS.renew(options, action);
     checkClientName(options.holder, 'holder', action);
     if (options.token !== undefined) checkOffset(options.token, 'the token', action);
-    const leased = await this.#ask(lease, { action });
+    const leased = await this.#requestState(lease, { action });
     if (options.token !== undefined && (leased.token !== options.token || leased.token === 0))
       throw refusal({ action }, CODES.notHolder, 'lease-ended');
-    if (options.holder !== undefined) this.#announcer.leases(leased.session, options.holder);
-    return this.#leaseOf(lease, leased);
+    if (options.holder !== undefined) this.#announcer.onLease(leased.session, options.holder);
+    return this.#toLease(lease, leased);
   }
 
   /**
@@ -145,7 +160,7 @@ export class Leases {
   async release(lease: string): Promise<void> {
     const about = { action: 'Cannot release the lease' };
     checkLease(lease, about.action);
-    const { session } = await this.#ask(lease, about);
+    const { session } = await this.#requestState(lease, about);
     const outcome = await this.#begin(session, CLOSE, END).outcome;
     if (outcome.type === 'response') return;
     // The session was alive a moment ago, so either this request ended it or it has just expired.
@@ -174,7 +189,7 @@ export class Leases {
       if (outcome.type !== 'refused' || outcome.reason !== 'malformed') throw this.#failure(about, outcome);
       // A leader of an older release cannot check. Release only if `withinMs` is so short that a renewal is unlikely;
       // otherwise let the TTL expire.
-      if (withinMs > MOMENT_MS) return false;
+      if (withinMs > UNCHECKED_RELEASE_MS_MAX) return false;
       await this.release(lease);
     } catch (error) {
       if (!(error instanceof RefusedError && error.reason === 'lease-ended')) throw error;
@@ -182,29 +197,29 @@ export class Leases {
     return true;
   }
 
-  #leaseOf(lease: string, { lock, token, ttlMs, sentAt }: Leased): Lease {
-    const leftMs = sentAt + ttlMs * (1 - CLOCK_DRIFT_MAX) - this.#channel.clock.now();
+  #toLease(lease: string, { lock, token, ttlMs, sentAt }: Leased): Lease {
+    const remainingMs = sentAt + ttlMs * (1 - CLOCK_DRIFT_MAX) - this.#channel.clock.now();
     const isHeld = token > 0;
     return {
       lease,
       lock,
       token: isHeld ? token : null,
       ttlMs,
-      remainingMs: isHeld ? Math.max(0, leftMs) : 0,
+      remainingMs: isHeld ? Math.max(0, remainingMs) : 0,
     };
   }
 
   #start(body: RequestBody, answeredBelow = (): number => 1): Exchange {
-    const pace = adaptivePace(this.#channel.entropy);
-    return this.#channel.start({ body, answeredBelow, pace, timeoutMs: this.#timeoutMs });
+    const backoff = adaptivePace(this.#channel.entropy);
+    return this.#channel.start({ body, answeredBelow, pace: backoff, timeoutMs: this.#timeoutMs });
   }
 
   /** Requests the state of a lease, which renews it. */
-  async #ask(lease: string, about: About, action?: 'join' | 'join-once'): Promise<Leased> {
+  async #requestState(lease: string, about: RequestContext, action?: 'join' | 'join-once'): Promise<Leased> {
     const exchange = this.#start({ type: 'lease', lease, ...(action === undefined ? {} : { action }) });
     const outcome = await exchange.outcome;
     const isOlderLeader = outcome.type === 'refused' && outcome.reason === 'malformed';
-    if (isOlderLeader && action !== undefined) return this.#ask(lease, about);
+    if (isOlderLeader && action !== undefined) return this.#requestState(lease, about);
     if (outcome.type !== 'response' || outcome.body.type !== 'leased') throw this.#failure(about, outcome);
     // If the attempt's send time was evicted, assume that no time is left on the lease.
     const sentAt = exchange.sentAt(outcome.body.confirmedAttempt) ?? Number.NEGATIVE_INFINITY;
@@ -212,9 +227,9 @@ export class Leases {
   }
 
   /** The lease if it holds or awaits a lock, or null. */
-  async #find(lease: string, about: About, once: boolean): Promise<Leased | null> {
+  async #find(lease: string, about: RequestContext, once: boolean): Promise<Leased | null> {
     try {
-      return await this.#ask(lease, about, once ? 'join-once' : 'join');
+      return await this.#requestState(lease, about, once ? 'join-once' : 'join');
     } catch (error) {
       const reason = error instanceof RefusedError ? error.reason : null;
       if (reason === 'lease-ended') return null;
@@ -223,7 +238,7 @@ export class Leases {
     }
   }
 
-  async #open(lease: string, about: About): Promise<number> {
+  async #open(lease: string, about: RequestContext): Promise<number> {
     const outcome = await this.#start({ type: 'open-session', nonce: lease, profile: 'lease' }, () => 0)
       .outcome;
     if (outcome.type !== 'response' || outcome.body.type !== 'opened') throw this.#failure(about, outcome);
@@ -234,9 +249,13 @@ export class Leases {
   async #wait(
     session: number,
     operation: Acquire,
-    options: { readonly about: About; readonly until: number; readonly signal: AbortSignal | undefined },
+    options: {
+      readonly about: RequestContext;
+      readonly deadline: number;
+      readonly signal: AbortSignal | undefined;
+    },
   ): Promise<void> {
-    const { about, until, signal } = options;
+    const { about, deadline, signal } = options;
     const { clock } = this.#channel;
     let isQueued = false;
     const stop = (): void => {
@@ -244,9 +263,9 @@ export class Leases {
     };
     const exchange = this.#begin(session, operation, ACQUIRE, () => {
       isQueued = true;
-      if (clock.now() >= until || signal?.aborted === true) exchange.withdraw();
+      if (clock.now() >= deadline || signal?.aborted === true) exchange.withdraw();
     });
-    const timer = clock.after(Math.max(0, until - clock.now()), stop);
+    const timer = clock.after(Math.max(0, deadline - clock.now()), stop);
     signal?.addEventListener('abort', stop, { once: true });
     const outcome = await exchange.outcome;
     timer.cancel();
@@ -281,7 +300,7 @@ export class Leases {
     });
   }
 
-  #failure(about: About, outcome: Outcome): Error {
+  #failure(about: RequestContext, outcome: Outcome): Error {
     if (outcome.type === 'response') return new Error(`unreachable: ${outcome.body.type}`);
     if (outcome.type === 'withdrawn') return new UsageError(`${about.action}: the client was closed`);
     return failure(about, outcome, this.#timeoutMs);
@@ -289,10 +308,10 @@ export class Leases {
 }
 
 /** Another client may have reused the id for a different acquire. Servers of older releases do not report the mode. */
-function matching(leased: Leased, asked: Acquire, about: About): Leased {
-  const { lock, sharing = asked } = leased;
-  if (lock !== asked.lock) throw refusal({ ...about, lock }, CODES.badRequest, 'lease-of-another-lock');
-  if (sharing.mode !== asked.mode || sharing.slots !== asked.slots)
+function checkMatches(leased: Leased, requested: Acquire, about: RequestContext): Leased {
+  const { lock, sharing = requested } = leased;
+  if (lock !== requested.lock) throw refusal({ ...about, lock }, CODES.badRequest, 'lease-of-another-lock');
+  if (sharing.mode !== requested.mode || sharing.slots !== requested.slots)
     throw refusal(about, CODES.badRequest, 'lease-of-another-mode');
   return leased;
 }

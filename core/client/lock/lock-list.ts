@@ -19,10 +19,10 @@ const LIST = { action: 'Cannot list the locks' };
 /** Lists up to `limit` locks, sorted by name. */
 export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY): Promise<LockInfo[]> {
   if (limit !== Number.POSITIVE_INFINITY) checkOffset(limit, 'limit', LIST.action);
-  return listing(reader, LIST, async (number) => {
+  return listing(reader, LIST, async (listingId) => {
     const locks: LockInfo[] = [];
     for (let after = ''; ; ) {
-      const page = await ask(reader, number, after, Math.min(limit - locks.length, HOLDERS_MAX));
+      const page = await readPage(reader, listingId, after, Math.min(limit - locks.length, HOLDERS_MAX));
       locks.push(...page.locks);
       const last = page.locks.at(-1);
       if (!page.more || last === undefined || locks.length >= limit) return locks;
@@ -31,29 +31,29 @@ export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY
   });
 }
 
-async function ask(reader: Reader, number: number, after: string, limit: number): Promise<Page> {
+async function readPage(reader: Reader, listingId: number, after: string, limit: number): Promise<Page> {
   const body = { type: 'lock-list', after, limit } as const;
-  const all = { ...body, addresses: true, slots: true, names: true } as const;
-  const answer = await reader.readNewestVariant(
+  const extended = { ...body, addresses: true, slots: true, names: true } as const;
+  const response = await reader.readNewestVariant(
     LIST,
-    [{ ...all, listing: number }, all, { ...body, addresses: true }, body],
+    [{ ...extended, listing: listingId }, extended, { ...body, addresses: true }, body],
     'locks',
   );
-  const { addresses = [], slots = [], names = [], locks, more } = answer;
-  const addressOf = new Map(addresses.map(({ session, address }) => [session, address]));
-  const slotsOf = new Map(slots.map((holder) => [holder.token, holder.slots]));
-  const nameOf = new Map(names.map(({ session, owner, name }) => [`${session} ${owner}`, name]));
-  const withClient = <T extends { readonly session: number; readonly owner: number }>(one: T): T => {
-    const address = addressOf.get(one.session);
-    const client = nameOf.get(`${one.session} ${one.owner}`);
+  const { addresses = [], slots = [], names = [], locks, more } = response;
+  const addressBySession = new Map(addresses.map(({ session, address }) => [session, address]));
+  const slotsByToken = new Map(slots.map((holder) => [holder.token, holder.slots]));
+  const nameByOwner = new Map(names.map(({ session, owner, name }) => [`${session} ${owner}`, name]));
+  const withClient = <T extends { readonly session: number; readonly owner: number }>(party: T): T => {
+    const address = addressBySession.get(party.session);
+    const client = nameByOwner.get(`${party.session} ${party.owner}`);
     return {
-      ...one,
+      ...party,
       ...(address === undefined ? {} : { address }),
       ...(client === undefined ? {} : { client }),
     };
   };
   const withSlots = (grant: LockInfo['grants'][number]): LockInfo['grants'][number] => {
-    const allowed = slotsOf.get(grant.token);
+    const allowed = slotsByToken.get(grant.token);
     return allowed === undefined ? grant : { ...grant, slots: allowed };
   };
   return {
@@ -76,9 +76,9 @@ export async function listIncidents(
   checkOffset(since, 'since', action);
   const { entropy, tracker } = channel;
   const body = { type: 'lock-incidents', since } as const;
-  const pace = adaptivePace(entropy);
-  const { outcome: ends } = channel.start({ body, pinned: tracker.first, pace, timeoutMs });
-  const outcome = await ends;
+  const backoff = adaptivePace(entropy);
+  const { outcome: pending } = channel.start({ body, pinned: tracker.first, pace: backoff, timeoutMs });
+  const outcome = await pending;
   if (outcome.type !== 'response') throw readFailure({ action }, outcome, timeoutMs);
   return outcome.body.type === 'lock-incidents' ? outcome.body.incidents : [];
 }

@@ -28,13 +28,13 @@ import {
 import { CLOCK_DRIFT_MAX, NO_LEADER_PAUSE_MS, RENEW_FRACTION } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Answer, LockMode } from '../../state-machine/commands.ts';
-import { runCallback, telling } from '../callbacks.ts';
+import { observedAbortController, runCallback } from '../callbacks.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
 import { checkFunction, checkMode } from '../options/arguments.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange } from '../request/exchange.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
-import { type About, refusal } from '../request/outcome.ts';
+import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Session } from '../session/session.ts';
 import { type PerformOptions, RELEASE_DEFERRED, type Sessions } from '../session/sessions.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
@@ -70,21 +70,21 @@ export class HeldLock implements LockHandle {
   /** Created with the first listener. */
   #listeners: Set<(deadline: number) => void> | null = null;
   /** Pending writes under this lock and pending non-final releases. Created on first use. */
-  #appends: Set<Promise<unknown>> | null = null;
+  #pendingWrites: Set<Promise<unknown>> | null = null;
   #state: State = 'confirming';
   #depth = 1;
   /** When the client sent the last confirmed attempt; null if none is confirmed yet. */
   #confirmedAt: number | null = null;
   #renewing: Exchange | null = null;
   #renewTimer: Timer | null = null;
-  #deathTimer: Timer | null = null;
+  #deadlineTimer: Timer | null = null;
   #loss: LockLostError | null = null;
   /** True if a failed call has reported the loss to the caller, so that disposal need not throw it again. */
-  #lossTold = false;
-  #leaving: Promise<void> | null = null;
+  #isLossReported = false;
+  #pendingRelease: Promise<void> | null = null;
   /** True if the last release was sent, but is not known to be on the servers' disks. */
   #mayBeUnwritten = false;
-  #isLeft = false;
+  #isOwnerRemoved = false;
   #isReentered = false;
   /** The value of `clock.sleptMs` when the lock was granted. */
   readonly #sleptMs: number;
@@ -100,7 +100,7 @@ export class HeldLock implements LockHandle {
   }
 
   get signal(): AbortSignal {
-    this.#controller ??= telling(() => this.lose('thrown', { isThrown: true }));
+    this.#controller ??= observedAbortController(() => this.lose('thrown', { isThrown: true }));
     if (this.#loss !== null) this.#controller.abort(this.#loss);
     return this.#controller.signal;
   }
@@ -146,7 +146,7 @@ export class HeldLock implements LockHandle {
     if (sentAt === null || sentAt <= (this.#confirmedAt ?? Number.NEGATIVE_INFINITY)) return;
     this.#confirmedAt = sentAt;
     if (!this.#active) return;
-    if (this.#deathTimer !== null) this.#watchDeadline();
+    if (this.#deadlineTimer !== null) this.#watchDeadline();
     for (const listener of [...(this.#listeners ?? [])]) void runCallback(() => listener(this.deadline));
   }
 
@@ -157,14 +157,11 @@ export class HeldLock implements LockHandle {
 
   /** Called when the caller gets the handle. Starts renewal and the enforcement of the deadline. */
   activate(): void {
-    assert(
-      this.#state === 'a lock was activated without a deadline' && this.held,
-      'a lock is given out without a deadline',
-    );
+    assert(this.#state === 'confirming' && this.held, 'a lock was activated without a deadline');
     this.#state = 'held';
     // The first renewal is due long before the deadline, and starts the timer for the deadline. Most locks are released
     // earlier and never need that timer.
-    if (this.#options.autoRenew) this.#planRenewal();
+    if (this.#options.autoRenew) this.#scheduleRenewal();
     else this.#watchDeadline();
   }
 
@@ -173,11 +170,11 @@ export class HeldLock implements LockHandle {
    *
    * `isStarted` is true if the operation started before the release. The release waits for it, so only a loss stops it.
    */
-  assertHeld(action: string, isBegun = false): void {
-    if (this.#active && this.#options.channel.clock.now() >= this.deadline) this.#die();
-    if (this.#state === 'held' || (isBegun && !this.#is('lost'))) return;
+  assertHeld(action: string, isStarted = false): void {
+    if (this.#active && this.#options.channel.clock.now() >= this.deadline) this.#expire();
+    if (this.#state === 'held' || (isStarted && !this.#is('lost'))) return;
     if (this.#state === 'lost') {
-      this.#lossTold = true;
+      this.#isLossReported = true;
       throw new LockLostError(`${action}: ${this.#loss?.message}`);
     }
     throw new UsageError(
@@ -188,9 +185,9 @@ export class HeldLock implements LockHandle {
   /** Tracks a write or a non-final release until it completes. The final release waits for it. */
   track<T>(append: Promise<T>): Promise<T> {
     const settled = append.catch(() => {});
-    this.#appends ??= new Set();
-    this.#appends.add(settled);
-    void settled.then(() => this.#appends?.delete(settled));
+    this.#pendingWrites ??= new Set();
+    this.#pendingWrites.add(settled);
+    void settled.then(() => this.#pendingWrites?.delete(settled));
     return append;
   }
 
@@ -201,7 +198,7 @@ export class HeldLock implements LockHandle {
     const { owner } = this.#options;
     if (this.session.ended) return 'refused';
     const body = { type: 'renew', lock: this.name, owner, token: this.token } as const;
-    const exchange = this.session.ask(body, timeoutMs);
+    const exchange = this.session.send(body, timeoutMs);
     this.#renewing = exchange;
     const outcome = await exchange.outcome;
     if (this.#renewing === exchange) this.#renewing = null;
@@ -213,44 +210,44 @@ export class HeldLock implements LockHandle {
     return sentAt === null ? 'unanswered' : 'confirmed';
   }
 
-  #planRenewal(pauseMs = 0): void {
+  #scheduleRenewal(delayMs = 0): void {
     const { clock } = this.#options.channel;
     const dueAt = (this.#confirmedAt ?? 0) + this.ttlMs * RENEW_FRACTION;
     this.#renewTimer?.cancel();
     // After a machine suspend the lease may have expired, so renew at once.
-    const waitMs = Math.max(pauseMs, dueAt - clock.now());
+    const waitMs = Math.max(delayMs, dueAt - clock.now());
     this.#renewTimer = afterOrResume(clock, waitMs, () => void this.#renewDue());
   }
 
   async #renewDue(): Promise<void> {
     if (!this.#active) return;
-    if (this.#deathTimer === null) this.#watchDeadline();
-    const leftMs = this.deadline - this.#options.channel.clock.now();
-    if (leftMs <= 0) return;
-    const result = await this.renew(leftMs);
+    if (this.#deadlineTimer === null) this.#watchDeadline();
+    const remainingMs = this.deadline - this.#options.channel.clock.now();
+    if (remainingMs <= 0) return;
+    const result = await this.renew(remainingMs);
     if (!this.#active) return;
     if (result === 'refused') {
       this.lose(
         `lock "${this.name}" (token ${this.token}) is lost: a renewal was refused, because its lease had expired or the lock was force-released`,
       );
-    } else this.#planRenewal(result === 'confirmed' ? 0 : NO_LEADER_PAUSE_MS);
+    } else this.#scheduleRenewal(result === 'confirmed' ? 0 : NO_LEADER_PAUSE_MS);
   }
 
   // --- losing --------------------------------------------------------------------------------------------------------
 
   #watchDeadline(): void {
     const { clock } = this.#options.channel;
-    this.#deathTimer?.cancel();
+    this.#deadlineTimer?.cancel();
     // If this process was paused, the response to a renewal may already be in the socket buffer. Process it first.
-    const isOver = (): void => clock.soon(() => clock.now() >= this.deadline && this.#die());
-    this.#deathTimer = clock.after(Math.max(0, this.deadline - clock.now()), isOver);
+    const onDeadline = (): void => clock.soon(() => clock.now() >= this.deadline && this.#expire());
+    this.#deadlineTimer = clock.after(Math.max(0, this.deadline - clock.now()), onDeadline);
   }
 
   /**
    * After its deadline a handle is never held again, even if the lock is uncontended. The client releases the lock at
    * once, so that a waiter need not wait for the lease to expire.
    */
-  #die(): void {
+  #expire(): void {
     if (!this.#active) return;
     const message = `lock "${this.name}" (token ${this.token}) is lost: no renewal was confirmed within its ${this.ttlMs} ms`;
     this.lose(message, { mustRelease: true });
@@ -262,15 +259,15 @@ export class HeldLock implements LockHandle {
    * With `mustRelease`, the servers may still consider this client the holder, so it releases the lock. With
    * `isThrown`, a failing call reports the loss to the caller.
    */
-  lose(message: string, how: { readonly mustRelease?: boolean; readonly isThrown?: boolean } = {}): void {
-    if (how.isThrown === true) this.#lossTold = true;
+  lose(message: string, options: { readonly mustRelease?: boolean; readonly isThrown?: boolean } = {}): void {
+    if (options.isThrown === true) this.#isLossReported = true;
     if (this.#state === 'released' || this.#state === 'lost') return;
     this.#loss = new LockLostError(message);
-    const wasGivenOut = this.#active;
+    const wasActive = this.#active;
     this.#end('lost');
-    if (how.mustRelease === true) void this.#giveBack();
-    else this.#letGo();
-    if (!wasGivenOut) return;
+    if (options.mustRelease === true) void this.#releaseInBackground();
+    else this.#removeOwner();
+    if (!wasActive) return;
     this.#options.channel.logger.log('warn', message, { lock: this.name, token: this.token });
     this.#controller?.abort(this.#loss);
   }
@@ -282,8 +279,8 @@ export class HeldLock implements LockHandle {
   retire(): void {
     if (this.#state === 'released' || this.#state === 'lost') return;
     this.#end('released');
-    const how = 'was released: its client was closed';
-    this.#loss = new LockLostError(`lock "${this.name}" (token ${this.token}) ${how}`);
+    const options = 'was released: its client was closed';
+    this.#loss = new LockLostError(`lock "${this.name}" (token ${this.token}) ${options}`);
     this.#controller?.abort(this.#loss);
   }
 
@@ -293,13 +290,13 @@ export class HeldLock implements LockHandle {
     if (this.#state === 'lost') return;
     assert(this.#state === 'confirming', () => `lock "${this.name}" is discarded while it is ${this.#state}`);
     this.#end('released');
-    void this.#giveBack();
+    void this.#releaseInBackground();
   }
 
   #end(state: 'released' | 'lost'): void {
     this.#state = state;
     this.#renewTimer?.cancel();
-    this.#deathTimer?.cancel();
+    this.#deadlineTimer?.cancel();
     this.#renewing?.withdraw();
     this.#listeners = null;
     this.#options.onEnd(this);
@@ -307,7 +304,7 @@ export class HeldLock implements LockHandle {
 
   // --- releasing -----------------------------------------------------------------------------------------------------
 
-  get #about(): About {
+  get #about(): RequestContext {
     return { action: `Cannot release lock "${this.name}"`, lock: this.name, token: this.token };
   }
 
@@ -318,9 +315,9 @@ export class HeldLock implements LockHandle {
     return sessions.perform(this.#about, operation, options);
   }
 
-  #letGo(): void {
-    this.#isLeft = true;
-    this.session.leave(this.#options.owner);
+  #removeOwner(): void {
+    this.#isOwnerRemoved = true;
+    this.session.removeOwner(this.#options.owner);
   }
 
   /**
@@ -330,9 +327,9 @@ export class HeldLock implements LockHandle {
    * lease to expire, which may take an hour.
    */
   async #sendLast(mayDefer = false): Promise<Answer> {
-    const onLate = (answer: Answer | null): void => {
-      if (answer?.code === CODES.done && answer.value > 0) void this.#giveBack();
-      else this.#letGo();
+    const onLate = (result: Answer | null): void => {
+      if (result?.code === CODES.done && result.value > 0) void this.#releaseInBackground();
+      else this.#removeOwner();
     };
     const first = await this.#sendRelease(this.token, { onLate, mayDefer });
     try {
@@ -345,13 +342,13 @@ export class HeldLock implements LockHandle {
     return first;
   }
 
-  async #giveBack(): Promise<void> {
-    await Promise.all(this.#appends ?? []);
+  async #releaseInBackground(): Promise<void> {
+    await Promise.all(this.#pendingWrites ?? []);
     await this.#sendLast().then(
-      () => this.#letGo(),
+      () => this.#removeOwner(),
       (error: unknown) => {
-        const isUnderWay = error instanceof UnknownOutcomeError || error instanceof UnreachableError;
-        if (!isUnderWay) this.#letGo();
+        const isInFlight = error instanceof UnknownOutcomeError || error instanceof UnreachableError;
+        if (!isInFlight) this.#removeOwner();
       },
     );
   }
@@ -367,16 +364,16 @@ export class HeldLock implements LockHandle {
     const { ttlMs, name: lock } = this;
     const resendMs = Math.round(ttlMs * RENEW_FRACTION);
     const operation = { type: 'acquire', lock, owner, mode, ttlMs, resendMs, wait: false } as const;
-    const onLate = (late: Answer | null): void => this.#entered(late);
+    const onLate = (late: Answer | null): void => this.#onReentered(late);
     this.#isReentered = true;
     const entering = { session: this.session, need: 're-enter', onLate } as const;
-    const answer = await sessions.perform(about, operation, entering);
-    this.#entered(answer);
-    if (answer.code !== CODES.done) {
-      throw refusal({ ...about, currentToken: answer.value }, answer.code, answer.reason);
+    const result = await sessions.perform(about, operation, entering);
+    this.#onReentered(result);
+    if (result.code !== CODES.done) {
+      throw refusal({ ...about, currentToken: result.value }, result.code, result.reason);
     }
-    if (answer.value !== this.token) {
-      this.lose(`lock "${lock}" (token ${this.token}) is lost: it has passed to token ${answer.value}`);
+    if (result.value !== this.token) {
+      this.lose(`lock "${lock}" (token ${this.token}) is lost: it has passed to token ${result.value}`);
     } else if (this.#state === 'held') this.#depth++;
     // Otherwise a release is in flight, and it continues until the server's reentrancy count is 0.
     this.assertHeld(action);
@@ -387,41 +384,41 @@ export class HeldLock implements LockHandle {
    * If the lock was free when the reentrant acquire arrived, the server granted it under a new token. The caller would
    * never release that grant, so the client does.
    */
-  #entered(entry: Answer | null): void {
+  #onReentered(entry: Answer | null): void {
     if (entry?.code === CODES.done && entry.value !== this.token)
       this.#sendRelease(entry.value, { onLate: () => {} }).catch(() => {});
-    else if (this.#isLeft) this.session.leave(this.#options.owner);
+    else if (this.#isOwnerRemoved) this.session.removeOwner(this.#options.owner);
   }
 
   release(options?: ReleaseOptions): Promise<void> {
     // When used as a listener or callback, this method receives arguments that are not options.
-    if (typeof options !== 'object' || options === null) return this.#leave(this.#isAnswerCertain);
+    if (typeof options !== 'object' || options === null) return this.#startRelease(this.#mayDeferRelease);
     return this.#releaseWith(options);
   }
 
   async #releaseWith(options: ReleaseOptions): Promise<void> {
     CHECK_OPTIONS.release(options, this.#about.action);
-    if (options.durable !== true) return this.#leave(this.#isAnswerCertain);
-    await this.#leave(false);
+    if (options.durable !== true) return this.#startRelease(this.#mayDeferRelease);
+    await this.#startRelease(false);
     await this.#makeDurable();
   }
 
   /** Releases one hold, or joins the final release if that is in flight. */
-  #leave(mayDefer: boolean): Promise<void> {
-    if (this.#leaving !== null && this.#state !== 'held') return this.#leaving;
-    const leaving = this.#release(mayDefer).finally(() => {
-      if (this.#leaving === leaving) this.#leaving = null;
+  #startRelease(mayDefer: boolean): Promise<void> {
+    if (this.#pendingRelease !== null && this.#state !== 'held') return this.#pendingRelease;
+    const releasing = this.#release(mayDefer).finally(() => {
+      if (this.#pendingRelease === releasing) this.#pendingRelease = null;
     });
-    this.#leaving = leaving;
+    this.#pendingRelease = releasing;
     // The final release waits for this one, which would otherwise find the lock already released.
-    return this.#state === 'held' ? this.track(leaving) : leaving;
+    return this.#state === 'held' ? this.track(releasing) : releasing;
   }
 
   /**
    * Whether an acknowledgement is enough for the release. The client needs the committed result if a reentrant acquire
    * may be in flight, because another release may be due, and after a machine suspend, because the lock may be lost.
    */
-  get #isAnswerCertain(): boolean {
+  get #mayDeferRelease(): boolean {
     return !this.#isReentered && !hasSleptSince(this.#options.channel.clock, this.#sleptMs);
   }
 
@@ -432,18 +429,18 @@ export class HeldLock implements LockHandle {
     const last = this.#depth === 0;
     // Keep renewing until the pending writes complete. If the release overtook them, the servers would refuse them.
     if (last) this.#state = 'releasing';
-    if (this.#appends !== null) await Promise.all(this.#appends);
+    if (this.#pendingWrites !== null) await Promise.all(this.#pendingWrites);
     if (this.#is('lost')) this.assertHeld(this.#about.action);
     // The client was closed in the meantime, which releases every lock once its writes complete.
     if (this.#is('released')) return;
     if (last) this.#end('released');
     this.#mayBeUnwritten ||= last;
-    const answer = await (last ? this.#sendLast(mayDefer) : this.#sendRelease());
-    if (last) this.#mayBeUnwritten = answer === RELEASE_DEFERRED;
-    if (last) this.#letGo();
-    if (answer.code === CODES.done) return;
-    const about = { ...this.#about, currentToken: answer.value };
-    const { message } = refusal(about, answer.code, answer.reason);
+    const result = await (last ? this.#sendLast(mayDefer) : this.#sendRelease());
+    if (last) this.#mayBeUnwritten = result === RELEASE_DEFERRED;
+    if (last) this.#removeOwner();
+    if (result.code === CODES.done) return;
+    const about = { ...this.#about, currentToken: result.value };
+    const { message } = refusal(about, result.code, result.reason);
     this.lose(message, { isThrown: true });
     throw new LockLostError(message);
   }
@@ -464,7 +461,7 @@ export class HeldLock implements LockHandle {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#state === 'lost' && this.#lossTold) return;
+    if (this.#state === 'lost' && this.#isLossReported) return;
     try {
       await this.release();
     } catch (error) {

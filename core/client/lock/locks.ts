@@ -26,13 +26,13 @@ import {
   checkSignal,
   checkTtl,
   checkWait,
-  slotsOf,
+  parseSlots,
 } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
-import { type About, failure, refusal } from '../request/outcome.ts';
+import { failure, type RequestContext, refusal } from '../request/outcome.ts';
 import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
 import type { Session, StartedRequest } from '../session/session.ts';
 import type { Sessions } from '../session/sessions.ts';
@@ -47,7 +47,7 @@ interface Stop {
 }
 
 interface Context {
-  readonly about: About;
+  readonly about: RequestContext;
   readonly options: LockOptions;
   /** Limits the wait for session capacity, and then the wait for a response. */
   readonly timeoutMs: number;
@@ -56,12 +56,12 @@ interface Context {
 }
 
 /** An acquire that was sent, and its cancellation. */
-interface Asked extends StartedRequest {
+interface SentAcquire extends StartedRequest {
   readonly cancellation: Cancellation;
 }
 
 type Granted = { readonly type: 'granted'; readonly handle: HeldLock };
-type Again = { readonly type: 'again' };
+type Retry = { readonly type: 'again' };
 
 export class Locks {
   readonly #channel: Channel;
@@ -77,24 +77,24 @@ export class Locks {
     this.#sessions = sessions;
     this.#announcer = announcer;
     this.#timeoutMs = timeoutMs;
-    sessions.onSessionEnd = (session, why) => {
-      announcer.ended(session.id);
+    sessions.onSessionEnd = (session, reason) => {
+      announcer.onSessionEnd(session.id);
       for (const handle of [...this.#handles]) {
         if (handle.session !== session) continue;
-        handle.lose(`lock "${handle.name}" (token ${handle.token}) is lost: ${why}`);
+        handle.lose(`lock "${handle.name}" (token ${handle.token}) is lost: ${reason}`);
       }
     };
   }
 
   async acquire(name: string, options: LockOptions = {}): Promise<LockHandle> {
-    const about: About = { action: `Cannot acquire lock "${name}"`, lock: name };
+    const about: RequestContext = { action: `Cannot acquire lock "${name}"`, lock: name };
     const operation = this.#operation(name, options, about);
     options.signal?.throwIfAborted();
     const acquiring = this.#acquire(operation, about, options);
     return options.signal ? unlessAborted(acquiring, options.signal) : acquiring;
   }
 
-  async #acquire(operation: Acquire, about: About, options: LockOptions): Promise<LockHandle> {
+  async #acquire(operation: Acquire, about: RequestContext, options: LockOptions): Promise<LockHandle> {
     const stop: Stop = { reason: null, wake: () => {} };
     const end = (reason: 'waited' | 'aborted'): void => {
       if (stop.reason !== null) return;
@@ -120,7 +120,7 @@ export class Locks {
         this.#throwIfStopped(stop, about, options);
       }
     } catch (error) {
-      this.#announcer.leaves(operation.owner);
+      this.#announcer.removeOwner(operation.owner);
       throw error;
     } finally {
       (timer as Timer | null)?.cancel();
@@ -128,7 +128,7 @@ export class Locks {
     }
   }
 
-  #operation(name: string, options: LockOptions, { action }: About): Acquire {
+  #operation(name: string, options: LockOptions, { action }: RequestContext): Acquire {
     checkName(name, action);
     CHECK_OPTIONS.lock(options, action);
     checkSignal(options.signal, action);
@@ -143,7 +143,7 @@ export class Locks {
     checkTtl(ttlMs, action);
     if (waitMs !== undefined) checkWait(waitMs, action);
     checkMode(mode, action);
-    const slots = slotsOf(options, action);
+    const slots = parseSlots(options, action);
     const wait = options.try !== true && waitMs !== 0;
     // The servers raise a short TTL to TTL_MIN_MS, and the client renews every quarter of the granted TTL. It
     // retransmits a blocked acquire at the same interval, but at least four times within its timeout, which could
@@ -162,33 +162,33 @@ export class Locks {
     };
   }
 
-  #throwIfStopped(stop: Stop, about: About, options: LockOptions): void {
+  #throwIfStopped(stop: Stop, about: RequestContext, options: LockOptions): void {
     if (stop.reason === 'aborted') throw options.signal?.reason;
     if (stop.reason === 'waited') throw refusal(about, CODES.notHolder, 'wait-cancelled');
   }
 
-  async #acquireOnce(operation: Acquire, context: Context): Promise<Granted | Again> {
+  async #acquireOnce(operation: Acquire, context: Context): Promise<Granted | Retry> {
     const { about, options, timeoutMs, stop } = context;
-    const asked = await this.#ask(operation, context);
-    const outcome = await asked.exchange.outcome;
+    const sent = await this.#sendAcquire(operation, context);
+    const outcome = await sent.exchange.outcome;
     stop.wake = () => {};
-    const { session, sequence } = asked;
+    const { session, sequence } = sent;
     if (outcome.type !== 'response' || outcome.body.type !== 'answer') {
-      this.#abandon(asked, operation, outcome);
+      this.#abandon(sent, operation, outcome);
       // The session ended, and the queue position with it. Queue again.
       if (operation.wait && session.ended && stop.reason === null) return { type: 'again' };
       if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
       throw failure(about, outcome, timeoutMs);
     }
-    const { answer, grantAttempt } = outcome.body;
-    session.finish(sequence, answer);
-    if (answer.code !== CODES.done) {
-      if (answer.reason === 'waiter-not-heard') return { type: 'again' };
+    const { answer: result, grantAttempt } = outcome.body;
+    session.finish(sequence, result);
+    if (result.code !== CODES.done) {
+      if (result.reason === 'waiter-not-heard') return { type: 'again' };
       this.#throwIfStopped(stop, about, options);
-      throw refusal(about, answer.code, answer.reason);
+      throw refusal(about, result.code, result.reason);
     }
-    const handle = this.#hold(answer, operation, { session, autoRenew: options.autoRenew ?? true });
-    handle.confirm(asked.exchange.sentAt(grantAttempt));
+    const handle = this.#createHandle(result, operation, { session, autoRenew: options.autoRenew ?? true });
+    handle.confirm(sent.exchange.sentAt(grantAttempt));
     if (stop.reason === null && !handle.fresh) {
       const isRefused = await this.#confirm(handle, context);
       if (isRefused) return { type: 'again' };
@@ -207,35 +207,41 @@ export class Locks {
   }
 
   /** Sends the acquire, and cancels it if `stop` ends the wait. */
-  async #ask(operation: Acquire, context: Context): Promise<Asked> {
+  async #sendAcquire(operation: Acquire, context: Context): Promise<SentAcquire> {
     const { about, options, timeoutMs, stop, onSent } = context;
     const { entropy } = this.#channel;
-    let asked: Asked | null = null;
+    let sent: SentAcquire | null = null;
     let queued = false;
     const onAck = (): void => {
       if (!queued && operation.wait) {
         queued = true;
         void runCallback(() => options.onQueued?.());
       }
-      if (stop.reason !== null) asked?.cancellation.ask();
+      if (stop.reason !== null) sent?.cancellation.send();
     };
     const admission = { need: 'acquire', large: 0, session: null, about, timeoutMs } as const;
-    const start = (session: Session): Asked => {
+    const start = (session: Session): SentAcquire => {
       this.#throwIfStopped(stop, about, options);
       onSent();
-      const begun = session.begin(operation, {
-        pace: adaptivePace(entropy, operation.wait ? operation.resendMs : null),
+      const started = session.begin(operation, {
+        backoff: adaptivePace(entropy, operation.wait ? operation.resendMs : null),
         timeoutMs,
         blocking: operation.wait,
         onAck,
-        keep: true,
+        finishManually: true,
       });
-      this.#announcer.asks(session.id, operation.owner, options.holder);
-      const { sequence, slot, exchange } = begun;
-      return { session, sequence, slot, exchange, cancellation: cancellationFor(session, begun, operation) };
+      this.#announcer.onAcquire(session.id, operation.owner, options.holder);
+      const { sequence, slot, exchange } = started;
+      return {
+        session,
+        sequence,
+        slot,
+        exchange,
+        cancellation: cancellationFor(session, started, operation),
+      };
     };
-    asked = this.#sessions.admitNow(admission, start);
-    if (asked === null) {
+    sent = this.#sessions.admitNow(admission, start);
+    if (sent === null) {
       const stopped = new Promise<never>((_resolve, reject) => {
         stop.wake = () => {
           // Nothing was sent yet, so the call can reject at once.
@@ -246,32 +252,36 @@ export class Locks {
           }
         };
       });
-      asked = await Promise.race([this.#sessions.place(admission, start), stopped]);
+      sent = await Promise.race([this.#sessions.place(admission, start), stopped]);
     }
-    const { exchange, cancellation } = asked;
+    const { exchange, cancellation } = sent;
     stop.wake = () => {
       if (exchange.settled) return;
       exchange.expedite(adaptivePace(entropy));
-      cancellation.ask();
+      cancellation.send();
     };
     if (stop.reason !== null) stop.wake();
-    return asked;
+    return sent;
   }
 
-  #hold(answer: Answer, operation: Acquire, where: { session: Session; autoRenew: boolean }): HeldLock {
+  #createHandle(
+    result: Answer,
+    operation: Acquire,
+    options: { session: Session; autoRenew: boolean },
+  ): HeldLock {
     const handle: HeldLock = new HeldLock({
       name: operation.lock,
       owner: operation.owner,
-      token: answer.value,
+      token: result.value,
       mode: operation.mode,
-      ttlMs: answer.ttlMs,
-      autoRenew: where.autoRenew,
-      session: where.session,
+      ttlMs: result.ttlMs,
+      autoRenew: options.autoRenew,
+      session: options.session,
       sessions: this.#sessions,
       channel: this.#channel,
       onEnd: () => {
         this.#handles.delete(handle);
-        this.#announcer.leaves(operation.owner);
+        this.#announcer.removeOwner(operation.owner);
       },
     });
     this.#handles.add(handle);
@@ -285,8 +295,8 @@ export class Locks {
   async #confirm(handle: HeldLock, { about, stop, timeoutMs }: Context): Promise<boolean> {
     const giveUpAt = this.#channel.clock.now() + timeoutMs;
     while (stop.reason === null && !handle.fresh) {
-      const leftMs = giveUpAt - this.#channel.clock.now();
-      const renewed = leftMs <= 0 ? 'unanswered' : await handle.renew(leftMs);
+      const remainingMs = giveUpAt - this.#channel.clock.now();
+      const renewed = remainingMs <= 0 ? 'unanswered' : await handle.renew(remainingMs);
       if (this.#closed) return false;
       if (renewed === 'refused') {
         handle.lose(`lock "${handle.name}" (token ${handle.token}) ended before its grant was received`);
@@ -306,26 +316,26 @@ export class Locks {
    * Cleans up, in the background, an unanswered acquire that a server may have. The client retries the cancellation for
    * as long as the session lives, and releases the lock if it was granted.
    */
-  #abandon({ session, sequence, cancellation }: Asked, operation: Acquire, outcome: Outcome): void {
+  #abandon({ session, sequence, cancellation }: SentAcquire, operation: Acquire, outcome: Outcome): void {
     // A server may have refused one attempt while another is still in flight.
     const isIndefinite = (outcome.type === 'timed-out' || outcome.type === 'refused') && outcome.isIndefinite;
     if (session.ended || !isIndefinite) return session.finish(sequence, null);
     cancellation
-      .answer()
-      .then((answer) => {
-        session.finish(sequence, answer);
-        if (answer?.code === CODES.done && !session.ended)
-          this.#hold(answer, operation, { session, autoRenew: false }).discard();
+      .result()
+      .then((result) => {
+        session.finish(sequence, result);
+        if (result?.code === CODES.done && !session.ended)
+          this.#createHandle(result, operation, { session, autoRenew: false }).discard();
       })
       .catch((error: unknown) => this.#channel.logger.log('debug', String(error), { lock: operation.lock }));
   }
 
   /** Revokes the lock from all its holders. */
   async forceRelease(name: string): Promise<void> {
-    const about: About = { action: `Cannot release lock "${name}" by force`, lock: name };
+    const about: RequestContext = { action: `Cannot release lock "${name}" by force`, lock: name };
     checkName(name, about.action);
-    const answer = await this.#sessions.perform(about, { type: 'force-release', lock: name });
-    if (answer.code !== CODES.done) throw refusal(about, answer.code, answer.reason);
+    const result = await this.#sessions.perform(about, { type: 'force-release', lock: name });
+    if (result.code !== CODES.done) throw refusal(about, result.code, result.reason);
   }
 
   /** Ends every handle, because the client is closing. */

@@ -6,7 +6,7 @@
 import type { Clock, Timer } from '../../base/ports.ts';
 
 /** How often to check for a suspend. A timer that is due sooner runs without the check. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** A shorter difference may come from rounding by the system's clocks. */
 const SLEPT_MS_MIN = 2_000;
 
@@ -16,14 +16,14 @@ export const hasSleptSince = (clock: Clock, before: number): boolean =>
 
 /** Calls back once: after `delayMs`, or about a second after the machine resumes from a suspend. */
 export function afterOrResume(clock: Clock, delayMs: number, callback: () => void): Timer {
-  if (delayMs <= LOOK_MS || clock.sleptMs === undefined) return clock.after(delayMs, callback);
+  if (delayMs <= POLL_MS || clock.sleptMs === undefined) return clock.after(delayMs, callback);
   const before = clock.sleptMs();
   const due = clock.now() + delayMs;
   let timer: Timer;
   const wait = (): void => {
-    timer = clock.after(Math.min(LOOK_MS, due - clock.now()), look);
+    timer = clock.after(Math.min(POLL_MS, due - clock.now()), poll);
   };
-  const look = (): void => {
+  const poll = (): void => {
     if (hasSleptSince(clock, before) || clock.now() >= due) callback();
     else wait();
   };

@@ -27,13 +27,16 @@ export function checkName(name: string, action: string): void {
 }
 
 /** Formats a value for an error message. Strings are quoted, so that "5" does not look like a number. */
-export function shown(value: unknown): string {
+export function formatValue(value: unknown): string {
   return typeof value === 'string' ? `"${value}"` : String(value);
 }
 
-export function checkOffset(value: number, what: string, action: string): void {
+export function checkOffset(value: number, label: string, action: string): void {
   if (Number.isSafeInteger(value) && value >= 0) return;
-  throw new UsageError(`${action}: ${what} is ${shown(value)}, not a non-negative integer`, 'bad-range');
+  throw new UsageError(
+    `${action}: ${label} is ${formatValue(value)}, not a non-negative integer`,
+    'bad-range',
+  );
 }
 
 export function checkIdempotencyKey(key: string, action: string): void {
@@ -46,16 +49,22 @@ export function checkIdempotencyKey(key: string, action: string): void {
 
 export function checkTtl(ttlMs: number, action: string, maxMs = TTL_MAX_MS): void {
   if (Number.isSafeInteger(ttlMs) && ttlMs >= 1 && ttlMs <= maxMs) return;
-  throw new UsageError(`${action}: ttlMs is ${shown(ttlMs)}, not an integer from 1 to ${maxMs}`, 'bad-ttl');
+  throw new UsageError(
+    `${action}: ttlMs is ${formatValue(ttlMs)}, not an integer from 1 to ${maxMs}`,
+    'bad-ttl',
+  );
 }
 
 export function checkWait(waitMs: number, action: string): void {
   if (typeof waitMs === 'number' && waitMs >= 0) return;
-  throw new UsageError(`${action}: waitMs is ${shown(waitMs)}, not a number of milliseconds`, 'bad-range');
+  throw new UsageError(
+    `${action}: waitMs is ${formatValue(waitMs)}, not a number of milliseconds`,
+    'bad-range',
+  );
 }
 
 /** Validates `slots` and returns the sharing mode. A semaphore with one slot is an exclusive lock. */
-export function slotsOf(
+export function parseSlots(
   {
     slots,
     shared,
@@ -72,7 +81,7 @@ export function slotsOf(
     throw new UsageError(`${action}: slots cannot be combined with mode or shared`, 'bad-slots');
   if (!Number.isSafeInteger(slots) || slots < 1 || slots > SLOTS_MAX)
     throw new UsageError(
-      `${action}: slots is ${shown(slots)}, not an integer from 1 to ${SLOTS_MAX}`,
+      `${action}: slots is ${formatValue(slots)}, not an integer from 1 to ${SLOTS_MAX}`,
       'bad-slots',
     );
   return slots === 1 ? {} : { mode: 'shared', slots };
@@ -90,9 +99,9 @@ export function checkOptions(options: object, example: string, action: string): 
 }
 
 /** Validates a callback early. A non-function would otherwise throw later, where the caller cannot catch it. */
-export function checkFunction(value: unknown, what: string, action: string): void {
+export function checkFunction(value: unknown, label: string, action: string): void {
   if (value === undefined || value === null || typeof value === 'function') return;
-  throw new UsageError(`${action}: ${what} is not a function`);
+  throw new UsageError(`${action}: ${label} is not a function`);
 }
 
 /** Half of a surrogate pair without the other half. ECMAScript's isWellFormed is missing in older runtimes. */
@@ -117,7 +126,7 @@ export function checkKey(key: string, action: string): void {
 }
 
 export function checkValue(value: string, action: string): void {
-  const wrong =
+  const problem =
     typeof value !== 'string'
       ? 'is not a string'
       : !isWellFormed(value)
@@ -125,11 +134,11 @@ export function checkValue(value: string, action: string): void {
         : utf8(value).length > VALUE_BYTES_MAX
           ? `has ${utf8(value).length} bytes, more than ${VALUE_BYTES_MAX}`
           : null;
-  if (wrong !== null) throw new UsageError(`${action}: the value ${wrong}`, 'bad-value');
+  if (problem !== null) throw new UsageError(`${action}: the value ${problem}`, 'bad-value');
 }
 
 /** Checks a record and returns its bytes. */
-export function recordOf(data: string | Uint8Array, action: string): Uint8Array {
+export function encodeRecord(data: string | Uint8Array, action: string): Uint8Array {
   if (typeof data === 'string' && !isWellFormed(data)) {
     throw new UsageError(
       `${action}: the string has a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`,

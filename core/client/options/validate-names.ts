@@ -7,7 +7,7 @@
  */
 
 import { UsageError } from '../../base/errors.ts';
-import { checkOptions, shown } from './arguments.ts';
+import { checkOptions, formatValue } from './arguments.ts';
 
 export type OptionsCheck = (options: object, action: string) => void;
 
@@ -43,11 +43,11 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 
 const UNIT = /^(?:s|secs?|seconds|millis|milliseconds|minutes)?$/;
 /** Ordinary words that are one letter short of an option. */
-const WORDS = ['shard', 'sale', 'tale', 'bond', 'sine', 'lots', 'older'];
+const NON_TYPOS = ['shard', 'sale', 'tale', 'bond', 'sine', 'lots', 'older'];
 /** In a name of this length any single edit is a typo. In a shorter one it may give another word: `clock`, `state`. */
 const LONG_NAME = 8;
 
-const folded = (name: string): string => name.toLowerCase().replace(/[-_ ]/g, '');
+const normalize = (name: string): string => name.toLowerCase().replace(/[-_ ]/g, '');
 
 /** Whether `given` differs from `known` by one typing error. Both are normalized. */
 function isTypo(given: string, known: string): boolean {
@@ -57,16 +57,18 @@ function isTypo(given: string, known: string): boolean {
     given.slice(at + skipGiven) === known.slice(at + skipKnown);
   const isSwapped = given[at] === known[at + 1] && given[at + 1] === known[at] && restEquals(2, 2);
   if (known.length >= LONG_NAME) return isSwapped || restEquals(0, 1) || restEquals(1, 0) || restEquals(1, 1);
-  if (known.length < 4 || WORDS.includes(given)) return false;
+  if (known.length < 4 || NON_TYPOS.includes(given)) return false;
   const isDoubled = given[at] === given[at - 1] && restEquals(1, 0);
   return isSwapped || isDoubled || (known.length > 4 && restEquals(0, 1));
 }
 
 function isMeantAs(name: string, known: string): boolean {
-  const given = folded(name);
-  const stem = known.endsWith('Ms') ? folded(known.slice(0, -2)) : null;
+  const given = normalize(name);
+  const stem = known.endsWith('Ms') ? normalize(known.slice(0, -2)) : null;
   if (stem !== null && given.startsWith(stem) && UNIT.test(given.slice(stem.length))) return true;
-  return given === folded(known) || SYNONYMS[known]?.includes(given) === true || isTypo(given, folded(known));
+  return (
+    given === normalize(known) || SYNONYMS[known]?.includes(given) === true || isTypo(given, normalize(known))
+  );
 }
 
 /**
@@ -79,7 +81,7 @@ export function knownOptions<T>(
   misplaced: Readonly<Record<string, string>> = {},
 ): OptionsCheck {
   const known = new Map<string, string>(Object.entries(kinds));
-  const reasons = new Map(Object.entries(misplaced).map(([name, reason]) => [folded(name), reason]));
+  const reasons = new Map(Object.entries(misplaced).map(([name, reason]) => [normalize(name), reason]));
   return (options, action) => {
     checkOptions(options, example, action);
     const given = options as Readonly<Record<string, unknown>>;
@@ -87,9 +89,9 @@ export function knownOptions<T>(
       const kind = known.get(name);
       const value = given[name];
       if (kind === 'switch' && value && value !== true)
-        throw new UsageError(`${action}: ${name} is ${shown(value)}, not true or false`);
+        throw new UsageError(`${action}: ${name} is ${formatValue(value)}, not true or false`);
       if (kind !== undefined || value === undefined) continue;
-      const reason = reasons.get(folded(name));
+      const reason = reasons.get(normalize(name));
       if (reason !== undefined) throw new UsageError(`${action}: "${name}" ${reason}`);
       const meant = [...known.keys()].find((each) => given[each] === undefined && isMeantAs(name, each));
       if (meant !== undefined)

@@ -7,9 +7,9 @@ import {
   COURSEWORK_ACK_PAUSE_MS,
   COURSEWORK_RESEND_MS,
   COURSEWORK_TRIES,
+  NO_LEADER_CONSTANT_RETRIES,
   NO_LEADER_PAUSE_MAX_MS,
   NO_LEADER_PAUSE_MS,
-  NO_LEADER_PAUSES_SAME,
   RESEND_CEILING_MS,
 } from '../../base/limits.ts';
 import type { Entropy } from '../../base/ports.ts';
@@ -22,7 +22,7 @@ export interface Backoff {
    * The timeout of the `step`th consecutive unanswered attempt, starting at 1. `timeoutMs` is the server's
    * retransmission timeout.
    */
-  afterTimeout(silent: number, timeoutMs: number): number;
+  afterTimeout(step: number, timeoutMs: number): number;
   /** The delay after an ACK (code 3), which means that a server is processing the request. */
   afterAck(timeoutMs: number): number;
   /** The delay after the `refusals`th consecutive retriable refusal, starting at 1. */
@@ -53,8 +53,8 @@ class AdaptiveBackoff implements Backoff {
     return ms * (1 + this.#entropy.fraction() / 10);
   }
 
-  afterTimeout(silent: number, timeoutMs: number): number {
-    return Math.min(RESEND_CEILING_MS, this.#jitter(timeoutMs * 2 ** Math.min(Math.max(0, silent - 2), 16)));
+  afterTimeout(step: number, timeoutMs: number): number {
+    return Math.min(RESEND_CEILING_MS, this.#jitter(timeoutMs * 2 ** Math.min(Math.max(0, step - 2), 16)));
   }
 
   /**
@@ -65,7 +65,7 @@ class AdaptiveBackoff implements Backoff {
   }
 
   afterRefusal(refusals: number): number {
-    const doublings = Math.min(Math.max(0, refusals - NO_LEADER_PAUSES_SAME), 16);
+    const doublings = Math.min(Math.max(0, refusals - NO_LEADER_CONSTANT_RETRIES), 16);
     return this.#jitter(Math.min(NO_LEADER_PAUSE_MAX_MS, NO_LEADER_PAUSE_MS * 2 ** doublings));
   }
 }

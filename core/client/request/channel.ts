@@ -8,13 +8,13 @@ import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../../base
 import type { Address, Endpoint, Remote } from '../../transport/interface.ts';
 import { decodeResponse } from '../../wire/client-codec.ts';
 import { responseHead } from '../../wire/message-head.ts';
-import { guarded } from '../callbacks.ts';
+import { guardLogger } from '../callbacks.ts';
 import { adaptivePace } from './backoff.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 
 /** The minimum interval between member list requests, and their timeout. */
-const MEMBERS_EVERY_MS = 1_000;
+const MEMBERS_INTERVAL_MS = 1_000;
 
 export interface ChannelOptions {
   readonly endpoint: Endpoint;
@@ -23,7 +23,7 @@ export interface ChannelOptions {
   readonly tracker: LeaderTracker;
   readonly logger?: Logger;
   /** If true, the client discovers the cluster's members, so that it still works when all seed servers are gone. */
-  readonly learnsMembers?: boolean;
+  readonly discoversMembers?: boolean;
 }
 
 export interface ChannelCounters {
@@ -53,37 +53,37 @@ export class Channel {
   onOtherCluster: (address: Address) => void = () => {};
   /** Called when the leader has changed or restarted. */
   onLeader: () => void = () => {};
-  #leader: string | null = null;
-  readonly #open = new ChurnMap<number, Exchange>();
-  #next = 1;
+  #leaderBoot: string | null = null;
+  readonly #pending = new ChurnMap<number, Exchange>();
+  #nextRequest = 1;
   #closed = false;
-  readonly #learnsMembers: boolean;
-  #membersAskedAt = Number.NEGATIVE_INFINITY;
+  readonly #discoversMembers: boolean;
+  #membersRequestedAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: ChannelOptions) {
     this.endpoint = options.endpoint;
     this.clock = options.clock;
     this.entropy = options.entropy;
     this.tracker = options.tracker;
-    this.logger = guarded(options.logger ?? SILENT_LOGGER);
-    this.#learnsMembers = options.learnsMembers ?? false;
-    this.tracker.onUnknownServer = (address) => this.#askForMembers(address);
+    this.logger = guardLogger(options.logger ?? SILENT_LOGGER);
+    this.#discoversMembers = options.discoversMembers ?? false;
+    this.tracker.onUnknownServer = (address) => this.#requestMembers(address);
     this.endpoint.onMessage((from, message) => this.#onMessage(from, message));
     this.endpoint.onBegun((from, id, start) => {
       const head = responseHead(start);
-      const exchange = head === null ? undefined : this.#open.get(head.request);
+      const exchange = head === null ? undefined : this.#pending.get(head.request);
       return exchange?.onFirstFragment(head?.attempt ?? 0, `${from.boot} ${id}`) ?? false;
     });
-    this.endpoint.onFound((address, isNew, isOther) => {
-      if (isOther) {
+    this.endpoint.onFound((address, hasRestarted, isOtherCluster) => {
+      if (isOtherCluster) {
         this.clusters++;
         const message =
           'a different cluster now responds; the sessions and locks of the previous cluster have ended';
         this.logger.log('warn', message, { address });
         this.onOtherCluster(address);
-        for (const exchange of [...this.#open.values()]) exchange.onOtherCluster();
+        for (const exchange of [...this.#pending.values()]) exchange.onOtherCluster();
       }
-      for (const exchange of [...this.#open.values()]) exchange.onHandshake(address, isNew);
+      for (const exchange of [...this.#pending.values()]) exchange.onHandshake(address, hasRestarted);
     });
   }
 
@@ -92,48 +92,53 @@ export class Channel {
   }
 
   start(options: ExchangeOptions): Exchange {
-    const request = this.#next++;
-    const exchange = new Exchange(request, this, options, () => this.#open.delete(request));
-    this.#open.set(request, exchange);
+    const request = this.#nextRequest++;
+    const exchange = new Exchange(request, this, options, () => this.#pending.delete(request));
+    this.#pending.set(request, exchange);
     if (this.#closed) exchange.withdraw();
     return exchange;
   }
 
   /** Withdraws every exchange of a session that has ended. */
   withdrawAll(session: number): void {
-    for (const exchange of [...this.#open.values()]) if (exchange.session === session) exchange.withdraw();
+    for (const exchange of [...this.#pending.values()]) if (exchange.session === session) exchange.withdraw();
   }
 
   /** Withdraws the blocking acquires of a session that has ended on the servers, because they can never be granted. */
-  withdrawWaiting(session: number): void {
-    for (const exchange of [...this.#open.values()])
+  withdrawBlocking(session: number): void {
+    for (const exchange of [...this.#pending.values()])
       if (exchange.session === session && exchange.isBlocking) exchange.withdraw();
   }
 
   /** Fetches the member list, unless the client has done so before. */
-  learnMembers(): void {
-    if (this.#membersAskedAt < 0) this.#askForMembers(this.tracker.current);
+  discoverMembers(): void {
+    if (this.#membersRequestedAt < 0) this.#requestMembers(this.tracker.current);
   }
 
-  #askForMembers(pinned: Address): void {
+  #requestMembers(pinned: Address): void {
     const now = this.clock.now();
-    if (!this.#learnsMembers || now - this.#membersAskedAt < MEMBERS_EVERY_MS) return;
-    this.#membersAskedAt = now;
-    const pace = adaptivePace(this.entropy);
-    const { outcome } = this.start({ body: { type: 'status' }, pinned, pace, timeoutMs: MEMBERS_EVERY_MS });
+    if (!this.#discoversMembers || now - this.#membersRequestedAt < MEMBERS_INTERVAL_MS) return;
+    this.#membersRequestedAt = now;
+    const backoff = adaptivePace(this.entropy);
+    const { outcome } = this.start({
+      body: { type: 'status' },
+      pinned,
+      pace: backoff,
+      timeoutMs: MEMBERS_INTERVAL_MS,
+    });
     void outcome.then((answer) => {
       if (answer.type !== 'response' || answer.body.type !== 'status') return;
       const { node, members } = answer.body.status;
       // The client may reach this server through a relay. Keep that address, so that the client does not bypass the
       // relay.
-      this.tracker.learn(members.map(({ id, address }) => (id === node ? pinned : address)));
+      this.tracker.setMembers(members.map(({ id, address }) => (id === node ? pinned : address)));
     });
   }
 
   /** Withdraws all pending exchanges and closes the endpoint. */
   async close(): Promise<void> {
     this.#closed = true;
-    for (const exchange of [...this.#open.values()]) exchange.withdraw();
+    for (const exchange of [...this.#pending.values()]) exchange.withdraw();
     await this.endpoint.close();
   }
 
@@ -146,13 +151,13 @@ export class Channel {
     const { type } = decoded.value.body;
     if (type !== 'refused') this.servedAt = this.clock.now();
     if (type === 'answer') this.answeredAt = this.servedAt;
-    const exchange = this.#open.get(decoded.value.request);
-    if (type !== 'refused' && exchange?.isForLeader === true) this.tracker.leads(address);
-    const taken = exchange?.onResponse(decoded.value) ?? false;
-    if (!taken) this.counters.stray++;
-    else if (type !== 'refused' && boot !== this.#leader && exchange?.isForLeader === true) {
-      const isFirst = this.#leader === null;
-      this.#leader = boot;
+    const exchange = this.#pending.get(decoded.value.request);
+    if (type !== 'refused' && exchange?.isForLeader === true) this.tracker.onLeaderResponse(address);
+    const isAccepted = exchange?.onResponse(decoded.value) ?? false;
+    if (!isAccepted) this.counters.stray++;
+    else if (type !== 'refused' && boot !== this.#leaderBoot && exchange?.isForLeader === true) {
+      const isFirst = this.#leaderBoot === null;
+      this.#leaderBoot = boot;
       if (!isFirst) this.onLeader();
     }
   }

@@ -105,8 +105,8 @@ export class Exchange {
   }
 
   /** Restores the deadline of a blocking request that the caller is cancelling. */
-  expedite(pace: Backoff): void {
-    if (!this.#settled) this.#execute(this.#policy.expedite(pace));
+  expedite(backoff: Backoff): void {
+    if (!this.#settled) this.#execute(this.#policy.expedite(backoff));
   }
 
   retransmit(): void {
@@ -174,14 +174,14 @@ export class Exchange {
       case 'wait':
         return this.#startTimer(decision.delayMs);
       case 'await-server':
-        this.#timer = tracker.unanswered.wait(clock, decision.turn, () =>
+        this.#timer = tracker.serverQueue.wait(clock, decision.turn, () =>
           this.#policy.remainingMs <= 0 ? this.#onTimeout() : this.#transmit(),
         );
         return;
       case 'await-leader':
         if (decision.probe !== null) this.#transmit(decision.probe);
         this.#timer?.cancel();
-        this.#timer = tracker.search.wait(clock, decision.turn, () => this.#onTimeout());
+        this.#timer = tracker.leaderQueue.wait(clock, decision.turn, () => this.#onTimeout());
         return;
       case 'expire':
         // If this process was paused, the response may already be in the socket buffer.
@@ -208,14 +208,14 @@ export class Exchange {
       answeredBelow: answeredBelow?.(attempt) ?? 1,
       body,
     });
-    const small = message.length < DATAGRAM_BYTES_MAX / 2;
+    const isSmall = message.length < DATAGRAM_BYTES_MAX / 2;
     const transmission: Transmission = {
       at: clock.now(),
       to,
-      small,
+      isSmall,
       isFirstContact: tracker.estimate(to).smoothedMs === null,
-      isTimely: small && endpoint.way(to) !== null,
-      isDelivered: small,
+      isImmediate: isSmall && endpoint.way(to) !== null,
+      isDelivered: isSmall,
       isRefused: false,
     };
     this.#attempts.add(transmission);
@@ -238,14 +238,14 @@ export class Exchange {
   }
 
   #onTimeout(): void {
-    if (!this.#settled) this.#execute(this.#policy.onTimeout(this.#partialResponse.until));
+    if (!this.#settled) this.#execute(this.#policy.onTimeout(this.#partialResponse.nextFragmentBy));
   }
 
   #sampleRoundTrip(attempt: number): void {
     const { clock, tracker } = this.#ports;
     const transmission = this.#attempts.get(attempt);
     // Only the first response to an attempt is a valid sample, because the network may deliver a late duplicate.
-    if (transmission === undefined || !transmission.small || attempt <= this.#lastMeasuredAttempt) return;
+    if (transmission === undefined || !transmission.isSmall || attempt <= this.#lastMeasuredAttempt) return;
     this.#lastMeasuredAttempt = attempt;
     tracker.sample(transmission.to, clock.now() - transmission.at, transmission.isFirstContact);
   }

@@ -7,7 +7,7 @@ import type { Reason } from '../../base/codes.ts';
 import { BrambleError, UnknownOutcomeError } from '../../base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../../base/limits.ts';
 import type { Channel } from './channel.ts';
-import type { About } from './outcome.ts';
+import type { RequestContext } from './outcome.ts';
 
 /** The parts of a definite error's message that are true of the last request only. */
 const DEFINITE_SUFFIXES = /; the request was not executed| \(code \d+: [^)]*\)$/g;
@@ -25,17 +25,17 @@ export function afterDoubt(error: unknown): unknown {
 }
 
 /** Records whether any request of one call may have taken effect. */
-export interface Doubt {
+export interface CallOutcome {
   isRaised: boolean;
 }
 
 /** Runs a call that may send several requests. Once it sets `isIndefinite`, it cannot fail with a definite error. */
-export async function keepingDoubt<T>(call: (doubt: Doubt) => Promise<T>): Promise<T> {
-  const doubt: Doubt = { isRaised: false };
+export async function keepingDoubt<T>(call: (callOutcome: CallOutcome) => Promise<T>): Promise<T> {
+  const callOutcome: CallOutcome = { isRaised: false };
   try {
-    return await call(doubt);
+    return await call(callOutcome);
   } catch (error) {
-    throw doubt.isRaised ? afterDoubt(error) : error;
+    throw callOutcome.isRaised ? afterDoubt(error) : error;
   }
 }
 
@@ -56,12 +56,12 @@ const KEYED_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;
  * another session, and then calls `onStart`. It throws if the servers may not know the key, because they would execute
  * the write again: too much time has passed, including any sleep of this machine, or another cluster responds.
  */
-export function keyedRetry(channel: Channel, { action }: About, onStart?: () => void): () => void {
+export function keyedRetry(channel: Channel, { action }: RequestContext, onStart?: () => void): () => void {
   const { clock, clusters } = channel;
   const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
-  const until = now() + KEYED_RETRY_MS_MAX;
+  const deadline = now() + KEYED_RETRY_MS_MAX;
   return () => {
-    if (now() < until && channel.clusters === clusters) return onStart?.();
+    if (now() < deadline && channel.clusters === clusters) return onStart?.();
     throw new UnknownOutcomeError(
       `${action}: the session ended and the servers may no longer know the idempotency key; it may or may not have happened`,
     );

@@ -23,52 +23,52 @@ import { RetryQueue } from './retry-queue.ts';
 export type ServerAddresses = Address | readonly Address[];
 
 export class LeaderTracker {
-  #given: readonly (readonly Address[])[];
+  #seeds: readonly (readonly Address[])[];
   #servers: readonly Address[];
   /** The requests that wait for a leader. */
-  readonly search = new RetryQueue();
+  readonly leaderQueue = new RetryQueue();
   /** The requests that have timed out more than once. */
-  readonly unanswered = new RetryQueue();
+  readonly serverQueue = new RetryQueue();
   /** The acquires that wait in a lock's queue. */
   readonly queued = new QueuedAcquires();
   #current: Address;
-  #at = 0;
-  #known: readonly Address[];
+  #index = 0;
+  #candidates: readonly Address[];
   /** Called with the address of a server that may know members that this client does not know. */
   onUnknownServer: (address: Address) => void = () => {};
   /** Called when all servers have timed out. Their addresses may have changed. */
   onAllTimedOut: () => void = () => {};
   readonly #estimates = new Map<Address, RoundTripEstimate>();
   /** The number of rotations caused by timeouts since a request was last served. */
-  #silences = 0;
+  #timeouts = 0;
   /** When each unresponsive server timed out. */
-  readonly #silentSince = new Map<Address, number>();
+  readonly #timedOutAt = new Map<Address, number>();
   /** When each responsive server last responded. */
-  readonly #heardAt = new Map<Address, number>();
-  readonly #comeBack = new RetryAfterTimes();
-  readonly #leaderless = new MemberRefresh();
+  readonly #respondedAt = new Map<Address, number>();
+  readonly #retryAfter = new RetryAfterTimes();
+  readonly #memberRefresh = new MemberRefresh();
   #knowsMembers = false;
   #lastLeader: Address | null = null;
   #shortestRoundTripMs = Number.POSITIVE_INFINITY;
 
   constructor(servers: readonly ServerAddresses[]) {
     assert(servers.length > 0 && servers.length <= SERVERS_MAX, () => `${servers.length} servers`);
-    this.#given = servers.map((server) => (typeof server === 'string' ? [server] : server));
-    this.#servers = inOrder(this.#given);
-    this.#known = this.#servers;
+    this.#seeds = servers.map((server) => (typeof server === 'string' ? [server] : server));
+    this.#servers = orderAddresses(this.#seeds);
+    this.#candidates = this.#servers;
     this.#current = this.#servers[0] as Address;
   }
 
   /** The seed servers, each with all its addresses. */
-  get given(): readonly (readonly Address[])[] {
-    return this.#given;
+  get seeds(): readonly (readonly Address[])[] {
+    return this.#seeds;
   }
 
   /** The first seed server. If it has several addresses, the one that has responded. */
   get first(): Address {
-    const addresses = this.#given[0] as readonly Address[];
-    const heard = addresses.find((address) => this.estimate(address).smoothedMs !== null);
-    return heard ?? (addresses[0] as Address);
+    const addresses = this.#seeds[0] as readonly Address[];
+    const onResponse = addresses.find((address) => this.estimate(address).smoothedMs !== null);
+    return onResponse ?? (addresses[0] as Address);
   }
 
   /** The addresses of the seed servers: one for each server first, then the rest. */
@@ -80,19 +80,19 @@ export class LeaderTracker {
   replace(servers: readonly ServerAddresses[]): void {
     if (servers.length === 0) return;
     const before = this.#servers;
-    this.#given = servers.map((server) => (typeof server === 'string' ? [server] : server));
-    this.#servers = inOrder(this.#given);
+    this.#seeds = servers.map((server) => (typeof server === 'string' ? [server] : server));
+    this.#servers = orderAddresses(this.#seeds);
     const moved = this.#servers.find((address) => !before.includes(address));
     if (moved === undefined) return;
-    this.#know(this.#known.filter((address) => !before.includes(address)));
-    this.#at = this.#known.indexOf(moved);
+    this.#setCandidates(this.#candidates.filter((address) => !before.includes(address)));
+    this.#index = this.#candidates.indexOf(moved);
     this.#current = moved;
-    this.#silences = 0;
+    this.#timeouts = 0;
   }
 
   /** How many times all servers have timed out since a request was last served. */
-  get tours(): number {
-    return Math.floor(this.#silences / this.#known.length);
+  get failedRounds(): number {
+    return Math.floor(this.#timeouts / this.#candidates.length);
   }
 
   get current(): Address {
@@ -129,19 +129,21 @@ export class LeaderTracker {
   timeoutMs(address: Address): number {
     const estimate = this.estimate(address);
     if (estimate.smoothedMs !== null) return estimate.timeoutMs;
-    const heard = [...this.#estimates.values()].filter(({ smoothedMs }) => smoothedMs !== null);
-    return heard.length === 0 ? estimate.timeoutMs : Math.max(...heard.map(({ timeoutMs }) => timeoutMs));
+    const onResponse = [...this.#estimates.values()].filter(({ smoothedMs }) => smoothedMs !== null);
+    return onResponse.length === 0
+      ? estimate.timeoutMs
+      : Math.max(...onResponse.map(({ timeoutMs }) => timeoutMs));
   }
 
   /** The server at `address` has timed out. Rotates to the next one. */
-  silent(address: Address, now: number): void {
-    if (this.#silentSince.size >= 2 * SERVERS_MAX) this.#silentSince.clear();
-    this.#silentSince.set(address, now);
-    this.#heardAt.delete(address);
-    this.#comeBack.note(address, null, now);
-    if (address === this.#current) this.#silences++;
-    this.leave(address);
-    if (this.tours > 0) this.onAllTimedOut();
+  onTimeout(address: Address, now: number): void {
+    if (this.#timedOutAt.size >= 2 * SERVERS_MAX) this.#timedOutAt.clear();
+    this.#timedOutAt.set(address, now);
+    this.#respondedAt.delete(address);
+    this.#retryAfter.record(address, null, now);
+    if (address === this.#current) this.#timeouts++;
+    this.rotateFrom(address);
+    if (this.failedRounds > 0) this.onAllTimedOut();
   }
 
   /**
@@ -150,27 +152,27 @@ export class LeaderTracker {
    * n1 may respond to an old request while the client is trying n3. If that response grants a lock, the client must
    * renew it at once, because the lease could expire before the rotation returns to n1.
    */
-  leads(address: Address): void {
+  onLeaderResponse(address: Address): void {
     this.#lastLeader = address;
-    if (this.tours > 0 && this.#known.includes(address)) this.#current = address;
+    if (this.failedRounds > 0 && this.#candidates.includes(address)) this.#current = address;
   }
 
   /** A server has acknowledged or completed a request. */
-  served(): void {
-    this.#comeBack.clear();
-    this.#leaderless.clear();
-    this.#silences = 0;
+  onServed(): void {
+    this.#retryAfter.clear();
+    this.#memberRefresh.clear();
+    this.#timeouts = 0;
   }
 
-  heard(address: Address, now: number): void {
-    this.#silentSince.delete(address);
-    if (this.#heardAt.size > 2 * SERVERS_MAX) this.#heardAt.clear();
-    this.#heardAt.set(address, now);
+  onResponse(address: Address, now: number): void {
+    this.#timedOutAt.delete(address);
+    if (this.#respondedAt.size > 2 * SERVERS_MAX) this.#respondedAt.clear();
+    this.#respondedAt.set(address, now);
   }
 
   /** True if the server at `address` has responded recently and has not timed out since. */
   isAlive(address: Address, now: number): boolean {
-    const at = this.#heardAt.get(address);
+    const at = this.#respondedAt.get(address);
     return at !== undefined && now - at < RESEND_CEILING_MS;
   }
 
@@ -179,60 +181,60 @@ export class LeaderTracker {
    *
    * If the leader n1 dies, n2 keeps naming it until n2's election timeout, which usually falls within this period.
    */
-  isSilent(address: Address, now: number): boolean {
-    const since = this.#silentSince.get(address);
+  hasTimedOut(address: Address, now: number): boolean {
+    const since = this.#timedOutAt.get(address);
     return since !== undefined && now - since < 2 * ELECTION_TIMEOUT_FLOOR_MS;
   }
 
   /** Follows a leader hint. */
   follow(leader: Address): void {
     this.#current = leader;
-    if (!this.#known.includes(leader)) this.onUnknownServer(leader);
+    if (!this.#candidates.includes(leader)) this.onUnknownServer(leader);
   }
 
   /**
    * Replaces the discovered members. Requests that wait for a leader retry at a new member at once, because their
    * backoff came from the previously known servers.
    */
-  learn(members: readonly Address[]): void {
-    const before = this.#known;
-    this.#know(members);
+  setMembers(members: readonly Address[]): void {
+    const before = this.#candidates;
+    this.#setCandidates(members);
     this.#knowsMembers = true;
-    const newAt = this.#known.findIndex((address) => !before.includes(address));
-    if (newAt === -1 || this.search.isEmpty) return;
+    const newIndex = this.#candidates.findIndex((address) => !before.includes(address));
+    if (newIndex === -1 || this.leaderQueue.isEmpty) return;
     // If a leader hint has just named one of the new members, stay with it.
     if (before.includes(this.#current)) {
-      this.#at = newAt;
-      this.#current = this.#known[newAt] as Address;
+      this.#index = newIndex;
+      this.#current = this.#candidates[newIndex] as Address;
     }
-    this.search.found();
+    this.leaderQueue.resumeAll();
   }
 
-  #know(members: readonly Address[]): void {
-    const strangers = members.filter((address) => !this.#servers.includes(address));
-    this.#known = [...this.#servers, ...strangers].slice(0, SERVERS_MAX);
-    this.#at = Math.max(0, this.#known.indexOf(this.#current));
+  #setCandidates(members: readonly Address[]): void {
+    const discovered = members.filter((address) => !this.#servers.includes(address));
+    this.#candidates = [...this.#servers, ...discovered].slice(0, SERVERS_MAX);
+    this.#index = Math.max(0, this.#candidates.indexOf(this.#current));
   }
 
   /**
    * The server at `address` has refused with no-leader, `lateMs` late. It may have been removed from the cluster but
    * still know the members.
    */
-  leaderless(address: Address, now: number, lateMs: number): void {
+  onNoLeader(address: Address, now: number, lateMs: number): void {
     // A former leader that still responds was removed or partitioned, so the request does not slow down an election.
     const isUrgent = !this.#knowsMembers || address === this.#lastLeader;
-    if (this.#known.length === 1 || this.#leaderless.isOver(now, lateMs, isUrgent))
+    if (this.#candidates.length === 1 || this.#memberRefresh.isDue(now, lateMs, isUrgent))
       this.onUnknownServer(address);
   }
 
   /** Records the retry-after time of the server at `address`. */
-  told(address: Address, waitMs: number, now: number): void {
-    this.#comeBack.note(address, waitMs, now);
+  setRetryAfter(address: Address, waitMs: number, now: number): void {
+    this.#retryAfter.record(address, waitMs, now);
   }
 
   /** The shortest retry-after time of any known server. */
-  comeBackMs(now: number): number {
-    return this.#comeBack.shortestMs(this.#known, now);
+  retryAfterMs(now: number): number {
+    return this.#retryAfter.shortestMs(this.#candidates, now);
   }
 
   /**
@@ -240,28 +242,28 @@ export class LeaderTracker {
    * with a longer retry-after time and those that have just timed out: the client would wait there while the others
    * elect a leader.
    */
-  refused(address: Address, now: number): void {
+  onUnavailable(address: Address, now: number): void {
     if (address !== this.#current) return;
-    this.leave(address);
-    const askAt = now + this.comeBackMs(now);
-    const isPassedOver = (next: Address) =>
-      this.isSilent(next, askAt) || this.#comeBack.isTooEarly(next, askAt);
-    for (let left = this.#known.length; left > 0 && isPassedOver(this.#current); left--)
-      this.leave(this.#current);
+    this.rotateFrom(address);
+    const retryAt = now + this.retryAfterMs(now);
+    const isSkipped = (next: Address) =>
+      this.hasTimedOut(next, retryAt) || this.#retryAfter.isTooEarly(next, retryAt);
+    for (let left = this.#candidates.length; left > 0 && isSkipped(this.#current); left--)
+      this.rotateFrom(this.#current);
   }
 
   /** Rotates to the next server. If several requests report the same server, only the first report counts. */
-  leave(address: Address): void {
+  rotateFrom(address: Address): void {
     if (address !== this.#current) return;
     // If n2's leader hint was useless, continue with the server after n2, not the one after the hinted leader.
     // Otherwise a stale hint could send the client back to n2 forever, and it would never try the remaining servers.
-    do this.#at = (this.#at + 1) % this.#known.length;
-    while (this.#known[this.#at] === address && this.#known.length > 1);
-    this.#current = this.#known[this.#at] as Address;
+    do this.#index = (this.#index + 1) % this.#candidates.length;
+    while (this.#candidates[this.#index] === address && this.#candidates.length > 1);
+    this.#current = this.#candidates[this.#index] as Address;
   }
 }
 
-function inOrder(given: readonly (readonly Address[])[]): readonly Address[] {
-  const others = given.flatMap((addresses) => addresses.slice(1));
-  return [...given.map((addresses) => addresses[0] as Address), ...others].slice(0, SERVERS_MAX);
+function orderAddresses(seeds: readonly (readonly Address[])[]): readonly Address[] {
+  const others = seeds.flatMap((addresses) => addresses.slice(1));
+  return [...seeds.map((addresses) => addresses[0] as Address), ...others].slice(0, SERVERS_MAX);
 }

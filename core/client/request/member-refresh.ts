@@ -21,7 +21,7 @@ export class MemberRefresh {
    * Records a no-leader refusal that was `lateMs` late. Returns true if the client should request the members. With
    * `isUrgent` the first refusal is enough, unless it was late.
    */
-  isOver(now: number, lateMs: number, isUrgent: boolean): boolean {
+  isDue(now: number, lateMs: number, isUrgent: boolean): boolean {
     this.#isSlow ||= lateMs > SLOW_MS;
     if (this.#since === null) {
       this.#since = now;

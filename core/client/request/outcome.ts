@@ -16,11 +16,11 @@ import { KEYS_MAX, LOGS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../ba
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import type { ResponseBody } from '../../wire/client-messages.ts';
 
-type AnswerBody = Exclude<ResponseBody, { type: 'ack' | 'refused' }>;
+type ResultBody = Exclude<ResponseBody, { type: 'ack' | 'refused' }>;
 
 /** How an exchange ended. */
 export type Outcome =
-  | { readonly type: 'response'; readonly body: AnswerBody; readonly attempt: number }
+  | { readonly type: 'response'; readonly body: ResultBody; readonly attempt: number }
   /** A server refused the request. `isIndefinite` is true if another attempt may have been started. */
   | { readonly type: 'refused'; readonly code: Code; readonly reason: Reason; readonly isIndefinite: boolean }
   /**
@@ -39,7 +39,7 @@ export type Outcome =
   | { readonly type: 'withdrawn'; readonly isIndefinite: boolean };
 
 /** The context of a request, for error messages. */
-export interface About {
+export interface RequestContext {
   /** The action and its object, such as `Cannot append to "file_7"`. */
   readonly action: string;
   readonly lock?: string;
@@ -50,14 +50,14 @@ export interface About {
   readonly currentToken?: number;
 }
 
-type Words = string | ((about: About) => string);
+type Description = string | ((about: RequestContext) => string);
 
-const holderNow = (about: About): string => {
+const describeHolder = (about: RequestContext): string => {
   if (about.currentToken === undefined) return '';
   return about.currentToken === 0 ? ' (there is no holder)' : ` (the current token is ${about.currentToken})`;
 };
 
-const WORDS: Readonly<Partial<Record<Reason, Words>>> = {
+const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
   malformed:
     'the server does not understand the request and may run an older release; upgrade all servers, then run `bramble cluster-version raise`',
   'no-such-log': 'there is no such log; `bramble log list` shows the existing logs',
@@ -66,7 +66,7 @@ const WORDS: Readonly<Partial<Record<Reason, Words>>> = {
   'not-guarded-by-this-lock': ({ lock }) => `it is not guarded by lock "${lock}"`,
   'token-required': 'it is guarded, and no fencing token was given; acquire its lock first',
   'token-not-current': (about) =>
-    `token ${about.token} is no longer the holder of lock "${about.lock}"${holderNow(about)}; acquire it again`,
+    `token ${about.token} is no longer the holder of lock "${about.lock}"${describeHolder(about)}; acquire it again`,
   'token-is-shared': ({ token, lock }) => `token ${token} holds lock "${lock}" in shared mode only`,
   'not-this-owner': ({ lock, token }) => `token ${token} of lock "${lock}" belongs to another owner`,
   'lock-is-held': 'it is held',
@@ -145,15 +145,15 @@ const CONTENT_REASONS: readonly Reason[] = [
   'not-allowed-for-this-key',
 ];
 
-export function inWords(reason: Reason, about: About): string {
-  const words = WORDS[reason];
-  if (words === undefined) return reason.replaceAll('-', ' ');
-  return typeof words === 'string' ? words : words(about);
+export function describeReason(reason: Reason, about: RequestContext): string {
+  const description = DESCRIPTIONS[reason];
+  if (description === undefined) return reason.replaceAll('-', ' ');
+  return typeof description === 'string' ? description : description(about);
 }
 
-export function refusal(about: About, code: Code, reason: Reason): RefusedError {
-  const words = reason === 'none' ? codeRow(code).meaning : inWords(reason, about);
-  return new RefusedError(`${about.action}: ${words}`, code, reason);
+export function refusal(about: RequestContext, code: Code, reason: Reason): RefusedError {
+  const description = reason === 'none' ? codeRow(code).meaning : describeReason(reason, about);
+  return new RefusedError(`${about.action}: ${description}`, code, reason);
 }
 
 /**
@@ -163,20 +163,22 @@ export function refusal(about: About, code: Code, reason: Reason): RefusedError 
 export function connectivityHint(endpoint: Endpoint, servers: readonly Address[]): string {
   const addresses = new Map<string, Address[]>();
   for (const address of servers) {
-    const complaint = endpoint.complaint(address);
-    if (complaint !== null) addresses.set(complaint, [...(addresses.get(complaint) ?? []), address]);
+    const networkError = endpoint.complaint(address);
+    if (networkError !== null) addresses.set(networkError, [...(addresses.get(networkError) ?? []), address]);
   }
   if (addresses.size > 0) {
-    return Array.from(addresses, ([complaint, about]) => `. ${about.join(', ')}: ${complaint}`).join('');
+    return Array.from(addresses, ([networkError, about]) => `. ${about.join(', ')}: ${networkError}`).join(
+      '',
+    );
   }
-  const known = servers.find((address) => endpoint.way(address) !== null);
-  if (known === undefined) return '. Is a server running there, and does it use this key?';
-  return `. The server at ${known} accepts this key, but did not respond in time; its log may say why`;
+  const reachable = servers.find((address) => endpoint.way(address) !== null);
+  if (reachable === undefined) return '. Is a server running there, and does it use this key?';
+  return `. The server at ${reachable} accepts this key, but did not respond in time; its log may say why`;
 }
 
 /** The error for an exchange that ended without the expected response. */
 export function failure(
-  about: About,
+  about: RequestContext,
   outcome: Exclude<Outcome, { type: 'response' }>,
   timeoutMs: number,
 ): BrambleError {
@@ -185,16 +187,17 @@ export function failure(
       if (!outcome.isIndefinite || CONTENT_REASONS.includes(outcome.reason)) {
         return refusal(about, outcome.code, outcome.reason);
       }
-      const words = inWords(outcome.reason, about);
+      const description = describeReason(outcome.reason, about);
       return new UnknownOutcomeError(
-        `${about.action}: ${words}, but an earlier attempt may have taken effect`,
+        `${about.action}: ${description}, but an earlier attempt may have taken effect`,
       );
     }
     case 'timed-out': {
       const within = Number.isFinite(timeoutMs) ? ` within ${timeoutMs} ms` : '';
       const attempts = `${outcome.sent} attempt${outcome.sent === 1 ? '' : 's'}, the last to ${outcome.to}`;
-      const said = outcome.refusal === null ? '' : `; last refusal: ${inWords(outcome.refusal, about)}`;
-      const message = `${about.action}: no response${within} (${attempts}${said})`;
+      const lastRefusal =
+        outcome.refusal === null ? '' : `; last refusal: ${describeReason(outcome.refusal, about)}`;
+      const message = `${about.action}: no response${within} (${attempts}${lastRefusal})`;
       return outcome.isIndefinite
         ? new UnknownOutcomeError(`${message}; it may or may not have happened`)
         : new UnreachableError(
@@ -218,7 +221,7 @@ export function failure(
 
 /** Like `failure`, for a read-only request. The error is always definite. */
 export function readFailure(
-  about: About,
+  about: RequestContext,
   outcome: Exclude<Outcome, { type: 'response' }>,
   timeoutMs: number,
 ): BrambleError {

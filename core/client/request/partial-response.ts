@@ -6,14 +6,14 @@
  * the first.
  */
 
-import { ANSWER_SILENT_MS } from '../../base/limits.ts';
+import { RESPONSE_STALL_MS } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 
 export class PartialResponse {
   readonly #ports: { readonly clock: Clock; readonly endpoint: Endpoint };
   /** The id of the message that carries the response, and its sender. */
-  #message = '';
+  #messageId = '';
   #from: Address | null = null;
 
   constructor(ports: { readonly clock: Clock; readonly endpoint: Endpoint }) {
@@ -21,17 +21,17 @@ export class PartialResponse {
   }
 
   /** The deadline for the next fragment; null if no response is arriving. */
-  get until(): number | null {
+  get nextFragmentBy(): number | null {
     const progressAt =
       this.#from === null ? null : (this.#ports.endpoint.way(this.#from)?.progressAt ?? null);
-    const until = (progressAt ?? Number.NEGATIVE_INFINITY) + ANSWER_SILENT_MS;
-    return until > this.#ports.clock.now() ? until : null;
+    const nextFragmentBy = (progressAt ?? Number.NEGATIVE_INFINITY) + RESPONSE_STALL_MS;
+    return nextFragmentBy > this.#ports.clock.now() ? nextFragmentBy : null;
   }
 
   /** Records the first fragment of a response. Returns false if another response is still arriving. */
-  begin(message: string, from: Address): boolean {
-    if (message !== this.#message && this.until !== null) return false;
-    this.#message = message;
+  begin(messageId: string, from: Address): boolean {
+    if (messageId !== this.#messageId && this.nextFragmentBy !== null) return false;
+    this.#messageId = messageId;
     this.#from = from;
     return true;
   }

@@ -10,40 +10,40 @@
 
 import type { Clock, Timer } from '../../base/ports.ts';
 
-interface Group {
+interface Batch {
   readonly waiting: Set<() => void>;
   readonly timer: Timer;
 }
 
 export class QueuedAcquires {
   /** The groups by their interval in milliseconds. */
-  readonly #groups = new Map<number, Group>();
+  readonly #batches = new Map<number, Batch>();
 
   /**
    * Calls `retransmit` once within `intervalMs`: with the pending batch if there is one, or else at the end of the
    * interval.
    */
-  wait(clock: Clock, everyMs: number, ask: () => void): Timer {
-    const group = this.#groups.get(everyMs) ?? this.#open(clock, everyMs);
-    group.waiting.add(ask);
+  wait(clock: Clock, intervalMs: number, retransmit: () => void): Timer {
+    const batch = this.#batches.get(intervalMs) ?? this.#open(clock, intervalMs);
+    batch.waiting.add(retransmit);
     return {
       cancel: () => {
-        group.waiting.delete(ask);
-        if (group.waiting.size > 0 || this.#groups.get(everyMs) !== group) return;
-        group.timer.cancel();
-        this.#groups.delete(everyMs);
+        batch.waiting.delete(retransmit);
+        if (batch.waiting.size > 0 || this.#batches.get(intervalMs) !== batch) return;
+        batch.timer.cancel();
+        this.#batches.delete(intervalMs);
       },
     };
   }
 
-  #open(clock: Clock, everyMs: number): Group {
+  #open(clock: Clock, intervalMs: number): Batch {
     const waiting = new Set<() => void>();
-    const timer = clock.after(everyMs, () => {
-      this.#groups.delete(everyMs);
-      for (const ask of waiting) ask();
+    const timer = clock.after(intervalMs, () => {
+      this.#batches.delete(intervalMs);
+      for (const retransmit of waiting) retransmit();
     });
-    const group = { waiting, timer };
-    this.#groups.set(everyMs, group);
-    return group;
+    const batch = { waiting, timer };
+    this.#batches.set(intervalMs, batch);
+    return batch;
   }
 }

@@ -9,22 +9,22 @@
 import { RESEND_CEILING_MS, SERVERS_MAX } from '../../base/limits.ts';
 import type { Address } from '../../transport/interface.ts';
 
-interface Told {
+interface RetryAfter {
   readonly at: number;
   /** Null if the server timed out. */
   readonly waitMs: number | null;
 }
 
 export class RetryAfterTimes {
-  readonly #told = new Map<Address, Told>();
+  readonly #entries = new Map<Address, RetryAfter>();
 
-  note(address: Address, waitMs: number | null, now: number): void {
-    if (this.#told.size >= 2 * SERVERS_MAX) this.#told.clear();
-    this.#told.set(address, { at: now, waitMs });
+  record(address: Address, waitMs: number | null, now: number): void {
+    if (this.#entries.size >= 2 * SERVERS_MAX) this.#entries.clear();
+    this.#entries.set(address, { at: now, waitMs });
   }
 
   clear(): void {
-    if (this.#told.size > 0) this.#told.clear();
+    if (this.#entries.size > 0) this.#entries.clear();
   }
 
   /** Returns the shortest retry-after time of these servers. It is 0 for a server that was not tried recently. */
@@ -32,14 +32,14 @@ export class RetryAfterTimes {
     // Even at the maximum backoff, a retrying client returns to each server within this time.
     const since = now - 2 * servers.length * RESEND_CEILING_MS;
     const waits = servers.flatMap((address) => {
-      const told = this.#told.get(address);
-      return told === undefined || told.at < since ? 0 : (told.waitMs ?? []);
+      const entry = this.#entries.get(address);
+      return entry === undefined || entry.at < since ? 0 : (entry.waitMs ?? []);
     });
     return waits.length === 0 ? 0 : Math.min(...waits);
   }
 
   isTooEarly(address: Address, at: number): boolean {
-    const told = this.#told.get(address);
-    return told !== undefined && at < told.at + (told.waitMs ?? 0);
+    const entry = this.#entries.get(address);
+    return entry !== undefined && at < entry.at + (entry.waitMs ?? 0);
   }
 }

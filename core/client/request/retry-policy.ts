@@ -36,13 +36,13 @@
 
 import { CODES, type Reason } from '../../base/codes.ts';
 import {
-  ANSWER_SILENT_MS,
-  EARLY_RELEASE_REPEAT_MS,
+  DEFERRED_RELEASE_RESEND_MS,
   NO_LEADER_PAUSE_MS,
   RESEND_CEILING_MS,
   RESEND_INITIAL_MS,
-  ROTATE_AFTER_SILENT,
-  SUSPECT_AFTER_SILENT,
+  RESPONSE_STALL_MS,
+  ROTATE_AFTER_TIMEOUTS,
+  SUSPECT_AFTER_TIMEOUTS,
   TRANSFER_BYTES_PER_MS_MIN,
 } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
@@ -122,7 +122,7 @@ export class RetryPolicy {
   readonly #ports: RetryPorts;
   readonly #options: RetryOptions;
   readonly #attempts: Transmissions;
-  #pace: Backoff;
+  #backoff: Backoff;
   #deadline: number;
   #server: Address;
   /** Transmissions since the last response: in total, and to the current server. */
@@ -138,7 +138,7 @@ export class RetryPolicy {
     this.#ports = ports;
     this.#options = options;
     this.#attempts = attempts;
-    this.#pace = options.pace;
+    this.#backoff = options.pace;
     this.#server = this.nextServer;
     this.#deadline = ports.clock.now() + options.timeoutMs;
   }
@@ -189,7 +189,8 @@ export class RetryPolicy {
     this.#unansweredAtServer++;
     // The backoff restarts with each server, and keeps growing only once all servers have timed out. A pinned request
     // does not rotate, so its own timeouts count as well.
-    const step = tracker.tours > 0 ? tracker.tours + SUSPECT_AFTER_SILENT : this.#unansweredAtServer;
+    const step =
+      tracker.failedRounds > 0 ? tracker.failedRounds + SUSPECT_AFTER_TIMEOUTS : this.#unansweredAtServer;
     return this.#options.pinned === undefined ? step : Math.max(step, this.#unansweredAtServer);
   }
 
@@ -213,13 +214,13 @@ export class RetryPolicy {
   }
 
   #retransmitDelayMs({ to }: Transmission, step: number): number {
-    return this.#pace.afterTimeout(step, this.#ports.tracker.timeoutMs(to));
+    return this.#backoff.afterTimeout(step, this.#ports.tracker.timeoutMs(to));
   }
 
   /** The timer has fired. `nextFragmentBy` is set while a large response is arriving. */
   onTimeout(nextFragmentBy: number | null): Decision {
     const { clock, tracker } = this.#ports;
-    const { triesMax } = this.#pace;
+    const { triesMax } = this.#backoff;
     if (nextFragmentBy !== null) {
       this.#deadline = Math.max(this.#deadline, clock.now() + this.#options.timeoutMs);
       return wait(nextFragmentBy - clock.now());
@@ -229,27 +230,27 @@ export class RetryPolicy {
       return this.giveUp();
     this.#rotateIfUnresponsive();
     // One timeout may be a single lost datagram. After more, the client's unanswered requests take turns.
-    if (triesMax !== null || this.#unanswered < SUSPECT_AFTER_SILENT || this.#options.pinned !== undefined)
+    if (triesMax !== null || this.#unanswered < SUSPECT_AFTER_TIMEOUTS || this.#options.pinned !== undefined)
       return { type: 'send', to: this.nextServer };
     // Dividing removes the jitter. This request has already waited, and must not wait again if it is the only one.
     const delayMs = (probes: number) =>
-      this.#pace.afterTimeout(probes, tracker.timeoutMs(this.#server)) / 1.1;
-    return { type: 'await-server', turn: { pauseMs: delayMs, withinMs: this.remainingMs, hasWaited: true } };
+      this.#backoff.afterTimeout(probes, tracker.timeoutMs(this.#server)) / 1.1;
+    return { type: 'await-server', turn: { delayMs, withinMs: this.remainingMs, hasWaited: true } };
   }
 
   #rotateIfUnresponsive(): void {
     const { clock, endpoint, tracker, servedAt } = this.#ports;
     // A large message timed out undelivered, and nothing was served since. That is more than one lost datagram.
     const { at, isDelivered, isRefused } = this.#attempts.latest;
-    if (!isDelivered && !isRefused && servedAt < at) this.#unansweredAtServer = ROTATE_AFTER_SILENT;
+    if (!isDelivered && !isRefused && servedAt < at) this.#unansweredAtServer = ROTATE_AFTER_TIMEOUTS;
     // Fixed delays are so long that the first timeout already triggers the check for a restart.
-    const suspectAfter = this.#pace.triesMax === null ? SUSPECT_AFTER_SILENT : 1;
+    const suspectAfter = this.#backoff.triesMax === null ? SUSPECT_AFTER_TIMEOUTS : 1;
     if (this.#unansweredAtServer >= suspectAfter) endpoint.suspect(this.#server);
     const hasEverResponded = tracker.estimate(this.#server).smoothedMs !== null;
     const mustRotate =
-      !hasEverResponded || tracker.tours > 0 || this.#unansweredAtServer >= ROTATE_AFTER_SILENT;
+      !hasEverResponded || tracker.failedRounds > 0 || this.#unansweredAtServer >= ROTATE_AFTER_TIMEOUTS;
     if (this.#unansweredAtServer > 0 && this.#options.pinned === undefined && mustRotate) {
-      tracker.silent(this.#server, clock.now());
+      tracker.onTimeout(this.#server, clock.now());
       this.#unansweredAtServer = 0;
     }
   }
@@ -273,42 +274,42 @@ export class RetryPolicy {
     const { pinned = address } = this.#options;
     if (this.#unanswered === 0 || pinned !== address) return IGNORE;
     const isLost = hasRestarted && address === this.#server;
-    const endsOutage = this.#pace.triesMax === null && this.#ports.tracker.tours > 0;
+    const endsOutage = this.#backoff.triesMax === null && this.#ports.tracker.failedRounds > 0;
     return isLost || endsOutage ? { type: 'send', to: address } : IGNORE;
   }
 
   /** The first fragment of a large response has arrived. */
   onFirstFragment(from: Address): Decision {
-    this.#ports.tracker.heard(from, this.#ports.clock.now());
+    this.#ports.tracker.onResponse(from, this.#ports.clock.now());
     this.#unanswered = 0;
     this.#unansweredAtServer = 0;
-    return wait(ANSWER_SILENT_MS);
+    return wait(RESPONSE_STALL_MS);
   }
 
   /** Called first for every response. Resets the backoff, and resumes the requests that waited for a server or leader. */
   onResponse(attempt: number, body: ResponseBody): void {
     const { clock, tracker } = this.#ports;
     const from = this.#attempts.get(attempt)?.to;
-    if (from !== undefined) tracker.heard(from, clock.now());
-    tracker.unanswered.found();
+    if (from !== undefined) tracker.onResponse(from, clock.now());
+    tracker.serverQueue.resumeAll();
     this.#unanswered = 0;
     this.#unansweredAtServer = 0;
-    if (body.type !== 'refused' && this.#options.pinned === undefined) tracker.served();
+    if (body.type !== 'refused' && this.#options.pinned === undefined) tracker.onServed();
     const isServing = body.type !== 'refused' || !NO_LEADER_REASONS.includes(body.reason);
-    if (isServing && needsLeader(this.#options.body)) tracker.search.found();
+    if (isServing && needsLeader(this.#options.body)) tracker.leaderQueue.resumeAll();
   }
 
   onAck(): Decision {
     this.#acknowledge();
     if (this.#options.blocking === true && !this.#isExpedited) this.#deadline = Number.POSITIVE_INFINITY;
-    return wait(this.#pace.afterAck(this.#ports.tracker.timeoutMs(this.#server)));
+    return wait(this.#backoff.afterAck(this.#ports.tracker.timeoutMs(this.#server)));
   }
 
   /** The leader has acknowledged a release but not written it. Retransmissions carry it to the next leader. */
   onDeferredRelease(): Decision {
     this.#acknowledge();
     this.#deadline = Number.POSITIVE_INFINITY;
-    return wait(EARLY_RELEASE_REPEAT_MS);
+    return wait(DEFERRED_RELEASE_RESEND_MS);
   }
 
   #acknowledge(): void {
@@ -318,8 +319,8 @@ export class RetryPolicy {
   }
 
   /** The caller is cancelling a blocking request, so a response is now expected soon. */
-  expedite(pace: Backoff): Decision {
-    this.#pace = pace;
+  expedite(backoff: Backoff): Decision {
+    this.#backoff = backoff;
     this.#isExpedited = true;
     // An unacknowledged request still has its original deadline.
     if (this.#isAcknowledged) this.#deadline = this.#ports.clock.now() + this.#options.timeoutMs;
@@ -348,7 +349,7 @@ export class RetryPolicy {
     if (!isRetriable)
       return fail({ type: 'refused', code, reason, isIndefinite: isWrite && this.isIndefinite });
     // The refusal of an older attempt says nothing about the current server. It matters only after an outage.
-    if (attempt < this.#attempts.count && this.#ports.tracker.tours === 0) return IGNORE;
+    if (attempt < this.#attempts.count && this.#ports.tracker.failedRounds === 0) return IGNORE;
     return this.#redirectOrBackOff(refusal, refused);
   }
 
@@ -362,7 +363,7 @@ export class RetryPolicy {
   ): Decision {
     const { clock, tracker } = this.#ports;
     const hasHint = reason === 'not-leader' && leader !== '';
-    const isHintStale = hasHint && tracker.isSilent(leader, clock.now());
+    const isHintStale = hasHint && tracker.hasTimedOut(leader, clock.now());
     if (hasHint && leader !== this.#server && !isHintStale && this.#redirects < IMMEDIATE_REDIRECTS_MAX) {
       this.#redirects++;
       tracker.follow(leader);
@@ -371,18 +372,18 @@ export class RetryPolicy {
     this.#redirects = 0;
     this.#refusals++;
     const from = refused?.to ?? this.#server;
-    const lateMs = refused?.isTimely === true ? tracker.lateMs(clock.now() - refused.at) : 0;
-    tracker.told(from, Math.max(comeBackMs, overloadDelayMs(lateMs)), clock.now());
-    if (reason === 'no-leader') tracker.leaderless(from, clock.now(), lateMs);
+    const lateMs = refused?.isImmediate === true ? tracker.lateMs(clock.now() - refused.at) : 0;
+    tracker.setRetryAfter(from, Math.max(comeBackMs, overloadDelayMs(lateMs)), clock.now());
+    if (reason === 'no-leader') tracker.onNoLeader(from, clock.now(), lateMs);
     if (hasHint) {
       if (!isHintStale) tracker.follow(leader);
-    } else if (NO_LEADER_REASONS.includes(reason)) tracker.refused(this.#server, clock.now());
-    if (this.#pace.triesMax !== null || !NO_LEADER_REASONS.includes(reason))
-      return wait(Math.max(comeBackMs, this.#pace.afterRefusal(this.#refusals)));
+    } else if (NO_LEADER_REASONS.includes(reason)) tracker.onUnavailable(this.#server, clock.now());
+    if (this.#backoff.triesMax !== null || !NO_LEADER_REASONS.includes(reason))
+      return wait(Math.max(comeBackMs, this.#backoff.afterRefusal(this.#refusals)));
     const delayMs = (probes: number): number =>
-      Math.max(tracker.comeBackMs(clock.now()), this.#pace.afterRefusal(probes));
-    const probe = isHintStale && this.#attempts.latest.small ? leader : null;
-    return { type: 'await-leader', turn: { pauseMs: delayMs, withinMs: this.remainingMs }, probe };
+      Math.max(tracker.retryAfterMs(clock.now()), this.#backoff.afterRefusal(probes));
+    const probe = isHintStale && this.#attempts.latest.isSmall ? leader : null;
+    return { type: 'await-leader', turn: { delayMs, withinMs: this.remainingMs }, probe };
   }
 }
 

@@ -10,15 +10,15 @@
 
 import type { Clock, Timer } from '../../base/ports.ts';
 
-interface Waiting {
-  readonly ask: () => void;
+interface Waiter {
+  readonly retry: () => void;
   /** Ends the wait at the request's deadline, which may come before its turn. */
   timer: Timer | null;
 }
 
 export interface Turn {
   /** The delay before the `probes`th consecutive unsuccessful probe, starting at 1. */
-  readonly pauseMs: (asked: number) => number;
+  readonly delayMs: (probes: number) => number;
   /** `retry` is called after this time at the latest. */
   readonly withinMs: number;
   /** True if the request has already waited. It retries at once, unless another request has just probed. */
@@ -27,55 +27,55 @@ export interface Turn {
 
 export class RetryQueue {
   /** The waiting requests, in the order in which they will probe. */
-  readonly #waiting = new Set<Waiting>();
-  #turn: Timer | null = null;
-  #asked = 0;
-  #askedAt = Number.NEGATIVE_INFINITY;
+  readonly #waiting = new Set<Waiter>();
+  #probeTimer: Timer | null = null;
+  #probes = 0;
+  #probedAt = Number.NEGATIVE_INFINITY;
 
   get isEmpty(): boolean {
     return this.#waiting.size === 0;
   }
 
   /** Calls `retry` once: on its turn, at its deadline, or on `resumeAll`. */
-  wait(clock: Clock, { pauseMs, withinMs, hasWaited = false }: Turn, ask: () => void): Timer {
-    const waiting: Waiting = { ask, timer: null };
+  wait(clock: Clock, { delayMs, withinMs, hasWaited = false }: Turn, retry: () => void): Timer {
+    const waiting: Waiter = { retry, timer: null };
     if (Number.isFinite(withinMs))
-      waiting.timer = clock.after(Math.max(0, withinMs), () => this.#go(waiting));
+      waiting.timer = clock.after(Math.max(0, withinMs), () => this.#resume(waiting));
     this.#waiting.add(waiting);
-    const pausedMs = hasWaited ? clock.now() - this.#askedAt : 0;
-    if (this.#turn === null) this.#arm(clock, pauseMs, pausedMs);
-    return { cancel: () => this.#leave(waiting) };
+    const waitedMs = hasWaited ? clock.now() - this.#probedAt : 0;
+    if (this.#probeTimer === null) this.#scheduleProbe(clock, delayMs, waitedMs);
+    return { cancel: () => this.#remove(waiting) };
   }
 
-  #arm(clock: Clock, pauseMs: Turn['pauseMs'], pausedMs = 0): void {
-    this.#turn = clock.after(Math.max(0, pauseMs(this.#asked + 1) - pausedMs), () => {
-      this.#turn = null;
+  #scheduleProbe(clock: Clock, delayMs: Turn['delayMs'], waitedMs = 0): void {
+    this.#probeTimer = clock.after(Math.max(0, delayMs(this.#probes + 1) - waitedMs), () => {
+      this.#probeTimer = null;
       const [next] = this.#waiting;
       if (next === undefined) return;
-      this.#asked += 1;
-      this.#askedAt = clock.now();
-      this.#go(next);
+      this.#probes += 1;
+      this.#probedAt = clock.now();
+      this.#resume(next);
       // The probe may never get a response, so schedule the next one now.
-      if (this.#turn === null && this.#waiting.size > 0) this.#arm(clock, pauseMs);
+      if (this.#probeTimer === null && this.#waiting.size > 0) this.#scheduleProbe(clock, delayMs);
     });
   }
 
-  #leave(waiting: Waiting): void {
+  #remove(waiting: Waiter): void {
     waiting.timer?.cancel();
     this.#waiting.delete(waiting);
     if (this.#waiting.size > 0) return;
-    this.#turn?.cancel();
-    this.#turn = null;
+    this.#probeTimer?.cancel();
+    this.#probeTimer = null;
   }
 
-  #go(waiting: Waiting): void {
-    this.#leave(waiting);
-    waiting.ask();
+  #resume(waiting: Waiter): void {
+    this.#remove(waiting);
+    waiting.retry();
   }
 
   /** Resumes all waiting requests, because a leader has responded or the client has discovered another server. */
-  found(): void {
-    this.#asked = 0;
-    for (const waiting of [...this.#waiting]) this.#go(waiting);
+  resumeAll(): void {
+    this.#probes = 0;
+    for (const waiting of [...this.#waiting]) this.#resume(waiting);
   }
 }

@@ -10,10 +10,10 @@ import type { LeaderTracker, ServerAddresses } from './leader-tracker.ts';
 export type LookUp = () => Promise<readonly ServerAddresses[]>;
 
 /** The minimum interval between lookups. The DNS server itself may be down. */
-const LOOK_UP_EVERY_MS = 1_000;
+const LOOKUP_INTERVAL_MS = 1_000;
 
 /** Resolves the names again whenever all servers have timed out, and updates the tracker. */
-export function followNames(tracker: LeaderTracker, clock: Clock, lookUp: LookUp): void {
+export function refreshAddresses(tracker: LeaderTracker, clock: Clock, lookUp: LookUp): void {
   let dueAt = Number.NEGATIVE_INFINITY;
   tracker.onAllTimedOut = () => {
     if (clock.now() < dueAt) return;
@@ -25,7 +25,7 @@ export function followNames(tracker: LeaderTracker, clock: Clock, lookUp: LookUp
         () => {},
       )
       .finally(() => {
-        dueAt = clock.now() + LOOK_UP_EVERY_MS;
+        dueAt = clock.now() + LOOKUP_INTERVAL_MS;
       });
   };
 }

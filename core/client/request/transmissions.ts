@@ -9,13 +9,13 @@ import type { Address } from '../../transport/interface.ts';
 export interface Transmission {
   readonly at: number;
   readonly to: Address;
-  readonly small: boolean;
+  readonly isSmall: boolean;
   /** True if this server had never responded. The round trip may then include the handshake or the server's startup. */
   readonly isFirstContact: boolean;
   /**
    * True if it was sent immediately in one datagram, so that only the network and the server can delay the response.
    */
-  readonly isTimely: boolean;
+  readonly isImmediate: boolean;
   /** True if every fragment was delivered. */
   isDelivered: boolean;
   /** True if this attempt definitely did not start the request: a server refused it, or it was never sent. */

@@ -13,7 +13,7 @@ import { NOTHING_SAID, onlyInTerm } from '../../wire/deferred-release.ts';
 import { lockOf } from '../../wire/lock-of.ts';
 import type { Exchange } from '../request/exchange.ts';
 
-interface Open {
+interface PendingRelease {
   readonly sequence: number;
   readonly exchange: Exchange;
   /** The newest term whose leader has acknowledged the release. */
@@ -22,23 +22,23 @@ interface Open {
 
 export class DeferredReleases {
   /** By lock name. Several handles of one client may have held it in shared mode. */
-  readonly #open = new ChurnMap<string, Open[]>();
+  readonly #pending = new ChurnMap<string, PendingRelease[]>();
 
-  acknowledged(lock: string, release: Open): void {
-    const all = this.#open.get(lock);
-    const known = all?.find(({ sequence }) => sequence === release.sequence);
-    if (known !== undefined) known.term = Math.max(known.term, release.term);
-    else if (all !== undefined) all.push(release);
-    else this.#open.set(lock, [release]);
+  acknowledged(lock: string, release: PendingRelease): void {
+    const releases = this.#pending.get(lock);
+    const existing = releases?.find(({ sequence }) => sequence === release.sequence);
+    if (existing !== undefined) existing.term = Math.max(existing.term, release.term);
+    else if (releases !== undefined) releases.push(release);
+    else this.#pending.set(lock, [release]);
   }
 
   /** Removes a completed release. Returns true if it had been deferred. */
   settled(lock: string, sequence: number): boolean {
-    const all = this.#open.get(lock) ?? [];
-    const at = all.findIndex((open) => open.sequence === sequence);
+    const releases = this.#pending.get(lock) ?? [];
+    const at = releases.findIndex((open) => open.sequence === sequence);
     if (at < 0) return false;
-    if (all.length === 1) this.#open.delete(lock);
-    else all.splice(at, 1);
+    if (releases.length === 1) this.#pending.delete(lock);
+    else releases.splice(at, 1);
     return true;
   }
 
@@ -48,12 +48,12 @@ export class DeferredReleases {
    */
   conditionFor(operation: Operation): ((attempt: number) => number) | null {
     const lock = operation.type === 'release' ? null : lockOf(operation);
-    if (lock === null || !this.#open.has(lock)) return null;
+    if (lock === null || !this.#pending.has(lock)) return null;
     return (attempt) => {
-      const all = this.#open.get(lock) ?? [];
+      const releases = this.#pending.get(lock) ?? [];
       // The retry may reach a new leader, so send the releases ahead of it.
-      if (attempt > 1) for (const { exchange } of all) exchange.retransmit();
-      return all.length === 0 ? NOTHING_SAID : onlyInTerm(Math.min(...all.map(({ term }) => term)));
+      if (attempt > 1) for (const { exchange } of releases) exchange.retransmit();
+      return releases.length === 0 ? NOTHING_SAID : onlyInTerm(Math.min(...releases.map(({ term }) => term)));
     };
   }
 }

@@ -16,7 +16,7 @@ export class InFlightRequests {
     this.#channel = channel;
   }
 
-  async during<T>(bytes: number, work: () => Promise<T>): Promise<T> {
+  async track<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     this.#requests += 1;
     this.#bytes += bytes;
     try {
@@ -34,15 +34,15 @@ export class InFlightRequests {
    *
    * @returns false if it gave up
    */
-  async over(): Promise<boolean> {
+  async drain(): Promise<boolean> {
     const { clock } = this.#channel;
     const since = clock.now();
     while (this.#requests > 0) {
-      const patienceMs = CLOSE_TIMEOUT_MS + this.#bytes / TRANSFER_BYTES_PER_MS_MIN;
-      const leftMs = Math.max(since, this.#channel.servedAt) + patienceMs - clock.now();
-      if (leftMs <= 0) return false;
+      const timeoutMs = CLOSE_TIMEOUT_MS + this.#bytes / TRANSFER_BYTES_PER_MS_MIN;
+      const remainingMs = Math.max(since, this.#channel.servedAt) + timeoutMs - clock.now();
+      if (remainingMs <= 0) return false;
       await new Promise<void>((resolve) => {
-        const timer = clock.after(leftMs, resolve);
+        const timer = clock.after(remainingMs, resolve);
         this.#whenIdle.push(() => {
           timer.cancel();
           resolve();
@@ -60,13 +60,13 @@ export function contentBytes(operation: Operation): number {
     case 'fenced':
       return contentBytes(operation.operation);
     case 'batch':
-      return operation.writes.reduce((bytes, write) => bytes + bytesOf(write), 0);
+      return operation.writes.reduce((bytes, write) => bytes + writeBytes(write), 0);
     default:
-      return bytesOf(operation);
+      return writeBytes(operation);
   }
 }
 
-function bytesOf(write: Operation | BatchWrite): number {
+function writeBytes(write: Operation | BatchWrite): number {
   if (write.type === 'append') return write.data.length;
   const value = 'value' in write ? write.value.length : 0;
   return write.type === 'kv-cas' ? value + (write.expect ?? '').length : value;

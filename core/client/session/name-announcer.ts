@@ -5,7 +5,7 @@
  * to each new leader. No API call waits for an announcement or fails with it; servers of older releases refuse it.
  */
 
-import { clientNameOf } from '../../base/client-name.ts';
+import { toClientName } from '../../base/client-name.ts';
 import { UsageError } from '../../base/errors.ts';
 import { ANSWER_TIMEOUT_MS, NAMES_PER_MESSAGE_MAX } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
@@ -14,14 +14,14 @@ import { adaptivePace } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 
 /** A new leader is busy, so clients spread their announcements over this period. */
-const AGAIN_WITHIN_MS = 500;
+const REANNOUNCE_SPREAD_MS = 500;
 /** The maximum number of leases remembered as announced to the current leader. */
 const LEASES_MAX = 10_000;
 
 /** Throws if `name` is set and is not a string. */
-export function checkClientName(name: string | undefined, what: string, action: string): void {
+export function checkClientName(name: string | undefined, label: string, action: string): void {
   if (name === undefined || typeof name === 'string') return;
-  throw new UsageError(`${action}: ${what} is ${String(name)}, not a string`);
+  throw new UsageError(`${action}: ${label} is ${String(name)}, not a string`);
 }
 
 export class NameAnnouncer {
@@ -30,9 +30,9 @@ export class NameAnnouncer {
   /** The sessions in which this client acquires locks, each with the owners that have their own names. */
   readonly #sessions = new Map<number, Map<number, string>>();
   /** The sessions of the leases that were announced to the current leader. */
-  readonly #leases = new Set<number>();
-  #isOlder = false;
-  #again: Timer | null = null;
+  readonly #announcedLeases = new Set<number>();
+  #isUnsupported = false;
+  #reannounceTimer: Timer | null = null;
 
   /** `name` is null if the client has none. */
   constructor(channel: Channel, name: string | null) {
@@ -42,8 +42,8 @@ export class NameAnnouncer {
   }
 
   /** Call this after sending an acquire. `holder` overrides the name for this owner. */
-  asks(session: number, owner: number, holder: string | undefined): void {
-    const name = clientNameOf(holder ?? '');
+  onAcquire(session: number, owner: number, holder: string | undefined): void {
+    const name = toClientName(holder ?? '');
     if (name === null && this.#name === null) return;
     const names: ClientName[] = [];
     let owners = this.#sessions.get(session);
@@ -56,58 +56,58 @@ export class NameAnnouncer {
       owners.set(owner, name);
       names.push({ owner, name });
     }
-    this.#tell(session, names);
+    this.#announce(session, names);
   }
 
   /** This owner no longer holds its lock, nor waits for it. */
-  leaves(owner: number): void {
+  removeOwner(owner: number): void {
     for (const owners of this.#sessions.values()) owners.delete(owner);
   }
 
-  ended(session: number): void {
+  onSessionEnd(session: number): void {
     this.#sessions.delete(session);
   }
 
   /** Call this when acquiring or renewing a lease. `session` is the lease's own session. */
-  leases(session: number, holder: string | undefined): void {
-    const name = clientNameOf(holder ?? '') ?? this.#name;
-    if (name === null || this.#leases.has(session)) return;
-    if (this.#leases.size >= LEASES_MAX) this.#leases.clear();
-    this.#leases.add(session);
-    this.#tell(session, [{ owner: 0, name }]);
+  onLease(session: number, holder: string | undefined): void {
+    const name = toClientName(holder ?? '') ?? this.#name;
+    if (name === null || this.#announcedLeases.has(session)) return;
+    if (this.#announcedLeases.size >= LEASES_MAX) this.#announcedLeases.clear();
+    this.#announcedLeases.add(session);
+    this.#announce(session, [{ owner: 0, name }]);
   }
 
   close(): void {
-    this.#again?.cancel();
+    this.#reannounceTimer?.cancel();
   }
 
   #announceAgain(): void {
-    this.#isOlder = false;
-    this.#leases.clear();
-    this.#again?.cancel();
+    this.#isUnsupported = false;
+    this.#announcedLeases.clear();
+    this.#reannounceTimer?.cancel();
     if (this.#sessions.size === 0) return;
     const { clock, entropy } = this.#channel;
-    this.#again = clock.after(entropy.fraction() * AGAIN_WITHIN_MS, () => {
+    this.#reannounceTimer = clock.after(entropy.fraction() * REANNOUNCE_SPREAD_MS, () => {
       for (const [session, owners] of this.#sessions) {
         const own = this.#name === null ? [] : [{ owner: 0, name: this.#name }];
         const all = [...own, ...Array.from(owners, ([owner, name]) => ({ owner, name }))];
         for (let from = 0; from < all.length; from += NAMES_PER_MESSAGE_MAX)
-          this.#tell(session, all.slice(from, from + NAMES_PER_MESSAGE_MAX));
+          this.#announce(session, all.slice(from, from + NAMES_PER_MESSAGE_MAX));
       }
     });
   }
 
-  #tell(session: number, names: readonly ClientName[]): void {
-    if (names.length === 0 || this.#isOlder || this.#channel.closed) return;
-    const pace = adaptivePace(this.#channel.entropy);
+  #announce(session: number, names: readonly ClientName[]): void {
+    if (names.length === 0 || this.#isUnsupported || this.#channel.closed) return;
+    const backoff = adaptivePace(this.#channel.entropy);
     const exchange = this.#channel.start({
       body: { type: 'introduce', names },
       session,
-      pace,
+      pace: backoff,
       timeoutMs: ANSWER_TIMEOUT_MS,
     });
     void exchange.outcome.then((outcome) => {
-      if (outcome.type === 'refused' && outcome.reason === 'malformed') this.#isOlder = true;
+      if (outcome.type === 'refused' && outcome.reason === 'malformed') this.#isUnsupported = true;
     });
   }
 }

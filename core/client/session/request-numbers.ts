@@ -6,14 +6,14 @@
 
 import { assert } from '../../base/assert.ts';
 import { ChurnMap } from '../../base/churn.ts';
-import { REQUESTS_UNDER_WAY_MAX } from '../../base/limits.ts';
+import { REQUESTS_IN_FLIGHT_MAX } from '../../base/limits.ts';
 import type { Answer, Operation } from '../../state-machine/commands.ts';
 
 /**
  * The kind of capacity that a request needs. An 'ending' request, such as a release, must not wait for other requests,
  * because they may be waiting for it.
  */
-export type Need = 'ordinary' | 'acquire' | 're-enter' | 'ending';
+export type RequestKind = 'ordinary' | 'acquire' | 're-enter' | 'ending';
 
 export interface RequestNumber {
   readonly sequence: number;
@@ -27,9 +27,9 @@ export interface RequestNumbers {
   /** True if no request is in flight and no capacity is reserved for a held lock. */
   readonly idle: boolean;
   /** True if a request can begin now. */
-  hasCapacity(need: Need): boolean;
+  hasCapacity(kind: RequestKind): boolean;
   /** True if a request can start once those in flight complete. If false, it needs another session. */
-  willHaveCapacity(need: Need): boolean;
+  willHaveCapacity(kind: RequestKind): boolean;
   begin(operation: Operation): RequestNumber;
   /** Marks a request as long-running: it waits in a lock's queue, or is a deferred release. */
   queued(sequence: number): void;
@@ -37,9 +37,9 @@ export interface RequestNumbers {
    * Frees a request's number. `answer` is null if the client has abandoned the request; `isIndefinite` is true if a server
    * may still have it.
    */
-  finish(sequence: number, answer: Answer | null, isIndefinite: boolean): void;
+  finish(sequence: number, result: Answer | null, isIndefinite: boolean): void;
   /** This owner will send no further requests for its lock. */
-  leave(owner: number): void;
+  removeOwner(owner: number): void;
 }
 
 /**
@@ -62,8 +62,8 @@ export class TableNumbers implements RequestNumbers {
     return this.#open.size === 0;
   }
 
-  hasCapacity(need: Need): boolean {
-    return need === 'ending' || this.#inFlight < REQUESTS_UNDER_WAY_MAX;
+  hasCapacity(kind: RequestKind): boolean {
+    return kind === 'ending' || this.#inFlight < REQUESTS_IN_FLIGHT_MAX;
   }
 
   willHaveCapacity(): boolean {
@@ -96,5 +96,5 @@ export class TableNumbers implements RequestNumbers {
     if (!request.isQueued) this.#inFlight--;
   }
 
-  leave(): void {}
+  removeOwner(): void {}
 }

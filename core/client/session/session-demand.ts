@@ -23,7 +23,7 @@ export class SessionDemand {
   /** The idle sessions, each with the timer that closes it. */
   readonly #idle = new Map<Session, Timer>();
   /** After a failed open, no session is opened just for throughput before this time. */
-  #growAt = Number.NEGATIVE_INFINITY;
+  #nextOpenAt = Number.NEGATIVE_INFINITY;
   #closed = false;
 
   constructor(clock: Clock, sessions: readonly Session[], close: (session: Session) => void) {
@@ -42,16 +42,16 @@ export class SessionDemand {
       waiting >= SESSION_WINDOW / 2 &&
       this.#sessions.length < BUSY_SESSIONS_MAX &&
       !this.#sessions.some(({ hasTable }) => hasTable) &&
-      this.#clock.now() >= this.#growAt
+      this.#clock.now() >= this.#nextOpenAt
     );
   }
 
-  wasRefused(): void {
-    this.#growAt = this.#clock.now() + KEEP_ALIVE_MS;
+  onOpenFailed(): void {
+    this.#nextOpenAt = this.#clock.now() + KEEP_ALIVE_MS;
   }
 
   /** Called when a request in this session finishes. Schedules the closing of an idle additional session. */
-  noteIdle(session: Session): void {
+  closeIfIdle(session: Session): void {
     if (this.#closed || this.#idle.has(session) || !this.#isSpare(session)) return;
     const timer = this.#clock.after(KEEP_ALIVE_MS, () => {
       this.#idle.delete(session);

@@ -13,7 +13,7 @@ import { Session, type SessionOptions } from './session.ts';
 export interface SessionOpenerOptions {
   readonly timeoutMs: number;
   readonly profile: SessionProfile;
-  readonly pace: Backoff;
+  readonly backoff: Backoff;
 }
 
 type Opened = { readonly session: Session } | { readonly failed: Exclude<Outcome, { type: 'response' }> };
@@ -42,11 +42,11 @@ export class SessionOpener {
   }
 
   async open(): Promise<Opened> {
-    const { timeoutMs, profile, pace } = this.#options;
+    const { timeoutMs, profile, backoff } = this.#options;
     this.#nonce ??= hex(this.#channel.entropy.bytes(16));
     const body = { type: 'open-session', nonce: this.#nonce, profile } as const;
     // `answeredBelow` 0 requests a session with a slot table. Older servers ignore it.
-    this.#exchange = this.#channel.start({ body, answeredBelow: () => 0, pace, timeoutMs });
+    this.#exchange = this.#channel.start({ body, answeredBelow: () => 0, pace: backoff, timeoutMs });
     const outcome = await this.#exchange.outcome;
     this.#exchange = null;
     if (outcome.type !== 'response') return { failed: outcome };

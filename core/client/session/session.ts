@@ -11,7 +11,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { CODES } from '../../base/codes.ts';
-import { KEEP_ALIVE_MS, LEARN_AFTER_MS } from '../../base/limits.ts';
+import { KEEP_ALIVE_MS, MEMBER_DISCOVERY_DELAY_MS } from '../../base/limits.ts';
 import type { Entropy, Timer } from '../../base/ports.ts';
 import type { Answer, Operation } from '../../state-machine/commands.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
@@ -21,7 +21,12 @@ import { adaptivePace, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
 import { DeferredReleases } from './deferred-releases.ts';
-import { type Need, type RequestNumber, type RequestNumbers, TableNumbers } from './request-numbers.ts';
+import {
+  type RequestKind,
+  type RequestNumber,
+  type RequestNumbers,
+  TableNumbers,
+} from './request-numbers.ts';
 import { WindowNumbers } from './window-numbers.ts';
 
 export interface StartedRequest extends RequestNumber {
@@ -30,12 +35,12 @@ export interface StartedRequest extends RequestNumber {
 }
 
 export interface BeginOptions {
-  readonly pace: Backoff;
+  readonly backoff: Backoff;
   readonly timeoutMs: number;
   readonly blocking?: boolean;
   readonly onAck?: () => void;
   /** If true, the caller calls `finish` itself, because it may have to resend the request. */
-  readonly keep?: boolean;
+  readonly finishManually?: boolean;
   /** True for a `finishManually` release that the leader may defer. If it does, the session finishes the request. */
   readonly mayDefer?: boolean;
 }
@@ -51,7 +56,7 @@ export interface SessionOptions {
   /** Called whenever there may be capacity for another request. */
   readonly onCapacity: () => void;
   /** Called with the reason when the session has ended. */
-  readonly onEnd: (why: string) => void;
+  readonly onEnd: (reason: string) => void;
 }
 
 /** A running process sends keep-alives sooner than this, so a longer gap means that it was paused. */
@@ -62,7 +67,7 @@ export class Session {
   readonly #channel: Channel;
   readonly #options: SessionOptions;
   readonly #numbers: RequestNumbers;
-  readonly #early = new DeferredReleases();
+  readonly #deferredReleases = new DeferredReleases();
   #ended = false;
   #sentAt: number;
   /** True until a server has confirmed whether the session is still alive. */
@@ -75,7 +80,7 @@ export class Session {
     this.#options = options;
     this.#numbers = options.hasTable ? new TableNumbers() : new WindowNumbers(!options.isSequential);
     this.#sentAt = channel.clock.now();
-    this.#scheduleKeepAlive(LEARN_AFTER_MS);
+    this.#scheduleKeepAlive(MEMBER_DISCOVERY_DELAY_MS);
   }
 
   get entropy(): Entropy {
@@ -96,16 +101,16 @@ export class Session {
   }
 
   /** True if a request can begin now. */
-  hasCapacity(need: Need): boolean {
+  hasCapacity(kind: RequestKind): boolean {
     if (this.#ended) return false;
-    if (need === 'ending') return this.#numbers.hasCapacity(need);
+    if (kind === 'ending') return this.#numbers.hasCapacity(kind);
     this.#checkAfterPause(0);
-    return !this.#isUnconfirmed && this.#numbers.hasCapacity(need);
+    return !this.#isUnconfirmed && this.#numbers.hasCapacity(kind);
   }
 
   /** True if a request can start once those in flight complete. */
-  willHaveCapacity(need: Need): boolean {
-    return this.#numbers.willHaveCapacity(need);
+  willHaveCapacity(kind: RequestKind): boolean {
+    return this.#numbers.willHaveCapacity(kind);
   }
 
   begin(operation: Operation, options: BeginOptions): StartedRequest {
@@ -118,16 +123,16 @@ export class Session {
         slot,
         exchange: this.#release(body, operation.lock, sequence, options),
       };
-    const onSettled = options.keep === true ? this.#whenSettled : this.#whenFinished;
+    const onSettled = options.finishManually === true ? this.#whenSettled : this.#whenFinished;
     const onAck = (): void => {
       this.#numbers.queued(sequence);
       options.onAck?.();
       if (this.hasTable) this.#options.onCapacity();
     };
-    const { pace, timeoutMs, blocking } = options;
-    const waits: BeginOptions = blocking === true ? { pace, timeoutMs, blocking, onAck } : options;
-    const answeredBelow = this.#early.conditionFor(operation) ?? this.#answeredBelow;
-    const exchange = this.#start(body, sequence, waits, { onSettled, answeredBelow });
+    const { backoff, timeoutMs, blocking } = options;
+    const beginOptions: BeginOptions = blocking === true ? { backoff, timeoutMs, blocking, onAck } : options;
+    const answeredBelow = this.#deferredReleases.conditionFor(operation) ?? this.#answeredBelow;
+    const exchange = this.#start(body, sequence, beginOptions, { onSettled, answeredBelow });
     return { session: this, sequence, slot, exchange };
   }
 
@@ -136,12 +141,12 @@ export class Session {
     const exchange: Exchange = this.#start(body, sequence, options, {
       answeredBelow: willRepeat,
       onDeferred: (term) => {
-        this.#early.acknowledged(lock, { sequence, exchange, term });
+        this.#deferredReleases.acknowledged(lock, { sequence, exchange, term });
         this.#numbers.queued(sequence);
         this.#options.onCapacity();
       },
       onSettled: (outcome) => {
-        if (this.#early.settled(lock, sequence)) this.finish(sequence, answerOf(outcome));
+        if (this.#deferredReleases.settled(lock, sequence)) this.finish(sequence, extractResult(outcome));
         this.#whenSettled(outcome);
       },
     });
@@ -149,48 +154,51 @@ export class Session {
   }
 
   /** Resends an unfinished request with the same sequence number, after its first exchange gave up. */
-  again({ sequence, slot }: RequestNumber, operation: Operation, options: BeginOptions): Exchange {
+  resend({ sequence, slot }: RequestNumber, operation: Operation, options: BeginOptions): Exchange {
     const body = { type: 'operation', operation, ...(slot === undefined ? {} : { slot }) } as const;
     return this.#start(body, sequence, options);
   }
 
   /** Retries an unfinished request without a deadline. Returns null if a server refused it or the session has ended. */
-  async insist(begun: RequestNumber, operation: Operation): Promise<Answer | null> {
-    const options: BeginOptions = { pace: adaptivePace(this.entropy), timeoutMs: Number.POSITIVE_INFINITY };
-    const answer = answerOf(await this.again(begun, operation, options).outcome);
-    this.finish(begun.sequence, answer);
-    return answer;
+  async retryUntilResult(request: RequestNumber, operation: Operation): Promise<Answer | null> {
+    const options: BeginOptions = {
+      backoff: adaptivePace(this.entropy),
+      timeoutMs: Number.POSITIVE_INFINITY,
+    };
+    const result = extractResult(await this.resend(request, operation, options).outcome);
+    this.finish(request.sequence, result);
+    return result;
   }
 
   /**
    * Frees a request's sequence number. `answer` is null if the client has abandoned the request; `isIndefinite` is true if
    * a server may still have it.
    */
-  finish(sequence: number, answer: Answer | null, isIndefinite = false): void {
-    this.#numbers.finish(sequence, answer, isIndefinite);
+  finish(sequence: number, result: Answer | null, isIndefinite = false): void {
+    this.#numbers.finish(sequence, result, isIndefinite);
     this.#options.onCapacity();
   }
 
   /** Frees the capacity reserved for an owner that no longer holds its lock and will send nothing more for it. */
-  leave(owner: number): void {
-    this.#numbers.leave(owner);
+  removeOwner(owner: number): void {
+    this.#numbers.removeOwner(owner);
     this.#options.onCapacity();
   }
 
   /** Sends a request without a sequence number, such as a renewal or a keep-alive. */
-  ask(body: RequestBody, timeoutMs: number): Exchange {
-    return this.#start(body, 0, { pace: adaptivePace(this.entropy), timeoutMs });
+  send(body: RequestBody, timeoutMs: number): Exchange {
+    return this.#start(body, 0, { backoff: adaptivePace(this.entropy), timeoutMs });
   }
 
   readonly #answeredBelow = (): number => this.#numbers.answeredBelow;
 
   readonly #whenSettled = (outcome: Outcome): void => {
     if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded)
-      this.#over('its session has ended');
+      this.#markEnded('its session has ended');
   };
 
   readonly #whenFinished = (outcome: Outcome, sequence: number): void => {
-    this.finish(sequence, answerOf(outcome), outcome.type !== 'response' && outcome.isIndefinite);
+    this.finish(sequence, extractResult(outcome), outcome.type !== 'response' && outcome.isIndefinite);
     this.#whenSettled(outcome);
   };
 
@@ -208,7 +216,7 @@ export class Session {
       session: this.id,
       sequence,
       answeredBelow,
-      pace: options.pace,
+      pace: options.backoff,
       timeoutMs: options.timeoutMs,
       blocking: options.blocking ?? false,
       onSettled,
@@ -221,22 +229,22 @@ export class Session {
    * Ends the session because the client closes it or a different cluster responds. Its locks are lost, and the outcomes
    * of its open requests are unknown.
    */
-  end(why = 'its session has ended'): void {
+  end(reason = 'its session has ended'): void {
     if (this.#ended) return;
     this.#channel.withdrawAll(this.id);
-    this.#over(why);
+    this.#markEnded(reason);
   }
 
   /**
    * Marks the session as ended. Blocked acquires are withdrawn, and their callers queue again in another session. The
    * other open requests continue until a server refuses them.
    */
-  #over(why: string): void {
+  #markEnded(reason: string): void {
     if (this.#ended) return;
     this.#ended = true;
     this.#keepAlive?.cancel();
-    this.#channel.withdrawWaiting(this.id);
-    this.#options.onEnd(why);
+    this.#channel.withdrawBlocking(this.id);
+    this.#options.onEnd(reason);
     this.#options.onCapacity();
   }
 
@@ -249,7 +257,7 @@ export class Session {
     if (clock.now() - this.#sentAt + sleptMs < PAUSE_THRESHOLD_MS || this.#isUnconfirmed) return;
     this.#isUnconfirmed = true;
     this.#sentAt = clock.now();
-    void this.ask({ type: 'keep-alive' }, Number.POSITIVE_INFINITY).outcome.then(() => {
+    void this.send({ type: 'keep-alive' }, Number.POSITIVE_INFINITY).outcome.then(() => {
       this.#isUnconfirmed = false;
       this.#options.onCapacity();
     });
@@ -260,20 +268,20 @@ export class Session {
     const sleptMs = clock.sleptMs?.() ?? 0;
     this.#keepAlive = afterOrResume(clock, delayMs, () => {
       if (this.#ended) return;
-      this.#channel.learnMembers();
+      this.#channel.discoverMembers();
       this.#checkAfterPause((clock.sleptMs?.() ?? 0) - sleptMs);
-      const silentMs = clock.now() - this.#sentAt;
-      if (silentMs >= KEEP_ALIVE_MS) {
-        this.ask({ type: 'keep-alive' }, Math.min(this.#options.timeoutMs, KEEP_ALIVE_MS));
+      const idleMs = clock.now() - this.#sentAt;
+      if (idleMs >= KEEP_ALIVE_MS) {
+        this.send({ type: 'keep-alive' }, Math.min(this.#options.timeoutMs, KEEP_ALIVE_MS));
         this.#scheduleKeepAlive(KEEP_ALIVE_MS);
         // At least 1 ms: with a simulated clock, rounding could leave a remainder that never elapses.
-      } else this.#scheduleKeepAlive(Math.max(1, KEEP_ALIVE_MS - silentMs));
+      } else this.#scheduleKeepAlive(Math.max(1, KEEP_ALIVE_MS - idleMs));
     });
   }
 }
 
 const willRepeat = (): number => WILL_REPEAT;
 
-function answerOf(outcome: Outcome): Answer | null {
+function extractResult(outcome: Outcome): Answer | null {
   return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
 }

@@ -28,10 +28,17 @@ import { adaptivePace, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
 import { afterDoubt, keyedRetry, UNCACHED_REASONS } from '../request/indefinite-errors.ts';
-import { type About, connectivityHint, failure, inWords, readFailure, refusal } from '../request/outcome.ts';
+import {
+  connectivityHint,
+  describeReason,
+  failure,
+  type RequestContext,
+  readFailure,
+  refusal,
+} from '../request/outcome.ts';
 import { mayRetryInNewSession } from '../request/retry-policy.ts';
 import { contentBytes, InFlightRequests } from './in-flight.ts';
-import type { Need } from './request-numbers.ts';
+import type { RequestKind } from './request-numbers.ts';
 import type { BeginOptions, Session, StartedRequest } from './session.ts';
 import { SessionDemand } from './session-demand.ts';
 import { SessionOpener } from './session-opener.ts';
@@ -40,18 +47,18 @@ export interface SessionsOptions {
   readonly timeoutMs: number;
   readonly profile: SessionProfile;
   /** The backoff of every request; adaptive by default. */
-  readonly pace?: Backoff;
+  readonly backoff?: Backoff;
 }
 
 /** A request that needs capacity in `session`, or in any session if that is null. */
 export interface Admission {
-  readonly need: Need;
+  readonly need: RequestKind;
   /**
    * The request's share of the budget for large records and values, in units of LARGE_SHARE_BYTES; 0 if it is small.
    */
   readonly large: number;
   readonly session: Session | null;
-  readonly about: About;
+  readonly about: RequestContext;
   /**
    * How long it may be queued. By default this is the client's timeout, extended while servers complete other requests.
    */
@@ -68,14 +75,14 @@ interface Job extends Admission {
 export interface PerformOptions {
   /** Restricts the request to this session. */
   readonly session?: Session;
-  readonly need?: Need;
+  readonly kind?: RequestKind;
   /** Called just before the request is sent. If it throws, the request is not sent. */
   readonly onStart?: () => void;
   /**
    * If set, a request that times out is retried in the background with the same sequence number. Called with its late
    * result, or with null if it was refused or its session has ended.
    */
-  readonly onLate?: (answer: Answer | null) => void;
+  readonly onLate?: (result: Answer | null) => void;
   /** For a release with `onLate`: the leader may defer it, and its acknowledgement then counts as the result. */
   readonly mayDefer?: boolean;
 }
@@ -89,45 +96,45 @@ const isDeferred = (outcome: Outcome): boolean =>
 export class Sessions {
   readonly #channel: Channel;
   readonly #options: SessionsOptions;
-  readonly #pace: Backoff;
+  readonly #backoff: Backoff;
   readonly #sessions: Session[] = [];
   readonly #opener: SessionOpener;
-  readonly #more: SessionDemand;
+  readonly #demand: SessionDemand;
   readonly #inFlight: InFlightRequests;
   /** The queued requests in arrival order: those that any session may take, and those restricted to one session. */
   readonly #jobs = new ChurnSet<Job>();
   readonly #boundJobs = new ChurnSet<Job>();
   /** The budget used by large requests in flight. It is bounded, because too many at once would all time out. */
-  #largeSent = 0;
+  #largeUnitsInFlight = 0;
   #closed = false;
 
   /** Called with each session that has ended, and the reason. All locks held in it are lost. */
-  onSessionEnd: (session: Session, why: string) => void = () => {};
+  onSessionEnd: (session: Session, reason: string) => void = () => {};
 
   constructor(channel: Channel, options: SessionsOptions) {
     this.#channel = channel;
     this.#options = options;
-    this.#pace = options.pace ?? adaptivePace(channel.entropy);
+    this.#backoff = options.backoff ?? adaptivePace(channel.entropy);
     this.#inFlight = new InFlightRequests(channel);
-    this.#more = new SessionDemand(channel.clock, this.#sessions, (session) => this.#close(session));
-    this.#opener = new SessionOpener(channel, { ...options, pace: this.#pace }, (session) => ({
+    this.#demand = new SessionDemand(channel.clock, this.#sessions, (session) => this.#close(session));
+    this.#opener = new SessionOpener(channel, { ...options, backoff: this.#backoff }, (session) => ({
       onCapacity: () => this.#onCapacity(session()),
-      onEnd: (why) => this.#onEnd(session(), why),
+      onEnd: (reason) => this.#onEnd(session(), reason),
     }));
     // In a different cluster the same session id may belong to another client.
     channel.onOtherCluster = (address) => {
-      const why = `a server of a different cluster responded at ${address}; check the list of servers`;
-      for (const session of [...this.#sessions]) session.end(why);
+      const reason = `a server of a different cluster responded at ${address}; check the list of servers`;
+      for (const session of [...this.#sessions]) session.end(reason);
     };
   }
 
   /** Opens a session if there is none. */
-  async open(about: About): Promise<void> {
+  async open(about: RequestContext): Promise<void> {
     await this.place({ need: 'ordinary', large: 0, session: null, about }, () => {});
   }
 
   /** True if the servers use slot tables, as they do from cluster version 3. Opens a session if there is none. */
-  hasTable(about: About): Promise<boolean> {
+  hasTable(about: RequestContext): Promise<boolean> {
     return this.place({ need: 'ordinary', large: 0, session: null, about }, ({ hasTable }) => hasTable);
   }
 
@@ -139,27 +146,32 @@ export class Sessions {
    * @throws UnknownOutcomeError if the request may have been executed, but no response arrived
    * @throws RefusedError if a server refused to start it
    */
-  perform(about: About, operation: Operation, options: PerformOptions = {}): Promise<Answer> {
+  perform(about: RequestContext, operation: Operation, options: PerformOptions = {}): Promise<Answer> {
     const bytes = contentBytes(operation);
-    return this.#inFlight.during(bytes, async () => {
+    return this.#inFlight.track(bytes, async () => {
       const since = this.#channel.clock.now();
       // The coursework profile must report an ended session to its caller.
-      const mayMove = options.session === undefined && this.#options.profile !== 'coursework';
+      const maySwitchSession = options.session === undefined && this.#options.profile !== 'coursework';
       const onRetry = operation.type === 'once' ? keyedRetry(this.#channel, about, options.onStart) : null;
       let isIndefinite = false;
       try {
         for (;;) {
-          const how = isIndefinite && onRetry !== null ? { ...options, onStart: onRetry } : options;
-          const outcome = await this.#performOnce(about, operation, how, { since, bytes });
+          const attemptOptions =
+            isIndefinite && onRetry !== null ? { ...options, onStart: onRetry } : options;
+          const outcome = await this.#performOnce(about, operation, attemptOptions, { since, bytes });
           if (outcome.type === 'response' && outcome.body.type === 'answer') {
-            const { answer } = outcome.body;
-            if (isIndefinite && UNCACHED_REASONS.includes(answer.reason))
-              throw refusal(about, answer.code, answer.reason);
-            return answer;
+            const { answer: result } = outcome.body;
+            if (isIndefinite && UNCACHED_REASONS.includes(result.reason))
+              throw refusal(about, result.code, result.reason);
+            return result;
           }
           if (isDeferred(outcome)) return RELEASE_DEFERRED;
           if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
-          if (!mayRetryInNewSession(outcome, onRetry !== null) || !mayMove || this.#leftMs(since) <= 0)
+          if (
+            !mayRetryInNewSession(outcome, onRetry !== null) ||
+            !maySwitchSession ||
+            this.#remainingMs(since) <= 0
+          )
             throw failure(about, outcome, this.#options.timeoutMs);
           isIndefinite ||= outcome.isIndefinite;
         }
@@ -170,33 +182,38 @@ export class Sessions {
   }
 
   async #performOnce(
-    about: About,
+    about: RequestContext,
     operation: Operation,
     options: PerformOptions,
     { since, bytes }: { readonly since: number; readonly bytes: number },
   ): Promise<Outcome> {
-    const { need = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
+    const { kind = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
     // Limit the large requests in flight: more would only wait for the servers' disks.
-    const large = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
-    const job = { need, session, about, large };
-    const start = (placed: Session): StartedRequest => {
+    const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
+    const job = { need: kind, session, about, large: largeUnits };
+    const start = (target: Session): StartedRequest => {
       onStart?.();
-      this.#largeSent += large;
-      const keep = onLate !== undefined;
-      return placed.begin(operation, { pace: this.#pace, timeoutMs: this.#leftMs(since), keep, mayDefer });
+      this.#largeUnitsInFlight += largeUnits;
+      const finishManually = onLate !== undefined;
+      return target.begin(operation, {
+        backoff: this.#backoff,
+        timeoutMs: this.#remainingMs(since),
+        finishManually,
+        mayDefer,
+      });
     };
-    const begun = this.admitNow(job, start) ?? (await this.place(job, start));
-    const outcome = await begun.exchange.outcome;
-    if (large > 0) {
-      this.#largeSent -= large;
-      this.#pump();
+    const started = this.admitNow(job, start) ?? (await this.place(job, start));
+    const outcome = await started.exchange.outcome;
+    if (largeUnits > 0) {
+      this.#largeUnitsInFlight -= largeUnits;
+      this.#dispatch();
     }
     if (onLate === undefined || isDeferred(outcome)) return outcome;
-    const isLate = outcome.type === 'timed-out' && !begun.session.ended;
-    const answer = outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
-    if (isLate) void begun.session.insist(begun, operation).then(onLate);
-    else begun.session.finish(begun.sequence, answer);
-    if (!isLate && answer === null) onLate(null);
+    const isLate = outcome.type === 'timed-out' && !started.session.ended;
+    const result = outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
+    if (isLate) void started.session.retryUntilResult(started, operation).then(onLate);
+    else started.session.finish(started.sequence, result);
+    if (!isLate && result === null) onLate(null);
     return outcome;
   }
 
@@ -205,8 +222,8 @@ export class Sessions {
    * without queueing.
    */
   admitNow<T>(job: Admission, start: (session: Session) => T): T | null {
-    const free = this.#freeNow(job);
-    return free === null ? null : start(free);
+    const available = this.#availableSession(job);
+    return available === null ? null : start(available);
   }
 
   #hint(): string {
@@ -218,8 +235,8 @@ export class Sessions {
     const { clock } = this.#channel;
     const { timeoutMs = this.#options.timeoutMs } = job;
     return new Promise((resolve, reject) => {
-      const free = this.#freeNow(job);
-      if (free !== null) return resolve(start(free));
+      const available = this.#availableSession(job);
+      if (available !== null) return resolve(start(available));
       if (this.#closed) throw new UsageError(`${job.about.action}: the client is closed`);
       if (this.#jobs.size + this.#boundJobs.size >= CLIENT_QUEUE_MAX) {
         throw new RefusedError(
@@ -234,19 +251,19 @@ export class Sessions {
         jobs.delete(queued);
       };
       const timedOut = (): void => {
-        const leftMs = this.#leftMs(queued.since);
+        const remainingMs = this.#remainingMs(queued.since);
         if (
-          leftMs > 0 &&
+          remainingMs > 0 &&
           job.timeoutMs === undefined &&
           job.session === null &&
           this.#willHaveCapacity(job.need)
         ) {
-          queued.timer = clock.after(leftMs, timedOut);
+          queued.timer = clock.after(remainingMs, timedOut);
           return;
         }
         const hint =
           this.#sessions.length === 0 && this.#opener.exchange?.refusal === null ? this.#hint() : '';
-        const message = `${job.about.action}: not sent within ${timeoutMs} ms, ${this.#whyNot(job.about)}`;
+        const message = `${job.about.action}: not sent within ${timeoutMs} ms, ${this.#explainDelay(job.about)}`;
         queued.fail(new UnreachableError(`${message}; the request was not executed${hint}`));
       };
       const queued: Job = {
@@ -267,34 +284,34 @@ export class Sessions {
         },
       };
       jobs.add(queued);
-      this.#pump();
+      this.#dispatch();
     });
   }
 
   /** The time until a request's deadline. The timeout restarts whenever a server completes a sequenced request. */
-  #leftMs(since: number): number {
+  #remainingMs(since: number): number {
     const { answeredAt, clock } = this.#channel;
     return Math.max(since, answeredAt) + this.#options.timeoutMs - clock.now();
   }
 
   /** Explains, for an error message, why a request stayed in the queue. */
-  #whyNot(about: About): string {
-    if (this.#more.isAtLimit) {
+  #explainDelay(about: RequestContext): string {
+    if (this.#demand.isAtLimit) {
       return 'this client has reached its limit of held and awaited locks; release some, or open another client';
     }
     const { exchange } = this.#opener;
-    const isAnswered = this.#sessions.length > 0 && this.#channel.tracker.tours === 0;
+    const isResponsive = this.#sessions.length > 0 && this.#channel.tracker.failedRounds === 0;
     if (exchange === null) {
-      return isAnswered ? 'too many of its requests are unanswered' : 'no server responded';
+      return isResponsive ? 'too many of its requests are unanswered' : 'no server responded';
     }
     const { refusal } = exchange;
-    if (refusal === null && isAnswered)
+    if (refusal === null && isResponsive)
       return 'the client submitted more requests than the cluster can process in that time';
-    const said = refusal === null ? 'no server responded' : inWords(refusal, about);
-    return `${said} (last tried: ${this.#channel.tracker.current})`;
+    const cause = refusal === null ? 'no server responded' : describeReason(refusal, about);
+    return `${cause} (last tried: ${this.#channel.tracker.current})`;
   }
 
-  #pump(): void {
+  #dispatch(): void {
     for (const job of this.#boundJobs) {
       const session = job.session as Session;
       if (session.ended) {
@@ -305,9 +322,9 @@ export class Sessions {
     let isSlowedDown = false;
     // The kinds of request for which no session has capacity. This runs after every response, with up to thousands of
     // queued requests, so the sessions are searched only once for each kind.
-    const full = new Set<Need>();
+    const full = new Set<RequestKind>();
     for (const job of this.#jobs) {
-      if (job.large > 0 && this.#largeSent >= SESSION_WINDOW) continue;
+      if (job.large > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW) continue;
       const session = full.has(job.need) ? null : this.#sessionWithCapacity(job.need);
       if (session !== null) {
         job.start(session);
@@ -320,24 +337,24 @@ export class Sessions {
       // If not even an ordinary request fits, no later request can start either.
       if (this.#sessionWithCapacity('ordinary') === null) break;
     }
-    mustOpen ||= isSlowedDown && this.#more.wouldHelp(this.#jobs.size);
-    if (mustOpen && !this.#closed && !this.#more.isAtLimit) void this.#open();
+    mustOpen ||= isSlowedDown && this.#demand.wouldHelp(this.#jobs.size);
+    if (mustOpen && !this.#closed && !this.#demand.isAtLimit) void this.#open();
   }
 
   /** The session in which the request can begin now without overtaking an earlier one, or null. */
-  #freeNow({ need, session, large }: Admission): Session | null {
-    if (this.#closed || (large > 0 && this.#largeSent >= SESSION_WINDOW)) return null;
-    if (session === null) return this.#jobs.size === 0 ? this.#sessionWithCapacity(need) : null;
-    return this.#boundJobs.size === 0 && session.hasCapacity(need) ? session : null;
+  #availableSession({ need: kind, session, large: largeUnits }: Admission): Session | null {
+    if (this.#closed || (largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW)) return null;
+    if (session === null) return this.#jobs.size === 0 ? this.#sessionWithCapacity(kind) : null;
+    return this.#boundJobs.size === 0 && session.hasCapacity(kind) ? session : null;
   }
 
-  #sessionWithCapacity(need: Need): Session | null {
-    return this.#sessions.find((session) => session.hasCapacity(need)) ?? null;
+  #sessionWithCapacity(kind: RequestKind): Session | null {
+    return this.#sessions.find((session) => session.hasCapacity(kind)) ?? null;
   }
 
   /** True if some session will have capacity once its requests in flight complete. */
-  #willHaveCapacity(need: Need): boolean {
-    return this.#sessions.some((session) => session.willHaveCapacity(need));
+  #willHaveCapacity(kind: RequestKind): boolean {
+    return this.#sessions.some((session) => session.willHaveCapacity(kind));
   }
 
   async #open(): Promise<void> {
@@ -348,25 +365,25 @@ export class Sessions {
     else {
       const { failed } = opened;
       for (const job of [...this.#jobs]) {
-        const over = failed.type === 'refused' || job.since <= since;
-        if (over && !this.#willHaveCapacity(job.need))
+        const hasFailed = failed.type === 'refused' || job.since <= since;
+        if (hasFailed && !this.#willHaveCapacity(job.need))
           job.fail(readFailure(job.about, failed, this.#options.timeoutMs));
       }
-      this.#more.wasRefused();
+      this.#demand.onOpenFailed();
     }
-    this.#pump();
+    this.#dispatch();
   }
 
   #onCapacity(session: Session): void {
-    if (this.#jobs.size + this.#boundJobs.size > 0) this.#pump();
-    if (!this.#closed) this.#more.noteIdle(session);
+    if (this.#jobs.size + this.#boundJobs.size > 0) this.#dispatch();
+    if (!this.#closed) this.#demand.closeIfIdle(session);
   }
 
-  #onEnd(session: Session, why: string): void {
+  #onEnd(session: Session, reason: string): void {
     this.#remove(session);
-    const isMissed = !this.#closed && !session.idle;
-    if (isMissed) this.#channel.logger.log('warn', 'session ended', { session: session.id });
-    this.onSessionEnd(session, why);
+    const wasInUse = !this.#closed && !session.idle;
+    if (wasInUse) this.#channel.logger.log('warn', 'session ended', { session: session.id });
+    this.onSessionEnd(session, reason);
   }
 
   #remove(session: Session): void {
@@ -376,12 +393,12 @@ export class Sessions {
 
   #close(session: Session): void {
     this.#remove(session);
-    void this.#farewell(session).then(() => session.end());
+    void this.#sendClose(session).then(() => session.end());
   }
 
-  #farewell(session: Session, timeoutMs = CLOSE_TIMEOUT_MS): Promise<Outcome> {
+  #sendClose(session: Session, timeoutMs = CLOSE_TIMEOUT_MS): Promise<Outcome> {
     const options: BeginOptions = {
-      pace: this.#pace,
+      backoff: this.#backoff,
       timeoutMs: Math.min(timeoutMs, this.#options.timeoutMs),
     };
     return session.begin({ type: 'close-session' }, options).exchange.outcome;
@@ -399,8 +416,8 @@ export class Sessions {
   async close(timeoutMs?: number): Promise<Exclude<Outcome, { type: 'response' }> | null> {
     if (this.#closed) return null;
     this.#closed = true;
-    this.#more.close();
-    const isFinished = await this.#inFlight.over();
+    this.#demand.close();
+    const isFinished = await this.#inFlight.drain();
     for (const job of [...this.#jobs, ...this.#boundJobs])
       job.fail(new UsageError(`${job.about.action}: the client is closed; the request was not executed`));
     if (!isFinished) {
@@ -409,8 +426,8 @@ export class Sessions {
     }
     // A pending release may leave a session without capacity for the close request. That session expires by itself.
     const open = this.#sessions.filter((session) => session.hasCapacity('ending'));
-    const farewells = open.map((session) => this.#farewell(session, timeoutMs));
-    const outcomes = await Promise.all(farewells);
+    const closeRequests = open.map((session) => this.#sendClose(session, timeoutMs));
+    const outcomes = await Promise.all(closeRequests);
     for (const session of [...this.#sessions]) session.end();
     for (const outcome of outcomes) {
       if (outcome.type === 'response') continue;

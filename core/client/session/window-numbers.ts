@@ -11,10 +11,15 @@ import { ChurnMap } from '../../base/churn.ts';
 import { SESSION_WINDOW } from '../../base/limits.ts';
 import type { Answer, Operation } from '../../state-machine/commands.ts';
 import { SequenceWindow } from '../../transport/request-window.ts';
-import type { Need, RequestNumber, RequestNumbers } from './request-numbers.ts';
+import type { RequestKind, RequestNumber, RequestNumbers } from './request-numbers.ts';
 
 /** How many numbers a request needs: its own, plus those reserved for the requests that must follow it. */
-const NUMBERS_NEEDED: Readonly<Record<Need, number>> = { ordinary: 1, acquire: 3, 're-enter': 2, ending: 1 };
+const NUMBERS_NEEDED: Readonly<Record<RequestKind, number>> = {
+  ordinary: 1,
+  acquire: 3,
+  're-enter': 2,
+  ending: 1,
+};
 
 interface OpenAcquire {
   readonly owner: number;
@@ -24,7 +29,7 @@ interface OpenAcquire {
 export class WindowNumbers implements RequestNumbers {
   readonly #window = new SequenceWindow();
   /** How many numbers are reserved for each owner. */
-  readonly #kept = new ChurnMap<number, number>();
+  readonly #reserved = new ChurnMap<number, number>();
   #reservedTotal = 0;
   readonly #acquires = new ChurnMap<number, OpenAcquire>();
   /** The number of acquires that may block. */
@@ -44,23 +49,23 @@ export class WindowNumbers implements RequestNumbers {
     return this.#window.openCount === 0 && this.#reservedTotal === 0;
   }
 
-  hasCapacity(need: Need): boolean {
+  hasCapacity(need: RequestKind): boolean {
     const { room } = this.#window;
     return need === 'ending' ? room >= 1 : room - this.#reservedTotal >= NUMBERS_NEEDED[need];
   }
 
-  willHaveCapacity(need: Need): boolean {
+  willHaveCapacity(need: RequestKind): boolean {
     return this.#waiting === 0 && SESSION_WINDOW - this.#reservedTotal >= NUMBERS_NEEDED[need];
   }
 
   begin(operation: Operation): RequestNumber {
     const sequence = this.#window.begin();
-    if (operation.type === 'release') this.#keep(operation.owner, -1);
+    if (operation.type === 'release') this.#reserve(operation.owner, -1);
     if (operation.type === 'acquire' && this.#reservesNumbers) {
       const { owner } = operation;
-      const isFirst = !this.#kept.has(owner);
+      const isFirst = !this.#reserved.has(owner);
       this.#acquires.set(sequence, { owner, isFirst });
-      this.#keep(owner, isFirst ? 2 : 1);
+      this.#reserve(owner, isFirst ? 2 : 1);
       if (isFirst) this.#waiting++;
     }
     return { sequence, slot: undefined };
@@ -68,28 +73,28 @@ export class WindowNumbers implements RequestNumbers {
 
   queued(): void {}
 
-  finish(sequence: number, answer: Answer | null): void {
+  finish(sequence: number, result: Answer | null): void {
     this.#window.finish(sequence);
     const acquire = this.#acquires.get(sequence);
     if (acquire === undefined) return;
     this.#acquires.delete(sequence);
     const { owner, isFirst } = acquire;
-    const isGranted = answer?.code === 0;
-    this.#keep(owner, (isFirst ? -1 : 0) - (isGranted ? 0 : 1));
+    const isGranted = result?.code === 0;
+    this.#reserve(owner, (isFirst ? -1 : 0) - (isGranted ? 0 : 1));
     if (isFirst) this.#waiting--;
   }
 
-  leave(owner: number): void {
+  removeOwner(owner: number): void {
     let open = 0;
     for (const acquire of this.#acquires.values()) if (acquire.owner === owner) open++;
-    this.#keep(owner, open - (this.#kept.get(owner) ?? 0));
+    this.#reserve(owner, open - (this.#reserved.get(owner) ?? 0));
   }
 
-  #keep(owner: number, change: number): void {
-    const before = this.#kept.get(owner) ?? 0;
-    const kept = Math.max(0, before + change);
-    this.#reservedTotal += kept - before;
-    if (kept === 0) this.#kept.delete(owner);
-    else this.#kept.set(owner, kept);
+  #reserve(owner: number, change: number): void {
+    const before = this.#reserved.get(owner) ?? 0;
+    const reserved = Math.max(0, before + change);
+    this.#reservedTotal += reserved - before;
+    if (reserved === 0) this.#reserved.delete(owner);
+    else this.#reserved.set(owner, reserved);
   }
 }
