@@ -1,6 +1,6 @@
 /**
- * The package `bramble`: the client of the lock, log and key-value service. `connect` builds it with Node's sockets, clock and
- * randomness.
+ * The package `bramble`: the client of the lock, log and key-value service. `connect` builds it with Node's sockets,
+ * clock and randomness.
  *
  *   const client = await connect({ servers: ['10.0.0.11:7700'], keyFile: '…' });
  *   await using lock = await client.lock('files', { waitMs: 10_000 });
@@ -135,8 +135,8 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
 });
 
 /**
- * Opens a socket and returns a client. Nothing is sent yet: the first request shows whether the servers respond. The open
- * client keeps the process running until it is closed.
+ * Opens a socket and returns a client. Nothing is sent yet: the first request shows whether the servers respond. The
+ * open client keeps the process running until it is closed.
  *
  * @throws UsageError if an option is invalid
  * @throws KeyFileError if the key file cannot be used

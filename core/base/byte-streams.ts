@@ -1,6 +1,6 @@
 /**
- * Writes and reads encodings that are too large to keep in memory alongside the data they describe. The writer remembers
- * how to produce each range of bytes, and the reader decodes bytes as they arrive.
+ * Writes and reads encodings that are too large to keep in memory alongside the data they describe. The writer
+ * remembers how to produce each range of bytes, and the reader decodes bytes as they arrive.
  */
 
 import { concatBytes, DecodeError, Reader, Writer } from './bytes.ts';
@@ -96,7 +96,9 @@ export class SourceWriter {
     }
   }
 
-  /** Like `list`, for items that never change. Keeps only the array, and encodes an item whenever its bytes are read. */
+  /**
+   * Like `list`, for items that never change. Keeps only the array, and encodes an item whenever its bytes are read.
+   */
   listLazily<T>(items: readonly T[], write: Write<T>): void {
     this.#writer.varint(items.length);
     if (items.length === 0) return;
@@ -119,8 +121,8 @@ export class SourceWriter {
 }
 
 /**
- * Decodes an input of known length while its chunks arrive. A step that lacks bytes sets `isStarved` and pauses. Invalid
- * bytes throw a DecodeError, at the latest when the input is complete.
+ * Decodes an input of known length while its chunks arrive. A step that lacks bytes sets `isStarved` and pauses.
+ * Invalid bytes throw a DecodeError, at the latest when the input is complete.
  */
 export class StreamReader {
   #missingBytes: number;

@@ -23,8 +23,8 @@
  */
 
 /**
- * Entry 8 × row + i is a column, its first row in the lowest byte. It has the same remainder as bit i of that row one block
- * earlier.
+ * Entry 8 × row + i is a column, its first row in the lowest byte. It has the same remainder as bit i of that row one
+ * block earlier.
  */
 // biome-ignore format: a table
 const MOVED = [

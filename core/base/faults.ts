@@ -1,6 +1,6 @@
 /**
- * The faults that a server can inject into itself: into its datagrams to and from other servers, and into its disk. Their
- * kinds are in fault-kinds.ts.
+ * The faults that a server can inject into itself: into its datagrams to and from other servers, and into its disk.
+ * Their kinds are in fault-kinds.ts.
  *
  * Invariants:
  * - A fault has a deadline and ends by itself.

@@ -137,7 +137,10 @@ export const COUNTER_MAX = Number.MAX_SAFE_INTEGER;
 
 export const TTL_DEFAULT_MS = 2_000;
 export const TTL_MAX_MS = 3_600_000;
-/** The published limit on the time without a leader. core/PROTOCOL.md derives it from the ceiling of the election timeout. */
+/**
+ * The published limit on the time without a leader. core/PROTOCOL.md derives it from the ceiling of the election
+ * timeout.
+ */
 export const FAILOVER_BOUND_MS = 1_000;
 /**
  * The bounds of the election timeout T. With a smaller T, a busy loop alone would depose leaders. With a larger T,
@@ -292,8 +295,8 @@ export const PEER_BOOTS_MAX = 64;
 export const CLIENT_BOOTS_AWAKE = 256;
 export const CLIENT_AWAKE_MS = 120_000;
 /**
- * How many keys a server derives for new boots each second, and how many hellos it answers. This limits what a flood of
- * forged boots can cost.
+ * How many keys a server derives for new boots each second, and how many handshakes it accepts. This limits what a
+ * flood of forged boots can cost.
  */
 export const DERIVATIONS_PER_SECOND_MAX = 2_000;
 /** How much one response to a list or read may carry. A longer result is split into pages. */
@@ -317,7 +320,9 @@ export const SNAPSHOT_SYNC_BYTES = 8 * 1_048_576;
 export const SNAPSHOT_PART_BYTES = 262_144;
 /** If a follower fetches nothing for this time, the leader assumes that it has gone away. */
 export const SNAPSHOT_IDLE_MS = 10_000;
-/** Servers send each other probes this often. It is less than the time after which an unresponsive server is suspected. */
+/**
+ * Servers send each other probes this often. It is less than the time after which an unresponsive server is suspected.
+ */
 export const PROBE_EVERY_MS = 250;
 /** How many servers one server remembers: members, and servers that request to join. */
 export const PEERS_KNOWN_MAX = 64;
@@ -432,13 +437,13 @@ export const RESERVE_STEP_BYTES = 65_536;
 /** How many files storage keeps open at once. 100 logs have 200 files, and a process may open 1,024. */
 export const OPEN_FILES_MAX = 64;
 /**
- * How long a stopping server may write into the logs' files. This is far below the 30 s after which systemd kills it, so
- * that a slow SD card has time for the rest of the stop, and a restart is short.
+ * How long a stopping server may write into the logs' files. This is far below the 30 s after which systemd kills it,
+ * so that a slow SD card has time for the rest of the stop, and a restart is short.
  */
 export const CLOSE_FILES_MS = 1_000;
 /**
- * For how many logs a server checks the files before it serves. That takes a slow SD card a few milliseconds for each log.
- * With more logs the server checks all of them while it serves.
+ * For how many logs a server checks the files before it serves. That takes a slow SD card a few milliseconds for each
+ * log. With more logs the server checks all of them while it serves.
  */
 export const LOGS_CHECKED_AT_OPEN_MAX = 250;
 /** How many logs one step of the slow scrub compares at most. */
@@ -456,8 +461,8 @@ export const WRITTEN_AT_ONCE = 3;
  */
 export const FILE_CHUNK_BYTES = 1_048_576;
 /**
- * Records are synced after this many bytes, since a commit may have to wait for the sync. That takes 0.1 s on an SD card
- * that writes 10 MB/s. If they waited for the next snapshot, there could be SNAPSHOT_AFTER_BYTES, on all servers
+ * Records are synced after this many bytes, since a commit may have to wait for the sync. That takes 0.1 s on an SD
+ * card that writes 10 MB/s. If they waited for the next snapshot, there could be SNAPSHOT_AFTER_BYTES, on all servers
  * at the same moment.
  */
 export const RECORDS_SYNC_BYTES = 1_048_576;

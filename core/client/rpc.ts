@@ -27,7 +27,7 @@ import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts
 import { failure, type RequestContext, refusal } from './request/outcome.ts';
 import { type LookUp, refreshAddresses } from './request/server-names.ts';
 import { NameAnnouncer } from './session/name-announcer.ts';
-import { Sessions } from './session/sessions.ts';
+import { type Admission, Sessions } from './session/sessions.ts';
 
 /** The timing of an RpcConnection; see `RpcOptions.profile`. */
 export type RpcProfile = 'coursework' | 'default';
@@ -216,7 +216,7 @@ class CourseworkEngine implements Engine {
       resendMs: COURSEWORK_RESEND_MS,
       wait: true,
     } as const;
-    const admission = { need: 'ordinary', large: 0, session: null, about } as const;
+    const admission: Admission = { need: 'ordinary', large: 0, session: null, about };
     this.#sessions.admitNow(admission, ({ id }) => this.#announcer.onAcquire(id, OWNER, undefined));
     for (;;) {
       try {

@@ -39,7 +39,7 @@ export class AddressBook {
   #entry(name: string): Entry {
     const existing = this.#entries.get(name);
     if (existing !== undefined) return existing;
-    const entry = { address: null, lookedUpAt: Number.NEGATIVE_INFINITY, isUnknown: false };
+    const entry = { address: null, lookedUpAt: Number.NEGATIVE_INFINITY, isUnresolved: false };
     this.#entries.set(name, entry);
     return entry;
   }

@@ -52,8 +52,8 @@ test('Writer.lend: the writer refuses writes and other loans during a loan, and 
       });
     });
     t.deepEqual(lent, bytes);
-    t.throws(() => writer.u8(1), { message: /written to after its end/ });
-    t.throws(() => writer.lend(async () => {}), { message: /lent out twice/ });
+    t.throws(() => writer.u8(1), { message: /write after finish/ });
+    t.throws(() => writer.lend(async () => {}), { message: /already lent/ });
     t.deepEqual(lent, bytes);
     end();
     await back;

@@ -214,7 +214,10 @@ test('tail: fails when a shorter log of the same name replaces the log that it f
   const tail = client.tail('log', { follow: true });
   for (const offset of [0, 1, 2]) t.is((await settled(clock, tail.next())).value?.offset, offset);
   count = 1;
-  await t.throwsAsync(settled(clock, tail.next()), { instanceOf: RefusedError, message: /is no more/ });
+  await t.throwsAsync(settled(clock, tail.next()), {
+    instanceOf: RefusedError,
+    message: /deleted or replaced/,
+  });
   // A reader that starts beyond the end waits until the log reaches that offset.
   const later = client.tail('log', { from: 2, follow: true });
   const next = later.next();

@@ -30,8 +30,8 @@ test('connect: the holder and the queue are listed by name, in order, each with 
     ...grants.map(({ client }) => client),
     ...waiters.map(({ client }) => client),
   ];
-  const isTold = async () => names(await find(alice, 'queue')).join() === 'alice,bob,carol,gateway';
-  await eventually(isTold, 'all names are known');
+  const areNamesKnown = async () => names(await find(alice, 'queue')).join() === 'alice,bob,carol,gateway';
+  await eventually(areNamesKnown, 'all names are known');
   const { waiters = [] } = (await find(alice, 'queue')) ?? {};
   t.true(waiters.every(({ address }) => address?.startsWith('127.0.0.1:') === true));
   const { stdout } = await server().run(['lock', 'list']);

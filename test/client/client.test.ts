@@ -238,7 +238,7 @@ test('Client: when another cluster responds at the same address, the old cluster
   servers.handlers.set(A, willing({ append: (_request, reply) => reply(answer(99)) }));
   servers.found(A, true, true);
   await t.throwsAsync(settled(clock, appending), { instanceOf: UnknownOutcomeError });
-  t.regex(lock.signal.reason.message, /another cluster answers, 10\.0\.0\.1:7700/);
+  t.regex(lock.signal.reason.message, /different cluster responded at 10\.0\.0\.1:7700/);
   t.is(servers.of('open-session').length, 1);
   t.deepEqual(await settled(clock, client.append('log', 'y')), { offset: 99 });
   t.is(servers.of('open-session').length, 2);

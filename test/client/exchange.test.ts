@@ -5,6 +5,7 @@ import { type BrambleError, RefusedError, UnknownOutcomeError, UnreachableError 
 import { RECORD_BYTES_MAX, SENT_TIMES_KEPT } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { adaptivePace } from '#core/client/request/backoff.ts';
+import type { ExchangeOptions } from '#core/client/request/exchange.ts';
 import { Exchange } from '#core/client/request/exchange.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
@@ -248,7 +249,7 @@ test('Exchange: remembers the send times of its newest attempts only', (t) => {
   const endpoint = new FakeServers(clock);
   const ports = { clock, endpoint, tracker: new LeaderTracker([A]), servedAt: 0 };
   const pace = adaptivePace(new Prng(1));
-  const options = { body: { type: 'ping' }, pace, timeoutMs: Number.POSITIVE_INFINITY } as const;
+  const options: ExchangeOptions = { body: { type: 'ping' }, pace, timeoutMs: Number.POSITIVE_INFINITY };
   const exchange = new Exchange(1, ports, options, () => {});
   clock.advance(300_000);
   const { sent } = endpoint;

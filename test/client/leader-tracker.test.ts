@@ -40,7 +40,7 @@ test('LeaderTracker: after all servers timed out, the one that responds as the l
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.onTimeout('a:1', 0);
   tracker.onLeaderResponse('a:1');
-  t.is(tracker.current, 'b:1', 'a late answer of the one server that fell silent changes nothing');
+  t.is(tracker.current, 'b:1', 'a late response from the one server that timed out changes nothing');
   for (const address of ['b:1', 'c:1', 'a:1']) tracker.onTimeout(address, 0);
   tracker.onLeaderResponse('elsewhere:9');
   t.is(tracker.current, 'b:1');

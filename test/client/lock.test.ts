@@ -365,7 +365,10 @@ test('LockHandle: release() throws LockLostError when the server refuses the rel
   });
   const lock = await hold(clock, client);
   const error = await t.throwsAsync(settled(clock, lock.release()), { instanceOf: LockLostError });
-  t.regex((error as Error).message, /token 5 is no longer the holder of lock "files" \(token 9 is\)/);
+  t.regex(
+    (error as Error).message,
+    /token 5 is no longer the holder of lock "files" \(the current token is 9\)/,
+  );
   await lock.release();
 });
 
@@ -562,7 +565,8 @@ test('LockHandle: a release succeeds while the client closes, even if the server
 test('LockHandle: the client retries a release that was lost in an outage until a server responds', async (t) => {
   let isOut = true;
   let answered = 0;
-  // The release must keep its sequence number. Each new number would use up a window position while the window is stuck.
+  // The release must keep its sequence number. Each new number would use up a window position while the window is
+  // stuck.
   const numbers = new Set<number>();
   const { clock, servers, client } = scene({
     [A]: willing({

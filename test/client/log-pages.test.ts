@@ -88,7 +88,7 @@ test('LogRecord.cursor: reading continues after the record, and fails on another
     [2],
   );
   Object.assign(state, { id: 2, count: 9 });
-  const another = { instanceOf: RefusedError, message: /is no more/ };
+  const another = { instanceOf: RefusedError, message: /deleted or replaced/ };
   await t.throwsAsync(settled(clock, client.read('log', { from: cursor })), another);
   await t.throwsAsync(settled(clock, client.tail('log', { from: cursor }).next()), another);
   await t.throwsAsync(client.read('log', { from: '2' }), { instanceOf: UsageError, message: /from is "2"/ });

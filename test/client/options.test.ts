@@ -1,4 +1,5 @@
-// Options from callers without types: near misses are refused before anything is sent, and foreign fields are tolerated.
+// Options from callers without types: near misses are refused before anything is sent, and foreign fields are
+// tolerated.
 
 import test from 'ava';
 import { UsageError } from '#core/base/errors.ts';

@@ -20,7 +20,7 @@ test('keep: a log loses its older half when it is too large, and its records whe
   await eventually(async () => {
     const { start, count } = await log('sized');
     return count - start <= 10;
-  }, 'it has no more than it keeps');
+  }, 'the log is within its size limit');
   t.true((await client.read('sized')).records.length >= 5);
   await eventually(async () => (await log('aged')).start === 1, 'the old record is gone');
 

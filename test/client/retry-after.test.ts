@@ -28,11 +28,11 @@ function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60
   };
   const requested = (address?: string) =>
     servers.of('kv-get').filter(({ to }) => to === (address ?? to)).length;
-  return { clock, get, ask, asked: requested };
+  return { clock, get, ask, requested };
 }
 
 test('retry-after: the client does not retry at its only server before the time has passed', async (t) => {
-  const { clock, ask, asked: requested } = cluster({ [A]: () => later(1_500) });
+  const { clock, ask, requested } = cluster({ [A]: () => later(1_500) });
   ask(20);
   await pass(clock, 4_000);
   t.is(requested(), 20 + 2);
@@ -48,7 +48,7 @@ test('retry-after: servers without a leader do not keep the client from the one 
 
 test('retry-after: if all servers are overloaded, the client tries each once, and then one after each delay', async (t) => {
   const say = () => later(1_500);
-  const { clock, ask, asked: requested } = cluster({ [A]: say, [B]: say, [C]: say });
+  const { clock, ask, requested } = cluster({ [A]: say, [B]: say, [C]: say });
   ask(1);
   await pass(clock, 1_400);
   t.is(requested(), 3);
@@ -58,7 +58,7 @@ test('retry-after: if all servers are overloaded, the client tries each once, an
 
 test('retry-after: a dead server does not make the client retry the overloaded ones more often', async (t) => {
   const say = () => later(1_500);
-  const { clock, ask, asked: requested } = cluster({ [A]: () => null, [B]: say, [C]: say });
+  const { clock, ask, requested } = cluster({ [A]: () => null, [B]: say, [C]: say });
   ask(1);
   await pass(clock, 30_000);
   t.true(requested(B) + requested(C) <= 2 + 30_000 / 1_500, `${requested(B)} and ${requested(C)} questions`);
@@ -68,11 +68,7 @@ for (const requests of [1, 2, 20]) {
   test(`retry-after, ${requests} waiting: a removed server does not delay the client after an election`, async (t) => {
     let isElected = false;
     const voter = () => (isElected ? VALUE : later(0));
-    const {
-      clock,
-      get,
-      asked: requested,
-    } = cluster({ [A]: () => later(2_000), [B]: voter, [C]: voter }, 1_000);
+    const { clock, get, requested } = cluster({ [A]: () => later(2_000), [B]: voter, [C]: voter }, 1_000);
     const all = Promise.all(Array.from({ length: requests }, get));
     await pass(clock, 300);
     isElected = true;
@@ -83,7 +79,7 @@ for (const requests of [1, 2, 20]) {
   test(`retry-after, ${requests} waiting: the client obeys servers that become overloaded during an election`, async (t) => {
     let waitMs = 0;
     const say = () => later(waitMs);
-    const { clock, ask, asked: requested } = cluster({ [A]: say, [B]: say, [C]: say });
+    const { clock, ask, requested } = cluster({ [A]: say, [B]: say, [C]: say });
     ask(requests);
     await pass(clock, 100);
     waitMs = 2_000;
@@ -96,12 +92,10 @@ for (const requests of [1, 2, 20]) {
 
 test('retry-after: a time from an earlier outage does not delay a later request', async (t) => {
   let leads = false;
-  const {
-    clock,
-    get,
-    ask,
-    asked: requested,
-  } = cluster({ [A]: () => later(2_000), [B]: () => (leads ? VALUE : later(2_000)) }, 1_000);
+  const { clock, get, ask, requested } = cluster(
+    { [A]: () => later(2_000), [B]: () => (leads ? VALUE : later(2_000)) },
+    1_000,
+  );
   ask(1);
   await pass(clock, 60_000, 10);
   leads = true;

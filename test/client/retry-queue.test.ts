@@ -25,18 +25,18 @@ test('RetryQueue: hundreds of waiting requests retry no more often than one woul
   t.is(answered, 300);
 });
 
-/** A queue whose waiting requests have names. `asked` lists those that have retried. */
+/** A queue whose waiting requests have names. `requested` lists those that have retried. */
 function search() {
   const clock = new ManualClock();
   const search = new RetryQueue();
   const requested: string[] = [];
   const wait = (name: string, withinMs = Number.POSITIVE_INFINITY) =>
     search.wait(clock, { delayMs: (times) => 10 * times, withinMs }, () => void requested.push(name));
-  return { clock, search, asked: requested, wait };
+  return { clock, search, requested, wait };
 }
 
 test('RetryQueue: requests retry in turn, even if the one before got no response or was cancelled', (t) => {
-  const { clock, asked: requested, wait } = search();
+  const { clock, requested, wait } = search();
   wait('a');
   const b = wait('b');
   wait('c');
@@ -49,7 +49,7 @@ test('RetryQueue: requests retry in turn, even if the one before got no response
 });
 
 test('RetryQueue: a request that times out does not wait for its turn', (t) => {
-  const { clock, asked: requested, wait } = search();
+  const { clock, requested, wait } = search();
   wait('a');
   wait('b', 5);
   clock.advance(5);
@@ -57,7 +57,7 @@ test('RetryQueue: a request that times out does not wait for its turn', (t) => {
 });
 
 test('RetryQueue: once a leader is found, the backoff is reset', (t) => {
-  const { clock, search: leader, asked: requested, wait } = search();
+  const { clock, search: leader, requested, wait } = search();
   for (const name of ['a', 'b', 'c']) wait(name);
   clock.advance(30);
   leader.resumeAll();

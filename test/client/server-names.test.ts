@@ -14,7 +14,7 @@ test('Client: looks the name up again to find a server that has moved', async (t
   const { clock, servers, client } = scene({ [A]: willing() }, { lookUp });
   await settled(clock, client.kv.put('key', '1'));
   await pass(clock, 5_000, 10);
-  t.is(lookedUp, 0, 'while it answers nothing is looked up');
+  t.is(lookedUp, 0, 'no lookup while the server responds');
   const handler = servers.handlers.get(A);
   servers.handlers.delete(A);
   const putting = client.kv.put('key', '2');

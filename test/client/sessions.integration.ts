@@ -169,8 +169,8 @@ test('Sessions: a waiting acquire blocks its window, so the client opens another
     bySession.set(request.session, (bySession.get(request.session) ?? 0) + 1);
   }
   t.is(servers.of('open-session').length, 2);
-  // In the first session, the waiting acquire takes one sequence number. Three more are reserved: for the release of "mine", and
-  // for the cancel and the release of "busy".
+  // In the first session, the waiting acquire takes one sequence number. Three more are reserved: for the release of
+  // "mine", and for the cancel and the release of "busy".
   t.is(bySession.get(1), SESSION_WINDOW - 1 - 3);
   await settled(clock, held.release());
   t.is(servers.of('release')[0]?.request.session, 1);

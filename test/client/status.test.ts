@@ -55,7 +55,8 @@ test('ping: lists the servers in the given order, and reports a problem for each
   const { clock: other, client: alone } = scene({}, { servers: [A, B], timeoutMs: 500 });
   await t.throwsAsync(settled(other, alone.ping()), {
     instanceOf: UnreachableError,
-    message: /10\.0\.0\.1.*10\.0\.0\.2.* within 500 ms\. Does a server run there, and with this key\?$/,
+    message:
+      /10\.0\.0\.1.*10\.0\.0\.2.* within 500 ms\. Is a server running there, and does it use this key\?$/,
   });
 });
 
@@ -172,5 +173,5 @@ test('mergeStatus: when servers of two clusters answer, it uses the first cluste
     merged.servers.map(({ status }) => status?.clusterId),
     ['', '00', undefined],
   );
-  t.regex(merged.servers[2]?.problem ?? '', /another cluster, other \(11\)/);
+  t.regex(merged.servers[2]?.problem ?? '', /different cluster, other \(11\)/);
 });

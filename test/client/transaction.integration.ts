@@ -45,7 +45,7 @@ test('client.write: the error names the write that fails, as the caller counts t
   ];
   const error = await t.throwsAsync(one.write(writes));
   t.like(error, { code: 6, reason: 'revision-differs' });
-  t.regex(String(error), /operation 2 fails: it has another revision/);
+  t.regex(String(error), /operation 2 failed: the key has a different revision/);
   t.is(await one.kv.get('fresh'), null);
   await one.write([{ add: 'changed' }], { idempotencyKey: 'taken' });
   const taken = await t.throwsAsync(one.write([{ add: 'fresh' }], { idempotencyKey: 'taken' }));

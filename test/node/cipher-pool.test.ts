@@ -12,20 +12,20 @@ function nonceOf(counter: number): Uint8Array {
   return nonce;
 }
 
-/** A pool whose ciphers only record their nonce. `made` lists all of them. */
+/** A pool whose ciphers only record their nonce. `created` lists all of them. */
 function counted() {
   const created: { nonce: string }[] = [];
   const pool = new CipherPool((nonce) => {
     created.push({ nonce: hex(nonce) });
     return created.at(-1) as { nonce: string };
   });
-  return { stock: pool, made: created };
+  return { pool, created };
 }
 
 test('CipherPool: gives each cipher once and for its own nonce, while datagrams are lost, duplicated and late', (t) => {
   const prng = new Prng(7);
   for (const start of [1, 65_000, 2 ** 32 - 500]) {
-    const { stock: pool, made: created } = counted();
+    const { pool, created } = counted();
     const given = new Set<object>();
     let counter = start;
     for (let count = 0; count < 5_000; count++) {
@@ -41,21 +41,20 @@ test('CipherPool: gives each cipher once and for its own nonce, while datagrams 
 });
 
 test('CipherPool: a key with few datagrams has no precomputed ciphers', (t) => {
-  const { stock: pool, made: created } = counted();
+  const { pool, created } = counted();
   for (let counter = 1; counter <= 32; counter++) pool.take(nonceOf(counter));
   t.is(created.length, 32);
 });
 
 test('CipherPool: when a thousand keys are busy, only the latest ones keep their ciphers', (t) => {
   const keys = Array.from({ length: 1_000 }, counted);
-  for (const { stock: pool } of keys)
-    for (let counter = 1; counter <= 33; counter++) pool.take(nonceOf(counter));
-  const stocked = keys.filter(({ stock: pool, made: created }) => {
+  for (const { pool } of keys) for (let counter = 1; counter <= 33; counter++) pool.take(nonceOf(counter));
+  const filled = keys.filter(({ pool, created }) => {
     const before = created.length;
     pool.take(nonceOf(34));
     return created.length === before;
   });
-  t.deepEqual(stocked, keys.slice(-32));
+  t.deepEqual(filled, keys.slice(-32));
 });
 
 test('nodeCrypto.aead: a busy key seals like a new one, and the real datagram still opens after a forged one', (t) => {

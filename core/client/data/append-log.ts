@@ -157,7 +157,8 @@ export class AppendLogs {
     }
   }
 
-  // --- log management ----- -------------------------------------------------------------------------------------------
+  // --- log management -----
+  //   -------------------------------------------------------------------------------------------
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
     CHECK_OPTIONS.get(options, LIST.action);

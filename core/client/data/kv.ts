@@ -48,8 +48,8 @@ export class KeyValues {
    * Sets a key to a value. A key has 1 to 128 characters, none of them a control character, [ or ]. A value is a string
    * of at most 65,536 bytes of UTF-8.
    *
-   * @throws RefusedError code 2 if the given lock or token is not that of the current exclusive holder, or code 6 if the
-   *   key does not have the revision `ifRevision`; also thrown by `delete`, `cas` and `add`
+   * @throws RefusedError code 2 if the given lock or token is not that of the current exclusive holder, or code 6 if
+   *   the key does not have the revision `ifRevision`; also thrown by `delete`, `cas` and `add`
    */
   async put(
     key: string,

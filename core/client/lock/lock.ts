@@ -308,10 +308,10 @@ export class HeldLock implements LockHandle {
     return { action: `Cannot release lock "${this.name}"`, lock: this.name, token: this.token };
   }
 
-  #sendRelease(token = this.token, how: Pick<PerformOptions, 'onLate' | 'mayDefer'> = {}): Promise<Answer> {
+  #sendRelease(token = this.token, extra: Pick<PerformOptions, 'onLate' | 'mayDefer'> = {}): Promise<Answer> {
     const { owner, sessions } = this.#options;
     const operation = { type: 'release', lock: this.name, owner, token } as const;
-    const options = { session: this.session, need: 'ending', ...how } as const;
+    const options: PerformOptions = { session: this.session, kind: 'ending', ...extra };
     return sessions.perform(this.#about, operation, options);
   }
 
@@ -366,7 +366,7 @@ export class HeldLock implements LockHandle {
     const operation = { type: 'acquire', lock, owner, mode, ttlMs, resendMs, wait: false } as const;
     const onLate = (late: Answer | null): void => this.#onReentered(late);
     this.#isReentered = true;
-    const entering = { session: this.session, need: 're-enter', onLate } as const;
+    const entering: PerformOptions = { session: this.session, kind: 're-enter', onLate };
     const result = await sessions.perform(about, operation, entering);
     this.#onReentered(result);
     if (result.code !== CODES.done) {

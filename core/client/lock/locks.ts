@@ -35,7 +35,7 @@ import type { Outcome } from '../request/exchange.ts';
 import { failure, type RequestContext, refusal } from '../request/outcome.ts';
 import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
 import type { Session, StartedRequest } from '../session/session.ts';
-import type { Sessions } from '../session/sessions.ts';
+import type { Admission, Sessions } from '../session/sessions.ts';
 import { type Acquire, type Cancellation, cancellationFor } from './cancel-acquire.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 
@@ -219,7 +219,7 @@ export class Locks {
       }
       if (stop.reason !== null) sent?.cancellation.send();
     };
-    const admission = { need: 'acquire', large: 0, session: null, about, timeoutMs } as const;
+    const admission: Admission = { need: 'acquire', large: 0, session: null, about, timeoutMs };
     const start = (session: Session): SentAcquire => {
       this.#throwIfStopped(stop, about, options);
       onSent();

@@ -142,8 +142,9 @@ export interface PutOptions extends RevisionOptions {
    */
   readonly bound?: boolean | undefined;
   /**
-   * The key is deleted after this time, from 1 ms to a year, unless it changes first: a later write without `ttlMs` makes
-   * it permanent. The time counts while the cluster has a leader, and a failover can extend it. Needs cluster version 5.
+   * The key is deleted after this time, from 1 ms to a year, unless it changes first: a later write without `ttlMs`
+   * makes it permanent. The time counts while the cluster has a leader, and a failover can extend it. Needs cluster
+   * version 5.
    */
   readonly ttlMs?: number | undefined;
 }

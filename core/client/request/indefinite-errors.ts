@@ -52,9 +52,9 @@ export const UNCACHED_REASONS: readonly Reason[] = [
 const KEYED_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;
 
 /**
- * Call this before the first attempt of a write with an idempotency key. The returned function runs before each retry in
- * another session, and then calls `onStart`. It throws if the servers may not know the key, because they would execute
- * the write again: too much time has passed, including any sleep of this machine, or another cluster responds.
+ * Call this before the first attempt of a write with an idempotency key. The returned function runs before each retry
+ * in another session, and then calls `onStart`. It throws if the servers may not know the key, because they would
+ * execute the write again: too much time has passed, including any sleep of this machine, or another cluster responds.
  */
 export function keyedRetry(channel: Channel, { action }: RequestContext, onStart?: () => void): () => void {
   const { clock, clusters } = channel;

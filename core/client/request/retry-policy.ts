@@ -30,8 +30,8 @@
  * A pinned request never changes servers. NO_LEADER_REASONS fail it, except that it retries no-cluster until its
  * deadline. A backoff with `triesMax` keeps its fixed delays and does not use the queues.
  *
- * exchange.ts executes the decisions. backoff.ts computes the delays, and leader-tracker.ts holds what all requests of a
- * client know about the servers.
+ * exchange.ts executes the decisions. backoff.ts computes the delays, and leader-tracker.ts holds what all requests of
+ * a client know about the servers.
  */
 
 import { CODES, type Reason } from '../../base/codes.ts';
@@ -286,7 +286,9 @@ export class RetryPolicy {
     return wait(RESPONSE_STALL_MS);
   }
 
-  /** Called first for every response. Resets the backoff, and resumes the requests that waited for a server or leader. */
+  /**
+   * Called first for every response. Resets the backoff, and resumes the requests that waited for a server or leader.
+   */
   onResponse(attempt: number, body: ResponseBody): void {
     const { clock, tracker } = this.#ports;
     const from = this.#attempts.get(attempt)?.to;
@@ -329,8 +331,8 @@ export class RetryPolicy {
   }
 
   /**
-   * A refusal covers one attempt only: if n2 refuses the second attempt, the first may be in n1's log or still in flight.
-   * So code 5 is final for a write only if no other attempt has an indefinite outcome.
+   * A refusal covers one attempt only: if n2 refuses the second attempt, the first may be in n1's log or still in
+   * flight. So code 5 is final for a write only if no other attempt has an indefinite outcome.
    */
   onRefusal(attempt: number, refusal: Refusal): Decision {
     const { code, reason } = refusal;

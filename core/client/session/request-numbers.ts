@@ -34,8 +34,8 @@ export interface RequestNumbers {
   /** Marks a request as long-running: it waits in a lock's queue, or is a deferred release. */
   queued(sequence: number): void;
   /**
-   * Frees a request's number. `answer` is null if the client has abandoned the request; `isIndefinite` is true if a server
-   * may still have it.
+   * Frees a request's number. `result` is null if the client has abandoned the request; `isIndefinite` is true if a
+   * server may still have it.
    */
   finish(sequence: number, result: Answer | null, isIndefinite: boolean): void;
   /** This owner will send no further requests for its lock. */

@@ -171,8 +171,8 @@ export class Session {
   }
 
   /**
-   * Frees a request's sequence number. `answer` is null if the client has abandoned the request; `isIndefinite` is true if
-   * a server may still have it.
+   * Frees a request's sequence number. `result` is null if the client has abandoned the request; `isIndefinite` is true
+   * if a server may still have it.
    */
   finish(sequence: number, result: Answer | null, isIndefinite = false): void {
     this.#numbers.finish(sequence, result, isIndefinite);

@@ -190,7 +190,7 @@ export class Sessions {
     const { kind = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
     // Limit the large requests in flight: more would only wait for the servers' disks.
     const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
-    const job = { need: kind, session, about, large: largeUnits };
+    const job: Admission = { need: kind, session, about, large: largeUnits };
     const start = (target: Session): StartedRequest => {
       onStart?.();
       this.#largeUnitsInFlight += largeUnits;
