@@ -14,7 +14,7 @@ test("AddressBook: a name maps to the resolver's last answer, and is looked up a
     clock,
     isIPv6: false,
     logger: { log: (_level, message) => void told.push(message) },
-    resolver: async () => {
+    find: async () => {
       asked += 1;
       if (answer === null) throw Object.assign(new Error('unknown'), { code: 'ENOTFOUND' });
       return answer.map((address) => ({ address }));
