@@ -6,26 +6,26 @@ import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';
 import type { Watch } from './cluster/watch.ts';
-import { gatewayNumbers } from './collectors/gateway.ts';
+import { fetchGatewayMetrics } from './collectors/gateway.ts';
 import type { OtherAgents } from './collectors/other-agents.ts';
-import type { OwnServer } from './collectors/own-server.ts';
+import type { LocalServer } from './collectors/own-server.ts';
 import { Pi } from './collectors/pi.ts';
 import type { Recorder } from './collectors/recorder.ts';
 import { socketDrops } from './collectors/socket-drops.ts';
 import type { NodeFaults } from './faults/node-faults.ts';
 import { Events } from './http/events.ts';
-import { Gate } from './http/gate.ts';
+import { Authenticator } from './http/gate.ts';
 import type { Secret } from './http/proof.ts';
 import { routes } from './http/routes.ts';
 import { takeLabCommand } from './lab-variable.ts';
 import { MetricsExport } from './metrics/export.ts';
 import type { FaultValues } from './metrics/fault-values.ts';
-import { type Labels, sampleOf } from './metrics/sample.ts';
+import { buildSample, type Labels } from './metrics/sample.ts';
 import { consolePage, playgroundPage } from './pages/pages.ts';
 
 export interface AgentParts {
   readonly config: AgentConfig;
-  readonly server: OwnServer;
+  readonly server: LocalServer;
   readonly others: OtherAgents;
   /** Credentials for requests to other agents, or null if the agent has no token. */
   readonly secret: Secret | null;
@@ -43,23 +43,23 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
     holderPauses: new HolderPauses({
       clock: nodeClock,
       secret,
-      own: () => watch.scenario,
+      localScenario: () => watch.scenario,
       others: () =>
-        others.heard.flatMap(({ report: { node, scenario } }) =>
+        others.latestReports.flatMap(({ report: { node, scenario } }) =>
           node.agent === null ? [] : [{ node: node.id, url: node.agent, scenario }],
         ),
     }),
     recordings: new Recordings({
       clock: nodeClock,
-      own: () => recorder.read(),
-      others: () => others.heard,
+      local: () => recorder.read(),
+      others: () => others.latestReports,
     }),
     events: new Events(watch, nodeClock, takeLabCommand()),
-    gate: new Gate(config.token, nodeClock),
+    authenticator: new Authenticator(config.token, nodeClock),
     isOwnName: ownNames({
       node: config.node,
       addresses: [config.listen, config.server, ...config.agents],
-      more: config.hostNames,
+      extraNames: config.hostNames,
     }),
     metrics: scraper(parts),
     console: consolePage,
@@ -77,17 +77,17 @@ function scraper({ config, server, faultValues, watch }: AgentParts) {
   });
   return async () => {
     const { gateway } = config;
-    const numbers = gateway === null ? undefined : gatewayNumbers(gateway);
-    await pi.look();
-    const sample = sampleOf({
-      answers: server.answers,
+    const gatewayMetrics = gateway === null ? undefined : fetchGatewayMetrics(gateway);
+    await pi.poll();
+    const sample = buildSample({
+      isResponsive: server.isResponsive,
       status: server.status,
       numbers: server.recent.latest,
       socketDrops: await socketDrops(config.sysRoot, Number(config.server.split(':').at(-1))),
       faults: faultValues.scrape(),
       scenario: watch.scenario,
       pi: pi.health,
-      ...(numbers === undefined ? {} : { gateway: await numbers }),
+      ...(gatewayMetrics === undefined ? {} : { gateway: await gatewayMetrics }),
     });
     return { contentType: metrics.contentType, text: await metrics.text(sample) };
   };

@@ -20,7 +20,7 @@ import type { FaultKind } from '../core/base/fault-kinds.ts';
 export type { FaultKind };
 
 /** The mechanism that injects a fault: tc or nft, the server's transport or disk layer, or a process signal. */
-export type FaultHand = 'tc' | 'nft' | 'transport' | 'disk' | 'process';
+export type FaultBackend = 'tc' | 'nft' | 'transport' | 'disk' | 'process';
 
 /** The body of `POST /api/faults`. The defaults of omitted fields depend on the interface and the fault kind. */
 export interface FaultRequest {
@@ -63,7 +63,7 @@ export interface FaultView extends FaultRequest {
   readonly node: string;
   readonly peer: string | null;
   readonly direction: 'in' | 'out' | 'both';
-  readonly hand: FaultHand;
+  readonly hand: FaultBackend;
   /** Negative if the fault is still active after its deadline, which triggers an alert. */
   readonly expiresInMs: number;
   /** Datagrams that the fault has dropped, delayed or changed so far; null if they are not counted. */
@@ -150,7 +150,7 @@ export interface LateView {
 }
 
 /** The write stall measured during one fault, or during several overlapping faults. */
-export interface StandstillView {
+export interface StallView {
   /** The longest time between two acknowledged writes. */
   readonly ms: number;
   /** The ids of the faults. */
@@ -166,7 +166,7 @@ export interface PausedHolderView {
 }
 
 /** The response to `PUT /api/scenario`. */
-export interface ScenarioAnswer extends ScenarioView {
+export interface ScenarioResponse extends ScenarioView {
   /** The lock whose holder a user has requested to pause. Delivered once. */
   readonly pause?: string;
 }
@@ -186,7 +186,7 @@ export interface ScenarioView {
   /** The currently paused holder. */
   readonly paused?: PausedHolderView;
   /** The stall caused by the most recently ended faults. Set once a write has been acknowledged after them. */
-  readonly standstill?: StandstillView;
+  readonly standstill?: StallView;
 }
 
 export interface ClusterView {
@@ -244,7 +244,7 @@ export interface Happening {
   /** The client whose lease expired or whose write was refused. Only for `lease-expired` and `append-refused`. */
   readonly late?: LateView;
   /** Only for `standstill`. */
-  readonly standstill?: StandstillView;
+  readonly standstill?: StallView;
   readonly msAgo: number;
 }
 

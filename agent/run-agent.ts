@@ -23,29 +23,29 @@ import { type AgentConfig, readAgentConfig } from './agent-config.ts';
 import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
-import { openOwnServer } from './collectors/own-server.ts';
+import { openLocalServer } from './collectors/own-server.ts';
 import { Recorder } from './collectors/recorder.ts';
-import { GuardedHand } from './faults/guarded-injector.ts';
-import { kernelWay } from './faults/kernel-route.ts';
+import { GuardedInjector } from './faults/guarded-injector.ts';
+import { kernelTarget } from './faults/kernel-route.ts';
 import { hostOf } from './faults/local-address.ts';
 import { NodeFaults } from './faults/node-faults.ts';
 import type { Secret } from './http/proof.ts';
 import { AgentServer } from './http/server.ts';
 import { FaultValues } from './metrics/fault-values.ts';
 
-const ANSWER_MS_MAX = 10_000;
+const HEALTH_TIMEOUT_MS = 10_000;
 
 /** Runs until shutdown is requested, and resolves to the exit code. */
 export async function runAgent(context: Context): Promise<number> {
   const config = readAgentConfig(context);
   const logger = createLogger({ node: config.node });
   for (const warning of config.warnings) logger.log('warn', warning);
-  const stopAsked = whenStopAsked();
+  const stopRequested = whenStopRequested();
   // Lock the directory before reverting anything in it, so that another running agent's faults are left alone.
   const directory = await makeOwn(config.directory, logger);
-  const server = await openOwnServer({ address: config.server, keyFile: config.keyFile });
+  const server = await openLocalServer({ address: config.server, keyFile: config.keyFile });
   const others = new OtherAgents(config.node, config.agents);
-  const guarded = new GuardedHand({
+  const guarded = new GuardedInjector({
     entry: context.entry,
     directory: config.directory,
     clock: nodeClock,
@@ -53,7 +53,7 @@ export async function runAgent(context: Context): Promise<number> {
   });
   await guarded.clearLeftovers();
   const secret: Secret | null =
-    config.token === null ? null : { token: config.token, mayBeSent: config.sendToken };
+    config.token === null ? null : { token: config.token, allowClearText: config.sendToken };
   const nodeFaults = new NodeFaults({
     node: config.node,
     server,
@@ -61,7 +61,7 @@ export async function runAgent(context: Context): Promise<number> {
     guarded,
     clock: nodeClock,
     secret,
-    kernel: async () => (server.status === null ? null : kernelWay(server.status, config.interface)),
+    kernel: async () => (server.status === null ? null : kernelTarget(server.status, config.interface)),
   });
   let address: string | null = null;
   const faultValues = new FaultValues();
@@ -89,7 +89,7 @@ export async function runAgent(context: Context): Promise<number> {
   await context.output.json({ event: 'listening', node: config.node, address, pid: process.pid });
   const manager = serviceManager(logger);
   manager.ready(() => checkHealth(`http://${address}/healthz`));
-  logger.log('info', 'stopping', { because: await stopAsked });
+  logger.log('info', 'stopping', { because: await stopRequested });
   manager.stopping();
   watch.stop();
   await endFaults(nodeFaults, logger);
@@ -111,25 +111,25 @@ async function endFaults(nodeFaults: NodeFaults, logger: Logger): Promise<void> 
 /** Probes this agent at its own address. Resolves to the problem, or to null if it is healthy. */
 async function checkHealth(url: string): Promise<string | null> {
   try {
-    const { ok, status } = await fetch(url, { signal: AbortSignal.timeout(ANSWER_MS_MAX) });
+    const { ok, status } = await fetch(url, { signal: AbortSignal.timeout(HEALTH_TIMEOUT_MS) });
     return ok ? null : `${url} returned HTTP ${status}`;
   } catch (error) {
     return `${url}: ${(error as Error).message}`;
   }
 }
 
-async function listen(http: AgentServer, { listen: wanted }: AgentConfig): Promise<string> {
-  const host = hostOf(wanted);
+async function listen(http: AgentServer, { listen: address }: AgentConfig): Promise<string> {
+  const host = hostOf(address);
   try {
-    const { port } = await http.listen(host, Number(wanted.slice(wanted.lastIndexOf(':') + 1)));
+    const { port } = await http.listen(host, Number(address.slice(address.lastIndexOf(':') + 1)));
     return `${host.includes(':') ? `[${host}]` : host}:${port}`;
   } catch (error) {
-    throw cannotListen(wanted, error);
+    throw cannotListen(address, error);
   }
 }
 
 /** Resolves to the reason for shutdown: a signal name, or the parent's exit. */
-function whenStopAsked(): Promise<string> {
+function whenStopRequested(): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve(name));
     watchParentPipe(() => resolve('parent gone'));

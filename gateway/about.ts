@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
-import type { Numbers } from './numbers.ts';
+import type { GatewayMetrics } from './numbers.ts';
 import { openApi } from './openapi.ts';
 import { problem, problemTable } from './problem.ts';
 import { json, type Route } from './route.ts';
@@ -20,7 +20,7 @@ const READY_MS_MAX = 1_500;
 export interface AboutOptions {
   readonly version: string;
   readonly isOpen: boolean;
-  readonly numbers: Numbers;
+  readonly numbers: GatewayMetrics;
 }
 
 const PYTHON = { type: 'text/x-python' };
@@ -72,16 +72,16 @@ function readiness(): Route['run'] {
       .finally(() => {
         reading = null;
       });
-    const late = Promise.withResolvers<boolean>();
-    const timer = parts.clock.after(READY_MS_MAX, () => late.resolve(false));
-    const ready = await Promise.race([reading, late.promise]);
+    const timeout = Promise.withResolvers<boolean>();
+    const timer = parts.clock.after(READY_MS_MAX, () => timeout.resolve(false));
+    const ready = await Promise.race([reading, timeout.promise]);
     timer.cancel();
     if (!ready) throw problem('unreachable', 'No leader responds to this gateway');
     return json(Readiness, { ready });
   };
 }
 
-const FREE = { method: 'GET', right: null, parameters: [] } as const;
+const PUBLIC_GET = { method: 'GET', right: null, parameters: [] } as const;
 
 /** `others` are the remaining routes, which the index and the description list. */
 export function aboutRoutes(
@@ -91,7 +91,7 @@ export function aboutRoutes(
   let description: Reply | null = null;
   const routes: readonly Route[] = [
     {
-      ...FREE,
+      ...PUBLIC_GET,
       id: 'getIndex',
       path: '/',
       summary: 'List the routes',
@@ -102,7 +102,7 @@ export function aboutRoutes(
       run: async (call) => index(call, [...others, ...routes], version),
     },
     {
-      ...FREE,
+      ...PUBLIC_GET,
       id: 'getDescription',
       path: '/v1/openapi.json',
       summary: 'Describe the gateway in OpenAPI 3.1',
@@ -112,7 +112,7 @@ export function aboutRoutes(
         (description ??= json(Description, openApi([...others, ...routes], { version, isOpen }))),
     },
     {
-      ...FREE,
+      ...PUBLIC_GET,
       id: 'getPythonClient',
       path: '/v1/bramble.py',
       summary: 'Get the Python client',
@@ -121,7 +121,7 @@ export function aboutRoutes(
       run: async () => pythonClient(version),
     },
     {
-      ...FREE,
+      ...PUBLIC_GET,
       id: 'listProblems',
       path: '/v1/problems',
       summary: 'List the reasons that errors can have',
@@ -134,10 +134,10 @@ export function aboutRoutes(
   return routes;
 }
 
-function healthRoutes(version: string, numbers: Numbers): readonly Route[] {
+function healthRoutes(version: string, numbers: GatewayMetrics): readonly Route[] {
   return [
     {
-      ...FREE,
+      ...PUBLIC_GET,
       id: 'getStatus',
       path: '/v1/status',
       summary: 'Check that the gateway runs',
@@ -146,7 +146,7 @@ function healthRoutes(version: string, numbers: Numbers): readonly Route[] {
       run: async () => json(Status, { version, numbers: numbers.all() }),
     },
     {
-      ...FREE,
+      ...PUBLIC_GET,
       id: 'getReadiness',
       path: '/v1/ready',
       summary: 'Check that the gateway reaches a leader',

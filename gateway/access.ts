@@ -10,7 +10,7 @@
 import type { Request } from './messages.ts';
 import { Origins } from './origins.ts';
 import { type OwnReason, type Problem, problem } from './problem.ts';
-import { ANYBODY, type Holder, type Right, type Tokens } from './tokens.ts';
+import { ANONYMOUS, type Principal, type Right, type Tokens } from './tokens.ts';
 
 export interface AccessOptions {
   /** Null if no API token is required. */
@@ -33,29 +33,29 @@ export class Access {
   }
 
   /** Returns the request's principal, or throws a Problem. `right` is null for public routes. */
-  admit(head: Head, right: Right | null): Holder {
+  admit(head: Head, right: Right | null): Principal {
     this.origins.check(head);
     const { tokens, isOwnName } = this.#options;
     if (tokens === null) {
       if (head.host !== null && !isOwnName(head.host)) throw otherHost(head.host);
-      return ANYBODY;
+      return ANONYMOUS;
     }
-    if (right === null) return ANYBODY;
-    const holder = holderOf(head.headers.authorization ?? '', tokens);
-    checkRight(holder, right);
-    return holder;
+    if (right === null) return ANONYMOUS;
+    const principal = authenticate(head.headers.authorization ?? '', tokens);
+    checkRight(principal, right);
+    return principal;
   }
 }
 
-function holderOf(authorization: string, tokens: Pick<Tokens, 'find'>): Holder {
+function authenticate(authorization: string, tokens: Pick<Tokens, 'find'>): Principal {
   const bearer = /^Bearer +(\S+) *$/i.exec(authorization)?.[1];
   const token = bearer ?? passwordOf(authorization);
   if (token === null) {
     const detail = 'Send the header "Authorization: Bearer TOKEN", or the API token as the password';
     throw unauthorized('token-missing', detail, CHALLENGES);
   }
-  const holder = tokens.find(token);
-  if (holder !== null) return holder;
+  const principal = tokens.find(token);
+  if (principal !== null) return principal;
   // A browser would respond to the Basic challenge with a login dialog, over the page that sent a bearer token.
   const challenges = bearer === undefined ? CHALLENGES : [`${BEARER}, error="invalid_token"`];
   throw unauthorized('token-unknown', 'This gateway does not know the API token', challenges);
@@ -78,12 +78,12 @@ const unauthorized = (reason: OwnReason, detail: string, challenges: string[]): 
 
 function otherHost(host: string): Problem {
   const name = JSON.stringify(host.slice(0, 200));
-  const words = `This gateway does not accept the host name ${name}; use its address, or start it with --host-names`;
-  return problem('other-host', words);
+  const detail = `This gateway does not accept the host name ${name}; use its address, or start it with --host-names`;
+  return problem('other-host', detail);
 }
 
 /** Throws unless the principal has the right. `why` is appended to the message if the route does not explain it. */
-export function checkRight({ name, may }: Holder, right: Right, why = ''): void {
+export function checkRight({ name, may }: Principal, right: Right, why = ''): void {
   if (may.includes(right)) return;
   throw problem(
     'not-allowed',
@@ -92,15 +92,15 @@ export function checkRight({ name, may }: Holder, right: Right, why = ''): void 
 }
 
 /** Throws unless a name, or every name with that prefix, is in the principal's scope. */
-export function checkReach({ name: who, prefixes }: Holder, name: string): void {
-  if (reaches({ prefixes }, name)) return;
-  const under = (prefixes ?? []).map((prefix) => JSON.stringify(prefix)).join(' and ');
+export function checkScope({ name: tokenName, prefixes }: Principal, name: string): void {
+  if (isInScope({ prefixes }, name)) return;
+  const allowed = (prefixes ?? []).map((prefix) => JSON.stringify(prefix)).join(' and ');
   throw problem(
     'not-allowed',
-    `The token "${who}" is limited to the prefixes ${under}, which exclude ${JSON.stringify(name)}`,
+    `The token "${tokenName}" is limited to the prefixes ${allowed}, which exclude ${JSON.stringify(name)}`,
   );
 }
 
-export function reaches({ prefixes }: Pick<Holder, 'prefixes'>, name: string): boolean {
+export function isInScope({ prefixes }: Pick<Principal, 'prefixes'>, name: string): boolean {
   return prefixes === null || prefixes.some((prefix) => name.startsWith(prefix));
 }

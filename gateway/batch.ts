@@ -6,7 +6,7 @@ import { BATCH_WRITES_MAX, parseJson } from '../core/cli/index.ts';
 import { checkRight } from './access.ts';
 import type { Call } from './call.ts';
 import { checkCharset } from './headers.ts';
-import { checkSummand } from './keys.ts';
+import { checkIncrement } from './keys.ts';
 import type { Reply } from './messages.ts';
 import { ownerOf, WRITE, writeOptionsOf } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
@@ -20,16 +20,16 @@ const BODY_BYTES_MAX = 4 * 1_048_576;
 const KINDS = Object.keys(WRITES) as (keyof typeof WRITES)[];
 
 /** Selects the schema by the operation's kind, so that an error names a field and not five alternatives. */
-function writeOf(call: Call, given: unknown, at: number): Write {
+function parseWrite(call: Call, input: unknown, at: number): Write {
   const what = `Write ${at + 1}`;
-  const fields = typeof given === 'object' && given !== null ? given : {};
-  const kind = KINDS.find((one) => one in fields);
+  const fields = typeof input === 'object' && input !== null ? input : {};
+  const kind = KINDS.find((item) => item in fields);
   if (kind === undefined) throw badRequest(`${what} must be an object with one of ${KINDS.join(', ')}`);
-  const write = validate<z.output<typeof WriteSchema>>(WRITES[kind], given, what);
-  call.reach(Reflect.get(write, kind));
-  if ('add' in write) checkSummand(call, write.by ?? 1);
+  const write = validate<z.output<typeof WriteSchema>>(WRITES[kind], input, what);
+  call.checkScope(Reflect.get(write, kind));
+  if ('add' in write) checkIncrement(call, write.by ?? 1);
   if ('cas' in write && write.expect !== null)
-    checkRight(call.holder, 'read', ', so it cannot compare values');
+    checkRight(call.principal, 'read', ', so it cannot compare values');
   if (!('append' in write)) return write;
   const { append, data, encoding } = write;
   if (data === '') throw sizeRefusal(`${what}: a record has at least 1 byte`);
@@ -55,7 +55,7 @@ function fromBase64(text: string, what: string): Buffer {
   throw badRequest(`${what}: data is not valid base64`);
 }
 
-function jsonOf({ request, body }: Call): unknown {
+function parseJsonBody({ request, body }: Call): unknown {
   checkCharset(request.headers, body);
   try {
     return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body));
@@ -65,12 +65,12 @@ function jsonOf({ request, body }: Call): unknown {
 }
 
 async function writeAll(call: Call): Promise<Reply> {
-  const given = jsonOf(call);
-  if (!Array.isArray(given)) throw badRequest('The body must be a JSON array of writes');
-  if (given.length === 0 || given.length > BATCH_WRITES_MAX) {
-    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${given.length}`);
+  const input = parseJsonBody(call);
+  if (!Array.isArray(input)) throw badRequest('The body must be a JSON array of writes');
+  if (input.length === 0 || input.length > BATCH_WRITES_MAX) {
+    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}`);
   }
-  const writes = given.map((one, at) => writeOf(call, one, at));
+  const writes = input.map((item, at) => parseWrite(call, item, at));
   const { results } = await call.client.write(writes, writeOptionsOf(call));
   const isHidden = (at: number): boolean => !call.may('read') && 'add' in (writes[at] as Write);
   return json(Results, { results: results.map((result, at) => (isHidden(at) ? null : result)) });

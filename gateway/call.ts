@@ -6,7 +6,7 @@
  */
 
 import type { Client, Clock } from 'bramble';
-import { type Access, checkReach } from './access.ts';
+import { type Access, checkScope } from './access.ts';
 import type { Feeds } from './feed.ts';
 import { checkDigests, checkHeaders } from './headers.ts';
 import type { LeaseAcquires } from './lease-acquires.ts';
@@ -16,11 +16,11 @@ import type { Request } from './messages.ts';
 import { negotiate } from './negotiation.ts';
 import { badRequest, problem } from './problem.ts';
 import type { Form, Parameter, RouteSpec } from './route-spec.ts';
-import type { Holder, Right } from './tokens.ts';
-import { shown, validate } from './validation.ts';
+import type { Principal, Right } from './tokens.ts';
+import { quoteInput, validate } from './validation.ts';
 
 /** The gateway components that handlers use. */
-export interface Parts {
+export interface Components {
   readonly client: Client;
   readonly clock: Clock;
   readonly feeds: Feeds;
@@ -36,8 +36,8 @@ export interface CallOptions {
   readonly request: Request;
   /** The path's parameters, percent-encoded. */
   readonly names: Readonly<Record<string, string>>;
-  readonly parts: Parts;
-  readonly holder: Holder;
+  readonly parts: Components;
+  readonly principal: Principal;
 }
 
 /** Allows for a body that is sent by mistake, or by a client that cannot send a POST without one. */
@@ -47,32 +47,32 @@ export class Call {
   readonly #route: RouteSpec;
   readonly #query: ReadonlyMap<string, string>;
   readonly #values = new Map<string, unknown>();
-  readonly #reached: string[] = [];
+  readonly #checkedNames: string[] = [];
   #body: Buffer = Buffer.alloc(0);
   readonly request: Request;
-  readonly parts: Parts;
+  readonly parts: Components;
   readonly client: Client;
-  readonly holder: Holder;
+  readonly principal: Principal;
 
   /** Throws a Problem if the request does not match the route, or names something outside the principal's scope. */
-  constructor({ route, request, names, parts, holder }: CallOptions) {
+  constructor({ route, request, names, parts, principal }: CallOptions) {
     this.#route = route;
     this.request = request;
     this.parts = parts;
     this.client = parts.client;
-    this.holder = holder;
+    this.principal = principal;
     this.#query = parseQuery(route, request.query);
     checkHeaders(route, request);
     for (const parameter of route.parameters) {
-      const { name, in: place, schema } = parameter;
+      const { name, in: location, schema } = parameter;
       const text =
-        place === 'header'
+        location === 'header'
           ? request.headers[name.toLowerCase()]?.toString()
-          : place === 'query'
+          : location === 'query'
             ? this.#query.get(name)
-            : decoded(names[name] as string);
+            : percentDecode(names[name] as string);
       const named = text ?? (parameter.names === 'all' ? '' : undefined);
-      if (parameter.names !== undefined && named !== undefined) this.reach(named);
+      if (parameter.names !== undefined && named !== undefined) this.checkScope(named);
       if (text !== undefined || parameter.isRequired) this.#values.set(name, validate(schema, text, name));
     }
   }
@@ -83,7 +83,7 @@ export class Call {
   }
 
   /** The value of a required parameter. */
-  need<T>(parameter: Parameter<T>): T {
+  required<T>(parameter: Parameter<T>): T {
     return this.get(parameter) as T;
   }
 
@@ -105,19 +105,19 @@ export class Call {
   }
 
   may(right: Right): boolean {
-    return this.holder.may.includes(right);
+    return this.principal.may.includes(right);
   }
 
   /** Throws unless the name is in the API token's scope. */
-  reach(name: string): void {
-    checkReach(this.holder, name);
-    this.#reached.push(name);
+  checkScope(name: string): void {
+    checkScope(this.principal, name);
+    this.#checkedNames.push(name);
   }
 
   /** Throws unless the API token still allows this request after a reload. */
-  checkAgain(access: Access): void {
-    const holder = access.admit(this.request, this.#route.right);
-    for (const name of this.#reached) checkReach(holder, name);
+  reauthorize(access: Access): void {
+    const principal = access.admit(this.request, this.#route.right);
+    for (const name of this.#checkedNames) checkScope(principal, name);
   }
 
   /** Returns the response format selected by the `as` parameter, or else by the `Accept` header. */
@@ -129,35 +129,35 @@ export class Call {
         ? (negotiate(forms, this.request.headers.accept) ?? (hasFallbackForm ? forms[0] : undefined))
         : forms.find((form) => form.word === word);
     if (found !== undefined) return found;
-    const known = forms.map((form) => `${form.word} (${form.type})`).join(', ');
-    const wanted = word === undefined ? 'Accept matches no form' : `as is ${shown(word)}`;
-    throw problem('not-acceptable', `${wanted}; the forms are ${known}`);
+    const declared = forms.map((form) => `${form.word} (${form.type})`).join(', ');
+    const wanted = word === undefined ? 'Accept matches no form' : `as is ${quoteInput(word)}`;
+    throw problem('not-acceptable', `${wanted}; the forms are ${declared}`);
   }
 }
 
-function decoded(text: string): string {
+function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw badRequest(`The URL has ${shown(text)}, which is not percent-encoded UTF-8; write % as %25`);
+    throw badRequest(`The URL has ${quoteInput(text)}, which is not percent-encoded UTF-8; write % as %25`);
   }
 }
 
 /** URLSearchParams would replace invalid UTF-8, and so select different keys than the client named. */
 function parseQuery({ parameters, forms }: RouteSpec, query: string): ReadonlyMap<string, string> {
-  const known = parameters.filter((one) => one.in === 'query').map((one) => one.name);
-  if (forms !== undefined) known.push('as');
+  const declared = parameters.filter((item) => item.in === 'query').map((item) => item.name);
+  if (forms !== undefined) declared.push('as');
   const values = new Map<string, string>();
   for (const pair of query.replaceAll('+', ' ').split('&')) {
     if (pair === '') continue;
     const [head = '', ...rest] = pair.split('=');
-    const name = decoded(head);
-    if (!known.includes(name)) {
-      const others = known.length === 0 ? 'it takes none' : `known are ${known.join(', ')}`;
-      throw badRequest(`The parameter ${shown(name)} is unknown here; ${others}`);
+    const name = percentDecode(head);
+    if (!declared.includes(name)) {
+      const others = declared.length === 0 ? 'it takes none' : `known are ${declared.join(', ')}`;
+      throw badRequest(`The parameter ${quoteInput(name)} is unknown here; ${others}`);
     }
     if (values.has(name)) throw badRequest(`The parameter ${name} is given more than once`);
-    values.set(name, decoded(rest.join('=')));
+    values.set(name, percentDecode(rest.join('=')));
   }
   return values;
 }

@@ -131,8 +131,8 @@ const TOKEN: Command = {
     'bramble gateway token display --may read',
   ],
   async run(context) {
-    const { makeToken } = await import('./token-commands.ts');
-    return makeToken(context);
+    const { createToken } = await import('./token-commands.ts');
+    return createToken(context);
   },
 };
 

@@ -76,13 +76,13 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
   return {
     host: listen.slice(0, listen.lastIndexOf(':')).replace(/^\[|\]$/g, ''),
     port: Number(listen.slice(listen.lastIndexOf(':') + 1)),
-    servers: (settings.list('servers') as readonly string[]).map((one) => address('servers', one)),
+    servers: (settings.list('servers') as readonly string[]).map((item) => address('servers', item)),
     keyFile: insecure ? null : file('key-file'),
     timeoutMs,
     tokensFile,
     certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
     hostNames: settings.list('host-names') ?? [],
-    allowedOrigins: (settings.list('allow-origin') ?? []).map((one) => originOf(one, tokensFile !== null)),
+    allowedOrigins: (settings.list('allow-origin') ?? []).map((item) => originOf(item, tokensFile !== null)),
   };
 }
 

@@ -5,39 +5,41 @@
  */
 
 import type { Access } from './access.ts';
-import { Call, type Parts } from './call.ts';
+import { Call, type Components } from './call.ts';
 import { conditionalRead } from './conditions.ts';
 import type { Headers, Outcome, Request } from './messages.ts';
 import { type Problem, problem } from './problem.ts';
 import type { Route } from './route.ts';
-import { shown } from './validation.ts';
+import { quoteInput } from './validation.ts';
 
-interface Known {
+interface CompiledRoute {
   readonly route: Route;
   readonly pattern: RegExp;
 }
 
-function compile(route: Route): Known {
+function compile(route: Route): CompiledRoute {
   const pattern = route.path
     .replaceAll('.', '\\.')
     .replace(/\{(\w+)(\+?)\}/g, (_, name, rest) => `(?<${name}>${rest === '+' ? '.+' : '[^/]+'})`);
   return { route, pattern: new RegExp(`^${pattern}$`) };
 }
 
-function methodsOf(there: readonly Known[]): string {
-  const methods = there.flatMap(({ route }) => (route.method === 'GET' ? ['GET', 'HEAD'] : [route.method]));
+function methodsOf(matching: readonly CompiledRoute[]): string {
+  const methods = matching.flatMap(({ route }) =>
+    route.method === 'GET' ? ['GET', 'HEAD'] : [route.method],
+  );
   return [...new Set(methods), 'OPTIONS'].join(', ');
 }
 
 export class Dispatcher {
-  readonly #known: readonly Known[];
+  readonly #routes: readonly CompiledRoute[];
   readonly #access: Access;
-  readonly #parts: Parts;
+  readonly #parts: Components;
   /** The requests in flight that an API token allowed. */
   readonly #calls = new Set<Call>();
 
-  constructor(routes: readonly Route[], access: Access, parts: Parts) {
-    this.#known = routes.map(compile);
+  constructor(routes: readonly Route[], access: Access, parts: Components) {
+    this.#routes = routes.map(compile);
     this.#access = access;
     this.#parts = parts;
   }
@@ -53,42 +55,47 @@ export class Dispatcher {
     if (request.path === '/v1/') return { status: 308, headers: { location: '../v1' } };
     const path = request.path === '/v1' ? '/' : request.path;
     const isServerWide = method === 'OPTIONS' && path === '*';
-    const there = this.#known.filter(({ pattern }) => isServerWide || pattern.test(path));
-    if (there.length === 0) {
-      throw problem('no-such-route', `There is no route ${shown(path)}; /v1/openapi.json lists the routes`);
+    const matching = this.#routes.filter(({ pattern }) => isServerWide || pattern.test(path));
+    if (matching.length === 0) {
+      throw problem(
+        'no-such-route',
+        `There is no route ${quoteInput(path)}; /v1/openapi.json lists the routes`,
+      );
     }
     if (method === 'OPTIONS') {
       this.#access.admit(request, null);
-      const allow = methodsOf(there);
+      const allow = methodsOf(matching);
       const preflight = this.#access.origins.preflightHeaders(request.headers, allow);
       return { status: 204, headers: { allow, ...preflight } };
     }
-    const found = there.find(({ route }) => route.method === (method === 'HEAD' ? 'GET' : method));
+    const found = matching.find(({ route }) => route.method === (method === 'HEAD' ? 'GET' : method));
     if (found === undefined) {
-      const allow = methodsOf(there);
-      throw problem('no-such-method', `${shown(path)} does not take ${method}, only ${allow}`, { allow });
+      const allow = methodsOf(matching);
+      throw problem('no-such-method', `${quoteInput(path)} does not take ${method}, only ${allow}`, {
+        allow,
+      });
     }
     return this.#call(found, request);
   }
 
   /** Call this when the API tokens have changed. */
-  checkAgain(): void {
+  reauthorize(): void {
     for (const call of this.#calls) {
       try {
-        call.checkAgain(this.#access);
+        call.reauthorize(this.#access);
       } catch (error) {
         call.request.cancel(error as Problem);
       }
     }
   }
 
-  async #call({ route, pattern }: Known, request: Request): Promise<Outcome> {
+  async #call({ route, pattern }: CompiledRoute, request: Request): Promise<Outcome> {
     // Any page may link to the index, which has no data.
     const isLink = route.path === '/' && request.headers['sec-fetch-mode'] === 'navigate';
-    const holder = this.#access.admit(isLink ? { host: request.host, headers: {} } : request, route.right);
+    const principal = this.#access.admit(isLink ? { host: request.host, headers: {} } : request, route.right);
     const names = pattern.exec(request.path)?.groups ?? {};
-    const call = new Call({ route, request, names, parts: this.#parts, holder });
-    if (holder.isNamed && !request.signal.aborted) {
+    const call = new Call({ route, request, names, parts: this.#parts, principal });
+    if (principal.isNamed && !request.signal.aborted) {
       this.#calls.add(call);
       request.signal.addEventListener('abort', () => this.#calls.delete(call));
     }

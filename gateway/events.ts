@@ -8,7 +8,7 @@
 import { type Clock, UnavailableError } from 'bramble';
 import { jsonText, type Stream } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
-import type { Outlet } from './outlet.ts';
+import type { StreamWriter } from './outlet.ts';
 import { EVENTS } from './parameters.ts';
 
 /** Proxies close a connection that is idle for half a minute or more. */
@@ -31,19 +31,19 @@ export function eventText({ name, id, data }: ServerEvent): string {
 }
 
 /** A stream of the events that `send` writes. Comments keep it alive. */
-export function eventStream(clock: Clock, send: (outlet: Outlet) => Promise<void>): Stream {
+export function eventStream(clock: Clock, send: (writer: StreamWriter) => Promise<void>): Stream {
   return {
     headers: { 'content-type': contentTypeOf(EVENTS) },
     filler: COMMENT,
-    async stream(outlet) {
-      await outlet.write(`retry: ${RETRY_MS}\n\n`);
+    async stream(writer) {
+      await writer.write(`retry: ${RETRY_MS}\n\n`);
       let timer = clock.after(COMMENT_EVERY_MS, comment);
       function comment(): void {
-        outlet.tell(COMMENT);
+        writer.pushIfDrained(COMMENT);
         timer = clock.after(COMMENT_EVERY_MS, comment);
       }
       try {
-        await send(outlet);
+        await send(writer);
       } finally {
         timer.cancel();
       }
@@ -52,7 +52,7 @@ export function eventStream(clock: Clock, send: (outlet: Outlet) => Promise<void
 }
 
 /** Retries `attempt` while the servers are unavailable, until the signal aborts. */
-export async function outlastOutage<T>(
+export async function retryDuringOutage<T>(
   clock: Clock,
   signal: AbortSignal,
   attempt: () => Promise<T>,

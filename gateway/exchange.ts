@@ -10,17 +10,17 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from 'bramble';
 import { readBody, sendReply } from '../http/messages.ts';
 import type { Download, Headers, Reply, Request, Stream } from './messages.ts';
-import { Outlet, ReaderGone, type SlowReaders } from './outlet.ts';
+import { ReaderGone, type SlowReaders, StreamWriter } from './outlet.ts';
 import { badRequest, Problem, problem } from './problem.ts';
-import { shown } from './validation.ts';
+import { quoteInput } from './validation.ts';
 
 const BODIES_BYTES_MAX = 64 * 1_048_576;
 const REPLY_MS_MAX = 60_000;
 /** A download is written in chunks of at least this size. A smaller download is sent as a single reply. */
-const PIECE_BYTES = 65_536;
+const CHUNK_BYTES = 65_536;
 /** A closed socket responds to the first write with a reset, which fails the second. */
 const PROBES_AFTER_MS = [0, 200];
-const GONE = new ReaderGone();
+const DISCONNECTED = new ReaderGone();
 
 /** Disables MIME sniffing and caching. */
 const COMMON_HEADERS = { 'x-content-type-options': 'nosniff', 'cache-control': 'no-store' };
@@ -38,7 +38,7 @@ export class Exchange {
   readonly #response: ServerResponse;
   readonly #shared: Shared;
   readonly #headers: Headers;
-  readonly #over = new AbortController();
+  readonly #closed = new AbortController();
   readonly #halfClosed = new AbortController();
   #hasBegun = false;
 
@@ -49,17 +49,17 @@ export class Exchange {
     this.#shared = shared;
     this.#headers = headers;
     const { socket } = request;
-    const onEnd = (): void => this.#halfClosed.abort(GONE);
+    const onEnd = (): void => this.#halfClosed.abort(DISCONNECTED);
     if (socket.readableEnded) onEnd();
     socket.once('end', onEnd);
     response.on('close', () => {
       socket.off('end', onEnd);
       const { code = '' } = (socket.errored ?? {}) as NodeJS.ErrnoException;
-      this.#over.abort(/TIMEDOUT|UNREACH/.test(code) ? new ReaderGone(true) : GONE);
+      this.#closed.abort(/TIMEDOUT|UNREACH/.test(code) ? new ReaderGone(true) : DISCONNECTED);
     });
   }
 
-  get isGone(): boolean {
+  get isClosed(): boolean {
     return this.#response.destroyed;
   }
 
@@ -69,7 +69,7 @@ export class Exchange {
    */
   withdraw(reason: Problem): boolean {
     if (!this.#hasBegun && !this.#response.headersSent) {
-      this.#over.abort(reason);
+      this.#closed.abort(reason);
       return true;
     }
     const { socket } = this.#request;
@@ -93,9 +93,9 @@ export class Exchange {
       repeated: Object.keys(headersDistinct).filter((name) => headersDistinct[name]?.length !== 1),
       host: absolute?.[1] ?? headers.host ?? null,
       peer: socket.remoteAddress ?? '',
-      signal: this.#over.signal,
+      signal: this.#closed.signal,
       halfClosed: this.#halfClosed.signal,
-      cancel: (reason) => this.#over.abort(reason),
+      cancel: (reason) => this.#closed.abort(reason),
       body: (bytesMax) => this.#readBody(bytesMax),
     };
   }
@@ -109,12 +109,12 @@ export class Exchange {
     const refuse = (partBytes: number): Error | null => {
       size += partBytes;
       this.#shared.bodiesBytes += partBytes;
-      const isOver = size > bytesMax || this.#shared.bodiesBytes > BODIES_BYTES_MAX;
-      return isOver ? problem('too-busy', 'Too many large requests are in flight') : null;
+      const isOverLimit = size > bytesMax || this.#shared.bodiesBytes > BODIES_BYTES_MAX;
+      return isOverLimit ? problem('too-busy', 'Too many large requests are in flight') : null;
     };
     try {
       const body = await readBody(this.#request, refuse, badRequest);
-      this.#over.signal.throwIfAborted();
+      this.#closed.signal.throwIfAborted();
       this.#hasBegun = true;
       return body;
     } catch (error) {
@@ -141,21 +141,21 @@ export class Exchange {
    */
   async prepare(download: Download): Promise<Reply | Stream> {
     const { headers } = download;
-    let pieces = joined(download.pieces());
+    let pieces = coalesceChunks(download.pieces());
     const first = (await pieces.next()).value ?? Buffer.alloc(0);
-    if (first.length < PIECE_BYTES) return { status: 200, headers, body: first };
-    const sending = (more: Headers, start: readonly Uint8Array[]): Stream => ({
-      headers: { ...headers, ...more },
+    if (first.length < CHUNK_BYTES) return { status: 200, headers, body: first };
+    const sending = (extraHeaders: Headers, start: readonly Uint8Array[]): Stream => ({
+      headers: { ...headers, ...extraHeaders },
       filler: '',
-      async stream(outlet) {
-        for (const piece of start) await outlet.write(piece);
-        for await (const piece of pieces) await outlet.write(piece);
+      async stream(writer) {
+        for (const piece of start) await writer.write(piece);
+        for await (const piece of pieces) await writer.write(piece);
       },
     });
     if (this.#request.httpVersion !== '1.0') return sending({}, [first]);
     let length = first.length;
     for await (const piece of pieces) length += piece.length;
-    pieces = joined(download.pieces());
+    pieces = coalesceChunks(download.pieces());
     return sending({ 'content-length': String(length) }, []);
   }
 
@@ -166,19 +166,19 @@ export class Exchange {
     response.writeHead(200, this.#withCommonHeaders({ 'x-accel-buffering': 'no', ...stream.headers }));
     if (this.#request.method === 'HEAD') return void response.end();
     response.flushHeaders();
-    const outlet = new Outlet(response, this.#shared.clock, this.#shared.slow, onHolding);
-    whenAborted(this.#over.signal, () => outlet.end(this.#over.signal.reason));
-    whenAborted(this.#halfClosed.signal, () => this.#afterHalfClose(stream, outlet));
+    const writer = new StreamWriter(response, this.#shared.clock, this.#shared.slow, onHolding);
+    whenAborted(this.#closed.signal, () => writer.end(this.#closed.signal.reason));
+    whenAborted(this.#halfClosed.signal, () => this.#afterHalfClose(stream, writer));
     try {
-      await stream.stream(outlet);
+      await stream.stream(writer);
       response.end();
     } catch (error) {
-      const wasRead = !outlet.signal.aborted;
-      outlet.destroy();
+      const wasRead = !writer.signal.aborted;
+      writer.destroy();
       if (wasRead) throw error;
     } finally {
       // A cancelled stream does not wait for a client that has stopped reading.
-      if (outlet.signal.reason instanceof Problem) this.#shared.clock.after(1_000, () => this.#cutOff());
+      if (writer.signal.reason instanceof Problem) this.#shared.clock.after(1_000, () => this.#cutOff());
     }
   }
 
@@ -186,10 +186,11 @@ export class Exchange {
     if (!this.#response.writableFinished) this.#response.destroy();
   }
 
-  #afterHalfClose({ filler }: Stream, outlet: Outlet): void {
+  #afterHalfClose({ filler }: Stream, writer: StreamWriter): void {
     const { clock } = this.#shared;
-    if (filler === undefined) outlet.end();
-    else if (filler !== '') for (const ms of PROBES_AFTER_MS) clock.after(ms, () => outlet.tell(filler));
+    if (filler === undefined) writer.end();
+    else if (filler !== '')
+      for (const ms of PROBES_AFTER_MS) clock.after(ms, () => writer.pushIfDrained(filler));
   }
 }
 
@@ -204,21 +205,23 @@ function checkHead({ headers, httpVersion, url = '' }: IncomingMessage): void {
     throw badRequest('An HTTP/1.1 request needs a Host header');
   if (url.includes('#')) throw badRequest('The request target has a fragment; write # as %23');
   if (expect !== undefined && expect.toLowerCase() !== '100-continue') {
-    throw problem('expectation-failed', `Expect is ${shown(expect)}; only 100-continue is supported`);
+    throw problem('expectation-failed', `Expect is ${quoteInput(expect)}; only 100-continue is supported`);
   }
   if (coding !== undefined && coding.toLowerCase() !== 'chunked') {
-    throw problem('not-supported', `Transfer-Encoding is ${shown(coding)}; only chunked is supported`);
+    throw problem('not-supported', `Transfer-Encoding is ${quoteInput(coding)}; only chunked is supported`);
   }
 }
 
-/** Every piece but the last has at least PIECE_BYTES. */
-async function* joined(pieces: ReturnType<Download['pieces']>): AsyncGenerator<Uint8Array, undefined> {
+/** Every piece but the last has at least CHUNK_BYTES. */
+async function* coalesceChunks(
+  pieces: ReturnType<Download['pieces']>,
+): AsyncGenerator<Uint8Array, undefined> {
   let parts: Uint8Array[] = [];
   let bytes = 0;
   for await (const part of pieces) {
     parts.push(part);
     bytes += part.length;
-    if (bytes < PIECE_BYTES) continue;
+    if (bytes < CHUNK_BYTES) continue;
     yield Buffer.concat(parts);
     parts = [];
     bytes = 0;

@@ -10,19 +10,19 @@
  * - The feed buffers at most BUFFER_BYTES_MAX, but at least one item. A slow follower retains at most one item.
  */
 
-const KEPT_BYTES_MAX = 1_048_576;
+const BUFFER_BYTES_MAX = 1_048_576;
 
 export interface Source<Item> {
   /** Strictly increasing. */
   position(item: Item): number;
   bytes(item: Item): number;
   /** Iterates over new items until the signal aborts. An error ends the feed. Calls `onGap` if items were missed. */
-  news(signal: AbortSignal, onGap: () => void): AsyncIterable<Item>;
+  newItems(signal: AbortSignal, onGap: () => void): AsyncIterable<Item>;
 }
 
 export class Feed<Item> {
   readonly #source: Source<Item>;
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   readonly #gap = new AbortController();
   readonly #waiting = new Set<() => void>();
   #items: Item[] = [];
@@ -36,13 +36,13 @@ export class Feed<Item> {
 
   /** `iterate` creates the follower's own iterator, after the given item or, for null, from its starting position. */
   async *follow(
-    own: (after: Item | null) => AsyncIterable<Item>,
+    iterate: (after: Item | null) => AsyncIterable<Item>,
     signal: AbortSignal,
   ): AsyncGenerator<Item, void, undefined> {
     if (this.#followers++ === 0 && !this.#hasEnded) void this.#run();
     try {
       for (let last: Item | null = null; ; ) {
-        for await (const item of own(last)) {
+        for await (const item of iterate(last)) {
           yield item;
           last = item;
           if (this.#has(item)) break;
@@ -51,7 +51,7 @@ export class Feed<Item> {
         while (this.#has(last)) {
           signal.throwIfAborted();
           const next = this.#after(last);
-          if (next === null) await this.#change(signal);
+          if (next === null) await this.#nextChange(signal);
           else {
             yield next;
             last = next;
@@ -59,7 +59,7 @@ export class Feed<Item> {
         }
       }
     } finally {
-      if (--this.#followers === 0) this.#over.abort();
+      if (--this.#followers === 0) this.#stopped.abort();
     }
   }
 
@@ -69,17 +69,17 @@ export class Feed<Item> {
   }
 
   /** True once the feed has stopped. The next follower then needs a new feed. */
-  get isOver(): boolean {
-    return this.#over.signal.aborted || this.#hasEnded;
+  get isStopped(): boolean {
+    return this.#stopped.signal.aborted || this.#hasEnded;
   }
 
   async #run(): Promise<void> {
     try {
       const onGap = (): void => {
-        this.#over.abort();
+        this.#stopped.abort();
         this.#gap.abort();
       };
-      for await (const item of this.#source.news(this.#over.signal, onGap)) this.#add(item);
+      for await (const item of this.#source.newItems(this.#stopped.signal, onGap)) this.#add(item);
     } catch {
       // Each follower learns the reason from its own iteration.
     }
@@ -92,7 +92,7 @@ export class Feed<Item> {
     this.#items.push(item);
     this.#bytes += this.#source.bytes(item);
     let dropped = 0;
-    while (this.#bytes > KEPT_BYTES_MAX && dropped < this.#items.length - 1) {
+    while (this.#bytes > BUFFER_BYTES_MAX && dropped < this.#items.length - 1) {
       this.#bytes -= this.#source.bytes(this.#items[dropped++] as Item);
     }
     if (dropped > 0) this.#items.splice(0, dropped);
@@ -120,7 +120,7 @@ export class Feed<Item> {
     }
   }
 
-  #change(signal: AbortSignal): Promise<void> {
+  #nextChange(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         this.#waiting.delete(wake);
@@ -137,10 +137,10 @@ export class Feed<Item> {
 export function memoize<Item extends object>(
   bytesOf: (item: Item) => Uint8Array,
 ): (item: Item) => Uint8Array {
-  const known = new WeakMap<Item, Uint8Array>();
+  const cached = new WeakMap<Item, Uint8Array>();
   return (item) => {
-    const bytes = known.get(item) ?? bytesOf(item);
-    known.set(item, bytes);
+    const bytes = cached.get(item) ?? bytesOf(item);
+    cached.set(item, bytes);
     return bytes;
   };
 }
@@ -150,10 +150,10 @@ export class Feeds {
   readonly #feeds = new Map<string, Feed<unknown>>();
 
   /** Returns the feed with this name, creating it from `source` if necessary. */
-  of<Item>(name: string, source: Source<Item>): Feed<Item> {
-    for (const [other, feed] of this.#feeds) if (feed.isOver) this.#feeds.delete(other);
-    const known = this.#feeds.get(name) as Feed<Item> | undefined;
-    if (known !== undefined) return known;
+  getOrCreate<Item>(name: string, source: Source<Item>): Feed<Item> {
+    for (const [other, feed] of this.#feeds) if (feed.isStopped) this.#feeds.delete(other);
+    const cached = this.#feeds.get(name) as Feed<Item> | undefined;
+    if (cached !== undefined) return cached;
     const feed = new Feed(source);
     this.#feeds.set(name, feed as Feed<unknown>);
     return feed;

@@ -7,10 +7,10 @@ import { createHash } from 'node:crypto';
 import type { Request } from './messages.ts';
 import { badRequest, problem } from './problem.ts';
 import type { RouteSpec } from './route-spec.ts';
-import { shown } from './validation.ts';
+import { quoteInput } from './validation.ts';
 
 /** Headers that change a request's semantics, keyed by lowercase name. */
-const BEARING = new Map(
+const SEMANTIC_HEADERS = new Map(
   [
     'If-Match',
     'If-None-Match',
@@ -30,19 +30,19 @@ const BEARING = new Map(
 );
 
 /** Single-valued headers. If one is repeated, Node would keep the first value or join them. */
-const SINGLE = /^(host|authorization|content-type|idempotency-key|last-event-id|bramble-.*)$/;
+const SINGLE_VALUED = /^(host|authorization|content-type|idempotency-key|last-event-id|bramble-.*)$/;
 
 export function checkHeaders(
   route: RouteSpec,
   { headers, repeated }: Pick<Request, 'headers' | 'repeated'>,
 ): void {
-  const twice = repeated.find((name) => SINGLE.test(name));
-  if (twice !== undefined) throw badRequest(`The header ${twice} is given more than once`);
+  const duplicate = repeated.find((name) => SINGLE_VALUED.test(name));
+  if (duplicate !== undefined) throw badRequest(`The header ${duplicate} is given more than once`);
   // A read has no effect, so it tolerates headers meant for writes. conditions.ts evaluates its conditions.
   if (route.method === 'GET') return;
   const coding = headers['content-encoding'];
   if (coding !== undefined && !/^(identity)?$/i.test(coding)) {
-    const detail = `Content-Encoding is ${shown(coding)}; send the body uncompressed`;
+    const detail = `Content-Encoding is ${quoteInput(coding)}; send the body uncompressed`;
     throw problem('unsupported-content', detail, { 'accept-encoding': 'identity' });
   }
   if (route.body !== undefined && /^multipart\/form-data/i.test(headers['content-type'] ?? '')) {
@@ -53,11 +53,11 @@ export function checkHeaders(
   }
   for (const name of Object.keys(headers)) {
     const dashed = name.replaceAll('_', '-');
-    if (!BEARING.has(dashed) && !dashed.startsWith('bramble-')) continue;
+    if (!SEMANTIC_HEADERS.has(dashed) && !dashed.startsWith('bramble-')) continue;
     if (isHonoured(route, name, headers)) continue;
-    const known = route.parameters.filter((one) => one.in === 'header').map((one) => one.name);
-    const others = known.length === 0 ? '' : `; it takes ${known.join(', ')}`;
-    const refusal = `cannot honour the header ${BEARING.get(name) ?? shown(name)}${others}`;
+    const supported = route.parameters.filter((item) => item.in === 'header').map((item) => item.name);
+    const others = supported.length === 0 ? '' : `; it takes ${supported.join(', ')}`;
+    const refusal = `cannot honour the header ${SEMANTIC_HEADERS.get(name) ?? quoteInput(name)}${others}`;
     throw badRequest(`${route.method} ${route.path.replace('+', '')} ${refusal}`);
   }
 }
@@ -68,7 +68,7 @@ function isHonoured(route: RouteSpec, name: string, headers: Request['headers'])
   if (name === 'idempotency-key' && route.isRepeatable) return true;
   // RFC 9110, section 13.1.4: If-Match takes its place.
   if (name === 'if-unmodified-since') return headers['if-match'] !== undefined;
-  return route.parameters.some((one) => one.in === 'header' && one.name.toLowerCase() === name);
+  return route.parameters.some((item) => item.in === 'header' && item.name.toLowerCase() === name);
 }
 
 /** Throws if the body declares a charset in which its bytes are not the same text as in UTF-8. */
@@ -76,7 +76,7 @@ export function checkCharset(headers: Request['headers'], body: Uint8Array): voi
   const charset = /;\s*charset="?([^";\s]*)/i.exec(headers['content-type'] ?? '')?.[1];
   if (charset === undefined || /^utf-?8$/i.test(charset)) return;
   if (/^(us-ascii|ascii|iso|latin|windows|cp125)/i.test(charset) && body.every((byte) => byte < 0x80)) return;
-  throw problem('unsupported-content', `Content-Type has the charset ${shown(charset)}; send UTF-8`);
+  throw problem('unsupported-content', `Content-Type has the charset ${quoteInput(charset)}; send UTF-8`);
 }
 
 /** Throws if the body does not match a digest in the request (RFC 9530, and the older Content-MD5). */

@@ -4,10 +4,10 @@ import type { KvChange } from 'bramble';
 import * as z from 'zod';
 import type { Call } from './call.ts';
 import { jsonArray, jsonLine, mapped } from './collections.ts';
-import { eventStream, eventText, outlastOutage } from './events.ts';
+import { eventStream, eventText, retryDuringOutage } from './events.ts';
 import { memoize } from './feed.ts';
 import type { Outcome } from './messages.ts';
-import type { Outlet } from './outlet.ts';
+import type { StreamWriter } from './outlet.ts';
 import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest } from './problem.ts';
 import type { Route } from './route.ts';
@@ -25,7 +25,7 @@ async function list(call: Call): Promise<Outcome> {
   const form = call.form();
   const id = call.get(LAST_EVENT_ID);
   const since = id ? validate(SINCE.schema, id, LAST_EVENT_ID.name) : call.get(SINCE);
-  if (form === EVENTS) return eventStream(call.parts.clock, (outlet) => watch(call, prefix, since, outlet));
+  if (form === EVENTS) return eventStream(call.parts.clock, (writer) => watch(call, prefix, since, writer));
   if (since !== undefined) throw badRequest(`${id ? LAST_EVENT_ID.name : SINCE.name} needs as=events`);
   const { signal } = call.request;
   const { revision, entries } = await call.client.kv.snapshot(prefix, {
@@ -33,47 +33,53 @@ async function list(call: Call): Promise<Outcome> {
     signal,
     onProgress: (bytes) => call.parts.listings.count(signal, bytes),
   });
-  const items = () => mapped(entries, plain);
+  const items = () => mapped(entries, toEntry);
   return {
     headers: { 'content-type': form.type, 'bramble-revision': String(revision) },
     pieces: () => (form === LINES ? mapped(items(), jsonLine) : jsonArray(items())),
   };
 }
 
-const plain = ({ key, value, revision }: KvChange) => ({ key, value, revision });
+const toEntry = ({ key, value, revision }: KvChange) => ({ key, value, revision });
 
 const changeBytes = memoize((change: KvChange) =>
-  Buffer.from(eventText({ id: String(change.revision), data: plain(change) })),
+  Buffer.from(eventText({ id: String(change.revision), data: toEntry(change) })),
 );
 
 /**
  * Sends all changes after `since`, or all keys followed by their changes. If the servers have compacted that revision
  * or have not reached it, the client receives `reset` and then all keys.
  */
-async function watch(call: Call, prefix: string, since: number | undefined, outlet: Outlet): Promise<void> {
-  const patiently = <T>(attempt: () => Promise<T>) => outlastOutage(call.parts.clock, outlet.signal, attempt);
-  const startAgain = async (id?: string): Promise<number> => {
-    await outlet.write(eventText({ name: 'reset', id, data: { prefix } }));
-    return patiently(() => sendAll(call, prefix, outlet));
+async function watch(
+  call: Call,
+  prefix: string,
+  since: number | undefined,
+  writer: StreamWriter,
+): Promise<void> {
+  const withRetry = <T>(attempt: () => Promise<T>) =>
+    retryDuringOutage(call.parts.clock, writer.signal, attempt);
+  const reset = async (id?: string): Promise<number> => {
+    await writer.write(eventText({ name: 'reset', id, data: { prefix } }));
+    return withRetry(() => sendAll(call, prefix, writer));
   };
-  const position = { since: since ?? (await startAgain()) };
+  const position = { since: since ?? (await reset()) };
   for (;;) {
-    await patiently(() => sendUntilGap(call, prefix, position, outlet));
+    await withRetry(() => sendUntilGap(call, prefix, position, writer));
     // Send id 0 to replace the client's last event id, which is no longer valid.
-    position.since = await startAgain('0');
+    position.since = await reset('0');
   }
 }
 
 /** Sends the keys in the order of their revisions, so that a client can resume among them. Returns their revision. */
-async function sendAll({ client, parts }: Call, prefix: string, outlet: Outlet): Promise<number> {
+async function sendAll({ client, parts }: Call, prefix: string, writer: StreamWriter): Promise<number> {
   const sent = new AbortController();
   try {
     const { revision, entries } = await client.kv.snapshot(prefix, {
-      signal: outlet.signal,
+      signal: writer.signal,
       onProgress: (bytes) => parts.listings.count(sent.signal, bytes),
     });
     for (const entry of entries.toSorted((left, right) => left.revision - right.revision)) {
-      await outlet.write(changeBytes(entry));
+      await writer.write(changeBytes(entry));
     }
     return revision;
   } finally {
@@ -86,27 +92,27 @@ async function sendUntilGap(
   { client: { kv }, parts }: Call,
   prefix: string,
   position: { since: number },
-  outlet: Outlet,
+  writer: StreamWriter,
 ): Promise<void> {
   // Only a watch with `since` reports a gap. Any other would bridge it with changes that share a revision.
   const changes = (since: number, signal: AbortSignal, onGap: () => void) =>
     kv.watch(prefix, { since, signal, onGap, onOutage: () => {} });
-  const feed = parts.feeds.of<KvChange>(`keys ${prefix}`, {
+  const feed = parts.feeds.getOrCreate<KvChange>(`keys ${prefix}`, {
     position: ({ revision }) => revision,
     bytes: ({ key, value }) => key.length + (value?.length ?? 0),
-    async *news(signal, onGap) {
+    async *newItems(signal, onGap) {
       const { revision } = await kv.snapshot(UNUSED_PREFIX, { signal });
       yield* changes(revision, signal, onGap);
     },
   });
   const gap = new AbortController();
-  const signal = AbortSignal.any([outlet.signal, gap.signal, feed.gap]);
+  const signal = AbortSignal.any([writer.signal, gap.signal, feed.gap]);
   try {
     for await (const change of feed.follow(
       () => changes(position.since, signal, () => gap.abort()),
       signal,
     )) {
-      await outlet.write(changeBytes(change));
+      await writer.write(changeBytes(change));
       position.since = change.revision;
     }
   } catch (error) {

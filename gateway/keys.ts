@@ -34,7 +34,7 @@ const ATTEMPTS_MAX = 100;
 /**
  * Limits the increments of a write-only token. Larger ones would reveal the value bit by bit through overflow errors.
  */
-const BLIND_SUMMAND_MAX = 2 ** 32;
+const WRITE_ONLY_INCREMENT_MAX = 2 ** 32;
 
 const KEY = inPath('key', Key, 'The key. It may contain slashes.', { names: 'one' });
 const IF_MATCH = inHeader(
@@ -76,7 +76,7 @@ const JSON_FORM: Form = {
 };
 
 async function get(call: Call): Promise<Reply> {
-  const key = call.need(KEY);
+  const key = call.required(KEY);
   const form = call.form();
   const entry = await call.client.kv.get(key, { stale: call.get(STALE) });
   if (entry === null) throw refused(CODES.notFound, 'no-such-key', `There is no key "${key}"`);
@@ -86,7 +86,7 @@ async function get(call: Call): Promise<Reply> {
   return { status: 200, headers: { 'content-type': contentTypeOf(TEXT), ...headers }, body: value };
 }
 
-function textOf({ request, body }: Call): string {
+function decodeValue({ request, body }: Call): string {
   checkCharset(request.headers, body);
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body);
@@ -119,7 +119,7 @@ async function conditionally<T>(
     );
   }
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const ifRevision = (await call.client.kv.get(call.need(KEY)))?.revision ?? 0;
+    const ifRevision = (await call.client.kv.get(call.required(KEY)))?.revision ?? 0;
     const failed = failedCondition(conditions, ifRevision);
     if (failed !== null) throw conditionFailed(failed);
     try {
@@ -135,8 +135,8 @@ async function conditionally<T>(
 const lifetimeOf = (call: Call): PutOptions => ({ bound: call.get(BOUND), ttlMs: call.get(TTL) });
 
 async function put(call: Call): Promise<Reply> {
-  const key = call.need(KEY);
-  const value = textOf(call);
+  const key = call.required(KEY);
+  const value = decodeValue(call);
   const { revision } = await conditionally(call, (options) =>
     call.client.kv.put(key, value, { ...options, ...lifetimeOf(call) }),
   );
@@ -144,15 +144,15 @@ async function put(call: Call): Promise<Reply> {
 }
 
 /** Throws if this increment could reveal the value to an API token without the read right. */
-export function checkSummand(call: Call, by: number): void {
-  if (Math.abs(by) > BLIND_SUMMAND_MAX)
-    checkRight(call.holder, 'read', `, so it adds at most ±${BLIND_SUMMAND_MAX}`);
+export function checkIncrement(call: Call, by: number): void {
+  if (Math.abs(by) > WRITE_ONLY_INCREMENT_MAX)
+    checkRight(call.principal, 'read', `, so it adds at most ±${WRITE_ONLY_INCREMENT_MAX}`);
 }
 
 async function add(call: Call): Promise<Reply> {
-  const key = call.need(KEY);
+  const key = call.required(KEY);
   const by = call.get(ADD) ?? 1;
-  checkSummand(call, by);
+  checkIncrement(call, by);
   const { value, revision } = await conditionally(call, (options) =>
     call.client.kv.add(key, by, { ...options, ...lifetimeOf(call) }),
   );
@@ -161,7 +161,7 @@ async function add(call: Call): Promise<Reply> {
 }
 
 async function remove(call: Call): Promise<Reply> {
-  const key = call.need(KEY);
+  const key = call.required(KEY);
   const { revision } = await conditionally(call, (options) => call.client.kv.delete(key, options));
   return json(KeyRevision, { key, revision });
 }

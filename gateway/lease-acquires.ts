@@ -4,15 +4,15 @@
  */
 
 interface Acquire {
-  readonly hasLeft: () => boolean;
+  readonly isDisconnected: () => boolean;
   readonly result: Promise<unknown>;
 }
 
 export class LeaseAcquires {
   readonly #inFlight = new Map<string, Set<Acquire>>();
 
-  async track<T>(lease: string, hasLeft: () => boolean, result: Promise<T>): Promise<T> {
-    const acquire = { hasLeft, result };
+  async track<T>(lease: string, isDisconnected: () => boolean, result: Promise<T>): Promise<T> {
+    const acquire = { isDisconnected, result };
     const acquires = this.#inFlight.get(lease) ?? new Set();
     this.#inFlight.set(lease, acquires.add(acquire));
     try {
@@ -25,7 +25,9 @@ export class LeaseAcquires {
 
   /** Resolves when all acquires of disconnected clients have finished. */
   async abandoned(lease: string): Promise<void> {
-    const left = [...(this.#inFlight.get(lease) ?? [])].filter(({ hasLeft }) => hasLeft());
-    await Promise.allSettled(left.map(({ result }) => result));
+    const abandonedAcquires = [...(this.#inFlight.get(lease) ?? [])].filter(({ isDisconnected }) =>
+      isDisconnected(),
+    );
+    await Promise.allSettled(abandonedAcquires.map(({ result }) => result));
   }
 }

@@ -34,7 +34,7 @@ export class LeaseStreams {
     this.#streams.set(lease, [...(this.#streams.get(lease) ?? []), stream]);
     return () => {
       const open = this.#streams.get(lease) ?? [];
-      const others = open.filter((one) => one !== stream);
+      const others = open.filter((item) => item !== stream);
       if (others.length === 0) this.#streams.delete(lease);
       else this.#streams.set(lease, others);
       return open.at(-1) === stream;
@@ -47,11 +47,11 @@ export class LeaseStreams {
 
   /** The earliest time at which a connection that is seen closing now may have broken. */
   brokeAt(): number {
-    const now = this.#look();
+    const now = this.#detectStall();
     return now - this.#stall.until < BACKLOG_MS ? this.#stall.from : now;
   }
 
-  #look(): number {
+  #detectStall(): number {
     const now = this.#clock.now();
     if (now - this.#tickedAt > STALL_MS) {
       const isSame = this.#tickedAt - this.#stall.until < STALL_MS;
@@ -62,7 +62,7 @@ export class LeaseStreams {
   }
 
   #tick(): void {
-    this.#look();
+    this.#detectStall();
     this.#timer = this.#clock.after(TICK_MS, () => this.#tick());
   }
 }

@@ -12,8 +12,8 @@ import type { Call } from './call.ts';
 import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
 import type { Reply, Stream } from './messages.ts';
 import { ReaderGone } from './outlet.ts';
-import { CLIENT, holderOf, inPath, inQuery, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
-import { afterEffect, refused } from './problem.ts';
+import { CLIENT, holderOptions, inPath, inQuery, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
+import { asIndefinite, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import { decimal, duration, Lease, LeaseName, Name, Positive, ReleasedLease } from './schemas.ts';
 
@@ -49,8 +49,8 @@ export async function holdByLease(call: Call, { lock, lease, waitMs }: LeaseStre
   const isNewest = leaseStreams.attach(lease);
   /** A failure ends the stream and leaves the lease: it may hold another lock, or this one through another stream. */
   const detach = async (cause: unknown, brokeAt = clock.now()): Promise<void> => {
-    const isOver = cause === WAIT_OVER || (cause instanceof ReaderGone && !cause.isUnresponsive);
-    if (!isNewest() || !isOver || stopping.aborted) return;
+    const shouldRelease = cause === WAIT_OVER || (cause instanceof ReaderGone && !cause.isUnresponsive);
+    if (!isNewest() || !shouldRelease || stopping.aborted) return;
     await client.leases.releaseUnlessRenewed(lease, clock.now() - brokeAt).catch(() => {});
   };
   const waitIsOver = () =>
@@ -71,14 +71,14 @@ export async function holdByLease(call: Call, { lock, lease, waitMs }: LeaseStre
       brokeAt = leaseStreams.brokeAt();
     });
     try {
-      lines.turn('waiting');
-      let taken = await first;
-      while (taken.token === null) {
+      lines.setState('waiting');
+      let state = await first;
+      while (state.token === null) {
         const leftMs = deadline - clock.now();
         if (leftMs <= 0) throw WAIT_OVER;
-        taken = await client.leases.acquire(lock, { ...options, signal, waitMs: Math.min(WAIT_MS, leftMs) });
+        state = await client.leases.acquire(lock, { ...options, signal, waitMs: Math.min(WAIT_MS, leftMs) });
       }
-      lines.turn('leased', { token: taken.token, ttlMs: taken.ttlMs });
+      lines.setState('leased', { token: state.token, ttlMs: state.ttlMs });
       await untilAborted(signal);
     } catch (error) {
       await detach(error, brokeAt);
@@ -91,12 +91,12 @@ const leaseReply = (lease: LeaseState): Reply =>
   json(Lease, lease, { status: lease.token === null ? 202 : 200 });
 
 async function acquire(call: Call): Promise<Reply> {
-  const lease = call.need(LEASE);
+  const lease = call.required(LEASE);
   const options = { lease, ...lockOptionsOf(call) };
   const { signal, halfClosed } = call.request;
   const waitMs = Math.min(WAIT_MS, call.get(WAIT) ?? WAIT_MS);
   const { leases } = call.client;
-  const lock = call.need(LOCK);
+  const lock = call.required(LOCK);
   // A client that has half-closed the connection may have given up and released the lease. The gateway therefore
   // neither waits nor reacquires a lease that has ended. The half-close may be visible only after the first round trip.
   if (halfClosed.aborted)
@@ -104,35 +104,37 @@ async function acquire(call: Call): Promise<Reply> {
   const ending = AbortSignal.any([signal, halfClosed]);
   const attempt = (once: boolean) => leases.acquire(lock, { ...options, waitMs, signal: ending, once });
   // A lease that ends during this request stays ended.
-  const again = (error: Error) =>
+  const reacquire = (error: Error) =>
     error.cause instanceof RefusedError && error.cause.reason === 'lease-used'
       ? attempt(false)
       : Promise.reject(error);
   try {
-    return leaseReply(await attempt(true).catch(again));
+    return leaseReply(await attempt(true).catch(reacquire));
   } catch (error) {
     if (!ending.aborted || error !== ending.reason) throw error;
-    if (signal.aborted) throw afterEffect(error);
-    return leaseReply(await leases.renew(lease).catch((cause) => Promise.reject(afterEffect(cause))));
+    if (signal.aborted) throw asIndefinite(error);
+    return leaseReply(await leases.renew(lease).catch((cause) => Promise.reject(asIndefinite(cause))));
   }
 }
 
 function trackedAcquire(call: Call): Promise<Reply> {
   const { signal, halfClosed } = call.request;
   return call.parts.leaseAcquires.track(
-    call.need(LEASE),
+    call.required(LEASE),
     () => signal.aborted || halfClosed.aborted,
     acquire(call),
   );
 }
 
 async function renew(call: Call): Promise<Reply> {
-  const lease = call.need(LEASE);
-  return leaseReply(await call.client.leases.renew(lease, { ...holderOf(call), token: call.get(TOKEN) }));
+  const lease = call.required(LEASE);
+  return leaseReply(
+    await call.client.leases.renew(lease, { ...holderOptions(call), token: call.get(TOKEN) }),
+  );
 }
 
 async function release(call: Call): Promise<Reply> {
-  const lease = call.need(LEASE);
+  const lease = call.required(LEASE);
   await call.parts.leaseAcquires.abandoned(lease);
   await call.client.leases.release(lease);
   return json(ReleasedLease, { lease });

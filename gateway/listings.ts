@@ -19,7 +19,7 @@ export class Listings {
     if (!this.#large.has(signal)) signal.addEventListener('abort', () => this.#large.delete(signal));
     this.#large.set(signal, bytes);
     const [oldest] = this.#large.keys();
-    const total = [...this.#large.values()].reduce((sum, one) => sum + one, 0);
+    const total = [...this.#large.values()].reduce((sum, item) => sum + item, 0);
     if (total > BYTES_MAX && signal !== oldest)
       throw problem('too-busy', 'Too many large listings are in flight');
   }

@@ -3,7 +3,7 @@
 import type { Clock, Timer } from 'bramble';
 import type * as z from 'zod';
 import { jsonText, type Stream } from './messages.ts';
-import { type Outlet, ReaderGone } from './outlet.ts';
+import { ReaderGone, type StreamWriter } from './outlet.ts';
 import { LINES } from './parameters.ts';
 import { problemOf } from './problem.ts';
 import type { LockLine } from './schemas.ts';
@@ -14,16 +14,16 @@ const HEAD_MS_MAX = 1_000;
 
 type Line = z.output<typeof LockLine>;
 
-export class Lines {
+export class LockStatusWriter {
   readonly #lock: string;
-  readonly #outlet: Outlet;
+  readonly #writer: StreamWriter;
   readonly #clock: Clock;
   #timer: Timer | null = null;
   #state: Line['state'] = 'waiting';
 
-  constructor(lock: string, outlet: Outlet, clock: Clock) {
+  constructor(lock: string, writer: StreamWriter, clock: Clock) {
     this.#lock = lock;
-    this.#outlet = outlet;
+    this.#writer = writer;
     this.#clock = clock;
   }
 
@@ -32,10 +32,10 @@ export class Lines {
   }
 
   /** Writes a line for the new state with the extra fields, then repeats the state as a heartbeat. */
-  turn(state: Line['state'], more: Omit<Line, 'lock' | 'state'> = {}): void {
+  setState(state: Line['state'], fields: Omit<Line, 'lock' | 'state'> = {}): void {
     this.#state = state;
-    if (state === 'held' || state === 'leased') this.#outlet.holdsLock();
-    this.#outlet.push(this.#line(more));
+    if (state === 'held' || state === 'leased') this.#writer.holdsLock();
+    this.#writer.push(this.#line(fields));
     this.#repeat();
   }
 
@@ -46,13 +46,13 @@ export class Lines {
   #repeat(): void {
     this.#timer?.cancel();
     this.#timer = this.#clock.after(LINE_EVERY_MS, () => {
-      this.#outlet.tell(this.#line({}));
+      this.#writer.pushIfDrained(this.#line({}));
       this.#repeat();
     });
   }
 
-  #line(more: object): string {
-    return `${jsonText({ lock: this.#lock, state: this.#state, ...more })}\n`;
+  #line(fields: object): string {
+    return `${jsonText({ lock: this.#lock, state: this.#state, ...fields })}\n`;
   }
 }
 
@@ -60,17 +60,17 @@ export class Lines {
 export function lockStream(
   lock: string,
   clock: Clock,
-  hold: (lines: Lines, outlet: Outlet) => Promise<void>,
+  hold: (lines: LockStatusWriter, writer: StreamWriter) => Promise<void>,
 ): Stream {
   return {
     headers: { 'content-type': LINES.type },
-    async stream(outlet) {
-      const lines = new Lines(lock, outlet, clock);
+    async stream(writer) {
+      const lines = new LockStatusWriter(lock, writer, clock);
       try {
-        await hold(lines, outlet);
+        await hold(lines, writer);
       } catch (error) {
         const state = lines.state === 'held' ? 'lost' : 'refused';
-        if (!(error instanceof ReaderGone)) lines.turn(state, { problem: problemOf(error).body });
+        if (!(error instanceof ReaderGone)) lines.setState(state, { problem: problemOf(error).body });
       } finally {
         lines.stop();
       }
@@ -80,9 +80,9 @@ export function lockStream(
 
 /** Waits briefly for one of the promises to settle. A longer delay would make the client consider the gateway dead. */
 export async function beforeHead(clock: Clock, ...promises: readonly Promise<unknown>[]): Promise<void> {
-  const late = Promise.withResolvers<void>();
-  const timer = clock.after(HEAD_MS_MAX, late.resolve);
-  await Promise.race([...promises, late.promise]).finally(() => timer.cancel());
+  const timeout = Promise.withResolvers<void>();
+  const timer = clock.after(HEAD_MS_MAX, timeout.resolve);
+  await Promise.race([...promises, timeout.promise]).finally(() => timer.cancel());
 }
 
 /** Rejects with the reason of the first signal that aborts. */

@@ -10,7 +10,7 @@
 
 import type { LockInfo } from 'bramble';
 import * as z from 'zod';
-import { reaches } from './access.ts';
+import { isInScope } from './access.ts';
 import type { Call } from './call.ts';
 import { holdByLease } from './leases.ts';
 import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
@@ -32,14 +32,14 @@ const LEASE = inQuery(
 );
 
 async function holdLock(call: Call): Promise<Stream> {
-  const lock = call.need(LOCK);
+  const lock = call.required(LOCK);
   const waitMs = call.get(WAIT);
   const lease = call.get(LEASE);
   if (lease !== undefined) return holdByLease(call, { lock, lease, waitMs });
   const { clock } = call.parts;
   const queued = Promise.withResolvers<void>();
-  const left = new AbortController();
-  const signal = AbortSignal.any([call.request.signal, left.signal]);
+  const disconnected = new AbortController();
+  const signal = AbortSignal.any([call.request.signal, disconnected.signal]);
   const acquiring = call.client.lock(lock, {
     waitMs,
     ...lockOptionsOf(call),
@@ -47,13 +47,13 @@ async function holdLock(call: Call): Promise<Stream> {
     onQueued: queued.resolve,
   });
   await (waitMs === 0 ? acquiring : beforeHead(clock, acquiring, queued.promise));
-  return lockStream(lock, clock, async (lines, outlet) => {
-    untilAborted(outlet.signal).catch((reason) => left.abort(reason));
-    if (waitMs !== 0) lines.turn('waiting');
+  return lockStream(lock, clock, async (lines, writer) => {
+    untilAborted(writer.signal).catch((reason) => disconnected.abort(reason));
+    if (waitMs !== 0) lines.setState('waiting');
     const handle = await acquiring;
     try {
-      lines.turn('held', { token: handle.token, mode: handle.mode, ttlMs: handle.ttlMs });
-      await untilAborted(outlet.signal, handle.signal);
+      lines.setState('held', { token: handle.token, mode: handle.mode, ttlMs: handle.ttlMs });
+      await untilAborted(writer.signal, handle.signal);
     } finally {
       // The release is durable, because the fencing token may be presented to any gateway. It is not awaited, so that
       // the last line reaches the client before the next holder has the lock. Releasing a lost lock fails, which is
@@ -65,7 +65,7 @@ async function holdLock(call: Call): Promise<Stream> {
 
 const Locks = z.array(Lock);
 
-const listed = ({ lock, grants, waiters }: LockInfo): z.output<typeof Lock> => ({
+const toLockJson = ({ lock, grants, waiters }: LockInfo): z.output<typeof Lock> => ({
   lock,
   holders: grants.map(({ token, mode, slots, ttlMs, remainingMs, client }) => ({
     token,
@@ -81,11 +81,11 @@ const listed = ({ lock, grants, waiters }: LockInfo): z.output<typeof Lock> => (
 
 async function list(call: Call): Promise<Reply> {
   const locks = await call.client.locks.list();
-  return json(Locks, locks.filter(({ lock }) => reaches(call.holder, lock)).map(listed));
+  return json(Locks, locks.filter(({ lock }) => isInScope(call.principal, lock)).map(toLockJson));
 }
 
 async function forceRelease(call: Call): Promise<Reply> {
-  const lock = call.need(LOCK);
+  const lock = call.required(LOCK);
   await call.client.locks.forceRelease(lock);
   return json(ReleasedLock, { lock });
 }

@@ -5,12 +5,12 @@ import * as z from 'zod';
 import { recordJson, recordLine } from '../core/cli/index.ts';
 import type { Call } from './call.ts';
 import { jsonArray, jsonLine, mapped } from './collections.ts';
-import { eventStream, eventText, outlastOutage } from './events.ts';
+import { eventStream, eventText, retryDuringOutage } from './events.ts';
 import { memoize } from './feed.ts';
 import { LOG } from './logs.ts';
 import type { Outcome, Stream } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
-import type { Outlet } from './outlet.ts';
+import type { StreamWriter } from './outlet.ts';
 import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
 import type { Route } from './route.ts';
@@ -63,7 +63,7 @@ interface Start {
   /** The position after `first`. */
   readonly cursor: string;
   /** The number of records after `first` at that time. */
-  readonly more: number;
+  readonly remaining: number;
 }
 
 /** Returns the position after `Last-Event-ID`, or undefined if the request has none. */
@@ -75,7 +75,7 @@ function resumedAt(call: Call): { readonly offset: number; readonly from: number
 }
 
 async function startOf(call: Call): Promise<Start> {
-  const log = call.need(LOG);
+  const log = call.required(LOG);
   const stale = call.get(STALE);
   const resumed = resumedAt(call);
   const last = resumed === undefined ? call.get(LAST) : undefined;
@@ -87,7 +87,7 @@ async function startOf(call: Call): Promise<Start> {
     const detail = `Cannot resume log "${log}" at ${resumed.offset}: it has ${count} records, so it is another log`;
     throw refused(CODES.notFound, 'no-such-log', detail);
   }
-  return { first: records, cursor, more: Math.max(0, count - next) };
+  return { first: records, cursor, remaining: Math.max(0, count - next) };
 }
 
 /** Yields all records after a cursor, including future ones. */
@@ -108,15 +108,15 @@ function following(
         }
       } catch (error) {
         if (!(error instanceof UnavailableError)) throw error;
-        await outlastOutage(parts.clock, until, () => client.read(log, { from, limit: 0 }));
+        await retryDuringOutage(parts.clock, until, () => client.read(log, { from, limit: 0 }));
       }
     }
   }
   const identity = identityOf(cursor);
-  const feed = parts.feeds.of<LogRecord>(`log ${log}${identity}`, {
+  const feed = parts.feeds.getOrCreate<LogRecord>(`log ${log}${identity}`, {
     position: ({ offset }) => offset,
     bytes: ({ data }) => data.length,
-    async *news(ending) {
+    async *newItems(ending) {
       const { count } = await client.read(log, { from: cursor, limit: 0 });
       yield* tail(`${count}${identity}`, ending);
     },
@@ -130,10 +130,10 @@ async function* recordsOf(
   follow: boolean,
   signal: AbortSignal,
 ): AsyncGenerator<LogRecord> {
-  const log = call.need(LOG);
-  const { first, cursor, more } = start;
+  const log = call.required(LOG);
+  const { first, cursor, remaining } = start;
   const limit = (call.get(LIMIT) ?? Number.POSITIVE_INFINITY) - first.length;
-  let left = follow ? limit : Math.min(limit, more);
+  let left = follow ? limit : Math.min(limit, remaining);
   yield* first;
   if (left === 0) return;
   const records = follow
@@ -146,25 +146,25 @@ async function* recordsOf(
   throw new RefusedError(`Cannot read "${log}": it ended early`, CODES.unavailable, 'none');
 }
 
-async function send(call: Call, form: Form, start: Start, outlet: Outlet): Promise<void> {
+async function send(call: Call, form: Form, start: Start, writer: StreamWriter): Promise<void> {
   const encode = ENCODERS.get(form) as (record: LogRecord) => Uint8Array;
-  for await (const record of recordsOf(call, start, call.get(FOLLOW) ?? true, outlet.signal)) {
-    await outlet.write(encode(record));
+  for await (const record of recordsOf(call, start, call.get(FOLLOW) ?? true, writer.signal)) {
+    await writer.write(encode(record));
   }
 }
 
 async function readEvents(call: Call): Promise<Stream> {
   const { clock } = call.parts;
-  const known = await startOf(call).catch((error: unknown) => {
+  const initial = await startOf(call).catch((error: unknown) => {
     if (error instanceof UnavailableError) return null;
     throw error;
   });
-  return eventStream(clock, async (outlet) => {
-    const start = known ?? (await outlastOutage(clock, outlet.signal, () => startOf(call)));
+  return eventStream(clock, async (writer) => {
+    const start = initial ?? (await retryDuringOutage(clock, writer.signal, () => startOf(call)));
     // Without an id, a client that reconnects before its first record would count `last` from a later end.
     const isRelative = call.get(LAST) !== undefined && resumedAt(call) === undefined;
-    if (isRelative && start.first.length === 0) await outlet.write(eventText({ id: idBefore(start.cursor) }));
-    await send(call, EVENTS, start, outlet);
+    if (isRelative && start.first.length === 0) await writer.write(eventText({ id: idBefore(start.cursor) }));
+    await send(call, EVENTS, start, writer);
   });
 }
 
@@ -178,7 +178,7 @@ async function read(call: Call): Promise<Outcome> {
   if (form === EVENTS) return readEvents(call);
   const start = await startOf(call);
   const headers = { 'content-type': contentTypeOf(form) };
-  if (follow) return { headers, stream: (outlet) => send(call, form, start, outlet) };
+  if (follow) return { headers, stream: (writer) => send(call, form, start, writer) };
   const records = () => recordsOf(call, start, false, call.request.signal);
   const encode = ENCODERS.get(form);
   return {

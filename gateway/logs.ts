@@ -3,11 +3,20 @@
 import { CODES, type KeepOptions, RefusedError } from 'bramble';
 import * as z from 'zod';
 import { RECORD_BYTES_MAX } from '../core/cli/index.ts';
-import { checkRight, reaches } from './access.ts';
+import { checkRight, isInScope } from './access.ts';
 import { sizeRefusal } from './batch.ts';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
-import { inHeader, inPath, inQuery, ONCE, onceOf, STALE, WRITE, writeOptionsOf } from './parameters.ts';
+import {
+  IDEMPOTENCY_PARAMETERS,
+  idempotencyOptions,
+  inHeader,
+  inPath,
+  inQuery,
+  STALE,
+  WRITE,
+  writeOptionsOf,
+} from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import {
@@ -40,10 +49,10 @@ const Logs = z.array(Log);
 
 async function list(call: Call): Promise<Reply> {
   const logs = await call.client.logs.list({ stale: call.get(STALE) });
-  const seen = logs.filter(({ name }) => reaches(call.holder, name));
+  const visible = logs.filter(({ name }) => isInScope(call.principal, name));
   return json(
     Logs,
-    seen.map(({ name, guard, start, count, bytes, keep }) => ({
+    visible.map(({ name, guard, start, count, bytes, keep }) => ({
       log: name,
       guard,
       start,
@@ -55,7 +64,7 @@ async function list(call: Call): Promise<Reply> {
 }
 
 /** Returns undefined if the request does not specify retention. */
-function keepOf(call: Call): KeepOptions | undefined {
+function retentionOptions(call: Call): KeepOptions | undefined {
   const keep = { bytes: call.get(KEEP_BYTES), ageMs: call.get(KEEP_AGE) };
   const isLimited = keep.bytes !== undefined || keep.ageMs !== undefined;
   if (isLimited && call.get(KEEP_ALL)) throw badRequest('Give keep-all or retention limits, not both');
@@ -70,9 +79,10 @@ const hasReason = (error: unknown, reason: string): error is RefusedError =>
  * differs.
  */
 async function compare(call: Call, keep: KeepOptions | undefined): Promise<'other' | 'same' | 'retention'> {
-  const there = (await call.client.logs.list()).find(({ name }) => name === call.need(LOG));
-  if (there === undefined || there.guard !== (call.get(GUARD) ?? null)) return 'other';
-  const isSame = keep === undefined || (there.keep?.bytes === keep.bytes && there.keep?.ageMs === keep.ageMs);
+  const existing = (await call.client.logs.list()).find(({ name }) => name === call.required(LOG));
+  if (existing === undefined || existing.guard !== (call.get(GUARD) ?? null)) return 'other';
+  const isSame =
+    keep === undefined || (existing.keep?.bytes === keep.bytes && existing.keep?.ageMs === keep.ageMs);
   return isSame ? 'same' : 'retention';
 }
 
@@ -83,15 +93,15 @@ async function compare(call: Call, keep: KeepOptions | undefined): Promise<'othe
  */
 async function create(call: Call): Promise<Reply> {
   const { logs } = call.client;
-  const log = call.need(LOG);
+  const log = call.required(LOG);
   const guard = call.get(GUARD);
-  const keep = keepOf(call);
-  const once = onceOf(call);
+  const keep = retentionOptions(call);
+  const once = idempotencyOptions(call);
   const reply = (status: number): Reply => json(CreatedLog, { log, guard: guard ?? null }, { status });
-  const mayKeepOnce =
+  const mayChangeRetention =
     keep !== undefined && once.sender !== undefined && call.may('administer') && !call.get(IF_ABSENT);
   let isRetry = false;
-  if (mayKeepOnce && (await compare(call, keep)) === 'retention') {
+  if (mayChangeRetention && (await compare(call, keep)) === 'retention') {
     try {
       await logs.keep(log, keep, once);
       return reply(200);
@@ -104,7 +114,7 @@ async function create(call: Call): Promise<Reply> {
     await logs.create(log, { guard, keep: call.get(KEEP_ALL) ? undefined : keep, ...once });
     return reply(201);
   } catch (error) {
-    if (mayKeepOnce && hasReason(error, 'key-of-another-request')) {
+    if (mayChangeRetention && hasReason(error, 'key-of-another-request')) {
       await logs.keep(log, keep, once);
       return reply(200);
     }
@@ -114,7 +124,7 @@ async function create(call: Call): Promise<Reply> {
     if (found === 'other') throw error;
     if (found === 'retention' && !isRetry) {
       // A lower limit deletes records, as a trim does.
-      checkRight(call.holder, 'administer', `: log "${log}" exists, and has another retention`);
+      checkRight(call.principal, 'administer', `: log "${log}" exists, and has another retention`);
       await logs.keep(log, keep ?? {});
     }
     return reply(200);
@@ -122,15 +132,15 @@ async function create(call: Call): Promise<Reply> {
 }
 
 async function remove(call: Call): Promise<Reply> {
-  const log = call.need(LOG);
+  const log = call.required(LOG);
   const before = call.get(BEFORE);
-  if (before === undefined) await call.client.logs.delete(log, onceOf(call));
-  else await call.client.logs.trim(log, before, onceOf(call));
+  if (before === undefined) await call.client.logs.delete(log, idempotencyOptions(call));
+  else await call.client.logs.trim(log, before, idempotencyOptions(call));
   return json(DeletedLog, { log, before });
 }
 
 async function append(call: Call): Promise<Reply> {
-  const log = call.need(LOG);
+  const log = call.required(LOG);
   if (call.body.length === 0) throw sizeRefusal('A record has at least 1 byte, and the body is empty');
   const { offset } = await call.client.append(log, call.body, writeOptionsOf(call));
   // The URL is relative, so that it also works under a proxy's path prefix.
@@ -158,7 +168,7 @@ export const LOG_ROUTES: readonly Route[] = [
     details:
       '409 if the log exists with another guard. Changing the retention of an existing log needs the right `administer`.',
     right: 'write',
-    parameters: [LOG, GUARD, KEEP_BYTES, KEEP_AGE, KEEP_ALL, IF_ABSENT, ...ONCE],
+    parameters: [LOG, GUARD, KEEP_BYTES, KEEP_AGE, KEEP_ALL, IF_ABSENT, ...IDEMPOTENCY_PARAMETERS],
     bodyHint: 'use POST to append a record',
     responses: {
       200: { help: 'The log existed', schema: CreatedLog },
@@ -196,7 +206,7 @@ export const LOG_ROUTES: readonly Route[] = [
     summary: 'Delete a log, or trim it',
     details: 'With `before`, the records below that offset are deleted, and the others keep their offsets.',
     right: 'administer',
-    parameters: [LOG, BEFORE, ...ONCE],
+    parameters: [LOG, BEFORE, ...IDEMPOTENCY_PARAMETERS],
     responses: { 200: { help: 'What was deleted', schema: DeletedLog } },
     run: remove,
   },

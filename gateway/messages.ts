@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { escapeControls } from '../core/cli/index.ts';
 import type { Headers, Reply } from '../http/messages.ts';
-import type { Outlet } from './outlet.ts';
+import type { StreamWriter } from './outlet.ts';
 
 export type { Headers, Reply };
 
@@ -45,7 +45,7 @@ export interface Stream {
    * reading. Without them, a half-close ends the stream.
    */
   readonly filler?: string;
-  stream(outlet: Outlet): Promise<void>;
+  stream(writer: StreamWriter): Promise<void>;
 }
 
 export type Outcome = Reply | Download | Stream;

@@ -5,14 +5,14 @@ import type { Form } from './route-spec.ts';
 interface Range {
   readonly type: string;
   readonly quality: number;
-  readonly place: number;
+  readonly position: number;
 }
 
-function rangesOf(header: string): Range[] {
-  return header.split(',').map((part, place) => {
-    const [type = '', ...options] = part.split(';').map((one) => one.trim().toLowerCase());
-    const quality = options.find((one) => one.startsWith('q='))?.slice(2) ?? '1';
-    return { type, quality: Number(quality), place };
+function parseAccept(header: string): Range[] {
+  return header.split(',').map((part, position) => {
+    const [type = '', ...options] = part.split(';').map((item) => item.trim().toLowerCase());
+    const quality = options.find((item) => item.startsWith('q='))?.slice(2) ?? '1';
+    return { type, quality: Number(quality), position };
   });
 }
 
@@ -21,14 +21,14 @@ function rangesOf(header: string): Range[] {
  * of equal quality, the one whose range comes first in the header wins.
  */
 export function negotiate(forms: readonly Form[], accept: string | undefined): Form | null {
-  const ranges = rangesOf(accept || '*/*');
+  const ranges = parseAccept(accept || '*/*');
   const rated = forms.flatMap((form) => {
     const matches = [form.type, `${form.type.split('/')[0]}/*`, '*/*'];
     const [range] = matches.flatMap((match) => ranges.filter(({ type }) => type === match));
     if (range === undefined || !(range.quality > 0)) return [];
-    return [{ form, quality: range.quality, place: form.losesTies ? ranges.length : range.place }];
+    return [{ form, quality: range.quality, position: form.losesTies ? ranges.length : range.position }];
   });
-  rated.sort((left, right) => right.quality - left.quality || left.place - right.place);
+  rated.sort((left, right) => right.quality - left.quality || left.position - right.position);
   return rated[0]?.form ?? null;
 }
 

@@ -1,8 +1,8 @@
 /** The gateway's own metrics, which its node's agent exports (agent/metrics/table.ts). */
 
-export class Numbers {
+export class GatewayMetrics {
   readonly #counts = new Map<string, number>();
-  readonly #watched = new Map<string, () => number>();
+  readonly #gauges = new Map<string, () => number>();
 
   count(name: string): void {
     this.add(name, 1);
@@ -13,12 +13,12 @@ export class Numbers {
   }
 
   /** Registers a metric whose value is read from another component. */
-  watch(name: string, read: () => number): void {
-    this.#watched.set(name, read);
+  registerGauge(name: string, read: () => number): void {
+    this.#gauges.set(name, read);
   }
 
   all(): Readonly<Record<string, number>> {
-    const watched = [...this.#watched].map(([name, read]) => [name, read()] as const);
-    return Object.fromEntries([...this.#counts, ...watched]);
+    const gauges = [...this.#gauges].map(([name, read]) => [name, read()] as const);
+    return Object.fromEntries([...this.#counts, ...gauges]);
   }
 }

@@ -39,23 +39,23 @@ function forGenerators(key: string, value: unknown): unknown {
 }
 
 function parameterOf(parameter: Parameter, components: Components): object {
-  const { name, in: place, help, schema, isRequired } = parameter;
+  const { name, in: location, help, schema, isRequired } = parameter;
   return {
     name,
-    in: place,
+    in: location,
     description: help,
-    ...((isRequired || place === 'path') && { required: true }),
+    ...((isRequired || location === 'path') && { required: true }),
     ...(schema === Switch && { allowEmptyValue: true }),
     schema: components.of(schema),
   };
 }
 
 function formParameter(forms: readonly Form[]): object {
-  const words = forms.map(({ word, help }) => `\`${word}\`: ${help}`).join('. ');
+  const descriptions = forms.map(({ word, help }) => `\`${word}\`: ${help}`).join('. ');
   return {
     name: 'as',
     in: 'query',
-    description: `The form of the response, in place of the header Accept. ${words}.`,
+    description: `The form of the response, in place of the header Accept. ${descriptions}.`,
     schema: { type: 'string', enum: forms.map(({ word }) => word) },
   };
 }
@@ -107,7 +107,7 @@ function operationOf(route: Route, isOpen: boolean, components: Components): obj
   };
 }
 
-/** `isOpen` is true if the gateway requires no API token. */
+/** `isMeasuring` is true if the gateway requires no API token. */
 export function openApi(
   routes: readonly Route[],
   options: { version: string; isOpen: boolean },

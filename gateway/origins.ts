@@ -2,7 +2,7 @@
 
 import type { Headers, Request } from './messages.ts';
 import { problem } from './problem.ts';
-import { shown } from './validation.ts';
+import { quoteInput } from './validation.ts';
 
 const EXPOSED = 'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision';
 
@@ -37,7 +37,7 @@ export class Origins {
     const advice = 'start the gateway with --allow-origin to allow it';
     throw problem(
       'foreign-origin',
-      `A web page of ${shown(origin)} may neither read nor write here; ${advice}`,
+      `A web page of ${quoteInput(origin)} may neither read nor write here; ${advice}`,
     );
   }
 
@@ -45,10 +45,10 @@ export class Origins {
     if (this.#allowed.length === 0) return {};
     if (origin === undefined || !this.#isAllowed(origin)) return { vary: 'Origin' };
     // Only explicitly listed origins may use the browser's stored credentials.
-    const who: Headers = this.#allowed.includes(origin)
+    const allowOrigin: Headers = this.#allowed.includes(origin)
       ? { 'access-control-allow-origin': origin, 'access-control-allow-credentials': 'true' }
       : { 'access-control-allow-origin': '*' };
-    return { vary: 'Origin', 'access-control-expose-headers': EXPOSED, ...who };
+    return { vary: 'Origin', 'access-control-expose-headers': EXPOSED, ...allowOrigin };
   }
 
   preflightHeaders(headers: Request['headers'], methods: string): Headers {

@@ -14,9 +14,9 @@ import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from 'bramble';
 import { breakOff } from '../http/messages.ts';
 
-const LOOK_EVERY_MS = 1_000;
-const LOOKS_MAX = 20;
-const CROWDED_LOOKS_MAX = 2;
+const CHECK_INTERVAL_MS = 1_000;
+const STALLED_CHECKS_MAX = 20;
+const PRESSURE_CHECKS_MAX = 2;
 const BEHIND_BYTES_MAX = 96 * 1_048_576;
 
 /** The client disconnected, or was disconnected for being too slow. */
@@ -34,38 +34,38 @@ export class ReaderGone extends Error {
 /** Tracks the clients that have not yet read what was written to them. */
 export class SlowReaders {
   /** The bytes buffered for each client. */
-  readonly #behind = new Map<Outlet, number>();
+  readonly #behind = new Map<StreamWriter, number>();
   #bytes = 0;
   /** How many clients were disconnected for being too slow. */
   cut = 0;
 
-  add(outlet: Outlet, bytes: number): void {
-    this.remove(outlet);
-    this.#behind.set(outlet, bytes);
+  add(writer: StreamWriter, bytes: number): void {
+    this.remove(writer);
+    this.#behind.set(writer, bytes);
     this.#bytes += bytes;
   }
 
-  get isCrowded(): boolean {
+  get isUnderPressure(): boolean {
     return this.#bytes > BEHIND_BYTES_MAX;
   }
 
-  remove(outlet: Outlet): void {
-    this.#bytes -= this.#behind.get(outlet) ?? 0;
-    this.#behind.delete(outlet);
+  remove(writer: StreamWriter): void {
+    this.#bytes -= this.#behind.get(writer) ?? 0;
+    this.#behind.delete(writer);
   }
 
-  cutOff(outlet: Outlet): void {
-    this.remove(outlet);
+  cutOff(writer: StreamWriter): void {
+    this.remove(writer);
     this.cut += 1;
-    outlet.destroy();
+    writer.destroy();
   }
 }
 
-export class Outlet {
+export class StreamWriter {
   readonly #response: ServerResponse;
   readonly #clock: Clock;
   readonly #slow: SlowReaders;
-  readonly #gone = new AbortController();
+  readonly #closed = new AbortController();
   /** Call this once the connection holds a lock, so that it is evicted last at the connection limit. */
   readonly holdsLock: () => void;
 
@@ -82,12 +82,12 @@ export class Outlet {
   /** Aborts the signal. The connection stays open, so `push` can still give the reason. */
   end(reason: unknown = new ReaderGone()): void {
     this.#slow.remove(this);
-    this.#gone.abort(reason);
+    this.#closed.abort(reason);
   }
 
   /** Aborts when the client has disconnected or the stream was cancelled. */
   get signal(): AbortSignal {
-    return this.#gone.signal;
+    return this.#closed.signal;
   }
 
   /** Writes a chunk, and resolves when the client can take the next one. */
@@ -95,17 +95,18 @@ export class Outlet {
     this.signal.throwIfAborted();
     if (this.#response.write(piece)) return;
     this.#slow.add(this, this.#response.writableLength);
-    let looks = 0;
-    const look = (): void => {
-      looks += 1;
-      if (looks >= (this.#slow.isCrowded ? CROWDED_LOOKS_MAX : LOOKS_MAX)) this.#slow.cutOff(this);
-      else late = this.#clock.after(LOOK_EVERY_MS, look);
+    let checks = 0;
+    const check = (): void => {
+      checks += 1;
+      if (checks >= (this.#slow.isUnderPressure ? PRESSURE_CHECKS_MAX : STALLED_CHECKS_MAX))
+        this.#slow.cutOff(this);
+      else timer = this.#clock.after(CHECK_INTERVAL_MS, check);
     };
-    let late: Timer = this.#clock.after(LOOK_EVERY_MS, look);
+    let timer: Timer = this.#clock.after(CHECK_INTERVAL_MS, check);
     try {
       await once(this.#response, 'drain', { signal: this.signal }).catch(() => this.signal.throwIfAborted());
     } finally {
-      late.cancel();
+      timer.cancel();
       this.#slow.remove(this);
     }
   }
@@ -116,7 +117,7 @@ export class Outlet {
   }
 
   /** Writes an optional line, such as a heartbeat. It is skipped while earlier output is still buffered. */
-  tell(line: string): void {
+  pushIfDrained(line: string): void {
     if (!this.#response.writableNeedDrain) this.push(line);
   }
 

@@ -21,13 +21,13 @@ import {
 } from './schemas.ts';
 
 const parameterIn =
-  (place: Parameter['in']) =>
+  (location: Parameter['in']) =>
   <T>(
     name: string,
     schema: z.ZodType<T>,
     help: string,
-    more: Pick<Parameter, 'names' | 'isRequired'> = {},
-  ): Parameter<T> => ({ name, in: place, schema, help, ...more });
+    options: Pick<Parameter, 'names' | 'isRequired'> = {},
+  ): Parameter<T> => ({ name, in: location, schema, help, ...options });
 
 export const inPath = parameterIn('path');
 export const inQuery = parameterIn('query');
@@ -63,10 +63,10 @@ const SEQUENCES = [
   inQuery('sequence', decimal(Positive), 'The same as `Bramble-Sequence`.'),
 ];
 
-/** The parameters that `onceOf` reads. */
-export const ONCE: readonly Parameter[] = [IDEMPOTENCY_KEY, ...CLIENT_IDS, ...SEQUENCES];
+/** The parameters that `idempotencyOptions` reads. */
+export const IDEMPOTENCY_PARAMETERS: readonly Parameter[] = [IDEMPOTENCY_KEY, ...CLIENT_IDS, ...SEQUENCES];
 /** The parameters that `writeOptionsOf` reads. */
-export const WRITE: readonly Parameter[] = [TOKEN, ...ONCE];
+export const WRITE: readonly Parameter[] = [TOKEN, ...IDEMPOTENCY_PARAMETERS];
 
 function oneOf<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefined {
   const values = new Set(parameters.flatMap((parameter) => call.get(parameter) ?? []));
@@ -75,16 +75,17 @@ function oneOf<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefine
 }
 
 /** The owner of a client id. It cannot be the address, which changes when a retry goes through another proxy. */
-export const ownerOf = ({ holder }: Call): string => (holder.isNamed ? `token ${holder.name}` : 'anybody');
+export const ownerOf = ({ principal }: Call): string =>
+  principal.isNamed ? `token ${principal.name}` : 'anybody';
 
 /** Returns the write's idempotency options, which are empty if the request has none. */
-export function onceOf(call: Call): OnceOptions {
+export function idempotencyOptions(call: Call): OnceOptions {
   const key = call.get(IDEMPOTENCY_KEY);
   const clientId = oneOf(call, CLIENT_IDS);
   const sequence = oneOf(call, SEQUENCES);
   if (clientId === undefined && sequence === undefined) {
     if (key === undefined) return {};
-    const sender = call.holder.isNamed ? ownerOf(call) : call.request.peer;
+    const sender = call.principal.isNamed ? ownerOf(call) : call.request.peer;
     return { idempotencyKey: storedKey(call, key), sender };
   }
   if (clientId === undefined || sequence === undefined) {
@@ -95,24 +96,27 @@ export function onceOf(call: Call): OnceOptions {
 }
 
 /** Prefixes the key with the API token's name, because two clients may choose the same key. */
-function storedKey({ holder }: Call, header: string): string {
+function storedKey({ principal }: Call, header: string): string {
   // The header may be a quoted string, as in structured fields (RFC 9651).
   const key = header.replace(/^"(.*)"$/, '$1');
-  if (!holder.isNamed) return key;
+  if (!principal.isNamed) return key;
   if (key === '') throw badRequest(`${IDEMPOTENCY_KEY.name} is empty`);
-  const named = `${encodeURIComponent(holder.name)} ${key}`;
+  const named = `${encodeURIComponent(principal.name)} ${key}`;
   return IdempotencyKey.safeParse(named).success ? named : createHash('sha256').update(named).digest('hex');
 }
 
 function fenceOf(call: Call): FenceOptions {
   const [lock, token] = call.get(TOKEN)?.split(':') ?? [];
   if (lock === undefined) return {};
-  call.reach(lock);
+  call.checkScope(lock);
   return { token: { lock, token: Number(token) } };
 }
 
 /** Returns a write's fencing and idempotency options. */
-export const writeOptionsOf = (call: Call): WriteOptions => ({ ...fenceOf(call), ...onceOf(call) });
+export const writeOptionsOf = (call: Call): WriteOptions => ({
+  ...fenceOf(call),
+  ...idempotencyOptions(call),
+});
 
 // --- locks -----------------------------------------------------------------------------------------------------------
 
@@ -123,12 +127,12 @@ export const CLIENT = inHeader(
 );
 
 /** Returns the client name shown in lock listings. It always includes the API token's name, which cannot be spoofed. */
-export function holderOf(call: Call): HolderOptions {
-  const { name, isNamed } = call.holder;
-  const said = utf8Header(call.get(CLIENT) ?? '');
-  if (!isNamed) return { holder: said || programOf(call) || undefined };
+export function holderOptions(call: Call): HolderOptions {
+  const { name, isNamed } = call.principal;
+  const clientName = utf8Header(call.get(CLIENT) ?? '');
+  if (!isNamed) return { holder: clientName || programOf(call) || undefined };
   const room = Math.max(0, CLIENT_NAME_CHARACTERS_MAX - [...` (${name})`].length);
-  const start = [...said].slice(0, room).join('');
+  const start = [...clientName].slice(0, room).join('');
   return { holder: start === '' ? name : `${start} (${name})` };
 }
 
@@ -167,7 +171,7 @@ export function lockOptionsOf(call: Call): LockOptions {
   if (isShared && slots !== undefined) {
     throw refused(CODES.badRequest, 'bad-slots', 'Give shared or slots, not both');
   }
-  return { ...(isShared && { shared: true }), slots, ttlMs: call.get(LOCK_TTL), ...holderOf(call) };
+  return { ...(isShared && { shared: true }), slots, ttlMs: call.get(LOCK_TTL), ...holderOptions(call) };
 }
 
 // --- reads -----------------------------------------------------------------------------------------------------------

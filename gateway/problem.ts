@@ -113,11 +113,11 @@ export function problemOf(error: unknown): Problem {
   if (error instanceof UnavailableError && !(error instanceof RefusedError) && error.definite) {
     return problem('unreachable', detail);
   }
-  const known = code ?? CODES.unavailable;
+  const effectiveCode = code ?? CODES.unavailable;
   const reason = error instanceof LockLostError && error.reason === 'none' ? 'lease-ended' : error.reason;
   return new Problem({
-    title: codeRow(known).meaning,
-    status: STATUS_OF_REASON[reason] ?? STATUS_OF_CODE[known],
+    title: codeRow(effectiveCode).meaning,
+    status: STATUS_OF_REASON[reason] ?? STATUS_OF_CODE[effectiveCode],
     detail,
     code,
     reason,
@@ -126,7 +126,7 @@ export function problemOf(error: unknown): Problem {
 }
 
 /** Marks a problem as indefinite, because an earlier step of the request had an effect or may have had one. */
-export function afterEffect(error: unknown): Problem {
+export function asIndefinite(error: unknown): Problem {
   const { body, headers } = problemOf(error);
   return new Problem({ ...body, mayHaveHappened: true }, headers);
 }

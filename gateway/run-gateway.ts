@@ -32,15 +32,15 @@ import { Listings } from './listings.ts';
 import { LOCK_ROUTES } from './locks.ts';
 import { LOG_READ_ROUTES } from './log-reads.ts';
 import { LOG_ROUTES } from './logs.ts';
-import { Numbers } from './numbers.ts';
+import { GatewayMetrics } from './numbers.ts';
 import type { Route } from './route.ts';
 import { GatewayServer } from './server.ts';
 import { Tokens } from './tokens.ts';
 
 /** How often the certificate files are checked for a renewal. */
-const CERTIFICATE_LOOK_MS = 60_000;
+const CERTIFICATE_POLL_MS = 60_000;
 /** How often the API token file is checked for changes. */
-const TOKENS_LOOK_MS = 500;
+const TOKENS_POLL_MS = 500;
 /** How long the client may take to release its locks at shutdown. */
 const CLOSE_MS_MAX = 2_000;
 
@@ -48,11 +48,11 @@ const CLOSE_MS_MAX = 2_000;
 export async function runGateway(context: Context): Promise<number> {
   const config = readGatewayConfig(context);
   const logger = createLogger({ node: 'gateway' });
-  const stopAsked = whenStopAsked();
+  const stopRequested = whenStopAsked();
   const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, logger);
   const certificate = config.certificate === null ? null : readCertificate(config.certificate);
   const client = await openClient(config, logger);
-  const numbers = new Numbers();
+  const numbers = new GatewayMetrics();
   const stopping = new AbortController();
   const access = new Access({ tokens, isOwnName: ownNamesOf(config), allowedOrigins: config.allowedOrigins });
   const routes = allRoutes({ version: context.version, isOpen: tokens === null, numbers });
@@ -72,8 +72,8 @@ export async function runGateway(context: Context): Promise<number> {
   const reloading =
     tokens === null
       ? undefined
-      : setInterval(() => tokens.reload() && dispatcher.checkAgain(), TOKENS_LOOK_MS);
-  const stopLooking =
+      : setInterval(() => tokens.reload() && dispatcher.reauthorize(), TOKENS_POLL_MS);
+  const stopCertificateReload =
     config.certificate === null ? () => {} : followCertificate(config.certificate, server, logger);
   if (tokens === null && !isLoopback(config.host)) {
     logger.log('warn', `Every machine that reaches ${address} can read and write: no token is needed`);
@@ -82,10 +82,10 @@ export async function runGateway(context: Context): Promise<number> {
   await context.output.json({ event: 'listening', address, pid: process.pid });
   const manager = serviceManager(logger);
   manager.ready(async () => null);
-  logger.log('info', 'stopping', { because: await stopAsked });
+  logger.log('info', 'stopping', { because: await stopRequested });
   manager.stopping();
   stopping.abort();
-  stopLooking();
+  stopCertificateReload();
   clearInterval(reloading);
   await server.close();
   await Promise.race([client.close(), new Promise<void>((end) => nodeClock.after(CLOSE_MS_MAX, end))]);
@@ -112,7 +112,7 @@ function openClient({ servers, keyFile, timeoutMs }: GatewayConfig, logger: Logg
 }
 
 function ownNamesOf({ host, hostNames }: GatewayConfig): (host: string) => boolean {
-  return ownNames({ node: 'localhost', addresses: [host], more: hostNames });
+  return ownNames({ node: 'localhost', addresses: [host], extraNames: hostNames });
 }
 
 const isLoopback = (host: string): boolean =>
@@ -142,7 +142,7 @@ function followCertificate(files: CertificateFiles, server: GatewayServer, logge
     } catch (error) {
       logger.log('error', `Keeping the previous certificate: ${(error as Error).message}`);
     }
-  }, CERTIFICATE_LOOK_MS);
+  }, CERTIFICATE_POLL_MS);
   return () => clearInterval(timer);
 }
 

@@ -15,7 +15,7 @@ import { type Certificate, HEADER_BYTES_MAX, HttpServer } from '../http/server.t
 import type { Dispatcher } from './dispatch.ts';
 import { Exchange, type Shared } from './exchange.ts';
 import { jsonText, type Reply, type Stream } from './messages.ts';
-import type { Numbers } from './numbers.ts';
+import type { GatewayMetrics } from './numbers.ts';
 import { SlowReaders } from './outlet.ts';
 import { badRequest, type Problem, problem, problemOf } from './problem.ts';
 
@@ -36,7 +36,7 @@ export interface ServerOptions {
   readonly dispatcher: Pick<Dispatcher, 'run' | 'headersFor'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly numbers: Numbers;
+  readonly numbers: GatewayMetrics;
   /** Null for plain HTTP. */
   readonly certificate: Certificate | null;
 }
@@ -77,8 +77,8 @@ export class GatewayServer extends HttpServer {
     }
     // Initialize the counters, so that Prometheus sees their first increment.
     for (const name of COUNTED) numbers.add(name, 0);
-    numbers.watch('connections', () => this.connectionCount);
-    numbers.watch('readers_cut', () => this.#shared.slow.cut);
+    numbers.registerGauge('connections', () => this.connectionCount);
+    numbers.registerGauge('readers_cut', () => this.#shared.slow.cut);
   }
 
   /** New connections get this certificate; open ones continue. */
@@ -89,7 +89,7 @@ export class GatewayServer extends HttpServer {
   protected async serve(
     request: IncomingMessage,
     response: ServerResponse,
-    turn: (state: State) => void,
+    setState: (state: State) => void,
   ): Promise<void> {
     const { dispatcher, numbers, logger } = this.#options;
     const { socket } = request;
@@ -98,12 +98,12 @@ export class GatewayServer extends HttpServer {
     response.on('close', () => this.#exchanges.delete(socket));
     const outcome = await this.#outcomeOf(exchange);
     if (!('stream' in outcome)) {
-      turn('answering');
+      setState('answering');
       return exchange.reply(outcome);
     }
     numbers.add('streams', 1);
     try {
-      await exchange.stream(outcome, () => turn('holding'));
+      await exchange.stream(outcome, () => setState('holding'));
     } catch (error) {
       logger.log('warn', `A stream ended early: ${(error as Error).message}`);
     } finally {
@@ -120,7 +120,7 @@ export class GatewayServer extends HttpServer {
       return prepared;
     } catch (error) {
       const { body, headers } = problemOf(error);
-      if (!exchange.isGone) {
+      if (!exchange.isClosed) {
         numbers.count(body.mayHaveHappened ? 'requests.unknown' : 'requests.refused');
         if (body.reason === 'internal') logger.log('error', `A request failed: ${(error as Error).stack}`);
       }

@@ -22,16 +22,16 @@ const LOCK_PAUSE_MS = 50;
 const pathOf = ({ settings, folder }: Context): string =>
   fromFolder(folder, settings.text('tokens') as string);
 
-export async function makeToken(context: Context): Promise<number> {
+export async function createToken(context: Context): Promise<number> {
   const { settings, positionals, output } = context;
   const name = positionals[0] as string;
   if (name === '' || escapeControls(name) !== name) {
     throw wrongUsage('bramble gateway token: NAME must not be empty or have control characters');
   }
   const may = settings.list('may') as readonly Right[];
-  const wrong = may.find((right) => !RIGHTS.includes(right));
-  if (wrong !== undefined) {
-    throw wrongUsage(`bramble gateway token: --may has "${wrong}"; it takes ${RIGHTS.join(', ')}`);
+  const invalid = may.find((right) => !RIGHTS.includes(right));
+  if (invalid !== undefined) {
+    throw wrongUsage(`bramble gateway token: --may has "${invalid}"; it takes ${RIGHTS.join(', ')}`);
   }
   const prefixes = settings.list('prefixes');
   const token = randomBytes(24).toString('base64url');
@@ -45,12 +45,12 @@ export async function makeToken(context: Context): Promise<number> {
 export async function listTokens(context: Context): Promise<number> {
   const { settings, output } = context;
   const path = pathOf(context);
-  const holders = [...parseTokens(readTokensFile(path), path).values()];
+  const principals = [...parseTokens(readTokensFile(path), path).values()];
   if (settings.switch('json')) {
-    for (const { name, may, prefixes } of holders) await output.json({ name, may, prefixes });
+    for (const { name, may, prefixes } of principals) await output.json({ name, may, prefixes });
     return EXIT.fine;
   }
-  const rows = holders.map(({ name, may, prefixes }) =>
+  const rows = principals.map(({ name, may, prefixes }) =>
     [name, may.join(','), prefixes?.join(',') ?? '(all)'].map(escapeControls),
   );
   for (const line of columns([['NAME', 'MAY', 'PREFIXES'], ...rows])) await output.line(line);
@@ -74,10 +74,13 @@ export async function revokeToken(context: Context): Promise<number> {
  * Replaces the file atomically. The temporary file doubles as a lock between commands, so that a concurrent edit cannot
  * undo a revocation. It inherits the old file's owner and mode, so that a gateway running as another user can read it.
  */
-async function edit(given: string, change: (entries: Map<string, TokenEntry>) => void): Promise<void> {
-  const path = fs.existsSync(given) ? fs.realpathSync(given) : given;
-  const fresh = `${path}.new`;
-  const file = await openExclusively(fresh);
+async function edit(
+  configuredPath: string,
+  change: (entries: Map<string, TokenEntry>) => void,
+): Promise<void> {
+  const path = fs.existsSync(configuredPath) ? fs.realpathSync(configuredPath) : configuredPath;
+  const temporary = `${path}.new`;
+  const file = await openExclusively(temporary);
   try {
     const old = fs.statSync(path, { throwIfNoEntry: false });
     const entries =
@@ -92,12 +95,12 @@ async function edit(given: string, change: (entries: Map<string, TokenEntry>) =>
     }
     fs.fsyncSync(file);
   } catch (error) {
-    fs.rmSync(fresh);
+    fs.rmSync(temporary);
     throw error;
   } finally {
     fs.closeSync(file);
   }
-  fs.renameSync(fresh, path);
+  fs.renameSync(temporary, path);
 }
 
 async function openExclusively(path: string): Promise<number> {

@@ -17,7 +17,7 @@ import { badConfiguration, openToOthers } from '../core/cli/index.ts';
 export const RIGHTS = ['read', 'write', 'administer'] as const;
 export type Right = (typeof RIGHTS)[number];
 
-export interface Holder {
+export interface Principal {
   readonly name: string;
   /** False for clients that need no token. */
   readonly isNamed: boolean;
@@ -27,7 +27,7 @@ export interface Holder {
 }
 
 /** The principal of a request that needs no API token. */
-export const ANYBODY: Holder = { name: 'anybody', isNamed: false, may: RIGHTS, prefixes: null };
+export const ANONYMOUS: Principal = { name: 'anybody', isNamed: false, may: RIGHTS, prefixes: null };
 
 /** A client could guess a shorter token. */
 const TOKEN_CHARACTERS_MIN = 16;
@@ -53,7 +53,7 @@ function problemWith(entry: Partial<TokenEntry> | null): string | null {
     return `has "may", which must be a list of ${RIGHTS.join(', ')}`;
   }
   const isPrefixes =
-    Array.isArray(prefixes) && prefixes.length > 0 && prefixes.every((one) => typeof one === 'string');
+    Array.isArray(prefixes) && prefixes.length > 0 && prefixes.every((item) => typeof item === 'string');
   if (prefixes !== undefined && !isPrefixes) return 'has "prefixes", which must be a list of strings';
   return null;
 }
@@ -87,24 +87,24 @@ export function parseEntries(text: string, path: string): Map<string, TokenEntry
 }
 
 /** Returns the principals by token digest. The file may be empty after its last token was revoked. */
-export function parseTokens(text: string, path: string): ReadonlyMap<string, Holder> {
-  const holders = new Map<string, Holder>();
+export function parseTokens(text: string, path: string): ReadonlyMap<string, Principal> {
+  const principals = new Map<string, Principal>();
   for (const [name, entry] of parseEntries(text, path)) {
     const { token, may = ['read', 'write'], prefixes = null } = entry;
     const id = digest(token);
-    const twin = holders.get(id);
-    if (twin !== undefined) {
-      throw badConfiguration(`The tokens "${twin.name}" and "${name}" in ${path} are the same`);
+    const duplicate = principals.get(id);
+    if (duplicate !== undefined) {
+      throw badConfiguration(`The tokens "${duplicate.name}" and "${name}" in ${path} are the same`);
     }
-    holders.set(id, { name, isNamed: true, may, prefixes });
+    principals.set(id, { name, isNamed: true, may, prefixes });
   }
-  return holders;
+  return principals;
 }
 
 export class Tokens {
   readonly #path: string;
   readonly #logger: Logger;
-  #holders: ReadonlyMap<string, Holder>;
+  #principals: ReadonlyMap<string, Principal>;
   /** Identifies the file's content at the last check, so that an error is logged only once. */
   #version: string;
 
@@ -113,14 +113,14 @@ export class Tokens {
     this.#path = path;
     this.#logger = logger;
     this.#version = this.#readVersion();
-    this.#holders = this.#read();
+    this.#principals = this.#read();
     const warning = openToOthers('file of tokens', path, statSync(path).mode);
     if (warning !== null) logger.log('warn', warning);
   }
 
   /** Returns the token's principal, or null if the token is unknown. */
-  find(token: string): Holder | null {
-    return this.#holders.get(digest(token)) ?? null;
+  find(token: string): Principal | null {
+    return this.#principals.get(digest(token)) ?? null;
   }
 
   /** Reloads the file if it has changed. Returns true if new tokens took effect. */
@@ -129,7 +129,7 @@ export class Tokens {
     if (version === this.#version) return false;
     this.#version = version;
     try {
-      this.#holders = this.#read();
+      this.#principals = this.#read();
       this.#logger.log('info', `Reloaded the tokens in ${this.#path}`);
       return true;
     } catch (error) {
@@ -147,10 +147,10 @@ export class Tokens {
     }
   }
 
-  #read(): ReadonlyMap<string, Holder> {
-    const holders = parseTokens(readTokensFile(this.#path), this.#path);
-    if (holders.size === 0)
+  #read(): ReadonlyMap<string, Principal> {
+    const principals = parseTokens(readTokensFile(this.#path), this.#path);
+    if (principals.size === 0)
       this.#logger.log('warn', `${this.#path} has no tokens, so every client is refused`);
-    return holders;
+    return principals;
   }
 }

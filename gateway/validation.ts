@@ -28,18 +28,18 @@ export function validate<T>(schema: z.ZodType<T>, input: unknown, what: string):
 
 function problemOfIssue(issue: z.core.$ZodIssue, input: unknown, what: string): Problem {
   if (issue.code === 'unrecognized_keys') {
-    return badRequest(`${what} has the unknown field ${shown(issue.keys[0])}`);
+    return badRequest(`${what} has the unknown field ${quoteInput(issue.keys[0])}`);
   }
   const [field] = issue.path;
   const value = field === undefined ? input : Reflect.get(input as object, field);
   const subject = field === undefined ? what : `${what}: ${String(field)}`;
   const rule = RULES[issue.message];
-  const detail = `${subject} is ${shown(value)}; it must be ${rule ?? issue.message}`;
+  const detail = `${subject} is ${quoteInput(value)}; it must be ${rule ?? issue.message}`;
   return rule === undefined ? badRequest(detail) : refused(CODES.badRequest, issue.message, detail);
 }
 
 /** Formats client input for an error message: quoted and truncated. */
-export function shown(value: unknown): string {
+export function quoteInput(value: unknown): string {
   if (value === undefined) return 'missing';
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object';
   return JSON.stringify(typeof value === 'string' && value.length > 200 ? `${value.slice(0, 200)}…` : value);

@@ -12,18 +12,18 @@
  */
 export type State = 'idle' | 'working' | 'answering' | 'holding';
 
-interface Known {
+interface Entry {
   readonly from: string;
   readonly state: State;
 }
 
 export const CONNECTIONS_MAX = 256;
 /** The fraction of the limit that lock holders cannot take from other addresses. */
-const SHARE_OF_OTHERS = 1 / 8;
+const RESERVED_FRACTION = 1 / 8;
 
 export class Connections<Connection> {
   /** In the order in which their states last changed. */
-  readonly #known = new Map<Connection, Known>();
+  readonly #entries = new Map<Connection, Entry>();
   readonly #max: number;
 
   constructor(max = CONNECTIONS_MAX) {
@@ -31,47 +31,49 @@ export class Connections<Connection> {
   }
 
   get size(): number {
-    return this.#known.size;
+    return this.#entries.size;
   }
 
   /** Adds a connection. Returns the connection to evict, which may be the new one, or null if there is room. */
   add(connection: Connection, from: string): Connection | null {
-    this.#known.set(connection, { from, state: 'idle' });
-    return this.#known.size <= this.#max ? null : this.#victim(connection, from);
+    this.#entries.set(connection, { from, state: 'idle' });
+    return this.#entries.size <= this.#max ? null : this.#victim(connection, from);
   }
 
   remove(connection: Connection): void {
-    this.#known.delete(connection);
+    this.#entries.delete(connection);
   }
 
   stateOf(connection: Connection): State | null {
-    return this.#known.get(connection)?.state ?? null;
+    return this.#entries.get(connection)?.state ?? null;
   }
 
-  turn(connection: Connection, state: State): void {
-    const known = this.#known.get(connection);
+  setState(connection: Connection, state: State): void {
+    const entries = this.#entries.get(connection);
     // The connection may have been closed meanwhile.
-    if (known === undefined) return;
-    this.#known.delete(connection);
-    this.#known.set(connection, { ...known, state });
+    if (entries === undefined) return;
+    this.#entries.delete(connection);
+    this.#entries.set(connection, { ...entries, state });
   }
 
   #victim(newest: Connection, from: string): Connection {
-    const all = [...this.#known];
+    const all = [...this.#entries];
     const others = all.filter(([, { state }]) => state !== 'holding');
-    const candidates = others.length > this.#max * SHARE_OF_OTHERS ? others : all;
-    const crowd = largest(candidates.map(([, known]) => known.from));
-    const there = candidates.filter(([one, known]) => known.from === crowd && one !== newest);
+    const candidates = others.length > this.#max * RESERVED_FRACTION ? others : all;
+    const busiest = mostFrequent(candidates.map(([, entries]) => entries.from));
+    const fromBusiest = candidates.filter(
+      ([candidate, entries]) => entries.from === busiest && candidate !== newest,
+    );
     const first = (state: State): Connection | undefined =>
-      there.find(([, known]) => known.state === state)?.[0];
+      fromBusiest.find(([, entries]) => entries.state === state)?.[0];
     // A request in flight outranks another connection from the same address, but not the first from a new address.
-    const busy = crowd === from ? undefined : (first('working') ?? first('holding'));
+    const busy = busiest === from ? undefined : (first('working') ?? first('holding'));
     return first('idle') ?? first('answering') ?? busy ?? newest;
   }
 }
 
-function largest(addresses: readonly string[]): string {
+function mostFrequent(addresses: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const from of addresses) counts.set(from, (counts.get(from) ?? 0) + 1);
-  return [...counts].reduce((most, one) => (one[1] > most[1] ? one : most))[0];
+  return [...counts].reduce((most, candidate) => (candidate[1] > most[1] ? candidate : most))[0];
 }

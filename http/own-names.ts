@@ -12,7 +12,7 @@ export interface OwnNamesOptions {
   /** `host:port` as in the flags: the server's own address and those of its peers. */
   readonly addresses: readonly string[];
   /** The names from --host-names. */
-  readonly more: readonly string[];
+  readonly extraNames: readonly string[];
 }
 
 /** The DNS search domains, such as `fritz.box` (resolv.conf(5)). */
@@ -26,7 +26,7 @@ function searchDomains(): readonly string[] {
 }
 
 /** Normalizes a host for comparison: lowercase, without port, brackets or trailing dot. */
-function plain(host: string): string {
+function normalizeHost(host: string): string {
   return host
     .toLowerCase()
     .replace(/:\d*$/, '')
@@ -35,17 +35,17 @@ function plain(host: string): string {
 }
 
 /** Returns a predicate for whether a `Host` header refers to this server. */
-export function ownNames({ node, addresses, more }: OwnNamesOptions): (host: string) => boolean {
+export function ownNames({ node, addresses, extraNames }: OwnNamesOptions): (host: string) => boolean {
   const machine = hostname().toLowerCase();
   const short = [node, machine.replace(/\..*/, '')];
-  const fixed = new Set([...short, machine, ...[...addresses, ...more].map(plain)]);
+  const fixed = new Set([...short, machine, ...[...addresses, ...extraNames].map(normalizeHost)]);
   return (host) => {
-    const name = plain(host);
+    const name = normalizeHost(host);
     if (isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost') || fixed.has(name))
       return true;
     // Reads the domains each time, because a machine may start before it knows its network.
     return ['local', ...searchDomains()].some((domain) =>
-      short.some((one) => name === `${one}.${plain(domain)}`),
+      short.some((shortName) => name === `${shortName}.${normalizeHost(domain)}`),
     );
   };
 }

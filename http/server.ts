@@ -134,7 +134,7 @@ export abstract class HttpServer {
       response.on('close', () => {
         pipeline.count -= 1;
         pipeline.current = null;
-        this.#connections.turn(socket, 'idle');
+        this.#connections.setState(socket, 'idle');
         resolve();
       });
     });
@@ -143,7 +143,7 @@ export abstract class HttpServer {
     if (before !== null) await before;
     if (!request.socket.writable) return;
     pipeline.current = response;
-    this.#connections.turn(socket, 'working');
-    await this.serve(request, response, (state) => this.#connections.turn(socket, state));
+    this.#connections.setState(socket, 'working');
+    await this.serve(request, response, (state) => this.#connections.setState(socket, state));
   }
 }

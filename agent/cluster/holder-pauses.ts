@@ -5,20 +5,20 @@
 
 import type { Clock } from 'bramble';
 import type { ScenarioView } from '../api.ts';
-import { askFarAgent, type FarAgent } from '../faults/remote-agent.ts';
+import { callRemoteAgent, type RemoteAgent } from '../faults/remote-agent.ts';
 import { badRequest, conflict, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
 
 /** The lab reports every second. A request that it has not collected by this time is dropped. */
-const WAITS_MS_MAX = 5_000;
+const PENDING_MS_MAX = 5_000;
 
 export interface HolderPausesOptions {
   readonly clock: Clock;
   readonly secret: Secret | null;
   /** The state that the lab or a scenario has reported to this agent. */
-  readonly own: () => ScenarioView | null;
+  readonly localScenario: () => ScenarioView | null;
   /** The other agents, each with the scenario state reported to it. */
-  readonly others: () => readonly (FarAgent & { readonly scenario: ScenarioView | null })[];
+  readonly others: () => readonly (RemoteAgent & { readonly scenario: ScenarioView | null })[];
 }
 
 const canPause = (scenario: ScenarioView | null, lock: string): boolean =>
@@ -26,39 +26,39 @@ const canPause = (scenario: ScenarioView | null, lock: string): boolean =>
 
 export class HolderPauses {
   readonly #options: HolderPausesOptions;
-  #wanted: { readonly lock: string; readonly at: number } | null = null;
+  #pending: { readonly lock: string; readonly at: number } | null = null;
 
   constructor(options: HolderPausesOptions) {
     this.#options = options;
   }
 
-  async ask(body: unknown): Promise<{ readonly lock: string }> {
-    const { clock, secret, own, others } = this.#options;
+  async request(body: unknown): Promise<{ readonly lock: string }> {
+    const { clock, secret, localScenario, others } = this.#options;
     const { lock } = (body ?? {}) as { readonly lock?: unknown };
     if (typeof lock !== 'string') throw badRequest('The body must be { "lock": NAME }');
-    if (canPause(own(), lock)) {
-      if (this.#isWaiting) throw conflict('busy', 'Another holder is about to be paused');
-      this.#wanted = { lock, at: clock.now() };
+    if (canPause(localScenario(), lock)) {
+      if (this.#isPending) throw conflict('busy', 'Another holder is about to be paused');
+      this.#pending = { lock, at: clock.now() };
       return { lock };
     }
-    const far = others().find(({ scenario }) => canPause(scenario, lock));
-    if (far === undefined) {
+    const remote = others().find(({ scenario }) => canPause(scenario, lock));
+    if (remote === undefined) {
       throw notFound(
         `Cannot pause the holder of lock ${JSON.stringify(lock.slice(0, 200))}: no lab client with that lock can be paused now`,
       );
     }
-    await askFarAgent(far, { method: 'POST', path: '/api/paused-holder', body: { lock } }, secret);
+    await callRemoteAgent(remote, { method: 'POST', path: '/api/paused-holder', body: { lock } }, secret);
     return { lock };
   }
 
-  get #isWaiting(): boolean {
-    return this.#wanted !== null && this.#options.clock.now() - this.#wanted.at < WAITS_MS_MAX;
+  get #isPending(): boolean {
+    return this.#pending !== null && this.#options.clock.now() - this.#pending.at < PENDING_MS_MAX;
   }
 
   /** Removes and returns the lock of the pending request, or null if there is none. */
   take(): string | null {
-    const lock = this.#isWaiting ? (this.#wanted?.lock ?? null) : null;
-    this.#wanted = null;
+    const lock = this.#isPending ? (this.#pending?.lock ?? null) : null;
+    this.#pending = null;
     return lock;
   }
 }

@@ -1,50 +1,50 @@
 /** Timeline events for stale lock holders: expired leases and fenced writes. No IO. */
 
 import type { IncidentView, LateView, NodeReport } from '../api.ts';
-import type { News } from './timeline.ts';
+import type { EventDetails } from './timeline.ts';
 
 /** Returns the events on one server between two of its reports. */
-export function lateNews(before: NodeReport, after: NodeReport): News[] {
-  if (after.incidents === undefined) return countNews(before, after);
+export function staleHolderEvents(before: NodeReport, after: NodeReport): EventDetails[] {
+  if (after.incidents === undefined) return counterEvents(before, after);
   const last = before.incidents?.at(-1)?.number ?? 0;
   // A restarted server numbers its incidents from 1 again.
-  const isAnew = (after.incidents.at(-1)?.number ?? 0) < last;
-  const fresh = after.incidents.filter(({ number }) => isAnew || number > last);
+  const hasRestarted = (after.incidents.at(-1)?.number ?? 0) < last;
+  const fresh = after.incidents.filter(({ number }) => hasRestarted || number > last);
   const groups = new Map<string, IncidentView[]>();
   for (const incident of fresh) {
     const { type, lock, client = '' } = incident;
     const key = JSON.stringify([type, lock, client]);
     groups.set(key, [...(groups.get(key) ?? []), incident]);
   }
-  return [...groups.values()].map((group) => newsOf(after.node.id, group));
+  return [...groups.values()].map((group) => incidentEvent(after.node.id, group));
 }
 
-function newsOf(node: string, group: readonly IncidentView[]): News {
+function incidentEvent(node: string, group: readonly IncidentView[]): EventDetails {
   const { type, number: _, ...newest } = group.at(-1) as IncidentView;
   const late = { ...newest, times: group.length };
   return type === 'lease-expired'
-    ? { kind: 'lease-expired', node, text: leaseWords(late), late }
-    : { kind: 'append-refused', node, text: writeWords(late), late };
+    ? { kind: 'lease-expired', node, text: describeExpiry(late), late }
+    : { kind: 'append-refused', node, text: describeFencedWrite(late), late };
 }
 
 const times = (count: number): string => (count === 1 ? '' : ` (${count} times)`);
 
-function currentWords({ currentToken, currentClient = 'another client' }: LateView): string {
+function describeCurrentHolder({ currentToken, currentClient = 'another client' }: LateView): string {
   return currentToken === null ? 'the lock is free' : `${currentClient} holds it with token ${currentToken}`;
 }
 
-function leaseWords(late: LateView): string {
+function describeExpiry(late: LateView): string {
   const { lock, token, client = 'a client', times: count } = late;
-  return `the lease of ${client} on lock "${lock}" expired (token ${token}): ${currentWords(late)}${times(count)}`;
+  return `the lease of ${client} on lock "${lock}" expired (token ${token}): ${describeCurrentHolder(late)}${times(count)}`;
 }
 
-function writeWords(late: LateView): string {
+function describeFencedWrite(late: LateView): string {
   const { lock, token, client = 'a client', times: count } = late;
-  return `a stale write by ${client} was refused: it had token ${token} of lock "${lock}", and ${currentWords(late)}${times(count)}`;
+  return `a stale write by ${client} was refused: it had token ${token} of lock "${lock}", and ${describeCurrentHolder(late)}${times(count)}`;
 }
 
 /** Fallback for servers of earlier releases, which report only counters. */
-function countNews(before: NodeReport, after: NodeReport): News[] {
+function counterEvents(before: NodeReport, after: NodeReport): EventDetails[] {
   const node = after.node.id;
   // A restarted server counts from 0 again. The difference is then negative, and the agent reports nothing.
   const expired = after.leaseExpiries - before.leaseExpiries;

@@ -10,11 +10,11 @@ import * as z from 'zod/mini';
 import type { Recording, ServerRecording } from '../api.ts';
 import { clockShift } from '../collectors/clock-shift.ts';
 import { fault, list, number, readJson, text } from '../collectors/read-json.ts';
-import { FRESH_MS, type Heard } from './view.ts';
+import { type AgedReport, FRESH_MS } from './view.ts';
 
 const PAUSE_MS = 500;
 /** The other agent may wait a second for its server, and also for the end of its pause. */
-const ANSWER_MS_MAX = 8_000;
+const RESPONSE_TIMEOUT_MS = 8_000;
 /** Exceeds the recording of a busy leader in a cluster of nine. */
 const RECORD_BYTES_MAX = 16 * 1_048_576;
 
@@ -38,12 +38,12 @@ const recording = z.object({
 
 export interface RecordingsOptions {
   readonly clock: Clock;
-  readonly own: () => Promise<ServerRecording>;
-  readonly others: () => readonly Heard[];
+  readonly local: () => Promise<ServerRecording>;
+  readonly others: () => readonly AgedReport[];
 }
 
 /** Coalesces concurrent calls: callers share the next result of `make`, and runs never overlap. */
-function shared(clock: Clock, make: () => Promise<Recording>): () => Promise<Uint8Array> {
+function coalesce(clock: Clock, make: () => Promise<Recording>): () => Promise<Uint8Array> {
   let next: Promise<Uint8Array> | null = null;
   let last: Promise<unknown> = Promise.resolve();
   let freeAtMs = Number.NEGATIVE_INFINITY;
@@ -52,55 +52,55 @@ function shared(clock: Clock, make: () => Promise<Recording>): () => Promise<Uin
     const waitMs = freeAtMs - clock.now();
     if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve));
     next = null;
-    const made = make().then((value) => Buffer.from(`${JSON.stringify(value)}\n`));
+    const result = make().then((value) => Buffer.from(`${JSON.stringify(value)}\n`));
     const pause = (): void => {
       freeAtMs = clock.now() + PAUSE_MS;
     };
-    last = made.then(pause, pause);
-    return made;
+    last = result.then(pause, pause);
+    return result;
   };
   return () => (next ??= run());
 }
 
 export class Recordings {
   readonly #options: RecordingsOptions;
-  readonly #own: () => Promise<Uint8Array>;
+  readonly #local: () => Promise<Uint8Array>;
   readonly #all: () => Promise<Uint8Array>;
 
   constructor(options: RecordingsOptions) {
     this.#options = options;
-    this.#own = shared(options.clock, async () => ({ servers: [await options.own()] }));
-    this.#all = shared(options.clock, () => this.#gather());
+    this.#local = coalesce(options.clock, async () => ({ servers: [await options.local()] }));
+    this.#all = coalesce(options.clock, () => this.#gather());
   }
 
   /** Returns a serialized Recording that was taken after this call started. */
   json({ here }: { readonly here: boolean }): Promise<Uint8Array> {
-    return here ? this.#own() : this.#all();
+    return here ? this.#local() : this.#all();
   }
 
   async #gather(): Promise<Recording> {
-    const { own, others } = this.#options;
-    const asked = others().flatMap(({ report: { node }, msAgo }) =>
-      node.agent === null || msAgo >= FRESH_MS ? [] : [this.#ask(node.id, node.agent)],
+    const { local, others } = this.#options;
+    const requests = others().flatMap(({ report: { node }, msAgo }) =>
+      node.agent === null || msAgo >= FRESH_MS ? [] : [this.#fetchRecording(node.id, node.agent)],
     );
-    return { servers: (await Promise.all([own(), ...asked])).filter((one) => one !== null) };
+    return { servers: (await Promise.all([local(), ...requests])).filter((one) => one !== null) };
   }
 
   /** Returns null if the agent is unresponsive or runs an earlier release. */
-  async #ask(node: string, url: string): Promise<ServerRecording | null> {
+  async #fetchRecording(node: string, url: string): Promise<ServerRecording | null> {
     const { clock } = this.#options;
     try {
-      const askedAtMs = clock.now();
-      const answer = await fetch(`${url}/api/recording?here=1`, {
-        signal: AbortSignal.timeout(ANSWER_MS_MAX),
+      const sentAtMs = clock.now();
+      const response = await fetch(`${url}/api/recording?here=1`, {
+        signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
       });
-      const answeredAtMs = clock.now();
-      const [server] = (recording.parse(await readJson(answer, RECORD_BYTES_MAX)) as Recording).servers;
+      const receivedAtMs = clock.now();
+      const [server] = (recording.parse(await readJson(response, RECORD_BYTES_MAX)) as Recording).servers;
       if (server?.node !== node) return null;
       // The other agent may wait before it reads its recording, but it responds immediately afterwards.
       const otherMs = server.clockMs;
-      const isSameClock = clockShift({ askedAtMs, otherMs, answeredAtMs }) === 0;
-      return isSameClock ? server : { ...server, clockMs: answeredAtMs };
+      const isSameClock = clockShift({ sentAtMs, otherMs, receivedAtMs }) === 0;
+      return isSameClock ? server : { ...server, clockMs: receivedAtMs };
     } catch {
       return null;
     }

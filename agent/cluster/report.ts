@@ -10,16 +10,16 @@ import type {
   PeerReport,
   ScenarioView,
 } from '../api.ts';
-import { Numbers, type RecentNumbers } from '../collectors/numbers.ts';
+import { type MetricsWindow, StatusMetrics } from '../collectors/numbers.ts';
 
 export interface ReportInput {
   readonly node: string;
   readonly serverAddress: string;
   readonly url: string | null;
   readonly status: ServerStatus | null;
-  readonly answers: boolean;
+  readonly isResponsive: boolean;
   readonly heardMsAgo: number | null;
-  readonly recent: RecentNumbers;
+  readonly recent: MetricsWindow;
   readonly locks: readonly LockView[] | null;
   /** Null if the server runs an earlier release. */
   readonly incidents: readonly IncidentView[] | null;
@@ -28,13 +28,13 @@ export interface ReportInput {
 }
 
 export function nodeReport(input: ReportInput): NodeReport {
-  const { status, answers } = input;
-  const numbers = new Numbers(status);
+  const { status, isResponsive } = input;
+  const numbers = new StatusMetrics(status);
   return {
     node: nodeView(input, numbers),
     cluster: status?.cluster ?? '',
     // The last known leader of an unresponsive server is stale.
-    leader: answers ? (status?.leader ?? null) : null,
+    leader: isResponsive ? (status?.leader ?? null) : null,
     term: status?.term ?? 0,
     members: (status?.members ?? []).map(({ id, address, role, voter, commitIndex, reachable }) => ({
       id,
@@ -56,23 +56,27 @@ export function nodeReport(input: ReportInput): NodeReport {
 }
 
 /** Window of the commit rate: short enough to show a stall promptly, long enough to hide one late poll. */
-const COMMITS_OVER_MS = 900;
+const COMMIT_RATE_WINDOW_MS = 900;
 
 /** Counts the proposals that this leader committed. The commit index is unsuitable: it jumps during catch-up. */
-function committedPerSecond({ status, node, answers, recent }: ReportInput): number | null {
-  if (!answers || status?.leader !== node || !recent.hasGrown) return null;
-  return hundredths(recent.perSecond('proposals.committed', COMMITS_OVER_MS));
+function committedPerSecond({ status, node, isResponsive, recent }: ReportInput): number | null {
+  if (!isResponsive || status?.leader !== node || !recent.hasRate) return null;
+  return roundToHundredths(recent.perSecond('proposals.committed', COMMIT_RATE_WINDOW_MS));
 }
 
-function nodeView(input: ReportInput, numbers: Numbers): NodeView {
-  const { status, answers } = input;
+function nodeView(input: ReportInput, numbers: StatusMetrics): NodeView {
+  const { status, isResponsive } = input;
   const own = status?.members.find((member) => member.id === status.node);
-  const health = answers ? (status?.health ?? 'ok') : status === null ? 'never responded' : 'not responding';
+  const health = isResponsive
+    ? (status?.health ?? 'ok')
+    : status === null
+      ? 'never responded'
+      : 'not responding';
   return {
     id: input.node,
     address: own?.address ?? input.serverAddress,
     agent: input.url,
-    role: answers ? (own?.role ?? 'unknown') : 'unknown',
+    role: isResponsive ? (own?.role ?? 'unknown') : 'unknown',
     voter: own?.voter ?? false,
     term: status?.term ?? 0,
     lastIndex: numbers.get('last_index') ?? 0,
@@ -84,33 +88,33 @@ function nodeView(input: ReportInput, numbers: Numbers): NodeView {
   };
 }
 
-const hundredths = (value: number | null): number | null =>
+const roundToHundredths = (value: number | null): number | null =>
   value === null ? null : Math.round(value * 100) / 100;
 
 /** A peer counts as unreachable if no datagram has arrived from it for this long. */
-const SILENT_MS = 1_000;
+const UNREACHABLE_MS = 1_000;
 /**
  * After this long without a datagram, a peer counts as partitioned. A shorter gap may only mean 50% packet loss on a
  * link with little traffic.
  */
-const CUT_MS = 2_000;
+const PARTITIONED_MS = 2_000;
 
-function links({ status, node, answers, recent }: ReportInput): PeerReport[] {
+function links({ status, node, isResponsive, recent }: ReportInput): PeerReport[] {
   const numbers = recent.latest;
   const others = (status?.members ?? []).filter((member) => member.id !== node);
   return others.map(({ id }) => {
-    const received = recent.growth(`peer_received.${id}`);
-    const lost = recent.growth(`peer_lost.${id}`);
+    const received = recent.increase(`peer_received.${id}`);
+    const lost = recent.increase(`peer_lost.${id}`);
     const silentMs = numbers.get(`peer_silent_ms.${id}`);
     // The server counts datagrams lost in a partition only after it heals, up to 8 s later on a quiet link. Those
     // losses do not describe the current state of the link.
-    const wasCut = recent.highest(`peer_silent_ms.${id}`) >= CUT_MS;
-    const hears = answers && silentMs !== null && silentMs < SILENT_MS;
+    const wasPartitioned = recent.highest(`peer_silent_ms.${id}`) >= PARTITIONED_MS;
+    const hears = isResponsive && silentMs !== null && silentMs < UNREACHABLE_MS;
     return {
       peer: id,
-      roundTripMs: hears ? hundredths(numbers.get(`peer_round_trip_ms.${id}`)) : null,
-      sentPerSecond: answers ? (hundredths(recent.perSecond(`peer_sent.${id}`)) ?? 0) : 0,
-      lossInward: !answers || wasCut || received + lost === 0 ? null : lost / (received + lost),
+      roundTripMs: hears ? roundToHundredths(numbers.get(`peer_round_trip_ms.${id}`)) : null,
+      sentPerSecond: isResponsive ? (roundToHundredths(recent.perSecond(`peer_sent.${id}`)) ?? 0) : 0,
+      lossInward: !isResponsive || wasPartitioned || received + lost === 0 ? null : lost / (received + lost),
       hears,
     };
   });

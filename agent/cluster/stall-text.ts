@@ -3,8 +3,8 @@
 import { humanDuration } from '../../core/cli/index.ts';
 
 /** Shorter gaps between writes are not reported as stalls. */
-const NOTICED_MS = 300;
+const STALL_MS_MIN = 300;
 
-export function stillWords(ms: number): string {
-  return ms > NOTICED_MS ? `writes stalled for ${humanDuration(ms)}` : 'writes continued';
+export function describeStall(ms: number): string {
+  return ms > STALL_MS_MIN ? `writes stalled for ${humanDuration(ms)}` : 'writes continued';
 }

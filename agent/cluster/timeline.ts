@@ -1,59 +1,66 @@
 /** Numbers the cluster's events and retains the most recent ones. No IO. */
 
-import type { FaultView, Happening, HappeningKind, LateView, StandstillView } from '../api.ts';
+import type { FaultView, Happening, HappeningKind, LateView, StallView } from '../api.ts';
 
 /** An event that has no id or time yet. */
-export interface News {
+export interface EventDetails {
   readonly kind: HappeningKind;
   readonly node: string | null;
   readonly text: string;
   readonly fault?: FaultView;
   readonly late?: LateView;
-  readonly standstill?: StandstillView;
+  readonly standstill?: StallView;
 }
 
 /** How many events are retained for clients that connect late or reconnect. */
-const KEPT = 500;
+const EVENTS_MAX = 500;
 /** A looping client can flood these kinds. They are retained separately so that they cannot evict the others. */
-const REPEATED: readonly HappeningKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
+const FREQUENT_KINDS: readonly HappeningKind[] = [
+  'append-refused',
+  'lease-expired',
+  'node-lost',
+  'node-back',
+];
 
-interface Kept {
+interface StoredEvent {
   readonly id: number;
   readonly at: number;
-  readonly news: News;
+  readonly event: EventDetails;
 }
 
-const isRepeated = ({ news: { kind } }: Kept): boolean => REPEATED.includes(kind);
+const isFrequent = ({ event: { kind } }: StoredEvent): boolean => FREQUENT_KINDS.includes(kind);
 
 export class Timeline {
   readonly #now: () => number;
   /** The most recent events of each class, oldest first. */
-  #repeated: readonly Kept[] = [];
-  #lasting: readonly Kept[] = [];
+  #frequent: readonly StoredEvent[] = [];
+  #infrequent: readonly StoredEvent[] = [];
   #next = 1;
 
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  add(items: readonly News[]): Happening[] {
+  add(items: readonly EventDetails[]): Happening[] {
     if (items.length === 0) return [];
-    const added = items.map((one) => ({ id: this.#next++, at: this.#now(), news: one }));
-    this.#repeated = [...this.#repeated, ...added.filter(isRepeated)].slice(-KEPT);
-    this.#lasting = [...this.#lasting, ...added.filter((one) => !isRepeated(one))].slice(-KEPT);
-    return added.map((one) => this.#happening(one));
+    const added = items.map((event) => ({ id: this.#next++, at: this.#now(), event }));
+    this.#frequent = [...this.#frequent, ...added.filter(isFrequent)].slice(-EVENTS_MAX);
+    this.#infrequent = [...this.#infrequent, ...added.filter((entry) => !isFrequent(entry))].slice(
+      -EVENTS_MAX,
+    );
+    return added.map((entry) => this.#toEvent(entry));
   }
 
   /** Returns the events after `id`. An id that has not been issued yet predates a restart, so it yields all events. */
   after(id: number): Happening[] {
     const from = id >= this.#next ? 0 : id;
-    return [...this.#repeated, ...this.#lasting]
-      .filter((one) => one.id > from)
-      .sort((one, other) => one.id - other.id)
-      .map((one) => this.#happening(one));
+    return [...this.#frequent, ...this.#infrequent]
+      .filter((entry) => entry.id > from)
+      .sort((entry, other) => entry.id - other.id)
+      .map((entry) => this.#toEvent(entry));
   }
 
-  #happening({ id, at, news: told }: Kept): Happening {
-    return { id, ...told, msAgo: Math.round(this.#now() - at) };
+  #toEvent({ id, at, event: details }: StoredEvent): Happening {
+    return { id, ...details, msAgo: Math.round(this.#now() - at) };
   }
 }

@@ -14,7 +14,7 @@ import type {
   ScenarioView,
 } from '../api.ts';
 
-export interface Heard {
+export interface AgedReport {
   readonly report: NodeReport;
   /** Time since the report came. */
   readonly msAgo: number;
@@ -28,30 +28,35 @@ const LATE_MS = 1_200;
  * A scenario reports to one agent, and fails over to another within this time. Until then, the view keeps the
  * scenario's last report.
  */
-const SCENARIO_KEPT_MS = 10_000;
+const SCENARIO_FAILOVER_MS = 10_000;
 
 /** `others` are the latest reports of the other agents, whatever their age. */
-export function clusterView(own: NodeReport, others: readonly Heard[]): ClusterView {
-  const heard = [{ report: own, msAgo: 0 }, ...others];
-  const fresh = heard.filter(({ msAgo }) => msAgo < FRESH_MS).map(({ report }) => report);
-  const newest = newestOf(fresh);
-  const nodes = nodesOf(heard, fresh, newest);
+export function clusterView(own: NodeReport, others: readonly AgedReport[]): ClusterView {
+  const reports = [{ report: own, msAgo: 0 }, ...others];
+  const fresh = reports.filter(({ msAgo }) => msAgo < FRESH_MS).map(({ report }) => report);
+  const newest = authoritativeReport(fresh);
+  const nodes = nodeViews(reports, fresh, newest);
   const scenarios = fresh.flatMap(({ scenario }) => scenario ?? []);
   const leader = fresh.find(({ node }) => node.id === newest.leader);
-  const kept = heard.find(({ report, msAgo }) => report.scenario !== null && msAgo < SCENARIO_KEPT_MS);
+  const lastWithScenario = reports.find(
+    ({ report, msAgo }) => report.scenario !== null && msAgo < SCENARIO_FAILOVER_MS,
+  );
   const scenario =
-    scenarios.find(({ state }) => state === 'running') ?? scenarios[0] ?? kept?.report.scenario ?? null;
+    scenarios.find(({ state }) => state === 'running') ??
+    scenarios[0] ??
+    lastWithScenario?.report.scenario ??
+    null;
   return {
     node: own.node.id,
     cluster: fresh.find(({ cluster }) => cluster !== '')?.cluster ?? '',
     leader: newest.leader,
     term: newest.term,
     nodes,
-    links: linksOf(nodes, fresh),
+    links: linkViews(nodes, fresh),
     locks: (leader?.locks ?? []).map((lock) => withPause(lock, scenario)),
     // Without a leader nothing is committed.
     committedPerSecond: newest.leader === null ? 0 : (leader?.committedPerSecond ?? null),
-    faults: heard.flatMap(faultsOf),
+    faults: reports.flatMap(unexpiredFaults),
     scenario,
   };
 }
@@ -68,8 +73,8 @@ function withPause(lock: LockView, scenario: ScenarioView | null): LockView {
 }
 
 /** The faults of an unresponsive agent stay in the view until they expire. */
-function faultsOf({ report, msAgo }: Heard): readonly FaultView[] {
-  const faults = aged(report.faults, msAgo);
+function unexpiredFaults({ report, msAgo }: AgedReport): readonly FaultView[] {
+  const faults = ageFaults(report.faults, msAgo);
   return msAgo < FRESH_MS ? faults : faults.filter(({ expiresInMs }) => expiresInMs > 0);
 }
 
@@ -77,7 +82,7 @@ function faultsOf({ report, msAgo }: Heard): readonly FaultView[] {
  * Subtracts the report's age, `ms`, from each fault's remaining time. The result stops at 0, because only a new
  * observation can show that a fault is overdue.
  */
-export function aged(faults: readonly FaultView[], ms: number): readonly FaultView[] {
+export function ageFaults(faults: readonly FaultView[], ms: number): readonly FaultView[] {
   return faults.map((fault) => {
     const { expiresInMs } = fault;
     return { ...fault, expiresInMs: Math.min(expiresInMs, Math.max(0, Math.round(expiresInMs - ms))) };
@@ -85,33 +90,37 @@ export function aged(faults: readonly FaultView[], ms: number): readonly FaultVi
 }
 
 /** Picks the most authoritative report: the highest term wins, and within a term the leader's own report. */
-function newestOf(reports: readonly NodeReport[]): NodeReport {
-  return reports.reduce((best, one) => {
-    if (one.term !== best.term) return one.term > best.term ? one : best;
-    if (best.leader === best.node.id || one.leader === null) return best;
-    return best.leader === null || one.leader === one.node.id ? one : best;
+function authoritativeReport(reports: readonly NodeReport[]): NodeReport {
+  return reports.reduce((best, report) => {
+    if (report.term !== best.term) return report.term > best.term ? report : best;
+    if (best.leader === best.node.id || report.leader === null) return best;
+    return best.leader === null || report.leader === report.node.id ? report : best;
   });
 }
 
-function nodesOf(heard: readonly Heard[], fresh: readonly NodeReport[], newest: NodeReport): NodeView[] {
+function nodeViews(
+  reports: readonly AgedReport[],
+  fresh: readonly NodeReport[],
+  newest: NodeReport,
+): NodeView[] {
   const members = new Map(newest.members.map((member) => [member.id, member]));
-  const own = heard[0]?.report.node.id;
+  const own = reports[0]?.report.node.id;
   const nodes = new Map<string, NodeView>();
-  for (const { report, msAgo } of heard) {
+  for (const { report, msAgo } of reports) {
     const { node } = report;
     // Omit nodes that have left the cluster, except the local node.
     if (members.size > 0 && !members.has(node.id) && node.id !== own) continue;
-    const told = node.heardMsAgo === null ? null : Math.round(node.heardMsAgo + msAgo);
-    const hearer = msAgo < LATE_MS ? undefined : fresh.find((one) => hears(one, node.id));
-    const heardMsAgo = hearer === undefined ? told : hearer.node.heardMsAgo;
-    const silent = msAgo >= FRESH_MS;
-    const now = silent ? ({ role: 'unknown', health: 'agent not responding' } as const) : {};
+    const reportedMsAgo = node.heardMsAgo === null ? null : Math.round(node.heardMsAgo + msAgo);
+    const witness = msAgo < LATE_MS ? undefined : fresh.find((one) => hears(one, node.id));
+    const heardMsAgo = witness === undefined ? reportedMsAgo : witness.node.heardMsAgo;
+    const isStale = msAgo >= FRESH_MS;
+    const overrides = isStale ? ({ role: 'unknown', health: 'agent not responding' } as const) : {};
     // Until its server has responded, an agent does not know whether the node is a voter.
     const voter = members.get(node.id)?.voter ?? node.voter;
-    nodes.set(node.id, { ...node, voter, heardMsAgo, ...now });
+    nodes.set(node.id, { ...node, voter, heardMsAgo, ...overrides });
   }
   for (const member of newest.members) {
-    if (!nodes.has(member.id)) nodes.set(member.id, secondHand(member, newest));
+    if (!nodes.has(member.id)) nodes.set(member.id, inferNodeView(member, newest));
   }
   return [...nodes.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
@@ -123,15 +132,15 @@ const hears = ({ links }: NodeReport, id: string): boolean =>
  * Infers the state of a node without a known agent from another server's status. The leader knows the state of all
  * members; a follower knows only who the leader is.
  */
-function secondHand(member: MemberView, newest: NodeReport): NodeView {
+function inferNodeView(member: MemberView, newest: NodeReport): NodeView {
   const { id, address, role, voter, commitIndex, reachable } = member;
   const { node, leader, term } = newest;
-  const known = { id, address, voter, term, agent: null, snapshotIndex: 0 };
+  const base = { id, address, voter, term, agent: null, snapshotIndex: 0 };
   if (leader !== node.id) {
     const { commitIndex, heardMsAgo } = node;
     const isLeader = id === leader;
     return {
-      ...known,
+      ...base,
       commitIndex,
       lastIndex: commitIndex,
       appliedIndex: commitIndex,
@@ -141,7 +150,7 @@ function secondHand(member: MemberView, newest: NodeReport): NodeView {
     };
   }
   return {
-    ...known,
+    ...base,
     commitIndex,
     lastIndex: commitIndex,
     appliedIndex: commitIndex,
@@ -151,19 +160,19 @@ function secondHand(member: MemberView, newest: NodeReport): NodeView {
   };
 }
 
-function linksOf(nodes: readonly NodeView[], fresh: readonly NodeReport[]): LinkView[] {
+function linkViews(nodes: readonly NodeView[], fresh: readonly NodeReport[]): LinkView[] {
   const reports = new Map(fresh.map((report) => [report.node.id, report]));
-  const ends = (at: string, peer: string) => reports.get(at)?.links.find((link) => link.peer === peer);
+  const linkAt = (at: string, peer: string) => reports.get(at)?.links.find((link) => link.peer === peer);
   const pairs = nodes.flatMap(({ id: from }) =>
     nodes.filter(({ id }) => id !== from).map(({ id: to }) => ({ from, to })),
   );
   return pairs.flatMap(({ from, to }) => {
-    const start = ends(from, to);
+    const start = linkAt(from, to);
     if (start === undefined) return [];
     // Only the receiver can measure packet loss.
-    const end = ends(to, from);
-    const silent = start.sentPerSecond > 0 ? 1 : null;
-    const loss = end === undefined ? null : end.hears ? end.lossInward : silent;
+    const end = linkAt(to, from);
+    const isStale = start.sentPerSecond > 0 ? 1 : null;
+    const loss = end === undefined ? null : end.hears ? end.lossInward : isStale;
     const { roundTripMs, sentPerSecond, hears } = start;
     return [{ from, to, roundTripMs, sentPerSecond, loss, reachable: hears }];
   });

@@ -6,15 +6,15 @@
 import type { Clock, Timer } from 'bramble';
 import type { FaultView, Happening, NodeReport, ScenarioView, ToldView } from '../api.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
-import type { OwnServer } from '../collectors/own-server.ts';
+import type { LocalServer } from '../collectors/own-server.ts';
 import type { Recorder } from '../collectors/recorder.ts';
-import { type Look, newsBetween } from './events.ts';
+import { eventsBetween, type Observation } from './events.ts';
 import { nodeReport } from './report.ts';
 import { Timeline } from './timeline.ts';
-import { aged, clusterView, FRESH_MS } from './view.ts';
+import { ageFaults, clusterView, FRESH_MS } from './view.ts';
 
-const LOOK_EVERY_MS = 1_000;
-const LOOK_EVERY_LIVE_MS = 300;
+const POLL_INTERVAL_MS = 1_000;
+const LIVE_POLL_INTERVAL_MS = 300;
 /**
  * An agent with a connected console flags each of its requests as live. One such request speeds up polling for this
  * long.
@@ -27,13 +27,13 @@ const SCENARIO_SILENT_MS_MAX = 15_000;
 
 export interface Listener {
   view(view: ToldView): void;
-  happening(happening: Happening): void;
+  event(event: Happening): void;
 }
 
 export interface WatchOptions {
   readonly node: string;
   readonly clock: Clock;
-  readonly server: OwnServer;
+  readonly server: LocalServer;
   readonly others: OtherAgents;
   /** This agent's own URL, used if the list of agents does not contain it. */
   readonly url: () => string | null;
@@ -51,12 +51,12 @@ export class Watch {
   #faultsAt = 0;
   #observations = 0;
   #scenario: { readonly view: ScenarioView; readonly at: number } | null = null;
-  #last: Look | null = null;
+  #last: Observation | null = null;
   #liveUntil = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
-  #looking: Promise<void> | null = null;
-  #asking: Promise<void> | null = null;
-  #again = false;
+  #polling: Promise<void> | null = null;
+  #serverRequest: Promise<void> | null = null;
+  #pollAgain = false;
   #stopped = false;
 
   constructor(options: WatchOptions) {
@@ -66,7 +66,7 @@ export class Watch {
 
   /** Resolves after the first poll. */
   async start(): Promise<void> {
-    await this.look();
+    await this.poll();
   }
 
   get #live(): boolean {
@@ -90,15 +90,15 @@ export class Watch {
   get scenario(): ScenarioView | null {
     if (this.#scenario === null) return null;
     const { view, at } = this.#scenario;
-    const isUnderWay = view.state === 'running' || view.state === 'checking';
-    const maxMs = isUnderWay ? SCENARIO_SILENT_MS_MAX : SCENARIO_MS_MAX;
+    const isInProgress = view.state === 'running' || view.state === 'checking';
+    const maxMs = isInProgress ? SCENARIO_SILENT_MS_MAX : SCENARIO_MS_MAX;
     if (this.#options.clock.now() - at > maxMs) this.#scenario = null;
     return this.#scenario?.view ?? null;
   }
 
   setScenario(view: ScenarioView): void {
     this.#scenario = { view, at: this.#options.clock.now() };
-    this.#tell();
+    this.#notify();
   }
 
   report(): NodeReport {
@@ -108,18 +108,18 @@ export class Watch {
       serverAddress: server.address,
       url: others.ownUrl ?? url(),
       status: server.status,
-      answers: server.answers,
+      isResponsive: server.isResponsive,
       heardMsAgo: server.heardMsAgo,
       recent: server.recent,
       locks: server.locks,
       incidents: server.incidents,
-      faults: aged(this.#faults, this.#options.clock.now() - this.#faultsAt),
+      faults: ageFaults(this.#faults, this.#options.clock.now() - this.#faultsAt),
       scenario: this.scenario,
     });
   }
 
   view(): ToldView {
-    const view = clusterView(this.report(), this.#options.others.heard);
+    const view = clusterView(this.report(), this.#options.others.latestReports);
     return { ...view, clockMs: Math.round(this.#options.clock.now()) };
   }
 
@@ -128,9 +128,9 @@ export class Watch {
    * caller read-your-writes. A full poll follows in the background.
    */
   async faultsChanged(): Promise<void> {
-    await Promise.all([this.#observeFaults(), this.#options.others.pollHeard(FRESH_MS)]);
-    this.#tell();
-    void this.look();
+    await Promise.all([this.#observeFaults(), this.#options.others.pollResponsive(FRESH_MS)]);
+    this.#notify();
+    void this.poll();
   }
 
   /** If observations overlap, the one that started last wins, so a stale result cannot hide a change. */
@@ -144,56 +144,56 @@ export class Watch {
   }
 
   /** Polls immediately, and resolves when the poll is complete. */
-  look(): Promise<void> {
-    if (this.#looking !== null) {
-      this.#again = true;
-      return this.#looking;
+  poll(): Promise<void> {
+    if (this.#polling !== null) {
+      this.#pollAgain = true;
+      return this.#polling;
     }
-    this.#looking = this.#lookAround().finally(() => {
-      this.#looking = null;
+    this.#polling = this.#pollAll().finally(() => {
+      this.#polling = null;
       this.#schedule();
     });
-    return this.#looking;
+    return this.#polling;
   }
 
-  async #lookAround(): Promise<void> {
+  async #pollAll(): Promise<void> {
     const { server, others } = this.#options;
     do {
-      this.#again = false;
-      const asked = this.#askServer();
+      this.#pollAgain = false;
+      const serverPoll = this.#pollServer();
       void this.#options.recorder?.fetch();
       // Do not wait for an unresponsive server: the others may elect a leader in the meantime.
-      const isSilent = server.status !== null && !server.answers;
-      await Promise.all([isSilent ? null : asked, others.poll(this.#live), this.#observeFaults()]);
-      this.#tell();
-    } while (this.#again && !this.#stopped);
+      const isUnresponsive = server.status !== null && !server.isResponsive;
+      await Promise.all([isUnresponsive ? null : serverPoll, others.poll(this.#live), this.#observeFaults()]);
+      this.#notify();
+    } while (this.#pollAgain && !this.#stopped);
   }
 
   /** Keeps one request in flight, so that the timeout of an old request cannot overwrite a newer response. */
-  #askServer(): Promise<void> {
-    this.#asking ??= this.#options.server.poll().finally(() => {
-      this.#asking = null;
+  #pollServer(): Promise<void> {
+    this.#serverRequest ??= this.#options.server.poll().finally(() => {
+      this.#serverRequest = null;
     });
-    return this.#asking;
+    return this.#serverRequest;
   }
 
-  #tell(): void {
+  #notify(): void {
     const view = this.view();
-    const reports = [this.report(), ...this.#options.others.heard.map(({ report }) => report)];
+    const reports = [this.report(), ...this.#options.others.latestReports.map(({ report }) => report)];
     const now = { view, reports };
-    const happenings = this.#last === null ? [] : this.timeline.add(newsBetween(this.#last, now));
+    const events = this.#last === null ? [] : this.timeline.add(eventsBetween(this.#last, now));
     this.#last = now;
     for (const listener of this.#listeners) {
       listener.view(view);
-      for (const happening of happenings) listener.happening(happening);
+      for (const event of events) listener.event(event);
     }
   }
 
   #schedule(): void {
     this.#timer?.cancel();
-    if (this.#stopped || this.#looking !== null) return;
-    const everyMs = this.#live ? LOOK_EVERY_LIVE_MS : LOOK_EVERY_MS;
-    this.#timer = this.#options.clock.after(everyMs, () => void this.look());
+    if (this.#stopped || this.#polling !== null) return;
+    const everyMs = this.#live ? LIVE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+    this.#timer = this.#options.clock.after(everyMs, () => void this.poll());
   }
 
   stop(): void {

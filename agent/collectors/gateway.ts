@@ -2,15 +2,15 @@
 
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
-import { Numbers } from './numbers.ts';
+import { StatusMetrics } from './numbers.ts';
 
-const ANSWER_MS_MAX = 2_000;
+const RESPONSE_TIMEOUT_MS = 2_000;
 
 /** Returns the gateway's metrics since it started, or null if it does not respond. */
-export async function gatewayNumbers(url: string): Promise<Numbers | null> {
+export async function fetchGatewayMetrics(url: string): Promise<StatusMetrics | null> {
   try {
     const { numbers } = JSON.parse(await read(`${url}/v1/status`)) as { numbers: Record<string, number> };
-    return new Numbers({ metrics: Object.entries(numbers).map(([name, value]) => ({ name, value })) });
+    return new StatusMetrics({ metrics: Object.entries(numbers).map(([name, value]) => ({ name, value })) });
   } catch {
     return null;
   }
@@ -18,18 +18,18 @@ export async function gatewayNumbers(url: string): Promise<Numbers | null> {
 
 function read(url: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const take = (answer: IncomingMessage): void => {
+    const onResponse = (response: IncomingMessage): void => {
       let text = '';
-      answer.setEncoding('utf8').on('data', (part: string) => {
+      response.setEncoding('utf8').on('data', (part: string) => {
         text += part;
       });
-      answer.on('end', () => resolve(text)).on('error', reject);
+      response.on('end', () => resolve(text)).on('error', reject);
     };
-    const options = { signal: AbortSignal.timeout(ANSWER_MS_MAX) };
+    const options = { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) };
     // The certificate is issued for the gateway's public name, not for this address. The request carries no secret.
     const request = url.startsWith('https:')
-      ? getSecure(url, { ...options, rejectUnauthorized: false }, take)
-      : getPlain(url, options, take);
+      ? getSecure(url, { ...options, rejectUnauthorized: false }, onResponse)
+      : getPlain(url, options, onResponse);
     request.on('error', reject);
   });
 }

@@ -6,13 +6,13 @@ import type { LockView } from '../api.ts';
 /** The console cannot display more waiters per lock. */
 const WAITERS_MAX = 30;
 /** Bounds the total over all locks, because every client receives the view several times per second. */
-const WAITERS_OF_ALL_MAX = 500;
+const TOTAL_WAITERS_MAX = 500;
 
 export function lockViews(locks: readonly LockInfo[]): LockView[] {
-  let room = WAITERS_OF_ALL_MAX;
+  let remaining = TOTAL_WAITERS_MAX;
   return locks.map(({ lock, grants, waiters }) => {
-    const queue = waiters.slice(0, Math.min(room, WAITERS_MAX));
-    room -= queue.length;
+    const queue = waiters.slice(0, Math.min(remaining, WAITERS_MAX));
+    remaining -= queue.length;
     return {
       name: lock,
       mode: grants[0]?.mode ?? 'exclusive',

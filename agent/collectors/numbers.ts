@@ -5,7 +5,7 @@ import type { ServerStatus } from 'bramble';
 /**
  * A server of another release may report different metrics. A missing metric reads as null; unknown ones are ignored.
  */
-export class Numbers {
+export class StatusMetrics {
   readonly #values: ReadonlyMap<string, number>;
 
   constructor(status: Pick<ServerStatus, 'metrics'> | null) {
@@ -17,7 +17,7 @@ export class Numbers {
   }
 
   /** Returns the metrics whose names start with `prefix`, keyed by the rest of the name. */
-  under(prefix: string): [string, number][] {
+  withPrefix(prefix: string): [string, number][] {
     return [...this.#values]
       .filter(([name]) => name.startsWith(prefix))
       .map(([name, value]) => [name.slice(prefix.length), value]);
@@ -27,14 +27,14 @@ export class Numbers {
 interface Sample {
   readonly at: number;
   readonly uptimeMs: number;
-  readonly numbers: Numbers;
+  readonly numbers: StatusMetrics;
 }
 
 /** How many windows of samples are retained for `highest`. */
-const WINDOWS_KEPT = 3;
+const WINDOWS_RETAINED = 3;
 
 /** A sliding window of a server's metrics. It resets when the server restarts. */
-export class RecentNumbers {
+export class MetricsWindow {
   readonly #windowMs: number;
   #samples: Sample[] = [];
 
@@ -45,8 +45,8 @@ export class RecentNumbers {
   add(status: Pick<ServerStatus, 'metrics' | 'uptimeMs'>, at: number): void {
     const { uptimeMs } = status;
     if ((this.#samples.at(-1)?.uptimeMs ?? 0) > uptimeMs) this.#samples = [];
-    this.#samples.push({ at, uptimeMs, numbers: new Numbers(status) });
-    while ((this.#samples[1]?.at ?? at) < at - WINDOWS_KEPT * this.#windowMs) this.#samples.shift();
+    this.#samples.push({ at, uptimeMs, numbers: new StatusMetrics(status) });
+    while ((this.#samples[1]?.at ?? at) < at - WINDOWS_RETAINED * this.#windowMs) this.#samples.shift();
   }
 
   /** The newest sample from before the window, so that the samples cover all of it. */
@@ -55,12 +55,12 @@ export class RecentNumbers {
     return this.#samples.findLast(({ at }) => at < from) ?? this.#samples[0];
   }
 
-  get latest(): Numbers {
-    return this.#samples.at(-1)?.numbers ?? new Numbers(null);
+  get latest(): StatusMetrics {
+    return this.#samples.at(-1)?.numbers ?? new StatusMetrics(null);
   }
 
   /** The increase of a counter within the window. */
-  growth(name: string, windowMs?: number): number {
+  increase(name: string, windowMs?: number): number {
     const first = this.#first(windowMs)?.numbers.get(name) ?? 0;
     return Math.max(0, (this.latest.get(name) ?? 0) - first);
   }
@@ -75,11 +75,11 @@ export class RecentNumbers {
     const first = this.#first(windowMs);
     const last = this.#samples.at(-1);
     if (first === undefined || last === undefined || last.at <= first.at) return 0;
-    return (this.growth(name, windowMs) / (last.at - first.at)) * 1_000;
+    return (this.increase(name, windowMs) / (last.at - first.at)) * 1_000;
   }
 
   /** Whether there are enough samples (two) to compute a rate. */
-  get hasGrown(): boolean {
+  get hasRate(): boolean {
     return this.#samples.length > 1;
   }
 }

@@ -7,24 +7,24 @@
 
 import { nodeClock } from '../../core/cli/index.ts';
 import type { NodeReport } from '../api.ts';
-import type { Heard } from '../cluster/view.ts';
+import type { AgedReport } from '../cluster/view.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
 import { readReport } from './node-report.ts';
 
-const ANSWER_MS_MAX = 1_000;
+const RESPONSE_TIMEOUT_MS = 1_000;
 
-interface Told {
+interface ReceivedReport {
   readonly report: NodeReport;
   readonly at: number;
   /** Sequence number of the request, so that a late response cannot replace a newer one. */
-  readonly question: number;
+  readonly sequence: number;
 }
 
 export class OtherAgents {
   readonly #self: string;
   #urls: readonly string[];
-  readonly #reports = new Map<string, Told>();
-  #questions = 0;
+  readonly #reports = new Map<string, ReceivedReport>();
+  #lastSequence = 0;
   /** This agent's own URL, if the list contains it. */
   ownUrl: string | null = null;
 
@@ -36,27 +36,27 @@ export class OtherAgents {
 
   /** `live` tells the other agents that a console is connected, so they poll faster too. */
   async poll(live: boolean): Promise<void> {
-    await Promise.all(this.#urls.map((url) => this.#ask(url, live)));
+    await Promise.all(this.#urls.map((url) => this.#fetchReport(url, live)));
   }
 
   /** Polls only agents that responded within `withinMs`, so the caller does not wait for an unresponsive one. */
-  async pollHeard(withinMs: number): Promise<void> {
+  async pollResponsive(withinMs: number): Promise<void> {
     const since = nodeClock.now() - withinMs;
-    const heard = [...this.#reports].filter(([, { at }]) => at >= since);
-    await Promise.all(heard.map(([url]) => this.#ask(url, false)));
+    const latestReports = [...this.#reports].filter(([, { at }]) => at >= since);
+    await Promise.all(latestReports.map(([url]) => this.#fetchReport(url, false)));
   }
 
-  async #ask(url: string, live: boolean): Promise<void> {
+  async #fetchReport(url: string, live: boolean): Promise<void> {
     if (url === this.ownUrl) return;
-    const question = ++this.#questions;
+    const sequence = ++this.#lastSequence;
     try {
-      const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-      const answer = await fetch(`${url}/api/node${live ? '?live=1' : ''}`, { signal });
-      if (answer.status === MISDIRECTED) return await this.#useAddress(url);
-      const report = await readReport(answer);
+      const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
+      const response = await fetch(`${url}/api/node${live ? '?live=1' : ''}`, { signal });
+      if (response.status === MISDIRECTED) return await this.#useAddress(url);
+      const report = await readReport(response);
       if (report.node.id === this.#self) this.ownUrl = url;
-      else if (question > (this.#reports.get(url)?.question ?? 0)) {
-        this.#reports.set(url, { report: addressed(report, url), at: nodeClock.now(), question });
+      else if (sequence > (this.#reports.get(url)?.sequence ?? 0)) {
+        this.#reports.set(url, { report: withAgentUrl(report, url), at: nodeClock.now(), sequence });
       }
     } catch {
       // The age of the last report already shows that the agent is unresponsive. An invalid response counts as none.
@@ -66,10 +66,11 @@ export class OtherAgents {
   /** If an agent refuses requests under its host name, later requests go to its numeric address. */
   async #useAddress(url: string): Promise<void> {
     const numeric = await byAddress(url);
-    if (numeric !== null) this.#urls = this.#urls.map((one) => (one === url ? numeric : one));
+    if (numeric !== null)
+      this.#urls = this.#urls.map((candidate) => (candidate === url ? numeric : candidate));
   }
 
-  get heard(): Heard[] {
+  get latestReports(): AgedReport[] {
     const now = nodeClock.now();
     return [...this.#reports.values()].map(({ report, at }) => ({ report, msAgo: now - at }));
   }
@@ -82,6 +83,6 @@ export class OtherAgents {
 }
 
 /** Replaces the agent's URL with the one that reached it, because it may listen on a wildcard address. */
-function addressed(report: NodeReport, url: string): NodeReport {
+function withAgentUrl(report: NodeReport, url: string): NodeReport {
   return { ...report, node: { ...report.node, agent: url } };
 }

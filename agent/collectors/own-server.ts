@@ -7,10 +7,10 @@ import { type Client, connect, type LockIncident, RefusedError, type ServerStatu
 import { nodeClock } from '../../core/cli/index.ts';
 import type { IncidentView, LockView } from '../api.ts';
 import { lockViews } from './lock-views.ts';
-import { Numbers, RecentNumbers } from './numbers.ts';
+import { MetricsWindow, StatusMetrics } from './numbers.ts';
 
 /** A local server that takes longer to respond is effectively down. */
-const ANSWER_MS_MAX = 1_000;
+const RESPONSE_TIMEOUT_MS = 1_000;
 /** The most locks that a ClusterView shows. */
 const LOCKS_MAX = 100;
 /** The window for packet loss and rates. */
@@ -19,21 +19,21 @@ const RECENT_MS = 5_000;
 const INCIDENTS_MAX = 20;
 const INCIDENT_MS_MAX = 10_000;
 
-export class OwnServer {
+export class LocalServer {
   readonly address: string;
   readonly client: Client;
-  readonly recent = new RecentNumbers(RECENT_MS);
+  readonly recent = new MetricsWindow(RECENT_MS);
   /** The server's latest status, or null if it has never responded. */
   status: ServerStatus | null = null;
   /** Whether the server responded to the latest poll. */
-  answers = false;
+  isResponsive = false;
   /** Null unless the server is the leader. */
   locks: readonly LockView[] | null = null;
   /** Null if the server runs an earlier release. */
   incidents: readonly IncidentView[] | null = [];
   /** The server's incident count at the time of the last fetch. */
   #incidentsCounted = 0;
-  #heardAt: number | null = null;
+  #lastResponseAt: number | null = null;
 
   constructor(address: string, client: Client) {
     this.address = address;
@@ -41,54 +41,54 @@ export class OwnServer {
   }
 
   get heardMsAgo(): number | null {
-    return this.#heardAt === null ? null : nodeClock.now() - this.#heardAt;
+    return this.#lastResponseAt === null ? null : nodeClock.now() - this.#lastResponseAt;
   }
 
   /** Call this after pausing or killing the server, so that the view shows it as unresponsive immediately. */
-  silenced(): void {
-    this.answers = false;
+  markUnresponsive(): void {
+    this.isResponsive = false;
     this.locks = null;
   }
 
   async poll(): Promise<void> {
     try {
       // Send both requests concurrently, so that a stopped server costs one timeout instead of two.
-      const early = this.locks === null ? null : this.#askLocks();
+      const pendingLocks = this.locks === null ? null : this.#fetchLocks();
       const { servers } = await this.client.status();
       const status = servers[0]?.status ?? null;
       if (status === null) throw new Error(servers[0]?.problem ?? 'no response');
-      this.#heardAt = nodeClock.now();
-      this.recent.add(status, this.#heardAt);
-      const locks = status.leader === status.node ? await (early ?? this.#askLocks()) : null;
-      await this.#askIncidents(status);
+      this.#lastResponseAt = nodeClock.now();
+      this.recent.add(status, this.#lastResponseAt);
+      const locks = status.leader === status.node ? await (pendingLocks ?? this.#fetchLocks()) : null;
+      await this.#fetchIncidents(status);
       this.status = status;
       this.locks = locks;
-      this.answers = true;
+      this.isResponsive = true;
     } catch {
       // Whatever the cause, the view shows the time since the last response.
-      this.silenced();
+      this.markUnresponsive();
     }
   }
 
-  async #askLocks(): Promise<readonly LockView[] | null> {
+  async #fetchLocks(): Promise<readonly LockView[] | null> {
     // The server may have lost its leadership meanwhile. The new leader's agent then reports the locks.
     const locks = await this.client.locks.list(LOCKS_MAX).catch(() => null);
     return locks === null ? null : lockViews(locks.slice(0, LOCKS_MAX));
   }
 
   /** Fetches new incidents if the server's count has changed. */
-  async #askIncidents(status: ServerStatus): Promise<void> {
-    const numbers = new Numbers(status);
+  async #fetchIncidents(status: ServerStatus): Promise<void> {
+    const numbers = new StatusMetrics(status);
     const counted = (numbers.get('grant.expired') ?? 0) + (numbers.get('append.refused') ?? 0);
     // A restarted server counts from 0 and has no incidents.
     if (counted < this.#incidentsCounted) this.incidents = [];
     if (counted === this.#incidentsCounted) return;
     try {
-      const known = this.incidents ?? [];
-      const more = await this.client.locks.incidents(known.at(-1)?.number ?? 0);
+      const previous = this.incidents ?? [];
+      const fetched = await this.client.locks.incidents(previous.at(-1)?.number ?? 0);
       // Skip old incidents, such as those from before the agent started.
-      const recent = more.filter(({ msAgo }) => msAgo < INCIDENT_MS_MAX);
-      this.incidents = [...known, ...recent.map(incidentView)].slice(-INCIDENTS_MAX);
+      const recent = fetched.filter(({ msAgo }) => msAgo < INCIDENT_MS_MAX);
+      this.incidents = [...previous, ...recent.map(incidentView)].slice(-INCIDENTS_MAX);
     } catch (error) {
       if (!(error instanceof RefusedError)) return;
       this.incidents = null;
@@ -101,15 +101,15 @@ export class OwnServer {
   }
 }
 
-export async function openOwnServer(options: {
+export async function openLocalServer(options: {
   readonly address: string;
   /** Null in insecure mode. */
   readonly keyFile: string | null;
-}): Promise<OwnServer> {
+}): Promise<LocalServer> {
   const { address, keyFile } = options;
   const security = keyFile === null ? { insecure: true } : { keyFile, observer: true };
-  const client = await connect({ servers: [address], timeoutMs: ANSWER_MS_MAX, ...security });
-  return new OwnServer(address, client);
+  const client = await connect({ servers: [address], timeoutMs: RESPONSE_TIMEOUT_MS, ...security });
+  return new LocalServer(address, client);
 }
 
 function incidentView({ number, type, lock, token, client, current }: LockIncident): IncidentView {

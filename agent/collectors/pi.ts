@@ -45,7 +45,7 @@ export class Pi {
     this.#root = root;
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const model = (await this.#read(MODEL))?.replace(/\0/g, '').trim() ?? null;
     const bits = await readThrottled(this.#root);
     const mounts = parseMounts((await this.#read(MOUNTS)) ?? '');
@@ -68,11 +68,11 @@ export class Pi {
     return CONDITIONS.map((condition, bit) => {
       const now = (bits & (1 << bit)) !== 0;
       const happened = (bits & (1 << (bit + SINCE_BOOT_SHIFT))) !== 0;
-      const known = this.#times.get(condition) ?? { now: false, happened: happened && !isFirst, times: 0 };
+      const previous = this.#times.get(condition) ?? { now: false, happened: happened && !isFirst, times: 0 };
       // A condition that started and ended between two polls is visible in its since-boot bit.
-      const begins = (now && !known.now) || (happened && !known.happened);
-      const times = known.times + Number(begins);
-      this.#times.set(condition, { now, happened: happened || known.happened, times });
+      const wasRaised = (now && !previous.now) || (happened && !previous.happened);
+      const times = previous.times + Number(wasRaised);
+      this.#times.set(condition, { now, happened: happened || previous.happened, times });
       return { condition, now, times };
     });
   }
@@ -102,7 +102,7 @@ function parseMounts(text: string): Mount[] {
 function mediumOf(path: string, mounts: readonly Mount[]): string {
   const within = mounts.filter((mount) => mount.path === '/' || `${path}/`.startsWith(`${mount.path}/`));
   // The longest mount point that holds the path. If two mounts share one, the later mount covers the earlier.
-  const device = within.reduce((best, one) => (one.path.length >= best.path.length ? one : best), {
+  const device = within.reduce((best, mount) => (mount.path.length >= best.path.length ? mount : best), {
     device: '',
     path: '',
   }).device;

@@ -22,13 +22,13 @@ export interface RecorderOptions {
 
 export class Recorder {
   readonly #options: RecorderOptions;
-  readonly #tape = new Tape();
+  readonly #ring = new Tape();
   /** Identifies the server's current incarnation. `#next` is the sequence number of its next trace event. */
   #startedAtMs: number | null = null;
   #next = 0;
   #shiftMs = 0;
   /** Set to the server's uptime if it does not support tracing. The agent retries only after the server restarts. */
-  #olderUptimeMs: number | null = null;
+  #legacyUptimeMs: number | null = null;
   #fetching: Promise<void> | null = null;
 
   constructor(options: RecorderOptions) {
@@ -44,46 +44,46 @@ export class Recorder {
   }
 
   observe(faults: readonly FaultView[]): void {
-    this.#tape.observe(faults, this.#options.clock.now());
+    this.#ring.observe(faults, this.#options.clock.now());
   }
 
   /** Returns the recording up to now, without waiting for a server that is known to be unresponsive. */
   async read(): Promise<ServerRecording> {
-    if (!this.#tape.isSilent) await this.fetch();
-    return this.#tape.read(this.#options.node, this.#options.clock.now());
+    if (!this.#ring.isInOutage) await this.fetch();
+    return this.#ring.read(this.#options.node, this.#options.clock.now());
   }
 
   async #fetchPages(): Promise<void> {
     const uptimeMs = this.#options.server.status?.uptimeMs ?? 0;
-    const isOlder = this.#olderUptimeMs !== null && uptimeMs >= this.#olderUptimeMs;
-    this.#olderUptimeMs = isOlder ? uptimeMs : null;
-    if (isOlder) return;
+    const isLegacy = this.#legacyUptimeMs !== null && uptimeMs >= this.#legacyUptimeMs;
+    this.#legacyUptimeMs = isLegacy ? uptimeMs : null;
+    if (isLegacy) return;
     try {
       for (let pages = 0; pages < PAGES_MAX; pages++) if (!(await this.#fetchPage())) return;
     } catch (error) {
-      if (!(error instanceof RefusedError && error.reason === 'malformed')) return this.#tape.missed();
-      this.#olderUptimeMs = uptimeMs;
-      this.#tape.erase();
+      if (!(error instanceof RefusedError && error.reason === 'malformed')) return this.#ring.missed();
+      this.#legacyUptimeMs = uptimeMs;
+      this.#ring.reset();
     }
   }
 
   /** Resolves to whether there is more to fetch. */
   async #fetchPage(): Promise<boolean> {
     const { clock, server } = this.#options;
-    const askedAtMs = clock.now();
+    const sentAtMs = clock.now();
     const page = await server.client.raftNotes(this.#next);
-    this.#shiftMs = clockShift({ askedAtMs, otherMs: page.nowMs, answeredAtMs: clock.now() }, this.#shiftMs);
+    this.#shiftMs = clockShift({ sentAtMs, otherMs: page.nowMs, receivedAtMs: clock.now() }, this.#shiftMs);
     if (page.startedAtMs !== this.#startedAtMs) {
       this.#startedAtMs = page.startedAtMs;
-      this.#tape.missed();
-      const isFromItsStart = this.#next === 0;
+      this.#ring.missed();
+      const isFromStart = this.#next === 0;
       this.#next = 0;
-      if (!isFromItsStart) return true;
+      if (!isFromStart) return true;
     }
-    if (page.skipped) this.#tape.erase();
-    this.#tape.add(page.notes, this.#shiftMs);
+    if (page.skipped) this.#ring.reset();
+    this.#ring.add(page.notes, this.#shiftMs);
     this.#next = page.next;
-    if (!page.more) this.#tape.heard(page.nowMs + this.#shiftMs);
+    if (!page.more) this.#ring.heard(page.nowMs + this.#shiftMs);
     return page.more;
   }
 }

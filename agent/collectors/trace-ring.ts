@@ -12,7 +12,7 @@ export const RECORDED_MS = 180_000;
 /** Array elements per message in a series. */
 const WIDTH = 4;
 /** A server traces 4,500 samples per series in RECORDED_MS, plus a few after each state change. */
-const SERIES_NOTES_MAX = 6_000;
+const SERIES_MESSAGES_MAX = 6_000;
 /** Twelve types of messages, in both directions, with ten peers. */
 const SERIES_MAX = 240;
 const STATES_MAX = 4_000;
@@ -20,7 +20,7 @@ const SPANS_MAX = 200;
 
 type Series = RecordedSeries & { readonly notes: number[] };
 
-interface Standing {
+interface ActiveFault {
   readonly fault: FaultView;
   readonly fromMs: number;
   /** When the fault expires. */
@@ -31,12 +31,12 @@ export class Tape {
   #states: RecordedState[] = [];
   readonly #series = new Map<string, Series>();
   #silences: RecordedSpan[] = [];
-  #standing = new Map<string, Standing>();
-  #over: ServerRecording['faults'] = [];
+  #active = new Map<string, ActiveFault>();
+  #endedFaults: ServerRecording['faults'] = [];
   #fromMs: number | null = null;
-  #heardMs: number | null = null;
+  #completeUntilMs: number | null = null;
 
-  get isSilent(): boolean {
+  get isInOutage(): boolean {
     return this.#silences.at(-1)?.untilMs === null;
   }
 
@@ -60,48 +60,48 @@ export class Tape {
 
   /** Records that the trace is complete up to `atMs`, which ends any outage. */
   heard(atMs: number): void {
-    if (this.isSilent) this.#silences.push({ ...(this.#silences.pop() as RecordedSpan), untilMs: atMs });
-    this.#heardMs = atMs;
+    if (this.isInOutage) this.#silences.push({ ...(this.#silences.pop() as RecordedSpan), untilMs: atMs });
+    this.#completeUntilMs = atMs;
     this.#trim(atMs - RECORDED_MS);
   }
 
   /** Starts an outage: the server is unresponsive, or has restarted since its last response. */
   missed(): void {
-    if (!this.isSilent && this.#heardMs !== null)
-      this.#silences.push({ fromMs: this.#heardMs, untilMs: null });
+    if (!this.isInOutage && this.#completeUntilMs !== null)
+      this.#silences.push({ fromMs: this.#completeUntilMs, untilMs: null });
   }
 
   /** Discards the trace after events were lost. A gap would make delivered messages look dropped. */
-  erase(): void {
+  reset(): void {
     this.#states = [];
     this.#series.clear();
     this.#silences = [];
     this.#fromMs = null;
-    this.#heardMs = null;
+    this.#completeUntilMs = null;
   }
 
   /** Records the currently active faults. */
   observe(faults: readonly FaultView[], nowMs: number): void {
-    const before = this.#standing;
-    this.#standing = new Map(
+    const before = this.#active;
+    this.#active = new Map(
       faults.map((fault) => {
         const fromMs = before.get(fault.id)?.fromMs ?? nowMs;
         return [fault.id, { fault, fromMs, dueMs: nowMs + Math.max(0, fault.expiresInMs) }];
       }),
     );
-    const ended = [...before.values()].filter(({ fault }) => !this.#standing.has(fault.id));
+    const ended = [...before.values()].filter(({ fault }) => !this.#active.has(fault.id));
     if (ended.length === 0) return;
     const spans = ended.map(({ fault, fromMs, dueMs }) => ({
       fault,
       fromMs,
       untilMs: Math.min(nowMs, dueMs),
     }));
-    this.#over = [...this.#over, ...spans].slice(-SPANS_MAX);
+    this.#endedFaults = [...this.#endedFaults, ...spans].slice(-SPANS_MAX);
   }
 
   #trim(oldestMs: number): void {
     for (const [key, { notes }] of this.#series) {
-      let old = Math.max(0, notes.length - WIDTH * SERIES_NOTES_MAX);
+      let old = Math.max(0, notes.length - WIDTH * SERIES_MESSAGES_MAX);
       while (old < notes.length && (notes[old] as number) < oldestMs) old += WIDTH;
       if (old === notes.length) this.#series.delete(key);
       else if (old > 0) notes.splice(0, old);
@@ -116,16 +116,16 @@ export class Tape {
     const oldestMs = clockMs - RECORDED_MS;
     this.#trim(oldestMs);
     // Rounds to the microsecond, since a message on one machine takes only about 100 µs.
-    const told = (ms: number): number => Math.round((ms - clockMs) * 1_000) / 1_000;
+    const relative = (ms: number): number => Math.round((ms - clockMs) * 1_000) / 1_000;
     const spans = <Span extends RecordedSpan>(all: readonly Span[]): Span[] =>
       all
         .filter(({ untilMs }) => untilMs === null || untilMs > oldestMs)
         .map((span) => ({
           ...span,
-          fromMs: told(span.fromMs),
-          untilMs: span.untilMs === null ? null : told(span.untilMs),
+          fromMs: relative(span.fromMs),
+          untilMs: span.untilMs === null ? null : relative(span.untilMs),
         }));
-    const standing = Array.from(this.#standing.values(), ({ fault, fromMs }) => ({
+    const active = Array.from(this.#active.values(), ({ fault, fromMs }) => ({
       fault,
       fromMs,
       untilMs: null,
@@ -133,15 +133,15 @@ export class Tape {
     return {
       node,
       clockMs,
-      fromMs: told(Math.max(oldestMs, this.#fromMs ?? clockMs)),
-      untilMs: told(this.#heardMs ?? clockMs),
-      states: this.#states.map((state) => ({ ...state, atMs: told(state.atMs) })),
+      fromMs: relative(Math.max(oldestMs, this.#fromMs ?? clockMs)),
+      untilMs: relative(this.#completeUntilMs ?? clockMs),
+      states: this.#states.map((state) => ({ ...state, atMs: relative(state.atMs) })),
       series: Array.from(this.#series.values(), (series) => ({
         ...series,
-        notes: series.notes.map((number, at) => (at % WIDTH === 0 ? told(number) : number)),
+        notes: series.notes.map((number, at) => (at % WIDTH === 0 ? relative(number) : number)),
       })),
       silences: spans(this.#silences),
-      faults: spans([...this.#over, ...standing]).sort((one, other) => one.fromMs - other.fromMs),
+      faults: spans([...this.#endedFaults, ...active]).sort((span, other) => span.fromMs - other.fromMs),
     };
   }
 }

@@ -51,6 +51,6 @@ export function readAgents({ settings }: Pick<Context, 'settings'>): string[] {
 export function openAgents(context: Pick<Context, 'settings' | 'folder'>): AgentsClient {
   const tokenFile = context.settings.text('token-file');
   const token = tokenFile === null ? null : readToken(fromFolder(context.folder, tokenFile));
-  const mayBeSent = context.settings.switch('send-token');
-  return new AgentsClient(readAgents(context), token === null ? null : { token, mayBeSent });
+  const allowClearText = context.settings.switch('send-token');
+  return new AgentsClient(readAgents(context), token === null ? null : { token, allowClearText });
 }

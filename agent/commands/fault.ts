@@ -17,7 +17,7 @@ import { folded } from '../faults/plan/sides.ts';
 import { AGENTS_FLAGS, openAgents } from './agents-flags.ts';
 
 const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];
-const SORTED = (a: FaultView, b: FaultView): number => (a.id < b.id ? -1 : 1);
+const byId = (a: FaultView, b: FaultView): number => (a.id < b.id ? -1 : 1);
 
 /** Maps the API fields in the agents' error messages to the flags that the user typed. */
 const FLAGS: Readonly<Record<string, string>> = {
@@ -40,13 +40,13 @@ const UNITS: Readonly<Record<string, string>> = {
   kilobitsPerSecond: 'kbit',
 };
 
-export function inFlags(error: unknown): unknown {
+export function withFlagNames(error: unknown): unknown {
   if (!(error instanceof CommandError)) return error;
   const unit = UNITS[/"(\w+)"/.exec(error.message)?.[1] ?? ''] ?? '';
-  const words = error.message
+  const message = error.message
     .replace(/(?<![\w.-])\d+(?:\.\d+)?(?![\w.])/g, (number) => `${number}${unit}`)
     .replace(/"(\w+)"/g, (quoted, field) => FLAGS[field] ?? quoted);
-  return new CommandError(words, error.exit);
+  return new CommandError(message, error.exit);
 }
 
 interface Faults {
@@ -54,8 +54,8 @@ interface Faults {
 }
 
 /** Returns the faults on nodes whose agents are unlisted or unresponsive, according to the first agent in `found`. */
-async function elsewhere(agents: AgentsClient, found: readonly Agent[]): Promise<readonly FaultView[]> {
-  const { faults } = await agents.ask<Faults>(`${found[0]?.url}/api/faults`);
+async function remoteFaults(agents: AgentsClient, found: readonly Agent[]): Promise<readonly FaultView[]> {
+  const { faults } = await agents.request<Faults>(`${found[0]?.url}/api/faults`);
   return faults.filter((fault) => !found.some(({ node }) => node === fault.node));
 }
 
@@ -65,10 +65,10 @@ async function print({ output, settings }: Context, faults: readonly FaultView[]
     return;
   }
   const rows = faults.map((fault) => {
-    const left = `${Math.max(0, Math.round(fault.expiresInMs / 1_000))} s`;
+    const remaining = `${Math.max(0, Math.round(fault.expiresInMs / 1_000))} s`;
     return [
       fault.id,
-      left,
+      remaining,
       fault.hand,
       String(fault.packets ?? '–'),
       `${faultWords(fault)}${idleWords(fault)}`,
@@ -88,10 +88,10 @@ export const FAULT_LIST: Command = {
   async run(context) {
     const agents = openAgents(context);
     const found = await agents.find();
-    const asked = found.map(({ url }) => agents.ask<Faults>(`${url}/api/faults?here=1`));
-    const faults = (await Promise.all(asked)).flatMap((answer) => answer.faults);
-    faults.push(...(await elsewhere(agents, found)));
-    if (faults.length > 0) await print(context, [...folded(faults)].sort(SORTED));
+    const pending = found.map(({ url }) => agents.request<Faults>(`${url}/api/faults?here=1`));
+    const faults = (await Promise.all(pending)).flatMap((response) => response.faults);
+    faults.push(...(await remoteFaults(agents, found)));
+    if (faults.length > 0) await print(context, [...folded(faults)].sort(byId));
     else if (!context.settings.switch('json')) context.output.message('No active faults.');
     return EXIT.fine;
   },
@@ -115,7 +115,7 @@ function readRequest({ positionals, settings }: Context): FaultRequest {
   const optional = <T>(name: string, value: T | null): Record<string, T> =>
     value === null ? {} : { [name]: value };
   const rate = settings.text('rate');
-  const share = settings.text('percent');
+  const percentText = settings.text('percent');
   const ttlMs = settings.number('ttl') as number;
   return {
     kind: positionals[0] as FaultRequest['kind'],
@@ -125,7 +125,7 @@ function readRequest({ positionals, settings }: Context): FaultRequest {
     ...optional('direction', settings.text('direction')),
     ...optional('delayMs', settings.number('delay')),
     ...optional('jitterMs', settings.number('jitter')),
-    ...optional('percent', share === null ? null : percent(share)),
+    ...optional('percent', percentText === null ? null : percent(percentText)),
     ...optional('kilobitsPerSecond', rate === null ? null : kilobits(rate)),
   };
 }
@@ -193,23 +193,25 @@ export const FAULT_ADD: Command = {
     const request = readRequest(context);
     const agents = openAgents(context);
     const { url } = await agents.for(request.node ?? null);
-    const asked = agents.ask<FaultView>(`${url}/api/faults`, 'POST', request);
-    const fault = await asked.catch((error: unknown) => {
-      throw inFlags(error);
+    const pending = agents.request<FaultView>(`${url}/api/faults`, 'POST', request);
+    const fault = await pending.catch((error: unknown) => {
+      throw withFlagNames(error);
     });
     await print(context, [fault]);
-    const instead = insteadWords(request.kind, fault.kind);
-    if (instead !== null) context.output.message(instead);
+    const substitution = insteadWords(request.kind, fault.kind);
+    if (substitution !== null) context.output.message(substitution);
     return EXIT.fine;
   },
 };
 
 /** Throws if any fault remains. The faults of an unresponsive agent end only when they expire. */
-function mustBeOver({ faults }: Faults): void {
+function assertCleared({ faults }: Faults): void {
   if (faults.length === 0) return;
-  const left = faults.map((fault) => `${faultWords(fault)} (${Math.ceil(fault.expiresInMs / 1_000)} s left)`);
-  const words = `Cannot clear all faults, because an agent is not responding: ${left.join(', ')}`;
-  throw new CommandError(words, EXIT.unreachable);
+  const remaining = faults.map(
+    (fault) => `${faultWords(fault)} (${Math.ceil(fault.expiresInMs / 1_000)} s left)`,
+  );
+  const message = `Cannot clear all faults, because an agent is not responding: ${remaining.join(', ')}`;
+  throw new CommandError(message, EXIT.unreachable);
 }
 
 export const FAULT_CLEAR: Command = {
@@ -225,12 +227,12 @@ export const FAULT_CLEAR: Command = {
     const id = context.positionals[0];
     if (id === undefined) {
       const found = await agents.find();
-      await Promise.all(found.map(({ url }) => agents.ask(`${url}/api/faults?here=1`, 'DELETE')));
-      const left = await elsewhere(agents, found);
-      if (left.length > 0) mustBeOver(await agents.ask(`${found[0]?.url}/api/faults`, 'DELETE'));
+      await Promise.all(found.map(({ url }) => agents.request(`${url}/api/faults?here=1`, 'DELETE')));
+      const remaining = await remoteFaults(agents, found);
+      if (remaining.length > 0) assertCleared(await agents.request(`${found[0]?.url}/api/faults`, 'DELETE'));
     } else {
       const { url } = await agents.for(id.slice(0, Math.max(0, id.lastIndexOf('-'))));
-      await agents.ask(`${url}/api/faults/${encodeURIComponent(id)}`, 'DELETE');
+      await agents.request(`${url}/api/faults/${encodeURIComponent(id)}`, 'DELETE');
     }
     if (context.settings.switch('json')) await context.output.json({ id: id ?? null, cleared: true });
     else context.output.message(id === undefined ? 'Cleared all faults.' : `Cleared ${id}.`);

@@ -3,7 +3,7 @@
 import { CommandError, EXIT } from '../../core/cli/index.ts';
 import type { ApiError, NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
-import { askForChange, EarlierAgentError, type Secret } from '../http/proof.ts';
+import { askForChange, LegacyAgentError, type Secret } from '../http/proof.ts';
 import { hmac } from '../token.ts';
 
 export interface Agent {
@@ -11,9 +11,9 @@ export interface Agent {
   readonly node: string;
 }
 
-const ANSWER_MS_MAX = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 /** Covers an agent that must first start its guard and then wait for other agents (see remote-agent.ts). */
-const CHANGE_MS_MAX = 150_000;
+const MUTATION_TIMEOUT_MS = 150_000;
 
 /** Maps the HTTP status of a refusal to the command's exit code. */
 const EXIT_BY_STATUS: Readonly<Record<number, number>> = { 400: EXIT.usage, 404: EXIT.no };
@@ -30,7 +30,7 @@ export class AgentsClient {
 
   /** Returns the agents that respond. Throws a CommandError if none does. */
   async find(): Promise<readonly Agent[]> {
-    const answers = await Promise.all(
+    const results = await Promise.all(
       this.#addresses.map(async (address): Promise<Agent | null> => {
         let url = `http://${address}`;
         let report = await this.#fetch(`${url}/api/node`, 'GET').catch(() => null);
@@ -43,11 +43,11 @@ export class AgentsClient {
         return node === undefined ? null : { url, node };
       }),
     );
-    const agents = answers.filter((one) => one !== null);
+    const agents = results.filter((agent) => agent !== null);
     if (agents.length > 0) return agents;
-    const asked = this.#addresses.join(', ');
+    const addresses = this.#addresses.join(', ');
     throw new CommandError(
-      `None of the agents (${asked}) responded; set their addresses with --agents`,
+      `None of the agents (${addresses}) responded; set their addresses with --agents`,
       EXIT.unreachable,
     );
   }
@@ -59,28 +59,28 @@ export class AgentsClient {
   }
 
   /** Resolves to the response body. If the agent refuses, throws a CommandError with its message. */
-  async ask<T>(url: string, method = 'GET', body?: unknown): Promise<T> {
+  async request<T>(url: string, method = 'GET', body?: unknown): Promise<T> {
     const response = await this.#fetch(url, method, body).catch((error: Error) => {
-      if (error instanceof EarlierAgentError) throw new CommandError(tooEarly(url), EXIT.refused);
+      if (error instanceof LegacyAgentError) throw new CommandError(legacyAgentMessage(url), EXIT.refused);
       const exit = method === 'GET' ? EXIT.unreachable : EXIT.unknown;
       throw new CommandError(`The agent at ${url} did not respond: ${error.message}`, exit);
     });
-    const answer: unknown = await response.json().catch(() => null);
-    if (response.ok) return answer as T;
+    const payload: unknown = await response.json().catch(() => null);
+    if (response.ok) return payload as T;
     if (response.status === 401 && this.#secret === null) {
-      const how = 'set --token-file or BRAMBLE_AGENT_TOKEN_FILE';
-      throw new CommandError(`This command requires the agent token; ${how}`, EXIT.refused);
+      const hint = 'set --token-file or BRAMBLE_AGENT_TOKEN_FILE';
+      throw new CommandError(`This command requires the agent token; ${hint}`, EXIT.refused);
     }
-    const { code, message } = (answer as ApiError | null)?.error ?? { code: '', message: '' };
-    const words =
+    const { code, message } = (payload as ApiError | null)?.error ?? { code: '', message: '' };
+    const text =
       message === '' ? `The agent at ${url} returned HTTP ${response.status}` : `${message} [${code}]`;
-    throw new CommandError(words, EXIT_BY_STATUS[response.status] ?? EXIT.refused);
+    throw new CommandError(text, EXIT_BY_STATUS[response.status] ?? EXIT.refused);
   }
 
   /** GET requests are unauthenticated and carry nothing derived from the token. */
   #fetch(url: string, method: string, body?: unknown): Promise<Response> {
-    if (method === 'GET') return fetch(url, { signal: AbortSignal.timeout(ANSWER_MS_MAX) });
-    const signal = AbortSignal.timeout(CHANGE_MS_MAX);
+    if (method === 'GET') return fetch(url, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });
+    const signal = AbortSignal.timeout(MUTATION_TIMEOUT_MS);
     const change = { method, signal, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
     return this.#secret === null
       ? fetch(url, change)
@@ -88,6 +88,6 @@ export class AgentsClient {
   }
 }
 
-function tooEarly(url: string): string {
+function legacyAgentMessage(url: string): string {
   return `The agent at ${new URL(url).host} runs an earlier release, which accepts the token only in clear text: upgrade it, or pass --send-token`;
 }

@@ -1,10 +1,10 @@
 /** Human-readable descriptions of faults, shared by the console, the CLI and reports. */
 
 import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
-import type { FaultHand, FaultKind, FaultRequest, FaultView, Sides, Split } from '../api.ts';
+import type { FaultBackend, FaultKind, FaultRequest, FaultView, Sides, Split } from '../api.ts';
 
 /** Display names of the fault backends. */
-export const HANDS: Readonly<Record<FaultHand, string>> = {
+export const HANDS: Readonly<Record<FaultBackend, string>> = {
   tc: 'the kernel (tc)',
   nft: 'the kernel (nft)',
   transport: 'the server itself',
@@ -13,8 +13,8 @@ export const HANDS: Readonly<Record<FaultHand, string>> = {
 };
 
 /** Explains why the agent substituted another fault for the requested one, or returns null if it did not. */
-export function insteadWords(asked: FaultKind, got: FaultKind): string | null {
-  return asked === got ? null : (FAULT_KINDS[asked].substitute?.words ?? null);
+export function insteadWords(requested: FaultKind, injected: FaultKind): string | null {
+  return requested === injected ? null : (FAULT_KINDS[requested].substitute?.words ?? null);
 }
 
 /** Returns a suffix that explains why a fault currently has no effect, or '' if it is effective. */
@@ -25,7 +25,7 @@ export function idleWords({ idle }: FaultView): string {
 const ARROWS = { in: '←', out: '→', both: '↔' } as const;
 
 /** `n1, n2 cut off from n3, n4, n5`. */
-function sidesWords([one, other]: Sides): string {
+function describeSides([one, other]: Sides): string {
   return `${one.join(', ')} cut off from ${other.join(', ')}`;
 }
 
@@ -35,7 +35,7 @@ function sidesWords([one, other]: Sides): string {
  */
 export function faultWords(fault: FaultRequest & { readonly node: string; readonly split?: Split }): string {
   const { kind, node, peer, direction = 'both', split } = fault;
-  if (split !== undefined) return sidesWords(split.sides);
+  if (split !== undefined) return describeSides(split.sides);
   const others = peer ?? 'the others';
   return FAULT_KINDS[kind].sentence({ ...fault, others, link: `${node} ${ARROWS[direction]} ${others}` });
 }

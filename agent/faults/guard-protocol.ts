@@ -35,12 +35,12 @@ export interface GuardedFault extends Omit<FaultView, 'expiresInMs' | 'packets'>
   readonly target: ProcessTarget | NetworkTarget;
 }
 
-export type GuardQuestion =
+export type GuardRequest =
   | { readonly number: number; readonly type: 'add'; readonly fault: GuardedFault }
   | { readonly number: number; readonly type: 'end'; readonly id: string }
   | { readonly number: number; readonly type: 'list' };
 
-export interface GuardAnswer {
+export interface GuardResponse {
   readonly number: number;
   /** The faults that are active after the request. */
   readonly faults: readonly (GuardedFault & { readonly packets: number | null })[];

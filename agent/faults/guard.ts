@@ -14,27 +14,36 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger, Timer } from 'bramble';
 import { type Context, createLogger, EXIT, fromFolder, makeUsable, nodeClock } from '../../core/cli/index.ts';
-import type { GuardAnswer, GuardedFault, GuardQuestion } from './guard-protocol.ts';
-import { NftHand } from './nft.ts';
-import { bootId, hold, isGone, isStopped, letGo, signal, whenStopped, writeNote } from './process.ts';
-import { RoutedHand } from './routing-injector.ts';
-import { isSame } from './server-process.ts';
+import type { GuardedFault, GuardRequest, GuardResponse } from './guard-protocol.ts';
+import { NftInjector } from './nft.ts';
+import {
+  bootId,
+  hasExited,
+  hold,
+  isStopped,
+  releaseHold,
+  signal,
+  whenStopped,
+  writeJsonFile,
+} from './process.ts';
+import { RoutingInjector } from './routing-injector.ts';
+import { isSameProcess } from './server-process.ts';
 import type { NetworkFault } from './tc-device.ts';
 
 const STATE_FILE = 'guard.json';
 /** Retry interval for a fault that could not be reverted. Until then the fault is reported as overdue. */
 const RETRY_MS = 1_000;
 /** Minimum interval between route lookups for active faults. */
-const ROUTES_MS = 1_000;
+const ROUTE_CHECK_INTERVAL_MS = 1_000;
 /**
  * An exiting guard stops retrying after this many attempts, because its agent is waiting. The next guard takes over
  * from the state file.
  */
-const LAST_ATTEMPTS = 10;
-const KERNEL_HANDS = ['tc', 'nft'] as const;
-type KernelHand = (typeof KERNEL_HANDS)[number];
+const EXIT_ATTEMPTS_MAX = 10;
+const KERNEL_BACKENDS = ['tc', 'nft'] as const;
+type KernelBackend = (typeof KERNEL_BACKENDS)[number];
 
-interface Count {
+interface PacketCount {
   /** The total before the kernel last reset its counter. */
   readonly before: number;
   readonly last: number;
@@ -51,7 +60,7 @@ export async function runGuard(context: Context): Promise<number> {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve());
     const lines = createInterface({ input: process.stdin });
     lines.on('line', (line) => {
-      void guard.answer(JSON.parse(line) as GuardQuestion).then((answer) => context.output.json(answer));
+      void guard.handle(JSON.parse(line) as GuardRequest).then((answer) => context.output.json(answer));
     });
     lines.on('close', () => resolve());
   });
@@ -69,9 +78,9 @@ class Guard {
   readonly #logger: Logger = createLogger({ node: 'guard' });
   #faults: readonly GuardedFault[] = [];
   #timer: Timer | null = null;
-  #turn: Promise<unknown> = Promise.resolve();
-  readonly #kernel = { tc: new RoutedHand(), nft: new NftHand() };
-  readonly #packets = new Map<string, Count>();
+  #queue: Promise<unknown> = Promise.resolve();
+  readonly #kernel = { tc: new RoutingInjector(), nft: new NftInjector() };
+  readonly #packets = new Map<string, PacketCount>();
   #routesAt = 0;
 
   constructor(directory: string) {
@@ -79,19 +88,19 @@ class Guard {
   }
 
   /** Serializes operations, so that each sees the effects of the previous one. */
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work);
-    this.#turn = result.catch(() => {});
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work);
+    this.#queue = result.catch(() => {});
     return result;
   }
 
-  answer(question: GuardQuestion): Promise<GuardAnswer> {
-    return this.#inTurn(async () => {
-      const { number } = question;
+  handle(request: GuardRequest): Promise<GuardResponse> {
+    return this.#serialize(async () => {
+      const { number } = request;
       let refused: string | null = null;
-      if (question.type === 'add') refused = await this.#add(question.fault);
-      if (question.type === 'list') await this.#followRoutes();
-      if (question.type === 'end') await this.#end(({ id }) => id === question.id);
+      if (request.type === 'add') refused = await this.#add(request.fault);
+      if (request.type === 'list') await this.#followRoutes();
+      if (request.type === 'end') await this.#end(({ id }) => id === request.id);
       const faults = await this.#observed();
       return { number, faults, ...(refused === null ? {} : { refused }) };
     });
@@ -113,7 +122,7 @@ class Guard {
         return reason;
       }
       this.#faults = this.#faults.filter(({ id }) => id !== fault.id);
-      if (fault.kind === 'kill') await letGo(this.#directory);
+      if (fault.kind === 'kill') await releaseHold(this.#directory);
       await this.#save();
       this.#arm();
       return reason;
@@ -122,13 +131,13 @@ class Guard {
 
   async #followRoutes(): Promise<void> {
     const now = nodeClock.now();
-    if (now < this.#routesAt + ROUTES_MS) return;
+    if (now < this.#routesAt + ROUTE_CHECK_INTERVAL_MS) return;
     this.#routesAt = now;
-    const keep = async (moved: readonly NetworkFault[]): Promise<void> => {
+    const persist = async (moved: readonly NetworkFault[]): Promise<void> => {
       this.#faults = this.#faults.map((fault) => moved.find(({ id }) => id === fault.id) ?? fault);
       await this.#save();
     };
-    await this.#kernel.tc.follow(this.#of('tc'), keep).catch((error: Error) => {
+    await this.#kernel.tc.follow(this.#faultsFor('tc'), persist).catch((error: Error) => {
       const next = { do: 'retrying' };
       this.#logger.log(
         'error',
@@ -138,10 +147,10 @@ class Guard {
     });
   }
 
-  async #end(isMeant: (fault: GuardedFault) => boolean): Promise<void> {
-    const ended = this.#faults.filter(isMeant);
+  async #end(matches: (fault: GuardedFault) => boolean): Promise<void> {
+    const ended = this.#faults.filter(matches);
     if (ended.length === 0) return;
-    this.#faults = this.#faults.filter((fault) => !isMeant(fault));
+    this.#faults = this.#faults.filter((fault) => !matches(fault));
     const stuck = await this.#undo(ended);
     // Mark a fault that could not be reverted as overdue, even if it was cleared early, so that it is retried.
     const now = nodeClock.now();
@@ -166,18 +175,18 @@ class Guard {
         });
       }
     };
-    for (const hand of KERNEL_HANDS) {
+    for (const hand of KERNEL_BACKENDS) {
       await attempt(
         ended.filter((fault) => fault.hand === hand),
-        () => this.#kernel[hand].apply(this.#of(hand)),
+        () => this.#kernel[hand].apply(this.#faultsFor(hand)),
       );
     }
     for (const fault of ended) {
       const { target, kind } = fault;
       if (target.type !== 'process') continue;
       await attempt([fault], async () => {
-        if (kind === 'kill') await letGo(this.#directory);
-        else if (isSame(target)) signal(target.pid, 'SIGCONT');
+        if (kind === 'kill') await releaseHold(this.#directory);
+        else if (isSameProcess(target)) signal(target.pid, 'SIGCONT');
       });
     }
     return stuck;
@@ -190,11 +199,11 @@ class Guard {
     const next = Math.min(...this.#faults.map(({ endsAt }) => endsAt));
     this.#timer = nodeClock.after(Math.max(notBeforeMs, next - nodeClock.now()), () => {
       const now = nodeClock.now();
-      void this.#inTurn(() => this.#end(({ endsAt }) => endsAt <= now));
+      void this.#serialize(() => this.#end(({ endsAt }) => endsAt <= now));
     });
   }
 
-  #of(hand: KernelHand): NetworkFault[] {
+  #faultsFor(hand: KernelBackend): NetworkFault[] {
     return this.#faults.filter((fault): fault is NetworkFault => fault.hand === hand);
   }
 
@@ -203,27 +212,27 @@ class Guard {
     if (target.type === 'network') {
       const idle = hand === 'tc' ? this.#kernel.tc.idle(fault as NetworkFault) : null;
       if (idle !== null) throw new Error(idle);
-      const by = hand === 'nft' ? 'nft' : 'tc';
-      return this.#kernel[by].apply(this.#of(by));
+      const backend = hand === 'nft' ? 'nft' : 'tc';
+      return this.#kernel[backend].apply(this.#faultsFor(backend));
     }
     const { pid } = target;
     if (kind === 'kill') await hold(this.#directory, endsAt);
-    if (!isSame(target) || !signal(pid, kind === 'kill' ? 'SIGKILL' : 'SIGSTOP')) {
+    if (!isSameProcess(target) || !signal(pid, kind === 'kill' ? 'SIGKILL' : 'SIGSTOP')) {
       throw new Error(`the server's process ${pid} no longer exists`);
     }
     if (kind === 'pause') await whenStopped(pid);
   }
 
-  async #observed(): Promise<GuardAnswer['faults']> {
+  async #observed(): Promise<GuardResponse['faults']> {
     const seen: (GuardedFault & { packets: number | null })[] = [];
-    for (const hand of KERNEL_HANDS) {
-      const faults = this.#of(hand);
+    for (const hand of KERNEL_BACKENDS) {
+      const faults = this.#faultsFor(hand);
       // A failed query, for example on an overloaded machine, must not end the faults.
       const counts = await this.#kernel[hand].packets(faults).catch(() => new Map<string, null>());
       // A partition that the kernel has expired has ended, regardless of the local deadline.
-      const standing = faults.filter(({ id }) => hand === 'tc' || counts.get(id) !== null);
+      const active = faults.filter(({ id }) => hand === 'tc' || counts.get(id) !== null);
       seen.push(
-        ...standing.map((fault) => {
+        ...active.map((fault) => {
           const idle = hand === 'tc' ? this.#kernel.tc.idle(fault) : null;
           const packets = this.#count(fault.id, counts.get(fault.id));
           return { ...fault, packets, ...(idle === null ? {} : { idle }) };
@@ -234,9 +243,10 @@ class Guard {
       if (fault.target.type === 'network') continue;
       const { pid } = fault.target;
       // A pause has ended if another program resumed the process or a watchdog killed it.
-      const isOver =
-        fault.kind === 'pause' && (isGone(pid) || !isSame(fault.target) || (await isStopped(pid)) === false);
-      if (!isOver) seen.push({ ...fault, packets: null });
+      const hasEnded =
+        fault.kind === 'pause' &&
+        (hasExited(pid) || !isSameProcess(fault.target) || (await isStopped(pid)) === false);
+      if (!hasEnded) seen.push({ ...fault, packets: null });
     }
     return seen;
   }
@@ -244,8 +254,8 @@ class Guard {
   /** Returns a monotonic packet count. The kernel resets its counters whenever a related fault starts or ends. */
   #count(id: string, packets: number | null | undefined): number | null {
     if (packets === null || packets === undefined) return null;
-    const known = this.#packets.get(id) ?? { before: 0, last: 0 };
-    const before = packets < known.last ? known.before + known.last : known.before;
+    const previous = this.#packets.get(id) ?? { before: 0, last: 0 };
+    const before = packets < previous.last ? previous.before + previous.last : previous.before;
     this.#packets.set(id, { before, last: packets });
     return before + packets;
   }
@@ -253,17 +263,17 @@ class Guard {
   async #save(): Promise<void> {
     const path = join(this.#directory, STATE_FILE);
     if (this.#faults.length === 0) return rm(path, { force: true });
-    await writeNote(path, { boot: await bootId(), faults: this.#faults });
+    await writeJsonFile(path, { boot: await bootId(), faults: this.#faults });
   }
 
   async undoLeftovers(): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       const text = await readFile(join(this.#directory, STATE_FILE), 'utf8').catch(() => null);
       if (text === null) return;
       const state = parseState(text);
       // After a reboot no fault is left, and the old process ids belong to other processes.
       if (state?.boot === (await bootId())) this.#faults = state.faults;
-      for (const { target } of this.#of('tc')) {
+      for (const { target } of this.#faultsFor('tc')) {
         for (const device of Object.values(target.devices)) this.#kernel.tc.inherit(device);
       }
       await this.#end(() => true);
@@ -275,14 +285,14 @@ class Guard {
   }
 
   async undoAll(): Promise<void> {
-    for (let attempt = 1; attempt <= LAST_ATTEMPTS; attempt++) {
-      await this.#inTurn(() => this.#end(() => true));
+    for (let attempt = 1; attempt <= EXIT_ATTEMPTS_MAX; attempt++) {
+      await this.#serialize(() => this.#end(() => true));
       if (this.#faults.length === 0) return;
       this.#timer?.cancel();
       await sleep(RETRY_MS);
       // The next agent may have reverted these faults already, in which case the state file is now its own.
       const written = parseState(await readFile(join(this.#directory, STATE_FILE), 'utf8').catch(() => ''));
-      if (!this.#faults.some(({ id }) => written?.faults.some((one) => one.id === id))) return;
+      if (!this.#faults.some(({ id }) => written?.faults.some((fault) => fault.id === id))) return;
     }
   }
 }

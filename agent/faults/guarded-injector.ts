@@ -10,9 +10,9 @@ import type { Clock, Logger, Timer } from 'bramble';
 import { spawnSelf } from '../../core/cli/index.ts';
 import type { FaultView } from '../api.ts';
 import { clearLeftovers } from './guard.ts';
-import type { GuardAnswer, GuardedFault, GuardQuestion } from './guard-protocol.ts';
+import type { GuardedFault, GuardRequest, GuardResponse } from './guard-protocol.ts';
 
-type Ask =
+type RequestBody =
   | { readonly type: 'add'; readonly fault: GuardedFault }
   | { readonly type: 'end'; readonly id: string }
   | { readonly type: 'list' };
@@ -20,16 +20,16 @@ type Ask =
 /** Retry interval for reverting leftover faults. */
 const RETRY_MS = 1_000;
 /** How long a guard without faults keeps running. */
-const KEPT_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
 interface Guard {
   readonly child: ChildProcess;
   /** False until the guard's first response. */
   isReady: boolean;
-  readonly waiting: Map<number, { resolve(answer: GuardAnswer): void; reject(error: Error): void }>;
+  readonly waiting: Map<number, { resolve(response: GuardResponse): void; reject(error: Error): void }>;
 }
 
-export interface GuardedHandOptions {
+export interface GuardedInjectorOptions {
   /** The program's entry file, or null in a single-file binary. */
   readonly entry: string | null;
   /** An absolute path. */
@@ -38,20 +38,20 @@ export interface GuardedHandOptions {
   readonly logger: Logger;
 }
 
-export class GuardedHand {
-  readonly #options: GuardedHandOptions;
+export class GuardedInjector {
+  readonly #options: GuardedInjectorOptions;
   #guard: Guard | null = null;
-  #faults: GuardAnswer['faults'] = [];
+  #faults: GuardResponse['faults'] = [];
   #number = 1;
   /** The number of `add` calls in flight. They keep the guard alive although it has no faults yet. */
   #adding = 0;
-  #leaving: Timer | null = null;
+  #idleTimer: Timer | null = null;
   /** Resolves when a dead guard's faults are reverted. New faults wait for it, so that they are not reverted too. */
   #clearing: Promise<void> = Promise.resolve();
   #retry: Timer | null = null;
   #isClosed = false;
 
-  constructor(options: GuardedHandOptions) {
+  constructor(options: GuardedInjectorOptions) {
     this.#options = options;
   }
 
@@ -75,22 +75,22 @@ export class GuardedHand {
    */
   async add(fault: Omit<GuardedFault, 'endsAt'>, ttlMs: number): Promise<FaultView> {
     this.#adding++;
-    this.#stay();
-    const answer = await this.#clearing
-      .then(() => this.#ask({ type: 'list' }))
-      .then(() => this.#ask({ type: 'add', fault: { ...fault, endsAt: this.#options.clock.now() + ttlMs } }))
+    this.#cancelIdleTimer();
+    const response = await this.#clearing
+      .then(() => this.#send({ type: 'list' }))
+      .then(() => this.#send({ type: 'add', fault: { ...fault, endsAt: this.#options.clock.now() + ttlMs } }))
       .finally(() => {
         this.#adding--;
       });
-    const standing = answer.faults.find(({ id }) => id === fault.id);
-    if (answer.refused !== undefined || standing === undefined) {
-      throw new Error(answer.refused ?? 'the fault ended immediately');
+    const active = response.faults.find(({ id }) => id === fault.id);
+    if (response.refused !== undefined || active === undefined) {
+      throw new Error(response.refused ?? 'the fault ended immediately');
     }
-    return this.#view(standing);
+    return this.#view(active);
   }
 
   async end(id: string): Promise<void> {
-    if (this.#guard !== null) await this.#ask({ type: 'end', id });
+    if (this.#guard !== null) await this.#send({ type: 'end', id });
   }
 
   /**
@@ -98,32 +98,32 @@ export class GuardedHand {
    */
   async list(): Promise<readonly FaultView[]> {
     if (this.#guard?.isReady !== true) return [];
-    await this.#ask({ type: 'list' }).catch(() => {});
+    await this.#send({ type: 'list' }).catch(() => {});
     return this.#faults.map((fault) => this.#view(fault));
   }
 
-  #view({ target: _, endsAt, ...fault }: GuardAnswer['faults'][number]): FaultView {
+  #view({ target: _, endsAt, ...fault }: GuardResponse['faults'][number]): FaultView {
     return { ...fault, expiresInMs: Math.round(endsAt - this.#options.clock.now()) };
   }
 
-  async #ask(ask: Ask): Promise<GuardAnswer> {
+  async #send(send: RequestBody): Promise<GuardResponse> {
     const guard = this.#guard ?? this.#start();
-    const question: GuardQuestion = { number: this.#number++, ...ask };
-    const answer = await new Promise<GuardAnswer>((resolve, reject) => {
-      guard.waiting.set(question.number, { resolve, reject });
-      guard.child.stdin?.write(`${JSON.stringify(question)}\n`);
+    const request: GuardRequest = { number: this.#number++, ...send };
+    const response = await new Promise<GuardResponse>((resolve, reject) => {
+      guard.waiting.set(request.number, { resolve, reject });
+      guard.child.stdin?.write(`${JSON.stringify(request)}\n`);
     });
-    this.#faults = answer.faults;
-    if (answer.faults.length > 0 || this.#adding > 0) this.#stay();
+    this.#faults = response.faults;
+    if (response.faults.length > 0 || this.#adding > 0) this.#cancelIdleTimer();
     else if (this.#guard === guard)
-      this.#leaving ??= this.#options.clock.after(KEPT_MS, () => this.#release(guard));
-    return answer;
+      this.#idleTimer ??= this.#options.clock.after(IDLE_TIMEOUT_MS, () => this.#release(guard));
+    return response;
   }
 
   /** Cancels the idle timeout. */
-  #stay(): void {
-    this.#leaving?.cancel();
-    this.#leaving = null;
+  #cancelIdleTimer(): void {
+    this.#idleTimer?.cancel();
+    this.#idleTimer = null;
   }
 
   #start(): Guard {
@@ -138,30 +138,30 @@ export class GuardedHand {
     child.stdin?.on('error', () => {});
     if (child.stdout !== null) {
       createInterface({ input: child.stdout }).on('line', (line) => {
-        const answer = JSON.parse(line) as GuardAnswer;
+        const response = JSON.parse(line) as GuardResponse;
         guard.isReady = true;
-        guard.waiting.get(answer.number)?.resolve(answer);
-        guard.waiting.delete(answer.number);
+        guard.waiting.get(response.number)?.resolve(response);
+        guard.waiting.delete(response.number);
       });
     }
-    const gone = (how: string): void => {
+    const onExit = (how: string): void => {
       for (const { reject } of guard.waiting.values()) reject(new Error(`the guard exited (${how})`));
       guard.waiting.clear();
       if (this.#guard !== guard) return;
-      this.#stay();
+      this.#cancelIdleTimer();
       this.#guard = null;
       this.#faults = [];
       logger.log('error', 'the fault guard exited; reverting its faults', { how });
       this.#clearing = this.clearLeftovers();
     };
-    child.on('error', (error) => gone(error.message));
-    child.on('exit', (code, name) => gone(name ?? `code ${code}`));
+    child.on('error', (error) => onExit(error.message));
+    child.on('exit', (code, name) => onExit(name ?? `code ${code}`));
     return guard;
   }
 
   /** Closes the guard's pipe, which ends the guard. */
   #release(guard: Guard): void {
-    this.#stay();
+    this.#cancelIdleTimer();
     if (this.#guard === guard) this.#guard = null;
     guard.child.stdin?.end();
   }
@@ -172,8 +172,8 @@ export class GuardedHand {
     this.#retry?.cancel();
     const guard = this.#guard;
     if (guard === null) return;
-    const gone = new Promise<void>((resolve) => guard.child.on('exit', () => resolve()));
+    const onExit = new Promise<void>((resolve) => guard.child.on('exit', () => resolve()));
     this.#release(guard);
-    await gone;
+    await onExit;
   }
 }

@@ -4,13 +4,13 @@ import { type Context, EXIT, fromFolder, nodeClock } from '../../core/cli/index.
 import { heldForMs } from './process.ts';
 
 /** Bounds the delay until the command notices that a fault was cleared early. */
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 export async function runHold(context: Context): Promise<number> {
   const directory = fromFolder(context.folder, context.settings.text('data') as string);
   for (;;) {
     const leftMs = await heldForMs(directory);
     if (leftMs === 0) return EXIT.fine;
-    await new Promise<void>((resolve) => nodeClock.after(Math.min(leftMs, LOOK_EVERY_MS), resolve));
+    await new Promise<void>((resolve) => nodeClock.after(Math.min(leftMs, POLL_INTERVAL_MS), resolve));
   }
 }

@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import type { ServerStatus } from 'bramble';
 import type { NetworkTarget } from './guard-protocol.ts';
-import { interfaceOf, isHere, isLoopback } from './local-address.ts';
+import { isLocalAddress, isLoopback, routeDevice } from './local-address.ts';
 
 /** The number of this capability; see capabilities(7). */
 const CAP_NET_ADMIN = 12n;
@@ -21,13 +21,20 @@ async function mayChangeNetwork(): Promise<boolean> {
  * servers share a machine: a fault on the loopback device would affect both directions and all other programs. `device`
  * is the operator's override for all peers.
  */
-export async function kernelWay(status: ServerStatus, device: string | null): Promise<NetworkTarget | null> {
+export async function kernelTarget(
+  status: ServerStatus,
+  device: string | null,
+): Promise<NetworkTarget | null> {
   const own = status.members.find(({ id }) => id === status.node);
   const others = status.members.filter(({ id }) => id !== status.node);
   if (own === undefined || others.length === 0 || !(await mayChangeNetwork())) return null;
-  if (!isHere(own.address) || isLoopback(own.address) || others.some(({ address }) => isHere(address)))
+  if (
+    !isLocalAddress(own.address) ||
+    isLoopback(own.address) ||
+    others.some(({ address }) => isLocalAddress(address))
+  )
     return null;
-  const devices = others.map(({ id, address }) => [id, device ?? interfaceOf(own.address, address)?.name]);
+  const devices = others.map(({ id, address }) => [id, device ?? routeDevice(own.address, address)?.name]);
   return {
     type: 'network',
     port: Number(own.address.slice(own.address.lastIndexOf(':') + 1)),

@@ -2,7 +2,7 @@
 
 import { networkInterfaces } from 'node:os';
 import { parseAddress } from '../../core/cli/index.ts';
-import { askTool } from './run-tool.ts';
+import { queryToolSync } from './run-tool.ts';
 
 /** The host of `host:port`, without an IPv6 address's brackets. */
 export function hostOf(address: string): string {
@@ -16,10 +16,10 @@ export function isLoopback(address: string): boolean {
 }
 
 /** Whether an interface of this machine has the address of `host:port`. */
-export function isHere(address: string): boolean {
+export function isLocalAddress(address: string): boolean {
   const host = hostOf(address);
   const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  return isLoopback(address) || own.some((one) => one.address === host);
+  return isLoopback(address) || own.some((entry) => entry.address === host);
 }
 
 /**
@@ -27,9 +27,9 @@ export function isHere(address: string): boolean {
  * Ethernet and Wi-Fi on one subnet, this may differ from the device that has the address `own`. `peer` defaults to a
  * neighbouring address.
  */
-export function interfaceOf(own: string, peer = neighbourOf(own)): { readonly name: string } | null {
+export function routeDevice(own: string, peer = neighbourOf(own)): { readonly name: string } | null {
   // Query the kernel, because the route depends on rules, tables, metrics and the source address.
-  const text = askTool('ip', ['-j', 'route', 'get', hostOf(peer), 'from', hostOf(own)]);
+  const text = queryToolSync('ip', ['-j', 'route', 'get', hostOf(peer), 'from', hostOf(own)]);
   const name = text === null ? undefined : (JSON.parse(text) as { readonly dev?: string }[])[0]?.dev;
   return name === undefined ? null : { name };
 }
@@ -41,5 +41,5 @@ function neighbourOf(own: string): string {
   const near = [1, 2, 3].map(
     (bits) => `${head}${(Number.parseInt(last, radix) ^ bits).toString(radix)}${port}`,
   );
-  return near.find((address) => !isHere(address)) ?? own;
+  return near.find((address) => !isLocalAddress(address)) ?? own;
 }

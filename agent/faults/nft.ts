@@ -11,7 +11,7 @@ import type { NetworkFault } from './tc-device.ts';
  */
 const NO_TABLE = /No such file or directory/;
 
-export class NftHand {
+export class NftInjector {
   readonly #run: typeof runTool;
 
   constructor(run = runTool) {

@@ -16,30 +16,30 @@ import {
 } from 'bramble';
 import { FAULT_KINDS, type FaultKind } from '../../core/base/fault-kinds.ts';
 import type { FaultView, Split } from '../api.ts';
-import { Numbers } from '../collectors/numbers.ts';
+import { StatusMetrics } from '../collectors/numbers.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
-import type { OwnServer } from '../collectors/own-server.ts';
+import type { LocalServer } from '../collectors/own-server.ts';
 import { ApiProblem, badRequest, conflict as conflictProblem, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
-import type { GuardedHand } from './guarded-injector.ts';
-import { isHere } from './local-address.ts';
+import type { GuardedInjector } from './guarded-injector.ts';
+import { isLocalAddress } from './local-address.ts';
 import { conflict } from './plan/combine.ts';
 import { asServerFault, type Fault, readFault, readSideRequest } from './plan/request.ts';
 import { cutsOf, isSplitId } from './plan/sides.ts';
-import { askFarAgent, type FarQuestion } from './remote-agent.ts';
+import { callRemoteAgent, type RemoteRequest } from './remote-agent.ts';
 import { serverProcess } from './server-process.ts';
 
 /** Only agents that responded within this time are contacted. */
-const HEARD_MS = 3_000;
+const RESPONSIVE_MS = 3_000;
 /** How long a fault's split is remembered beyond the fault's TTL. */
-const SPLIT_MS_MORE = 60_000;
+const SPLIT_GRACE_MS = 60_000;
 
 export interface NodeFaultsOptions {
   readonly node: string;
-  readonly server: OwnServer;
+  readonly server: LocalServer;
   readonly others: OtherAgents;
-  readonly guarded: GuardedHand;
+  readonly guarded: GuardedInjector;
   readonly clock: Clock;
   /** Returns the sockets and devices for kernel faults, or null if the kernel cannot inject them. */
   readonly kernel: () => Promise<NetworkTarget | null>;
@@ -50,14 +50,14 @@ export interface NodeFaultsOptions {
 export class NodeFaults {
   readonly #options: NodeFaultsOptions;
   /** Cache of the faults that the server injects itself, because a paused server cannot be queried. */
-  #told: { readonly views: readonly FaultView[]; readonly at: number } = { views: [], at: 0 };
+  #serverFaultCache: { readonly views: readonly FaultView[]; readonly at: number } = { views: [], at: 0 };
   /** A fault that spans several agents has one id for the client. Maps that id to the other parts until they expire. */
   readonly #parts = new Map<string, { readonly ids: readonly string[]; readonly endsAt: number }>();
   /**
    * Faults that were cleared while the server was unresponsive. They are cleared on the server as soon as it responds;
    * until then they affect only that server.
    */
-  readonly #endedMeanwhile = new Set<string>();
+  readonly #pendingClears = new Set<string>();
   /** The split of each server-injected fault, by fault id. The server itself does not know about splits. */
   readonly #splits = new Map<string, { readonly split: Split; readonly endsAt: number }>();
 
@@ -68,40 +68,40 @@ export class NodeFaults {
   /** Returns the faults that are active on this node. */
   async list(): Promise<readonly FaultView[]> {
     const { server, guarded } = this.#options;
-    if (server.answers) {
-      const standing = await server.client.faults.list().catch(() => null);
-      if (standing !== null) this.#note(await this.#tellEnded(standing));
+    if (server.isResponsive) {
+      const active = await server.client.faults.list().catch(() => null);
+      if (active !== null) this.#cacheServerFaults(await this.#flushPendingClears(active));
     }
-    return [...this.#playedByServer, ...(await guarded.list())];
+    return [...this.#serverFaults, ...(await guarded.list())];
   }
 
-  async #tellEnded(standing: readonly Standing[]): Promise<readonly Standing[]> {
-    let left = standing;
-    for (const id of this.#endedMeanwhile) {
-      if (left.some((one) => one.id === id)) {
-        const told = await this.#options.server.client.faults.clear(id).catch(() => null);
-        if (told === null) continue;
-        left = told;
+  async #flushPendingClears(active: readonly ServerFaultStatus[]): Promise<readonly ServerFaultStatus[]> {
+    let remaining = active;
+    for (const id of this.#pendingClears) {
+      if (remaining.some((item) => item.id === id)) {
+        const serverFaultCache = await this.#options.server.client.faults.clear(id).catch(() => null);
+        if (serverFaultCache === null) continue;
+        remaining = serverFaultCache;
       }
-      this.#endedMeanwhile.delete(id);
+      this.#pendingClears.delete(id);
     }
-    return left;
+    return remaining;
   }
 
-  #note(standing: readonly Standing[]): void {
-    this.#told = { views: standing.map((one) => this.#view(one)), at: this.#options.clock.now() };
+  #cacheServerFaults(active: readonly ServerFaultStatus[]): void {
+    this.#serverFaultCache = { views: active.map((item) => this.#view(item)), at: this.#options.clock.now() };
   }
 
   /** The faults that the server injects itself. An unresponsive server has either expired them on time or exited. */
-  get #playedByServer(): readonly FaultView[] {
-    const { views, at } = this.#told;
+  get #serverFaults(): readonly FaultView[] {
+    const { views, at } = this.#serverFaultCache;
     const sinceMs = Math.round(this.#options.clock.now() - at);
     return views
       .map((view) => ({ ...view, expiresInMs: view.expiresInMs - sinceMs }))
-      .filter(({ id, expiresInMs }) => expiresInMs > 0 && !this.#endedMeanwhile.has(id));
+      .filter(({ id, expiresInMs }) => expiresInMs > 0 && !this.#pendingClears.has(id));
   }
 
-  #view({ id, fault, remainingMs, hits }: Standing): FaultView {
+  #view({ id, fault, remainingMs, hits }: ServerFaultStatus): FaultView {
     const { kind, peer, direction, delayMs, jitterMs, percent, kilobitsPerSecond } = fault;
     const split = this.#splits.get(id)?.split;
     return {
@@ -135,14 +135,14 @@ export class NodeFaults {
     const fault = readFault(body, node);
     if (typeof fault === 'string') throw badRequest(fault);
     if (fault.node !== node) return this.#forward(fault.node, { method: 'POST', path: '', body });
-    const standing = await this.list();
-    const obstacle = conflict(fault, standing);
+    const active = await this.list();
+    const obstacle = conflict(fault, active);
     if (obstacle !== null) throw conflictProblem('cannot-be-combined', obstacle);
     if (fault.peer !== null && !this.#members.includes(fault.peer)) throw this.#noServer(fault.peer);
     const id = `${node}-${randomCode()}`;
     const { place, tc } = FAULT_KINDS[fault.kind];
     if (place === 'process') return this.#signal(id, fault);
-    return tc === undefined ? this.#serverOrSubstitute(id, fault, standing) : this.#network(id, fault);
+    return tc === undefined ? this.#serverOrSubstitute(id, fault, active) : this.#network(id, fault);
   }
 
   /** Cuts all links between two sides concurrently. If one cut fails, the others are rolled back. */
@@ -151,23 +151,23 @@ export class NodeFaults {
     if (typeof request === 'string') throw badRequest(request);
     const { sides, ttlSeconds } = request;
     const split = { id: `split-${randomCode()}`, sides };
-    const stranger = sides.flat().find((id) => !this.#members.includes(id));
-    if (stranger !== undefined) throw this.#noServer(stranger);
+    const unknownNode = sides.flat().find((id) => !this.#members.includes(id));
+    if (unknownNode !== undefined) throw this.#noServer(unknownNode);
     const results = await Promise.allSettled(cutsOf(split, ttlSeconds).map((cut) => this.add(cut)));
-    const begun = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+    const started = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     const failed = results.find((result) => result.status === 'rejected');
-    if (failed === undefined) return { ...(begun[0] as FaultView), id: split.id };
-    await Promise.all(begun.map(({ id }) => this.clear(id).catch(() => {})));
+    if (failed === undefined) return { ...(started[0] as FaultView), id: split.id };
+    await Promise.all(started.map(({ id }) => this.clear(id).catch(() => {})));
     throw failed.reason;
   }
 
   /** Clears all cuts of a split on all nodes with a known agent. */
   async #heal(id: string): Promise<void> {
-    const elsewhere = this.#options.others.heard.flatMap(({ report }) => report.faults);
+    const elsewhere = this.#options.others.latestReports.flatMap(({ report }) => report.faults);
     const cuts = [...(await this.list()), ...elsewhere].filter(({ split }) => split?.id === id);
     if (cuts.length === 0) throw notFound(`There is no fault ${id}`);
     const ended = await Promise.allSettled(cuts.map((cut) => this.#clearOne(cut.id)));
-    const failed = ended.find((one) => one.status === 'rejected' && one.reason.status !== 404);
+    const failed = ended.find((item) => item.status === 'rejected' && item.reason.status !== 404);
     if (failed?.status === 'rejected') throw failed.reason;
   }
 
@@ -175,16 +175,16 @@ export class NodeFaults {
    * Has the server inject a fault that the kernel does not support. If the server does not allow faults, the kernel
    * injects the kind's substitute, which is reported under its own kind.
    */
-  async #serverOrSubstitute(id: string, fault: Fault, standing: readonly FaultView[]): Promise<FaultView> {
+  async #serverOrSubstitute(id: string, fault: Fault, active: readonly FaultView[]): Promise<FaultView> {
     const kind = FAULT_KINDS[fault.kind].substitute?.kind;
     try {
-      return await this.#askServer(id, fault);
+      return await this.#injectInServer(id, fault);
     } catch (error) {
-      const mayNot = error instanceof ApiProblem && error.code === 'faults-not-allowed';
-      if (!mayNot || kind === undefined || (await this.#options.kernel()) === null) throw error;
+      const notAllowed = error instanceof ApiProblem && error.code === 'faults-not-allowed';
+      if (!notAllowed || kind === undefined || (await this.#options.kernel()) === null) throw error;
     }
     const substitute: Fault = { ...fault, kind: kind as FaultKind };
-    const obstacle = conflict(substitute, standing);
+    const obstacle = conflict(substitute, active);
     if (obstacle !== null) throw conflictProblem('cannot-be-combined', obstacle);
     return this.#network(id, substitute);
   }
@@ -195,7 +195,7 @@ export class NodeFaults {
    */
   async #network(id: string, fault: Fault): Promise<FaultView> {
     const target = await this.#options.kernel();
-    if (target === null) return this.#askServer(id, fault);
+    if (target === null) return this.#injectInServer(id, fault);
     let reasons = '';
     if (FAULT_KINDS[fault.kind].nft === 'drop') {
       try {
@@ -216,21 +216,24 @@ export class NodeFaults {
     }
     // Start all parts concurrently. In sequence, a short fault could expire at one end before it starts at the other.
     const results = await Promise.allSettled(parts);
-    const begun = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+    const started = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     const failed = results.find((result) => result.status === 'rejected');
     if (failed !== undefined) {
       // If one part fails, roll back the others.
-      for (const one of begun) await this.clear(one.id).catch(() => {});
-      return this.#instead(id, fault, `${reasons}${(failed.reason as Error).message}`);
+      for (const item of started) await this.clear(item.id).catch(() => {});
+      return this.#fallBackToServer(id, fault, `${reasons}${(failed.reason as Error).message}`);
     }
-    const [first, ...others] = begun as [FaultView, ...FaultView[]];
-    this.#keepParts(first.id, { ids: others.map((one) => one.id), ttlMs: fault.ttlSeconds * 1_000 });
+    const [first, ...others] = started as [FaultView, ...FaultView[]];
+    this.#rememberParts(first.id, { ids: others.map((item) => item.id), ttlMs: fault.ttlSeconds * 1_000 });
     return first;
   }
 
-  #keepParts(id: string, { ids, ttlMs }: { readonly ids: readonly string[]; readonly ttlMs: number }): void {
+  #rememberParts(
+    id: string,
+    { ids, ttlMs }: { readonly ids: readonly string[]; readonly ttlMs: number },
+  ): void {
     const now = this.#options.clock.now();
-    for (const [known, { endsAt }] of this.#parts) if (endsAt <= now) this.#parts.delete(known);
+    for (const [key, { endsAt }] of this.#parts) if (endsAt <= now) this.#parts.delete(key);
     if (ids.length > 0) this.#parts.set(id, { ids, endsAt: now + ttlMs });
   }
 
@@ -240,12 +243,12 @@ export class NodeFaults {
   }
 
   /** Falls back to the server's transport after the kernel has rejected the fault. */
-  async #instead(id: string, fault: Fault, reasons: string): Promise<FaultView> {
+  async #fallBackToServer(id: string, fault: Fault, reasons: string): Promise<FaultView> {
     try {
-      return await this.#askServer(id, fault);
-    } catch (second) {
-      const words = `${(second as Error).message}; the kernel also rejected it: ${reasons}`;
-      throw conflictProblem('not-possible', words);
+      return await this.#injectInServer(id, fault);
+    } catch (serverError) {
+      const message = `${(serverError as Error).message}; the kernel also rejected it: ${reasons}`;
+      throw conflictProblem('not-possible', message);
     }
   }
 
@@ -255,9 +258,10 @@ export class NodeFaults {
       conflictProblem(code, `Cannot ${fault.kind} ${node}: ${why}`);
     // The PID is valid only if it is current and belongs to this machine.
     await server.poll();
-    if (!server.answers) throw cannot('server-silent', 'its server is not responding');
-    if (!isHere(server.address)) throw cannot('server-elsewhere', `${server.address} is another machine`);
-    const numbers = new Numbers(server.status);
+    if (!server.isResponsive) throw cannot('server-silent', 'its server is not responding');
+    if (!isLocalAddress(server.address))
+      throw cannot('server-elsewhere', `${server.address} is another machine`);
+    const numbers = new StatusMetrics(server.status);
     const target = serverProcess(numbers);
     if (typeof target === 'string') throw cannot('not-possible', target);
     if (fault.kind === 'kill' && numbers.get('supervised') !== 1) {
@@ -269,31 +273,31 @@ export class NodeFaults {
     const view = await this.#guard(id, fault, { hand: 'process', target }).catch((error: Error) => {
       throw cannot('not-possible', error.message);
     });
-    server.silenced();
+    server.markUnresponsive();
     return view;
   }
 
-  async #askServer(id: string, fault: Fault): Promise<FaultView> {
+  async #injectInServer(id: string, fault: Fault): Promise<FaultView> {
     const { client } = this.#options.server;
-    if (fault.split !== undefined) this.#keepSplit(id, fault.split, fault.ttlSeconds * 1_000);
+    if (fault.split !== undefined) this.#rememberSplit(id, fault.split, fault.ttlSeconds * 1_000);
     try {
-      const standing = await client.faults.add(id, fault.ttlSeconds * 1_000, asServerFault(fault));
-      this.#note(standing);
+      const active = await client.faults.add(id, fault.ttlSeconds * 1_000, asServerFault(fault));
+      this.#cacheServerFaults(active);
     } catch (error) {
       // A server that is still starting may apply the fault after the client has seen a failure, so clear it later.
-      if (isSilence(error)) this.#endedMeanwhile.add(id);
+      if (isNoResponse(error)) this.#pendingClears.add(id);
       throw refusal(fault, error);
     }
-    const view = this.#playedByServer.find((one) => one.id === id);
+    const view = this.#serverFaults.find((item) => item.id === id);
     if (view === undefined)
       throw conflictProblem('not-in-force', `${fault.kind} was accepted, but is not active`);
     return view;
   }
 
-  #keepSplit(id: string, split: Split, ttlMs: number): void {
+  #rememberSplit(id: string, split: Split, ttlMs: number): void {
     const now = this.#options.clock.now();
-    for (const [known, { endsAt }] of this.#splits) if (endsAt <= now) this.#splits.delete(known);
-    this.#splits.set(id, { split, endsAt: now + ttlMs + SPLIT_MS_MORE });
+    for (const [key, { endsAt }] of this.#splits) if (endsAt <= now) this.#splits.delete(key);
+    this.#splits.set(id, { split, endsAt: now + ttlMs + SPLIT_GRACE_MS });
   }
 
   /** Clears one fault on any node, including all its parts. */
@@ -317,7 +321,7 @@ export class NodeFaults {
       await this.#forward(owner, { method: 'DELETE', path: `/${id}` });
       return;
     }
-    const fault = (await this.list()).find((one) => one.id === id);
+    const fault = (await this.list()).find((item) => item.id === id);
     if (fault === undefined) throw notFound(`There is no fault ${id}`);
     await this.#end(fault);
   }
@@ -325,35 +329,40 @@ export class NodeFaults {
   /** Clears all faults on this node and, unless `here` is true, on all other nodes with a known agent. */
   async clearAll({ here }: { readonly here: boolean }): Promise<void> {
     const { others } = this.#options;
-    const standing = await this.list();
+    const active = await this.list();
     // Clear pauses and kills first, because a stopped server cannot clear its own faults.
-    const order = [...standing].sort((a, b) => Number(b.hand === 'process') - Number(a.hand === 'process'));
+    const order = [...active].sort((a, b) => Number(b.hand === 'process') - Number(a.hand === 'process'));
     for (const fault of order) await this.#end(fault);
     if (here) return;
     // The faults of an unresponsive agent expire by themselves.
-    const nodes = others.heard.filter(({ msAgo }) => msAgo < HEARD_MS).map(({ report }) => report.node.id);
+    const nodes = others.latestReports
+      .filter(({ msAgo }) => msAgo < RESPONSIVE_MS)
+      .map(({ report }) => report.node.id);
     await Promise.all(nodes.map((node) => this.#forward(node, { method: 'DELETE', path: '?here=1' })));
   }
 
   async #end({ id, hand, kind }: FaultView): Promise<void> {
     const { guarded, server, node } = this.#options;
     if (hand !== 'transport' && hand !== 'disk') return guarded.end(id);
-    if (!server.answers) return void this.#endedMeanwhile.add(id);
+    if (!server.isResponsive) return void this.#pendingClears.add(id);
     try {
-      const standing = await server.client.faults.clear(id);
-      this.#note(standing);
+      const active = await server.client.faults.clear(id);
+      this.#cacheServerFaults(active);
     } catch (error) {
-      if (isSilence(error)) return void this.#endedMeanwhile.add(id);
-      const words = (error as Error).message.replace(/^Cannot end a fault/, `Cannot end ${kind} of ${node}`);
-      throw conflictProblem('not-possible', words);
+      if (isNoResponse(error)) return void this.#pendingClears.add(id);
+      const message = (error as Error).message.replace(
+        /^Cannot end a fault/,
+        `Cannot end ${kind} of ${node}`,
+      );
+      throw conflictProblem('not-possible', message);
     }
   }
 
-  async #forward(node: string, question: FarQuestion): Promise<FaultView> {
+  async #forward(node: string, request: RemoteRequest): Promise<FaultView> {
     const { others, secret } = this.#options;
     const url = others.urlOf(node);
     if (url !== null)
-      return askFarAgent({ node, url }, { ...question, path: `/api/faults${question.path}` }, secret);
+      return callRemoteAgent({ node, url }, { ...request, path: `/api/faults${request.path}` }, secret);
     if (this.#members.length > 0 && !this.#members.includes(node)) throw this.#noServer(node);
     throw notFound(`No agent of node ${node} has responded; add its address to this agent’s --agents`);
   }
@@ -365,18 +374,18 @@ function randomCode(): string {
     .padStart(5, '0');
 }
 
-type Standing = Awaited<ReturnType<OwnServer['client']['faults']['list']>>[number];
+type ServerFaultStatus = Awaited<ReturnType<LocalServer['client']['faults']['list']>>[number];
 
-const isSilence = (error: unknown): boolean =>
+const isNoResponse = (error: unknown): boolean =>
   error instanceof UnreachableError || error instanceof UnknownOutcomeError;
 
 function refusal({ kind, node }: Fault, error: unknown): Error {
   const action = `Cannot inject ${kind} into ${node}`;
-  if (isSilence(error)) return conflictProblem('server-silent', `${action}: its server is not responding`);
+  if (isNoResponse(error)) return conflictProblem('server-silent', `${action}: its server is not responding`);
   if (!(error instanceof RefusedError)) return error as Error;
   // The client's message names the action, but not the node.
-  const words = error.message.replace(/^Cannot inject [\w-]+/, action);
+  const message = error.message.replace(/^Cannot inject [\w-]+/, action);
   return error.reason === 'faults-not-allowed'
-    ? conflictProblem('faults-not-allowed', words)
-    : badRequest(words);
+    ? conflictProblem('faults-not-allowed', message)
+    : badRequest(message);
 }

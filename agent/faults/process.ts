@@ -34,30 +34,30 @@ export async function bootId(): Promise<string> {
  * Atomically writes a JSON file in the agent's directory. This runs as root when the package is removed, so it must not
  * follow a symlink that the agent's user has planted.
  */
-export async function writeNote(path: string, note: object): Promise<void> {
+export async function writeJsonFile(path: string, content: object): Promise<void> {
   const temporary = `${path}.new`;
   await rm(temporary, { force: true });
-  await writeFile(temporary, `${JSON.stringify(note)}\n`, { mode: 0o644, flag: 'wx' });
+  await writeFile(temporary, `${JSON.stringify(content)}\n`, { mode: 0o644, flag: 'wx' });
   await rename(temporary, path);
 }
 
 export async function hold(directory: string, untilMs: number): Promise<void> {
-  await writeNote(join(directory, HOLD_FILE), { boot: await bootId(), untilMs });
+  await writeJsonFile(join(directory, HOLD_FILE), { boot: await bootId(), untilMs });
 }
 
-export async function letGo(directory: string): Promise<void> {
+export async function releaseHold(directory: string): Promise<void> {
   await rm(join(directory, HOLD_FILE), { force: true });
 }
 
 /** Returns how much longer the server must stay down according to `hold.json`, or 0 if it may start. */
 export async function heldForMs(directory: string): Promise<number> {
   try {
-    const note = JSON.parse(await readFile(join(directory, HOLD_FILE), 'utf8')) as {
+    const content = JSON.parse(await readFile(join(directory, HOLD_FILE), 'utf8')) as {
       boot?: string;
       untilMs?: number;
     };
-    if (note.boot !== (await bootId()) || typeof note.untilMs !== 'number') return 0;
-    return Math.max(0, note.untilMs - nodeClock.now());
+    if (content.boot !== (await bootId()) || typeof content.untilMs !== 'number') return 0;
+    return Math.max(0, content.untilMs - nodeClock.now());
   } catch {
     return 0;
   }
@@ -75,7 +75,7 @@ export function signal(pid: number, name: NodeJS.Signals): boolean {
 }
 
 /** Whether the process has exited. Also works for another user's process. */
-export function isGone(pid: number): boolean {
+export function hasExited(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return false;
@@ -98,12 +98,12 @@ export async function isStopped(pid: number): Promise<boolean | null> {
   }
 }
 
-const STOP_LOOKS = 100;
-const STOP_LOOK_EVERY_MS = 10;
+const STOP_POLLS_MAX = 100;
+const STOP_POLL_INTERVAL_MS = 10;
 
 /** Waits up to a second for SIGSTOP to take effect, which is not immediate on a busy machine. */
 export async function whenStopped(pid: number): Promise<void> {
-  for (let look = 0; look < STOP_LOOKS && (await isStopped(pid)) === false; look++) {
-    await sleep(STOP_LOOK_EVERY_MS);
+  for (let attempt = 0; attempt < STOP_POLLS_MAX && (await isStopped(pid)) === false; attempt++) {
+    await sleep(STOP_POLL_INTERVAL_MS);
   }
 }

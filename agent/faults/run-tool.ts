@@ -16,8 +16,9 @@ export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], inpu
     const options = { timeout: TOOL_MS_MAX, env: { PATH, LC_ALL: 'C' } };
     const child = execFile(tool, [...args], options, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
-      const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'it is not installed' : stderr.trim();
-      reject(new ToolError(`${tool} ${args.join(' ')}: ${why || error.message}`));
+      const cause =
+        (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'it is not installed' : stderr.trim();
+      reject(new ToolError(`${tool} ${args.join(' ')}: ${cause || error.message}`));
     });
     child.stdin?.on('error', () => {});
     child.stdin?.end(input);
@@ -29,7 +30,7 @@ export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], inpu
  *
  * @throws ToolError on a timeout, so that an overloaded machine is not mistaken for one without a route
  */
-export function askTool(tool: 'ip', args: readonly string[]): string | null {
+export function queryToolSync(tool: 'ip', args: readonly string[]): string | null {
   try {
     return execFileSync(tool, [...args], {
       timeout: TOOL_MS_MAX,

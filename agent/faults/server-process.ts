@@ -4,11 +4,11 @@
  */
 
 import { ownPidNamespace, startOfProcess } from '../../core/cli/index.ts';
-import type { Numbers } from '../collectors/numbers.ts';
+import type { StatusMetrics } from '../collectors/numbers.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 
 /** Returns an error message if no local process is certain to be the server. */
-export function serverProcess(numbers: Numbers): ProcessTarget | string {
+export function serverProcess(numbers: StatusMetrics): ProcessTarget | string {
   const pid = numbers.get('pid') ?? Number.NaN;
   // kill(2) treats 0 and negative PIDs as groups of processes, which the agent may be allowed to signal.
   if (!Number.isInteger(pid) || pid < 1) return `${pid} is not a valid server PID`;
@@ -29,6 +29,6 @@ export function serverProcess(numbers: Numbers): ProcessTarget | string {
 }
 
 /** Whether the PID still refers to the fault's original process, and has not been reused. */
-export function isSame({ pid, startTicks }: ProcessTarget): boolean {
+export function isSameProcess({ pid, startTicks }: ProcessTarget): boolean {
   return startTicks === undefined || startOfProcess(pid) === startTicks;
 }

@@ -8,11 +8,11 @@
 import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
 import {
-  banded,
   FIRST_BAND,
   type Leaf,
   leaves,
   netemProblem,
+  peersByBand,
   type Qdisc,
   ROOT_HANDLE,
   rootOwner,
@@ -22,7 +22,7 @@ import type { runTool } from './run-tool.ts';
 
 export type NetworkFault = GuardedFault & { readonly target: NetworkTarget };
 
-interface Counted extends Qdisc {
+interface QdiscStats extends Qdisc {
   readonly parent?: string;
   readonly packets: number;
   readonly drops: number;
@@ -70,31 +70,31 @@ export class TcDevice {
 
   /** Returns the number of affected datagrams by fault id, or null where the kernel has no separate counter. */
   async packets(faults: readonly NetworkFault[]): Promise<Map<string, number | null>> {
-    const shown = await this.#run('tc', ['-s', '-j', 'qdisc', 'show', 'dev', this.#device]);
-    const qdiscs = JSON.parse(shown) as Counted[];
+    const output = await this.#run('tc', ['-s', '-j', 'qdisc', 'show', 'dev', this.#device]);
+    const qdiscs = JSON.parse(output) as QdiscStats[];
     return new Map(
       faults.map(({ id, kind, peer }) => {
-        const bands = banded(faults).flatMap(({ node }, index) =>
+        const bands = peersByBand(faults).flatMap(({ node }, index) =>
           peer === null || peer === node ? [`${ROOT_HANDLE}${(FIRST_BAND + index).toString(16)}`] : [],
         );
-        const here = qdiscs.filter(({ parent }) => parent !== undefined && bands.includes(parent));
-        const sum = (count: (one: Counted) => number): number =>
-          here.reduce((all, one) => all + count(one), 0);
+        const matching = qdiscs.filter(({ parent }) => parent !== undefined && bands.includes(parent));
+        const sum = (count: (qdisc: QdiscStats) => number): number =>
+          matching.reduce((all, qdisc) => all + count(qdisc), 0);
         const counted = FAULT_KINDS[kind].tc?.counter ?? null;
-        return [id, counted === null ? null : sum((one) => one[counted])];
+        return [id, counted === null ? null : sum((qdisc) => qdisc[counted])];
       }),
     );
   }
 }
 
 /** tc errors which prove that none of our qdiscs exists. Other errors, such as a timeout, prove nothing. */
-const NOTHING_THERE = /Cannot find device|it is not installed/;
+const NO_QDISC_ERRORS = /Cannot find device|it is not installed/;
 
 async function ownerOf(device: string, run: typeof runTool): Promise<ReturnType<typeof rootOwner>> {
   try {
     return rootOwner(JSON.parse(await run('tc', ['-j', 'qdisc', 'show', 'dev', device])) as Qdisc[]);
   } catch (error) {
-    if (NOTHING_THERE.test((error as Error).message)) return 'none';
+    if (NO_QDISC_ERRORS.test((error as Error).message)) return 'none';
     throw error;
   }
 }

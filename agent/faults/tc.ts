@@ -6,7 +6,7 @@
 import { runTool } from './run-tool.ts';
 import { type NetworkFault, TcDevice } from './tc-device.ts';
 
-export class TcHand {
+export class TcInjector {
   readonly #run: typeof runTool;
   readonly #devices = new Map<string, TcDevice>();
 
@@ -22,19 +22,19 @@ export class TcHand {
   /** Makes exactly these faults active. */
   async apply(faults: readonly NetworkFault[]): Promise<void> {
     for (const { peer, target } of faults) {
-      const meant = peer === null ? Object.keys(target.peers) : [peer];
-      const lost = meant.find((node) => target.devices[node] === undefined);
-      if (lost !== undefined) throw new Error(`this machine has no route to ${lost} now`);
-      for (const node of meant) {
+      const targets = peer === null ? Object.keys(target.peers) : [peer];
+      const unrouted = targets.find((node) => target.devices[node] === undefined);
+      if (unrouted !== undefined) throw new Error(`this machine has no route to ${unrouted} now`);
+      for (const node of targets) {
         const device = target.devices[node] as string;
         if (!this.#devices.has(device)) this.inherit(device);
       }
     }
     // If one device fails, the others must still be cleared.
-    const done = [...this.#devices].map(async ([device, hand]) => {
-      const here = behind(device, faults);
-      await hand.apply(here);
-      if (here.length === 0) this.#devices.delete(device);
+    const done = [...this.#devices].map(async ([device, tcDevice]) => {
+      const deviceFaults = faultsOnDevice(device, faults);
+      await tcDevice.apply(deviceFaults);
+      if (deviceFaults.length === 0) this.#devices.delete(device);
     });
     const failed = (await Promise.allSettled(done)).find((result) => result.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
@@ -43,10 +43,10 @@ export class TcHand {
   /** Returns the number of affected datagrams by fault id, or null where the kernel has no separate counter. */
   async packets(faults: readonly NetworkFault[]): Promise<Map<string, number | null>> {
     const counts = new Map<string, number | null>();
-    for (const [device, hand] of this.#devices) {
-      for (const [id, count] of await hand.packets(behind(device, faults))) {
-        const known = counts.get(id);
-        counts.set(id, count === null || known === null ? null : (known ?? 0) + count);
+    for (const [device, tcDevice] of this.#devices) {
+      for (const [id, count] of await tcDevice.packets(faultsOnDevice(device, faults))) {
+        const previous = counts.get(id);
+        counts.set(id, count === null || previous === null ? null : (previous ?? 0) + count);
       }
     }
     return counts;
@@ -54,11 +54,11 @@ export class TcHand {
 }
 
 /** Returns the faults with peers that are routed through `device`, each restricted to those peers. */
-function behind(device: string, faults: readonly NetworkFault[]): NetworkFault[] {
+function faultsOnDevice(device: string, faults: readonly NetworkFault[]): NetworkFault[] {
   return faults.flatMap((fault) => {
     const { peer, target } = fault;
     const peers = Object.entries(target.peers).filter(([node]) => target.devices[node] === device);
-    const isHere = peer === null ? peers.length > 0 : target.devices[peer] === device;
-    return isHere ? [{ ...fault, target: { ...target, peers: Object.fromEntries(peers) } }] : [];
+    const usesDevice = peer === null ? peers.length > 0 : target.devices[peer] === device;
+    return usesDevice ? [{ ...fault, target: { ...target, peers: Object.fromEntries(peers) } }] : [];
   });
 }

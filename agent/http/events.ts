@@ -17,7 +17,7 @@ export const EVENTS_TYPE = 'text/event-stream';
 /** Enough for a classroom with two tabs per student. */
 const READERS_MAX = 64;
 /** A subscriber with a larger backlog is disconnected. It reconnects and requests the events it missed. */
-const WAITING_BYTES_MAX = 1_048_576;
+const BACKLOG_BYTES_MAX = 1_048_576;
 /** A subscriber is also disconnected if it has not caught up for this long. */
 const BEHIND_MS_MAX = 20_000;
 
@@ -39,23 +39,25 @@ export class Events {
   open(lastId: number | null, from: string): Stream {
     const all = [...this.#readers.values()];
     if (all.flat().length >= READERS_MAX) {
-      const most = all.reduce((crowd, one) => (one.length > crowd.length ? one : crowd));
-      if ((this.#readers.get(from)?.length ?? 0) + 1 >= most.length) {
+      const busiest = all.reduce((longest, candidate) =>
+        candidate.length > longest.length ? candidate : longest,
+      );
+      if ((this.#readers.get(from)?.length ?? 0) + 1 >= busiest.length) {
         throw new ApiProblem(
           429,
           'too-many-readers',
           `The limit of ${READERS_MAX} event stream readers is reached`,
         );
       }
-      most[0]?.destroy();
+      busiest[0]?.destroy();
     }
     return { stream: (response) => this.#follow(response, lastId, from) };
   }
 
   #forget(response: ServerResponse, from: string): void {
-    const left = (this.#readers.get(from) ?? []).filter((one) => one !== response);
-    if (left.length === 0) this.#readers.delete(from);
-    else this.#readers.set(from, left);
+    const remaining = (this.#readers.get(from) ?? []).filter((candidate) => candidate !== response);
+    if (remaining.length === 0) this.#readers.delete(from);
+    else this.#readers.set(from, remaining);
   }
 
   #follow(response: ServerResponse, lastId: number | null, from: string): void {
@@ -65,30 +67,30 @@ export class Events {
       'cache-control': 'no-store',
       'x-accel-buffering': 'no',
     });
-    let behind: Timer | null = null;
-    const keepsUp = (): void => {
-      behind?.cancel();
-      behind = null;
+    let lagTimer: Timer | null = null;
+    const cancelLagTimer = (): void => {
+      lagTimer?.cancel();
+      lagTimer = null;
     };
     const write = (text: string): void => {
-      if (response.writableLength > WAITING_BYTES_MAX) response.destroy();
+      if (response.writableLength > BACKLOG_BYTES_MAX) response.destroy();
       else if (response.write(text) === false) {
-        behind ??= this.#clock.after(BEHIND_MS_MAX, () => response.destroy());
+        lagTimer ??= this.#clock.after(BEHIND_MS_MAX, () => response.destroy());
       }
     };
     const view = (value: ToldView): void => write(`event: view\ndata: ${JSON.stringify(value)}\n\n`);
-    const happening = (value: Happening): void =>
+    const event = (value: Happening): void =>
       write(`event: happening\nid: ${value.id}\ndata: ${JSON.stringify(value)}\n\n`);
     write('retry: 1000\n\n');
     if (this.#labCommand !== null)
       write(`event: lab\ndata: ${JSON.stringify({ again: this.#labCommand })}\n\n`);
     // Send the view first: the client needs its clock to timestamp the missed events.
     view(this.#watch.view());
-    for (const missed of this.#watch.timeline.after(lastId ?? 0)) happening(missed);
-    const stop = this.#watch.listen({ view, happening });
-    response.on('drain', keepsUp);
+    for (const missed of this.#watch.timeline.after(lastId ?? 0)) event(missed);
+    const stop = this.#watch.listen({ view, event });
+    response.on('drain', cancelLagTimer);
     response.on('close', () => {
-      keepsUp();
+      cancelLagTimer();
       this.#forget(response, from);
       stop();
     });

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 const sha256 = (data: string): string => createHash('sha256').update(data).digest('base64');
 
 /** Returns the content of an element that occurs once in the document. */
-function inside(html: string, element: 'script' | 'style'): string {
+function elementContent(html: string, element: 'script' | 'style'): string {
   return html.slice(html.indexOf(`<${element}>`) + element.length + 2, html.lastIndexOf(`</${element}>`));
 }
 
@@ -15,21 +15,21 @@ function inside(html: string, element: 'script' | 'style'): string {
  */
 export function headersOf(
   html: string,
-  more: Readonly<Record<string, string>> = {},
+  extraSources: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, string>> {
   const policy = {
     'default-src': "'none'",
-    'script-src': `'sha256-${sha256(inside(html, 'script'))}'`,
-    'style-src': `'sha256-${sha256(inside(html, 'style'))}'`,
+    'script-src': `'sha256-${sha256(elementContent(html, 'script'))}'`,
+    'style-src': `'sha256-${sha256(elementContent(html, 'style'))}'`,
     'connect-src': "'self'",
     'img-src': 'data:',
     'base-uri': "'none'",
     'form-action': "'none'",
     'frame-ancestors': "'none'",
   };
-  for (const [name, words] of Object.entries(more))
+  for (const [name, sources] of Object.entries(extraSources))
     Object.assign(policy, {
-      [name]: `${(policy as Readonly<Record<string, string>>)[name] ?? ''} ${words}`.trim(),
+      [name]: `${(policy as Readonly<Record<string, string>>)[name] ?? ''} ${sources}`.trim(),
     });
   return {
     'content-type': 'text/html; charset=utf-8',

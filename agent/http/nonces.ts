@@ -6,7 +6,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Clock } from 'bramble';
 
-const GOOD_FOR_MS = 60_000;
+const NONCE_TTL_MS = 60_000;
 /** Only clients with the token consume nonces, at no more than 20 per second and address. */
 const USED_MAX = 20_000;
 
@@ -20,33 +20,33 @@ export class Nonces {
     this.#clock = clock;
   }
 
-  make(): string {
-    const text = `${Math.round(this.#clock.now() + GOOD_FOR_MS)}.${randomBytes(12).toString('hex')}`;
-    return `${text}.${this.#seal(text)}`;
+  issue(): string {
+    const text = `${Math.round(this.#clock.now() + NONCE_TTL_MS)}.${randomBytes(12).toString('hex')}`;
+    return `${text}.${this.#mac(text)}`;
   }
 
   /** Whether a nonce was issued by this agent, has not expired and has not been used. */
-  isGood(nonce: string): boolean {
+  isValid(nonce: string): boolean {
     const text = nonce.slice(0, nonce.lastIndexOf('.'));
-    const expected = Buffer.from(`${text}.${this.#seal(text)}`);
-    const given = Buffer.from(nonce);
-    const isOwn = given.length === expected.length && timingSafeEqual(given, expected);
+    const expected = Buffer.from(`${text}.${this.#mac(text)}`);
+    const actual = Buffer.from(nonce);
+    const isOwn = actual.length === expected.length && timingSafeEqual(actual, expected);
     return isOwn && Number.parseInt(text, 10) > this.#clock.now() && !this.#used.has(nonce);
   }
 
   /** Marks a nonce as used. Returns false, which rejects it, if too many were used within the last minute. */
   use(nonce: string): boolean {
     const now = this.#clock.now();
-    for (const [one, endsAt] of this.#used) {
+    for (const [used, endsAt] of this.#used) {
       if (endsAt > now) break;
-      this.#used.delete(one);
+      this.#used.delete(used);
     }
     if (this.#used.size >= USED_MAX) return false;
-    this.#used.set(nonce, now + GOOD_FOR_MS);
+    this.#used.set(nonce, now + NONCE_TTL_MS);
     return true;
   }
 
-  #seal(text: string): string {
+  #mac(text: string): string {
     return createHmac('sha256', this.#key).update(text).digest('hex').slice(0, 32);
   }
 }

@@ -17,10 +17,10 @@ export type Hmac = (key: string, text: string) => string;
 export interface Secret {
   readonly token: string;
   /** Whether the token may be sent in clear text to agents of earlier releases, which do not support proofs. */
-  readonly mayBeSent: boolean;
+  readonly allowClearText: boolean;
 }
 
-export interface Change {
+export interface MutatingRequest {
   readonly method: string;
   readonly body?: string;
   readonly signal: AbortSignal;
@@ -32,27 +32,32 @@ export function signedHead(nonce: string, method: string, target: string): strin
 }
 
 /** The agent runs an earlier release that needs the token in clear text, which the client may not send. */
-export class EarlierAgentError extends Error {
+export class LegacyAgentError extends Error {
   override readonly name = 'EarlierAgentError';
 }
 
 /** Sends an authenticated request. Resolves to the response, whatever its status. */
-export async function askForChange(url: URL, change: Change, secret: Secret, hmac: Hmac): Promise<Response> {
+export async function askForChange(
+  url: URL,
+  change: MutatingRequest,
+  secret: Secret,
+  hmac: Hmac,
+): Promise<Response> {
   const { method, signal, body = '' } = change;
-  const asked = await fetch(url, { method, signal });
-  if (asked.status !== 401) return asked;
-  const nonce = /\bBramble nonce="([^"]+)"/.exec(asked.headers.get('www-authenticate') ?? '')?.[1];
+  const challenge = await fetch(url, { method, signal });
+  if (challenge.status !== 401) return challenge;
+  const nonce = /\bBramble nonce="([^"]+)"/.exec(challenge.headers.get('www-authenticate') ?? '')?.[1];
   if (nonce === undefined) {
-    const answer = (await asked
+    const payload = (await challenge
       .clone()
       .json()
       .catch(() => null)) as { readonly error?: { readonly code?: string } } | null;
     // An agent that was started without a token accepts no proof either.
-    if (answer?.error?.code !== 'token-required') return asked;
-    if (!secret.mayBeSent) throw new EarlierAgentError('it accepts the token only in clear text');
+    if (payload?.error?.code !== 'token-required') return challenge;
+    if (!secret.allowClearText) throw new LegacyAgentError('it accepts the token only in clear text');
   }
-  const proof = (given: string): string =>
-    hmac(secret.token, `${signedHead(given, method, url.pathname + url.search)}${body}`);
+  const proof = (value: string): string =>
+    hmac(secret.token, `${signedHead(value, method, url.pathname + url.search)}${body}`);
   const authorization =
     nonce === undefined ? `Bearer ${secret.token}` : `Bramble nonce="${nonce}", proof="${proof(nonce)}"`;
   const headers = { authorization, ...(body === '' ? {} : { 'content-type': 'application/json' }) };

@@ -6,10 +6,10 @@ import type { Watch } from '../cluster/watch.ts';
 import type { NodeFaults } from '../faults/node-faults.ts';
 import { MISDIRECTED } from './by-address.ts';
 import { EVENTS_TYPE, type Events } from './events.ts';
-import type { Gate } from './gate.ts';
+import type { Authenticator } from './gate.ts';
 import { ApiProblem, notFound } from './problem.ts';
 import { readScenario } from './read-scenario.ts';
-import { type Answer, json, type Request, type Route, type Stream } from './server.ts';
+import { type HttpResponse, json, type Request, type Route, type Stream } from './server.ts';
 
 export interface RoutesOptions {
   readonly watch: Watch;
@@ -17,30 +17,30 @@ export interface RoutesOptions {
   readonly holderPauses: HolderPauses;
   readonly recordings: Recordings;
   readonly events: Events;
-  readonly gate: Gate;
+  readonly authenticator: Authenticator;
   /** Whether a `Host` header refers to this agent. */
   readonly isOwnName: (host: string) => boolean;
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
-  readonly console: () => Promise<Answer>;
+  readonly console: () => Promise<HttpResponse>;
   /** `encodings` is the request's `accept-encoding` header. */
-  readonly playground: (encodings: string | undefined) => Promise<Answer>;
+  readonly playground: (encodings: string | undefined) => Promise<HttpResponse>;
 }
 
 /** A server that is behind the commit index by more than this has not caught up. */
 const LAG_ENTRIES_MAX = 1_000;
 
-const LOOK = ['GET', 'HEAD'];
+const READ_METHODS = ['GET', 'HEAD'];
 const METHODS: Readonly<Record<string, readonly string[]>> = {
-  '/': LOOK,
-  '/playground': LOOK,
-  '/metrics': LOOK,
-  '/healthz': LOOK,
-  '/readyz': LOOK,
-  '/api/status': LOOK,
-  '/api/node': LOOK,
-  '/api/events': LOOK,
-  '/api/recording': LOOK,
-  '/api/faults': [...LOOK, 'POST', 'DELETE'],
+  '/': READ_METHODS,
+  '/playground': READ_METHODS,
+  '/metrics': READ_METHODS,
+  '/healthz': READ_METHODS,
+  '/readyz': READ_METHODS,
+  '/api/status': READ_METHODS,
+  '/api/node': READ_METHODS,
+  '/api/events': READ_METHODS,
+  '/api/recording': READ_METHODS,
+  '/api/faults': [...READ_METHODS, 'POST', 'DELETE'],
   '/api/scenario': ['PUT'],
   '/api/paused-holder': ['POST'],
 };
@@ -54,7 +54,7 @@ export function routes(options: RoutesOptions): Route {
     const isOwn = host === null || FOR_ANY_HOST.includes(path) || options.isOwnName(host);
     // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of the first
     // release sends the token with every request.
-    if (!isOwn && !(await options.gate.knowsToken(request))) throw misdirected(host);
+    if (!isOwn && !(await options.authenticator.hasValidToken(request))) throw misdirected(host);
     const methods = METHODS[path] ?? (ONE_FAULT.test(path) ? ['DELETE'] : null);
     if (methods === null) throw notFound(`There is no ${path}`);
     // Check the method before the token: no token would make it valid.
@@ -62,20 +62,20 @@ export function routes(options: RoutesOptions): Route {
       const allow = methods.join(', ');
       throw new ApiProblem(405, 'not-allowed', `${path} does not take ${method}, only ${allow}`, { allow });
     }
-    return LOOK.includes(method) ? look(options, request) : change(options, request);
+    return READ_METHODS.includes(method) ? handleRead(options, request) : handleMutation(options, request);
   };
 }
 
 function misdirected(host: string): ApiProblem {
   const name = JSON.stringify(host.replace(/:\d*$/, '').slice(0, 200));
-  const words = `This agent does not accept the host name ${name}; use its address, or start it with --host-names`;
-  return new ApiProblem(MISDIRECTED, 'other-host', words);
+  const message = `This agent does not accept the host name ${name}; use its address, or start it with --host-names`;
+  return new ApiProblem(MISDIRECTED, 'other-host', message);
 }
 
-async function look(
+async function handleRead(
   { watch, nodeFaults, recordings, events, metrics, console: page, playground }: RoutesOptions,
   { method, path, query, headers, from }: Request,
-): Promise<Answer | Stream> {
+): Promise<HttpResponse | Stream> {
   switch (path) {
     case '/':
       return page();
@@ -110,7 +110,7 @@ async function look(
 }
 
 /** The node is ready if its server responds, knows a leader, and has applied nearly all committed entries. */
-function readiness(watch: Watch): Answer {
+function readiness(watch: Watch): HttpResponse {
   const { node, leader } = watch.report();
   const newest = Math.max(...watch.view().nodes.map(({ commitIndex }) => commitIndex));
   const lag = newest - node.appliedIndex;
@@ -125,18 +125,18 @@ function readiness(watch: Watch): Answer {
   return json(problem === null ? 200 : 503, { ready: problem === null, problem });
 }
 
-async function change(
-  { watch, nodeFaults, holderPauses, gate }: RoutesOptions,
+async function handleMutation(
+  { watch, nodeFaults, holderPauses, authenticator }: RoutesOptions,
   request: Request,
-): Promise<Answer> {
+): Promise<HttpResponse> {
   const { method, path, query } = request;
-  await gate.pass(request);
+  await authenticator.authenticate(request);
   if (path === '/api/scenario') {
     watch.setScenario(readScenario(await request.json()));
     const pause = holderPauses.take();
     return json(200, { ...watch.scenario, ...(pause === null ? {} : { pause }) });
   }
-  if (path === '/api/paused-holder') return json(202, await holderPauses.ask(await request.json()));
+  if (path === '/api/paused-holder') return json(202, await holderPauses.request(await request.json()));
   if (method === 'POST') {
     const fault = await nodeFaults.add(await request.json());
     await watch.faultsChanged();

@@ -18,7 +18,7 @@ import { ApiProblem, badRequest } from './problem.ts';
 const BODY_BYTES_MAX = 65_536;
 const REQUEST_MS_MAX = 10_000;
 /** The console's page has 100 kB, which takes some seconds on a slow connection. */
-const ANSWER_MS_MAX = 20_000;
+const RESPONSE_MS_MAX = 20_000;
 const KEEP_ALIVE_MS = 15_000;
 
 export interface Request {
@@ -39,7 +39,7 @@ export interface Request {
   json(): Promise<unknown>;
 }
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array;
@@ -50,9 +50,9 @@ export interface Stream {
   readonly stream: (response: ServerResponse) => void;
 }
 
-export type Route = (request: Request) => Promise<Answer | Stream>;
+export type Route = (request: Request) => Promise<HttpResponse | Stream>;
 
-export function json(status: number, value: unknown): Answer {
+export function json(status: number, value: unknown): HttpResponse {
   const headers = { 'content-type': 'application/json; charset=utf-8', 'cache-control': 'no-store' };
   return { status, headers, body: `${JSON.stringify(value)}\n` };
 }
@@ -66,7 +66,7 @@ export class AgentServer extends HttpServer {
   constructor(
     route: Route,
     logger: Logger,
-    { requestMsMax = REQUEST_MS_MAX, responseMsMax = ANSWER_MS_MAX } = {},
+    { requestMsMax = REQUEST_MS_MAX, responseMsMax = RESPONSE_MS_MAX } = {},
   ) {
     super({
       node: { headersTimeout: requestMsMax, requestTimeout: requestMsMax, keepAliveTimeout: KEEP_ALIVE_MS },
@@ -94,7 +94,7 @@ export class AgentServer extends HttpServer {
     socket.end(`HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
   }
 
-  async #dispatch(request: IncomingMessage): Promise<Answer | Stream> {
+  async #dispatch(request: IncomingMessage): Promise<HttpResponse | Stream> {
     try {
       const target = request.url ?? '/';
       // Resolved against a base, "//metrics" would be the host "metrics" and its page "/".
@@ -115,8 +115,8 @@ export class AgentServer extends HttpServer {
       });
     } catch (error) {
       if (error instanceof ApiProblem) {
-        const answer = json(error.status, error.body);
-        return { ...answer, headers: { ...answer.headers, ...error.headers } };
+        const response = json(error.status, error.body);
+        return { ...response, headers: { ...response.headers, ...error.headers } };
       }
       if (error instanceof URIError || error instanceof TypeError) {
         return json(400, badRequest(`Cannot read the request: ${error.message}`).body);

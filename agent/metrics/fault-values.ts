@@ -12,20 +12,20 @@ export interface FaultValue {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-const SCRAPES_AFTER = 2;
+const SCRAPES_AFTER_END = 2;
 /**
  * An ended fault is dropped after this long, even if it was never exported. Scrape intervals are shorter, and a newly
  * started Prometheus does not need old faults.
  */
-const UNTOLD_MS_MAX = 300_000;
+const ENDED_RETENTION_MS = 300_000;
 
-interface Remembered {
+interface TrackedFault {
   fault: FaultView;
-  stands: boolean;
+  isActive: boolean;
   /** When the fault was last seen active. */
-  stoodAt: number;
+  lastActiveAt: number;
   /** Whether the fault was exported as active at least once. */
-  told: boolean;
+  wasExported: boolean;
   scrapesLeft: number;
 }
 
@@ -37,25 +37,30 @@ function labelsOf({ kind, peer, direction, hand }: FaultView): Labels {
 }
 
 export class FaultValues {
-  readonly #faults = new Map<string, Remembered>();
+  readonly #faults = new Map<string, TrackedFault>();
   /** Total datagrams affected by faults, by kind and peer. */
   readonly #packets = new Map<string, { readonly labels: Pick<Labels, 'kind' | 'peer'>; count: number }>();
 
   /** Records the faults that are active at `nowMs` on a monotonic clock. */
-  observe(standing: readonly FaultView[], nowMs: number): void {
-    const ids = new Set(standing.map(({ id }) => id));
-    for (const [id, known] of this.#faults) {
-      known.stands = ids.has(id);
-      if (known.stands) known.stoodAt = nowMs;
-      else if (nowMs - known.stoodAt > UNTOLD_MS_MAX) this.#faults.delete(id);
+  observe(activeFaults: readonly FaultView[], nowMs: number): void {
+    const ids = new Set(activeFaults.map(({ id }) => id));
+    for (const [id, tracked] of this.#faults) {
+      tracked.isActive = ids.has(id);
+      if (tracked.isActive) tracked.lastActiveAt = nowMs;
+      else if (nowMs - tracked.lastActiveAt > ENDED_RETENTION_MS) this.#faults.delete(id);
     }
-    for (const fault of standing) {
-      const known = this.#faults.get(fault.id);
-      this.#count(fault, known?.fault.packets ?? 0);
-      if (known === undefined) {
-        const fresh = { stands: true, stoodAt: nowMs, told: false, scrapesLeft: SCRAPES_AFTER };
+    for (const fault of activeFaults) {
+      const tracked = this.#faults.get(fault.id);
+      this.#count(fault, tracked?.fault.packets ?? 0);
+      if (tracked === undefined) {
+        const fresh = {
+          isActive: true,
+          lastActiveAt: nowMs,
+          wasExported: false,
+          scrapesLeft: SCRAPES_AFTER_END,
+        };
         this.#faults.set(fault.id, { fault, ...fresh });
-      } else known.fault = fault;
+      } else tracked.fault = fault;
     }
   }
 
@@ -76,16 +81,16 @@ export class FaultValues {
       // If an active and an ended fault have the same labels, the active one wins.
       values.set(key, { name, labels, value: Math.max(value, values.get(key)?.value ?? value) });
     };
-    for (const [id, known] of this.#faults) {
-      const { fault, stands, told } = known;
+    for (const [id, tracked] of this.#faults) {
+      const { fault, isActive, wasExported } = tracked;
       const labels = labelsOf(fault);
-      const active = stands || !told;
+      const active = isActive || !wasExported;
       put('bramble_fault_active', active ? 1 : 0, { ...labels });
-      if (stands) put('bramble_fault_expires_seconds', fault.expiresInMs / 1_000, { ...labels });
-      known.told = true;
+      if (isActive) put('bramble_fault_expires_seconds', fault.expiresInMs / 1_000, { ...labels });
+      tracked.wasExported = true;
       if (active) continue;
-      known.scrapesLeft -= 1;
-      if (known.scrapesLeft === 0) this.#faults.delete(id);
+      tracked.scrapesLeft -= 1;
+      if (tracked.scrapesLeft === 0) this.#faults.delete(id);
     }
     for (const { labels, count } of this.#packets.values())
       put('bramble_fault_packets_total', count, { ...labels });
@@ -95,13 +100,13 @@ export class FaultValues {
   /** The combined delay and packet loss of the active faults, per peer. */
   #effects(): FaultValue[] {
     const delays = new Map<string, number>();
-    const arrivals = new Map<string, number>();
-    for (const { fault, stands } of this.#faults.values()) {
-      if (!stands || fault.direction === 'in') continue;
+    const deliveryRatios = new Map<string, number>();
+    for (const { fault, isActive } of this.#faults.values()) {
+      if (!isActive || fault.direction === 'in') continue;
       const { peer } = labelsOf(fault);
       if (fault.kind === 'delay') delays.set(peer, (delays.get(peer) ?? 0) + (fault.delayMs ?? 0) / 1_000);
       const share = fault.kind === 'partition' ? 1 : fault.kind === 'loss' ? (fault.percent ?? 0) / 100 : 0;
-      if (share > 0) arrivals.set(peer, (arrivals.get(peer) ?? 1) * (1 - share));
+      if (share > 0) deliveryRatios.set(peer, (deliveryRatios.get(peer) ?? 1) * (1 - share));
     }
     return [
       ...[...delays].map(([peer, value]) => ({
@@ -109,7 +114,7 @@ export class FaultValues {
         value,
         labels: { peer },
       })),
-      ...[...arrivals].map(([peer, share]) => ({
+      ...[...deliveryRatios].map(([peer, share]) => ({
         name: 'bramble_fault_loss_ratio' as const,
         value: 1 - share,
         labels: { peer },

@@ -2,7 +2,7 @@
 
 import type { ServerStatus } from 'bramble';
 import type { ScenarioView } from '../api.ts';
-import type { Numbers } from '../collectors/numbers.ts';
+import type { StatusMetrics } from '../collectors/numbers.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import type { FaultValue } from './fault-values.ts';
 import { METRICS, type Metric, type MetricName } from './table.ts';
@@ -17,16 +17,16 @@ export interface Value {
 }
 
 export interface SampleInput {
-  readonly answers: boolean;
+  readonly isResponsive: boolean;
   /** The server's latest status. It is not exported while the server is unresponsive. */
   readonly status: ServerStatus | null;
-  readonly numbers: Numbers;
+  readonly numbers: StatusMetrics;
   readonly socketDrops: number | null;
   readonly faults: readonly FaultValue[];
   readonly scenario: ScenarioView | null;
   readonly pi: PiHealth;
   /** The gateway's metrics: null if it is unresponsive, absent if none is configured. */
-  readonly gateway?: Numbers | null;
+  readonly gateway?: StatusMetrics | null;
 }
 
 export class Sample {
@@ -41,15 +41,15 @@ export class Sample {
   }
 
   /** Copies the server's buckets unchanged, because they are already cumulative. */
-  putHistogram(name: MetricName, numbers: Numbers, prefix: string): void {
+  putHistogram(name: MetricName, numbers: StatusMetrics, prefix: string): void {
     const count = numbers.get(`${prefix}.count`);
     if (count === null) return;
-    const told = numbers
-      .under(`${prefix}.le.`)
+    const reported = numbers
+      .withPrefix(`${prefix}.le.`)
       .map(([bound, value]) => [Number(bound) / 1_000, value] as const);
     const metric: Metric = METRICS[name];
     const buckets = (metric.buckets ?? []).map((bound): Value => {
-      const value = told.find(([one]) => Math.abs(one - bound) < 1e-9)?.[1] ?? 0;
+      const value = reported.find(([upperBound]) => Math.abs(upperBound - bound) < 1e-9)?.[1] ?? 0;
       return { labels: { le: String(bound) }, value, part: 'bucket' };
     });
     this.values.set(name, [
@@ -61,10 +61,10 @@ export class Sample {
   }
 }
 
-export function sampleOf(input: SampleInput): Sample {
+export function buildSample(input: SampleInput): Sample {
   const sample = new Sample();
-  sample.put('bramble_server_up', input.answers ? 1 : 0);
-  if (input.answers && input.status !== null) {
+  sample.put('bramble_server_up', input.isResponsive ? 1 : 0);
+  if (input.isResponsive && input.status !== null) {
     putServer(sample, input.status, input.numbers);
     putPeers(sample, input.status, input.numbers);
     sample.put('bramble_socket_drops_total', input.socketDrops);
@@ -76,7 +76,7 @@ export function sampleOf(input: SampleInput): Sample {
   return sample;
 }
 
-function putGateway(sample: Sample, numbers: Numbers | null): void {
+function putGateway(sample: Sample, numbers: StatusMetrics | null): void {
   sample.put('bramble_gateway_up', numbers === null ? 0 : 1);
   if (numbers === null) return;
   sample.put('bramble_gateway_connections', numbers.get('connections'));
@@ -91,7 +91,7 @@ function putGateway(sample: Sample, numbers: Numbers | null): void {
 const ROLES = ['leader', 'follower', 'candidate', 'learner'] as const;
 
 /** Metrics that map to a single status metric of the server, with a unit conversion factor. */
-const PLAIN: readonly (readonly [MetricName, string, number])[] = [
+const DIRECT_METRICS: readonly (readonly [MetricName, string, number])[] = [
   ['bramble_server_memory_bytes', 'memory_bytes', 1],
   ['bramble_server_loop_lag_seconds', 'loop_lag_ms', 0.001],
   ['bramble_leader_changes_total', 'leader_changes', 1],
@@ -110,7 +110,7 @@ const PLAIN: readonly (readonly [MetricName, string, number])[] = [
   ['bramble_lock_waiters', 'waiters', 1],
 ];
 
-function putServer(sample: Sample, status: ServerStatus, numbers: Numbers): void {
+function putServer(sample: Sample, status: ServerStatus, numbers: StatusMetrics): void {
   const own = status.members.find(({ id }) => id === status.node);
   sample.put('bramble_server_info', 1, { version: status.version });
   sample.put('bramble_server_uptime_seconds', status.uptimeMs / 1_000);
@@ -123,14 +123,14 @@ function putServer(sample: Sample, status: ServerStatus, numbers: Numbers): void
   if (status.leader === status.node) {
     sample.put('bramble_voters_reachable', voters.filter(({ reachable }) => reachable).length);
   }
-  for (const [name, number, factor] of PLAIN) {
+  for (const [name, number, factor] of DIRECT_METRICS) {
     const value = numbers.get(number);
     sample.put(name, value === null ? null : value * factor);
   }
-  for (const [outcome, count] of numbers.under('proposals.')) {
+  for (const [outcome, count] of numbers.withPrefix('proposals.')) {
     sample.put('bramble_proposals_total', count, { outcome });
   }
-  for (const [table, used] of numbers.under('table_used.')) {
+  for (const [table, used] of numbers.withPrefix('table_used.')) {
     sample.put('bramble_table_used', used, { table });
     sample.put('bramble_table_limit', numbers.get(`table_limit.${table}`), { table });
   }
@@ -141,13 +141,13 @@ function putServer(sample: Sample, status: ServerStatus, numbers: Numbers): void
   sample.putHistogram('bramble_election_duration_seconds', numbers, 'election_ms');
   sample.putHistogram('bramble_request_duration_seconds', numbers, 'request_ms');
   sample.putHistogram('bramble_fsync_duration_seconds', numbers, 'fsync_ms');
-  const refused = numbers.under('datagrams_refused.').reduce((sum, [, count]) => sum + count, 0);
+  const refused = numbers.withPrefix('datagrams_refused.').reduce((sum, [, count]) => sum + count, 0);
   sample.put('bramble_datagrams_refused_total', refused);
   sample.put('bramble_socket_buffer_bytes', numbers.get('socket_buffer_in'), { direction: 'in' });
   sample.put('bramble_socket_buffer_bytes', numbers.get('socket_buffer_out'), { direction: 'out' });
 }
 
-const PEER_NUMBERS: readonly (readonly [MetricName, string])[] = [
+const PEER_METRICS: readonly (readonly [MetricName, string])[] = [
   ['bramble_peer_datagram_bytes', 'peer_datagram_bytes'],
   ['bramble_peer_datagrams_sent_total', 'peer_sent'],
   ['bramble_peer_datagrams_received_total', 'peer_received'],
@@ -158,18 +158,18 @@ const PEER_NUMBERS: readonly (readonly [MetricName, string])[] = [
 ];
 
 /** A peer counts as unreachable if no datagram has arrived from it for this long. */
-const SILENT_MS = 1_000;
+const UNREACHABLE_MS = 1_000;
 
-function putPeers(sample: Sample, status: ServerStatus, numbers: Numbers): void {
+function putPeers(sample: Sample, status: ServerStatus, numbers: StatusMetrics): void {
   for (const { id: peer } of status.members) {
     if (peer === status.node) continue;
     const silentMs = numbers.get(`peer_silent_ms.${peer}`);
-    const reachable = silentMs !== null && silentMs < SILENT_MS;
+    const reachable = silentMs !== null && silentMs < UNREACHABLE_MS;
     sample.put('bramble_peer_reachable', reachable ? 1 : 0, { peer });
     const roundTripMs = numbers.get(`peer_round_trip_ms.${peer}`);
     const roundTrip = reachable && roundTripMs !== null ? roundTripMs / 1_000 : null;
     sample.put('bramble_peer_round_trip_seconds', roundTrip, { peer });
-    for (const [name, number] of PEER_NUMBERS) sample.put(name, numbers.get(`${number}.${peer}`), { peer });
+    for (const [name, number] of PEER_METRICS) sample.put(name, numbers.get(`${number}.${peer}`), { peer });
   }
 }
 

@@ -1,13 +1,13 @@
 /** The agent operations that chaos and the lab need: injecting and clearing faults, and reporting scenario state. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FaultRequest, FaultView, ScenarioAnswer, ScenarioView } from '../../agent/api.ts';
+import type { FaultRequest, FaultView, ScenarioResponse, ScenarioView } from '../../agent/api.ts';
 import type { AgentsClient } from '../../agent/faults/agents-client.ts';
 import { CommandError, EXIT } from '../../core/cli/index.ts';
 
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** An agent that is unresponsive for longer than this fails the run. */
-const AWAY_MS_MAX = 30_000;
+const UNRESPONSIVE_MS_MAX = 30_000;
 
 export class Agents {
   readonly #client: AgentsClient;
@@ -19,34 +19,35 @@ export class Agents {
   /** Resolves to the fault once it is active. */
   async inject(fault: FaultRequest & { readonly node: string }): Promise<FaultView> {
     const { url } = await this.#client.for(fault.node);
-    return this.#client.ask(`${url}/api/faults`, 'POST', fault);
+    return this.#client.request(`${url}/api/faults`, 'POST', fault);
   }
 
   /** Clears a fault early. It is not an error if the fault has already ended. */
   async clear({ id, node }: Pick<FaultView, 'id' | 'node'>): Promise<void> {
     const { url } = await this.#client.for(node);
-    await this.#client.ask(`${url}/api/faults/${id}`, 'DELETE').catch((error: unknown) => {
+    await this.#client.request(`${url}/api/faults/${id}`, 'DELETE').catch((error: unknown) => {
       if (!(error instanceof CommandError && error.exit === EXIT.no)) throw error;
     });
   }
 
   /** Resolves when the agents no longer report the fault as active. */
-  async over({ id, node }: Pick<FaultView, 'id' | 'node'>, signal: AbortSignal): Promise<void> {
-    let heardAt = performance.now();
+  async waitUntilEnded({ id, node }: Pick<FaultView, 'id' | 'node'>, signal: AbortSignal): Promise<void> {
+    let lastResponseAt = performance.now();
     while (!signal.aborted) {
       try {
         const agent = await this.#client.for(node);
         // The node's own agent has the latest state; the others have only its last report.
-        const which = agent.node === node ? '?here=1' : '';
-        const { faults } = await this.#client.ask<{ faults: readonly FaultView[] }>(
-          `${agent.url}/api/faults${which}`,
+        const query = agent.node === node ? '?here=1' : '';
+        const { faults } = await this.#client.request<{ faults: readonly FaultView[] }>(
+          `${agent.url}/api/faults${query}`,
         );
-        heardAt = performance.now();
+        lastResponseAt = performance.now();
         if (!faults.some((fault) => fault.id === id)) return;
       } catch (error) {
-        if (!(error instanceof CommandError) || performance.now() - heardAt > AWAY_MS_MAX) throw error;
+        if (!(error instanceof CommandError) || performance.now() - lastResponseAt > UNRESPONSIVE_MS_MAX)
+          throw error;
       }
-      await sleep(LOOK_EVERY_MS, undefined, { signal }).catch(() => {});
+      await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
     }
   }
 
@@ -57,7 +58,7 @@ export class Agents {
   async report(scenario: ScenarioView): Promise<string | null> {
     try {
       const { url } = await this.#client.for(null);
-      const { pause } = await this.#client.ask<ScenarioAnswer>(`${url}/api/scenario`, 'PUT', scenario);
+      const { pause } = await this.#client.request<ScenarioResponse>(`${url}/api/scenario`, 'PUT', scenario);
       return pause ?? null;
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;

@@ -1,6 +1,6 @@
 /** The events of a run, for the report's timeline: messages, fault periods and leadership periods. */
 
-import type { FaultHand, StandstillView } from '../../agent/api.ts';
+import type { FaultBackend, StallView } from '../../agent/api.ts';
 
 export interface Entry {
   readonly atMs: number;
@@ -12,7 +12,7 @@ export interface FaultSpan {
   readonly what: string;
   /** Null if the fault affected a client. */
   readonly node: string | null;
-  readonly hand: FaultHand | 'client';
+  readonly hand: FaultBackend | 'client';
   readonly fromMs: number;
   toMs: number | null;
   /** The longest time without an acknowledged write around the fault; null until the cluster has recovered. */
@@ -27,14 +27,14 @@ export interface NodeSpan {
   toMs: number | null;
 }
 
-export class Chronicle {
+export class EventLog {
   readonly entries: Entry[] = [];
   readonly faults: FaultSpan[] = [];
   readonly nodes: NodeSpan[] = [];
   /** The write stall of the faults that the cluster most recently recovered from, if any. */
-  standstill: StandstillView | null = null;
+  standstill: StallView | null = null;
 
-  told(atMs: number, event: string, text: string, node: string | null): void {
+  record(atMs: number, event: string, text: string, node: string | null): void {
     this.entries.push({ atMs, event, text });
     if (event === 'leader' || event === 'no-leader') this.#end(atMs, (span) => span.state === 'leads');
     if (event === 'node-back') this.#end(atMs, (span) => span.state === 'silent' && span.node === node);
@@ -42,7 +42,7 @@ export class Chronicle {
     if (state !== null && node !== null) this.nodes.push({ node, state, fromMs: atMs, toMs: null });
   }
 
-  #end(atMs: number, isMeant: (span: NodeSpan) => boolean): void {
-    for (const span of this.nodes) if (span.toMs === null && isMeant(span)) span.toMs = atMs;
+  #end(atMs: number, matches: (span: NodeSpan) => boolean): void {
+    for (const span of this.nodes) if (span.toMs === null && matches(span)) span.toMs = atMs;
   }
 }

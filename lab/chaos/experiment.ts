@@ -12,26 +12,26 @@ import { CommandError } from '../../core/cli/index.ts';
 import { type Names, Prng } from '../../sim/index.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import { History } from '../clients/history.ts';
-import { judgeHistory } from '../clients/judge.ts';
+import { checkHistoryFile } from '../clients/judge.ts';
 import { Tally } from '../clients/tally.ts';
-import { type Say, Watcher, watch } from '../clients/watch.ts';
-import { makeLogs, readAll, Workload } from '../clients/workload.ts';
+import { type Emit, Watcher, watch } from '../clients/watch.ts';
+import { createLogs, readAll, Workload } from '../clients/workload.ts';
 import type { Agents } from './agents.ts';
-import { Chronicle } from './event-log.ts';
+import { EventLog } from './event-log.ts';
 import type { Result } from './result.ts';
 import type { Scenario } from './scenarios.ts';
 import { Stage, Stalled } from './stage.ts';
-import { HARMLESS } from './summary.ts';
+import { NO_VIOLATIONS } from './summary.ts';
 
 const CLIENTS = 8;
 const PAUSE_MS = [20, 80] as const;
-const ANSWER_MS_MAX = 20_000;
+const REQUEST_TIMEOUT_MS = 20_000;
 const CHECK_MS_MAX = 30_000;
 const REPORT_EVERY_MS = 1_000;
 /** Timeout for deleting the run's logs and keys. */
-const TIDY_MS_MAX = 5_000;
+const CLEANUP_MS_MAX = 5_000;
 /** A fault-free period before the first fault, as a baseline. */
-const QUIET_MS = 1_000;
+const BASELINE_MS = 1_000;
 
 export interface ExperimentOptions {
   readonly access: Access;
@@ -44,14 +44,14 @@ export interface ExperimentOptions {
   readonly historyFile: string;
   /** Stops the run: it clears its faults and gives no verdict. */
   readonly signal: AbortSignal;
-  readonly say: Say;
+  readonly emit: Emit;
   /** Checks the servers' files at the end, if they are local. Returns a message for each problem. */
   readonly inspect?: (logs: readonly string[]) => Promise<readonly string[]>;
 }
 
 /** Resolves to null if the run was stopped. */
 export async function experiment(options: ExperimentOptions): Promise<Result | null> {
-  const client = await connectTo(options.access, ANSWER_MS_MAX);
+  const client = await connectTo(options.access, REQUEST_TIMEOUT_MS);
   try {
     const { members } = await client.status();
     return await new Experiment(
@@ -72,7 +72,7 @@ class Experiment {
   readonly #client: Client;
   readonly #nodes: readonly string[];
   readonly #tally = new Tally();
-  readonly #chronicle = new Chronicle();
+  readonly #eventLog = new EventLog();
   readonly #prefix = `chaos-${randomBytes(4).toString('hex')}-`;
   #state: ScenarioView['state'] = 'running';
   #text = 'starting';
@@ -87,12 +87,12 @@ class Experiment {
     const { access, historyFile, signal } = this.#options;
     const names = this.#names();
     const history = new History(historyFile, (line) => this.#tally.add(line));
-    const over = new AbortController();
-    const stop = (): void => over.abort();
+    const background = new AbortController();
+    const stop = (): void => background.abort();
     signal.addEventListener('abort', stop, { once: true });
-    const watcher = new Watcher((event, text, fields) => this.#say(event, text, fields));
-    void watch({ access, watcher, signal: over.signal });
-    const reporting = this.#reportOften(over.signal);
+    const watcher = new Watcher((event, text, fields) => this.#emit(event, text, fields));
+    void watch({ access, watcher, signal: background.signal });
+    const reporting = this.#reportPeriodically(background.signal);
     const finish = new AbortController();
     const workload = new Workload({
       access,
@@ -105,27 +105,27 @@ class Experiment {
       signal: AbortSignal.any([finish.signal, signal]),
     });
     try {
-      await makeLogs(access, names);
+      await createLogs(access, names);
       workload.start();
-      const problems = await this.#play(history, watcher);
+      const problems = await this.#runRounds(history, watcher);
       this.#state = 'checking';
-      this.#say('checking', 'stopping the clients and reading the final state');
+      this.#emit('checking', 'stopping the clients and reading the final state');
       finish.abort();
       await workload.ended();
       await readAll(this.#client, history, names);
       await history.close();
       signal.throwIfAborted();
-      const result = await this.#judge(historyFile, names, problems);
-      over.abort();
+      const result = await this.#verify(historyFile, names, problems);
+      background.abort();
       await reporting;
       await this.#conclude(result);
       return result;
     } finally {
       finish.abort();
-      over.abort();
+      background.abort();
       signal.removeEventListener('abort', stop);
       await history.close();
-      await Promise.race([this.#tidy(), sleep(TIDY_MS_MAX, undefined, { ref: false })]);
+      await Promise.race([this.#cleanUp(), sleep(CLEANUP_MS_MAX, undefined, { ref: false })]);
     }
   }
 
@@ -138,7 +138,7 @@ class Experiment {
   }
 
   /** Runs rounds of the scenario until the duration has elapsed. Resolves to the violations that it observed. */
-  async #play(history: History, watcher: Watcher): Promise<readonly string[]> {
+  async #runRounds(history: History, watcher: Watcher): Promise<readonly string[]> {
     const { scenario, seed } = this.#options;
     const stage = new Stage({
       ...this.#options,
@@ -148,15 +148,15 @@ class Experiment {
       watcher,
       prefix: this.#prefix,
       tally: this.#tally,
-      chronicle: this.#chronicle,
+      eventLog: this.#eventLog,
       random: new Prng(seed),
-      say: (event, text, fields) => this.#say(event, text, fields),
+      emit: (event, text, fields) => this.#emit(event, text, fields),
     });
     try {
       await stage.begin();
-      await stage.calm(QUIET_MS);
+      await stage.idle(BASELINE_MS);
       do await scenario.round(stage);
-      while (stage.goesOn);
+      while (stage.hasTimeLeft);
       return stage.problems;
     } catch (error) {
       // A violation ends the scenario and leads to a verdict. Any other error aborts the run without one.
@@ -168,11 +168,11 @@ class Experiment {
     }
   }
 
-  async #judge(historyFile: string, names: Names, problems: readonly string[]): Promise<Result> {
+  async #verify(historyFile: string, names: Names, problems: readonly string[]): Promise<Result> {
     const { scenario, seed, inspect } = this.#options;
-    const verdict = await judgeHistory(historyFile, CHECK_MS_MAX);
-    const seen = (await inspect?.(Object.values(names.locks).flat())) ?? [];
-    const all = [...problems, ...seen];
+    const verdict = await checkHistoryFile(historyFile, CHECK_MS_MAX);
+    const fileProblems = (await inspect?.(Object.values(names.locks).flat())) ?? [];
+    const all = [...problems, ...fileProblems];
     return {
       scenario,
       seed,
@@ -180,7 +180,7 @@ class Experiment {
       nodes: this.#nodes,
       clients: CLIENTS,
       tally: this.#tally,
-      chronicle: this.#chronicle,
+      eventLog: this.#eventLog,
       tookMs: this.#tally.now(),
       problems: all,
       passed: all.length === 0 && verdict.verdict === 'linearizable',
@@ -188,7 +188,7 @@ class Experiment {
   }
 
   /** Deletes the run's logs and keys, since others may use the cluster. */
-  async #tidy(): Promise<void> {
+  async #cleanUp(): Promise<void> {
     try {
       for (const { name } of await this.#client.logs.list()) {
         if (name.startsWith(this.#prefix)) await this.#client.logs.delete(name);
@@ -196,35 +196,35 @@ class Experiment {
       for await (const { key } of this.#client.kv.list(this.#prefix)) await this.#client.kv.delete(key);
     } catch (error) {
       if (!(error instanceof BrambleError)) throw error;
-      this.#options.say(
+      this.#options.emit(
         'left',
         `cannot delete the logs and keys with prefix ${this.#prefix}: ${error.message}`,
       );
     }
   }
 
-  #say(event: string, text: string, fields: Readonly<Record<string, unknown>> = {}): void {
+  #emit(event: string, text: string, fields: Readonly<Record<string, unknown>> = {}): void {
     this.#text = text;
     const node = typeof fields.node === 'string' ? fields.node : null;
-    this.#chronicle.told(this.#tally.now(), event, text, node);
-    this.#options.say(event, text, fields);
+    this.#eventLog.record(this.#tally.now(), event, text, node);
+    this.#options.emit(event, text, fields);
   }
 
   async #report(violations: number): Promise<void> {
-    const { standstill } = this.#chronicle;
-    const waits = this.#chronicle.faults.flatMap(({ stillMs }) => stillMs ?? []);
+    const { standstill } = this.#eventLog;
+    const stalls = this.#eventLog.faults.flatMap(({ stillMs }) => stillMs ?? []);
     await this.#options.agents.report({
       name: this.#options.scenario.name,
       state: this.#state,
       text: this.#text,
       operations: { ...this.#tally.counts },
       violations,
-      recoveredAfterMs: waits.at(-1) ?? null,
+      recoveredAfterMs: stalls.at(-1) ?? null,
       ...(standstill === null ? {} : { standstill }),
     });
   }
 
-  async #reportOften(signal: AbortSignal): Promise<void> {
+  async #reportPeriodically(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#report(0);
       await sleep(REPORT_EVERY_MS, undefined, { signal }).catch(() => {});
@@ -234,7 +234,9 @@ class Experiment {
   async #conclude({ passed, verdict, problems }: Result): Promise<void> {
     const unknown = verdict.verdict === 'unknown' && problems.length === 0;
     this.#state = passed ? 'passed' : unknown ? 'unknown' : 'failed';
-    this.#text = passed ? HARMLESS : [verdict.verdict, ...verdict.why, ...problems].join('; ').slice(0, 500);
+    this.#text = passed
+      ? NO_VIOLATIONS
+      : [verdict.verdict, ...verdict.why, ...problems].join('; ').slice(0, 500);
     await this.#report((verdict.verdict === 'not-linearizable' ? 1 : 0) + problems.length);
   }
 }

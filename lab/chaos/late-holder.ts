@@ -8,7 +8,7 @@ import { RecordedClient } from '../../sim/index.ts';
 import type { Access } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';
 import { StoppedHolder } from '../clients/stopped-holder.ts';
-import type { Say } from '../clients/watch.ts';
+import type { Emit } from '../clients/watch.ts';
 
 const WAIT_MS_MAX = 30_000;
 /** The exit code of `bramble lock` when it has lost its lock. */
@@ -22,7 +22,7 @@ export interface LateHolderOptions {
   /** A lock that no other client uses, and a log that it guards. */
   readonly lock: string;
   readonly log: string;
-  readonly say: Say;
+  readonly emit: Emit;
   /** Called when the holder is paused. `onAwake` is called when it resumes. */
   readonly onPaused: () => void;
   readonly onAwake: () => void;
@@ -30,22 +30,22 @@ export interface LateHolderOptions {
 
 /** Resolves to a description of the violation, or to null if there was none. */
 export async function pauseHolder(options: LateHolderOptions): Promise<string | null> {
-  const { client, history, lock, log, say } = options;
+  const { client, history, lock, log, emit } = options;
   const holder = new StoppedHolder({ ...options, name: 'the paused holder' });
   try {
-    const late = await holder.token;
-    say('fault', `the holder of a lock (token ${late}) is paused for longer than its lease`);
+    const staleToken = await holder.token;
+    emit('fault', `the holder of a lock (token ${staleToken}) is paused for longer than its lease`);
     const { awake } = holder.stop();
     options.onPaused();
     const successor = new RecordedClient(client, history);
     const next = await successor.lock(lock, { waitMs: WAIT_MS_MAX });
-    say('granted', `its lease has expired: the next client holds the lock (token ${next.token})`);
+    emit('granted', `its lease has expired: the next client holds the lock (token ${next.token})`);
     await successor.append(log, `next, token ${next.token}\n`, { token: { lock, token: next.token } });
     await awake;
     options.onAwake();
     const lateAppend = successor
       .renumbered()
-      .append(log, `late, token ${late}\n`, { token: { lock, token: late } });
+      .append(log, `late, token ${staleToken}\n`, { token: { lock, token: staleToken } });
     const refused = await lateAppend.then(
       () => null,
       (error: unknown) => {
@@ -54,11 +54,11 @@ export async function pauseHolder(options: LateHolderOptions): Promise<string | 
       },
     );
     if (refused !== null)
-      say('refused', `the first holder resumes; its late append is refused with code ${refused.code}`);
+      emit('refused', `the first holder resumes; its late append is refused with code ${refused.code}`);
     await successor.record({ op: 'release', key: lock, arg: { token: next.token } }, () => next.release());
     const exit = await holder.exited;
     if (refused === null) {
-      return `log ${log} accepted an append with token ${late} although token ${next.token} held the lock`;
+      return `log ${log} accepted an append with token ${staleToken} although token ${next.token} held the lock`;
     }
     return exit === LOCK_LOST ? null : `the paused holder exited with ${exit} instead of ${LOCK_LOST}`;
   } finally {

@@ -17,7 +17,7 @@ const FLOOR_MS = 0.3;
 
 export function reportTimeline(result: Result): string {
   const { tookMs, verdict, tally } = result;
-  const clients = result.chronicle.faults.some(({ node }) => node === null);
+  const clients = result.eventLog.faults.some(({ node }) => node === null);
   const nodes = [...result.nodes, ...(clients ? [null] : [])];
   const x = (ms: number): number => LEFT + (Math.min(ms, tookMs) / tookMs) * (WIDTH - LEFT - RIGHT);
   const plotTop = HEAD + nodes.length * ROW + 8;
@@ -26,12 +26,12 @@ export function reportTimeline(result: Result): string {
 ${axis(x, tookMs, height)}
 ${nodes.map((node, index) => row(result, node, { x, top: HEAD + index * ROW })).join('\n')}
 ${plot(tally.samples, { x, top: plotTop, tookMs })}
-${verdict.finding === null ? '' : impossible(x(tally.at(String(verdict.finding.impossible.source.invokeNs))), height)}
+${verdict.finding === null ? '' : violationMarker(x(tally.at(String(verdict.finding.impossible.source.invokeNs))), height)}
 </svg>`;
 }
 
 /** Marks the operation that violates linearizability. */
-function impossible(at: number, height: number): string {
+function violationMarker(at: number, height: number): string {
   return `<g class="broken"><line x1="${round(at)}" x2="${round(at)}" y1="18" y2="${height}"/><text x="${round(at + 4)}" y="${HEAD + 4}">✗</text></g>`;
 }
 
@@ -39,7 +39,7 @@ type X = (ms: number) => number;
 
 function axis(x: X, tookMs: number, height: number): string {
   const step =
-    [1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000].find((each) => tookMs / each <= 12) ?? 600_000;
+    [1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000].find((item) => tookMs / item <= 12) ?? 600_000;
   const marks: string[] = [];
   for (let ms = 0; ms <= tookMs; ms += step) {
     marks.push(
@@ -50,13 +50,13 @@ function axis(x: X, tookMs: number, height: number): string {
   return marks.join('');
 }
 
-function row({ chronicle, tookMs }: Result, node: string | null, { x, top }: { x: X; top: number }): string {
-  const bar = (name: string, fromMs: number, toMs: number | null, place: string): string =>
-    `<rect class="${name}" x="${round(x(fromMs))}" width="${round(Math.max(2, x(toMs ?? tookMs) - x(fromMs)))}" ${place}/>`;
-  const states = chronicle.nodes
+function row({ eventLog, tookMs }: Result, node: string | null, { x, top }: { x: X; top: number }): string {
+  const bar = (name: string, fromMs: number, toMs: number | null, attributes: string): string =>
+    `<rect class="${name}" x="${round(x(fromMs))}" width="${round(Math.max(2, x(toMs ?? tookMs) - x(fromMs)))}" ${attributes}/>`;
+  const states = eventLog.nodes
     .filter((span) => span.node === node)
     .map(({ state, fromMs, toMs }) => bar(state, fromMs, toMs, `y="${top + 8}" height="9" rx="2"`));
-  const faults = chronicle.faults.flatMap((fault, index) => {
+  const faults = eventLog.faults.flatMap((fault, index) => {
     if (fault.node !== node) return [];
     const { fromMs, toMs, what } = fault;
     return `<g class="fault"><title>${escaped(what)}</title>${bar('', fromMs, toMs, `y="${top + 21}" height="5" rx="2"`)}<text x="${round(x(fromMs))}" y="${top + 38}">${index + 1}</text></g>`;
@@ -85,10 +85,10 @@ function plot(
     );
   }
   const buckets: number[][] = Array.from({ length: BUCKETS }, () => []);
-  const doubts: string[] = [];
+  const unknownMarks: string[] = [];
   for (const { atMs, tookMs: ms, outcome } of samples) {
     if (outcome === 'unknown') {
-      doubts.push(
+      unknownMarks.push(
         `<line class="doubt" x1="${round(x(atMs))}" x2="${round(x(atMs))}" y1="${top}" y2="${top + 10}"/>`,
       );
     } else buckets[Math.min(BUCKETS - 1, Math.max(0, Math.floor((atMs / tookMs) * BUCKETS)))]?.push(ms);
@@ -106,7 +106,7 @@ function plot(
       ? []
       : `<circle class="slowest" cx="${at(index)}" cy="${round(y(worst))}" r="2.2"/>`;
   });
-  return `${lines.join('')}<path class="median" d="${medians.join('')}"/>${dots.join('')}${doubts.join('')}`;
+  return `${lines.join('')}<path class="median" d="${medians.join('')}"/>${dots.join('')}${unknownMarks.join('')}`;
 }
 
 function round(value: number): number {

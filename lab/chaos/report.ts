@@ -8,43 +8,43 @@ import { humanDuration } from '../../core/cli/index.ts';
 import { DRAWING_STYLE, escaped, figure } from '../../sim/index.ts';
 import { reportTimeline } from './report-timeline.ts';
 import type { Result } from './result.ts';
-import { longestStill, meaning, operations, word } from './summary.ts';
+import { describeLongestStall, explainVerdict, operations, verdictLabel } from './summary.ts';
 
 const CLASSES = { PASSED: 'linearizable', FAILED: 'not-linearizable', UNKNOWN: 'unknown' } as const;
 
 export function report(result: Result): string {
-  const { scenario, seed, verdict, problems, chronicle } = result;
-  const last = word(result);
+  const { scenario, seed, verdict, problems, eventLog } = result;
+  const label = verdictLabel(result);
   const why = [...problems, ...verdict.why];
   return `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${scenario.name}: ${last.toLowerCase()}</title>
+<title>${scenario.name}: ${label.toLowerCase()}</title>
 <style>${DRAWING_STYLE}${STYLE}</style>
 </head>
 <body>
 <main>
 <header>
-<p class="verdict ${CLASSES[last]}">${last}</p>
+<p class="verdict ${CLASSES[label]}">${label}</p>
 <h1>${scenario.name}</h1>
 <p class="lead">${escaped(scenario.summary)}.</p>
 </header>
-<p>${escaped(meaning(result))}</p>
-${why.length === 0 ? '' : `<section class="why">${why.map((each) => `<p>${escaped(each)}</p>`).join('\n')}</section>`}
+<p>${escaped(explainVerdict(result))}</p>
+${why.length === 0 ? '' : `<section class="why">${why.map((item) => `<p>${escaped(item)}</p>`).join('\n')}</section>`}
 ${verdict.finding === null ? '' : `<h2>Conflicting operations</h2>\n${figure(verdict.finding)}`}
 <h2>The run</h2>
-<p>${escaped(operations(result))} ${escaped(longestStill(result) ?? '')}</p>
+<p>${escaped(operations(result))} ${escaped(describeLongestStall(result) ?? '')}</p>
 <figure><div class="scroll">${reportTimeline(result)}</div>
 <figcaption>Each row is a server: <span class="key leads"></span> leader, <span class="key silent"></span> unresponsive,
 <span class="key fault"></span> a fault, numbered as in the table${verdict.finding === null ? '' : ', ✗ the violation'}. The plot shows request latency
 (excluding lock waits): the line is the median, dots are the maximum, and <span class="key doubt"></span> marks an unknown
 outcome. Each operation is plotted at its start time.</figcaption></figure>
 ${faultTable(result)}
-<details><summary>Event log (${chronicle.entries.length} lines)</summary>
+<details><summary>Event log (${eventLog.entries.length} lines)</summary>
 <div class="scroll"><table class="told"><tbody>
-${chronicle.entries.map(({ atMs, text }) => `<tr><td class="number">${seconds(atMs)}</td><td>${escaped(text)}</td></tr>`).join('\n')}
+${eventLog.entries.map(({ atMs, text }) => `<tr><td class="number">${seconds(atMs)}</td><td>${escaped(text)}</td></tr>`).join('\n')}
 </tbody></table></div></details>
 <p class="about">To repeat this run: <code>bramble chaos ${scenario.name} --seed ${seed}</code></p>
 </main>
@@ -53,15 +53,15 @@ ${chronicle.entries.map(({ atMs, text }) => `<tr><td class="number">${seconds(at
 `;
 }
 
-function faultTable({ chronicle }: Result): string {
-  if (chronicle.faults.length === 0) return '';
-  const rows = chronicle.faults.map(({ what, hand, fromMs, toMs, stillMs }, index) => {
+function faultTable({ eventLog }: Result): string {
+  if (eventLog.faults.length === 0) return '';
+  const rows = eventLog.faults.map(({ what, hand, fromMs, toMs, stillMs }, index) => {
     const lasted = toMs === null ? '' : humanDuration(toMs - fromMs);
-    const still = stillMs === null ? '' : humanDuration(stillMs);
+    const stall = stillMs === null ? '' : humanDuration(stillMs);
     const by = hand === 'client' ? 'the client itself' : HANDS[hand];
     return (
       `<tr><td class="number">${index + 1}</td><td class="number">${seconds(fromMs)}</td><td>${escaped(what)}</td>` +
-      `<td class="number">${lasted}</td><td>${by}</td><td class="number">${still}</td></tr>`
+      `<td class="number">${lasted}</td><td>${by}</td><td class="number">${stall}</td></tr>`
     );
   });
   return `<div class="scroll"><table class="faults"><thead><tr><th></th><th class="number">at</th><th>fault</th><th class="number">lasted</th><th>injected by</th><th class="number">write stall</th></tr></thead>

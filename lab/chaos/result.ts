@@ -2,7 +2,7 @@
 
 import type { Verdict } from '../../sim/index.ts';
 import type { Tally } from '../clients/tally.ts';
-import type { Chronicle } from './event-log.ts';
+import type { EventLog } from './event-log.ts';
 import type { Scenario } from './scenarios.ts';
 
 export interface Result {
@@ -13,7 +13,7 @@ export interface Result {
   /** Violations that are not visible in the history. */
   readonly problems: readonly string[];
   readonly tally: Tally;
-  readonly chronicle: Chronicle;
+  readonly eventLog: EventLog;
   readonly nodes: readonly string[];
   readonly clients: number;
   readonly tookMs: number;

@@ -54,11 +54,11 @@ export async function runChaos(context: Context): Promise<number> {
   try {
     const target = await findTarget(context);
     if (target !== null) {
-      return await runScenario(context, { ...options, target, say: new EventPrinter(context).say });
+      return await runScenario(context, { ...options, target, emit: new EventPrinter(context).emit });
     }
     const lab = { dir: null, nodes: 3, port: null, stop, introduce: () => ['Starting a lab for this run.'] };
-    const exit = await withLab(context, lab, (own) =>
-      runScenario(context, { ...options, target: targetOf(own), say: own.printer.say }),
+    const exit = await withLab(context, lab, (started) =>
+      runScenario(context, { ...options, target: targetOf(started), emit: started.printer.emit }),
     );
     if (stop.failure !== null) throw new CommandError(`The lab ended: ${stop.failure}`, EXIT.no);
     return exit ?? stop.exit;
@@ -71,19 +71,19 @@ export async function runChaos(context: Context): Promise<number> {
 async function findTarget(context: Context): Promise<Target | null> {
   const { settings, folder } = context;
   const dir = settings.text('dir');
-  if (dir !== null) return labIn(resolve(folder, dir));
+  if (dir !== null) return labTarget(resolve(folder, dir));
   const servers = settings.list('servers');
   if (servers === null) return null;
   const keyFile = settings.text('key-file');
   if (keyFile === null && !settings.switch('insecure')) {
     throw badConfiguration('There is no key: give --key-file FILE, or --insecure');
   }
-  const given = { servers, keyFile: keyFile === null ? null : resolve(folder, keyFile) };
-  return { access: await wholeCluster(given), agents: new Agents(openAgents(context)), servers: [] };
+  const seeds = { servers, keyFile: keyFile === null ? null : resolve(folder, keyFile) };
+  return { access: await withAllMembers(seeds), agents: new Agents(openAgents(context)), servers: [] };
 }
 
 /** Expands the given servers to the addresses of all members. */
-async function wholeCluster(access: Target['access']): Promise<Target['access']> {
+async function withAllMembers(access: Target['access']): Promise<Target['access']> {
   const client = await connectTo(access, STATUS_MS_MAX);
   try {
     const { members } = await client.status();
@@ -93,7 +93,7 @@ async function wholeCluster(access: Target['access']): Promise<Target['access']>
   }
 }
 
-function labIn(directory: string): Target {
+function labTarget(directory: string): Target {
   const lab = JSON.parse(readText(join(directory, 'lab.json'))) as LabDescription;
   return {
     access: { servers: lab.servers.map(({ address }) => address), keyFile: lab.keyFile },

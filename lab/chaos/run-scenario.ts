@@ -8,7 +8,7 @@ import { type Context, EXIT, wrongUsage } from '../../core/cli/index.ts';
 import { verdictJson } from '../../sim/index.ts';
 import type { Access } from '../clients/access.ts';
 import { compareFiles } from '../clients/judge.ts';
-import type { Say } from '../clients/watch.ts';
+import type { Emit } from '../clients/watch.ts';
 import type { LabDescription } from '../local/cluster.ts';
 import { makeTemporary } from '../local/folder.ts';
 import type { Stop } from '../local/stop.ts';
@@ -18,7 +18,7 @@ import { experiment } from './experiment.ts';
 import { report } from './report.ts';
 import type { Result } from './result.ts';
 import type { Scenario } from './scenarios.ts';
-import { summary, word } from './summary.ts';
+import { summary, verdictLabel } from './summary.ts';
 
 export interface Target {
   readonly access: Access;
@@ -29,7 +29,7 @@ export interface Target {
 
 export interface RunOptions {
   readonly target: Target;
-  readonly say: Say;
+  readonly emit: Emit;
   readonly stop: Stop;
   readonly scenario: Scenario;
   readonly durationMs: number;
@@ -48,7 +48,7 @@ export function agentsOf({ agents }: LabDescription, token: string): Agents {
   return new Agents(
     new AgentsClient(
       agents.map(({ url }) => new URL(url).host),
-      { token, mayBeSent: false },
+      { token, allowClearText: false },
     ),
   );
 }
@@ -61,7 +61,7 @@ export function cannotWrite(path: string) {
 }
 
 export async function runScenario(context: Context, options: RunOptions): Promise<number> {
-  const { target, stop, seed, scenario, say } = options;
+  const { target, stop, seed, scenario, emit } = options;
   const reportFile = options.reportFile === null ? null : resolve(context.folder, options.reportFile);
   const temporary = options.historyFile === null ? makeTemporary('bramble-chaos-') : null;
   const historyFile = resolve(
@@ -69,13 +69,13 @@ export async function runScenario(context: Context, options: RunOptions): Promis
     options.historyFile ?? join(temporary as string, 'history.jsonl'),
   );
   let keep = false;
-  const tidy = (): void => {
+  const cleanUp = (): void => {
     if (temporary !== null && !keep) rmSync(temporary, { recursive: true, force: true });
   };
-  const tidied = context.onEnd(tidy);
+  const cancelCleanup = context.onEnd(cleanUp);
   try {
     const chosen = scenario.name === 'random' ? ` (--seed ${seed})` : '';
-    say('scenario', `${scenario.name}: ${scenario.summary}${chosen}`, { scenario: scenario.name, seed });
+    emit('scenario', `${scenario.name}: ${scenario.summary}${chosen}`, { scenario: scenario.name, seed });
     const result = await experiment({
       ...options,
       access: target.access,
@@ -89,10 +89,10 @@ export async function runScenario(context: Context, options: RunOptions): Promis
     keep = !result.passed;
     await print(context, result, { historyFile: keep || temporary === null ? historyFile : null });
     if (reportFile !== null) await writeFile(reportFile, report(result)).catch(cannotWrite(reportFile));
-    return { PASSED: EXIT.fine, FAILED: EXIT.no, UNKNOWN: EXIT.unknown }[word(result)];
+    return { PASSED: EXIT.fine, FAILED: EXIT.no, UNKNOWN: EXIT.unknown }[verdictLabel(result)];
   } finally {
-    tidied();
-    tidy();
+    cancelCleanup();
+    cleanUp();
   }
 }
 
@@ -102,7 +102,7 @@ async function print(
   { historyFile }: { readonly historyFile: string | null },
 ): Promise<void> {
   if (settings.switch('json')) {
-    const { scenario, seed, passed, problems, tally, verdict, chronicle } = result;
+    const { scenario, seed, passed, problems, tally, verdict, eventLog } = result;
     await output.json({
       event: 'verdict',
       scenario: scenario.name,
@@ -111,13 +111,13 @@ async function print(
       problems,
       counts: tally.counts,
       historyFile,
-      faults: chronicle.faults,
+      faults: eventLog.faults,
       ...verdictJson(verdict),
     });
     return;
   }
   const colours = { PASSED: 'green', FAILED: 'red', UNKNOWN: 'yellow' } as const;
-  const last = word(result);
+  const last = verdictLabel(result);
   for (const line of summary(result)) {
     await output.line(line === last ? output.colour(colours[last], line) : line);
   }

@@ -29,7 +29,7 @@ export const SCENARIOS: readonly Scenario[] = [
   scenario(
     'leader-killed',
     'kill -9 of the leader; another server takes over, and the old leader rejoins',
-    async (stage) => stage.suffer({ kind: 'kill', node: await stage.leader(), ttlSeconds: 3 }),
+    async (stage) => stage.runFault({ kind: 'kill', node: await stage.leader(), ttlSeconds: 3 }),
   ),
   scenario(
     'one-way-partition',
@@ -37,8 +37,8 @@ export const SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       for (const direction of ['in', 'out'] as const) {
         const node = await stage.leader();
-        await stage.suffer({ kind: 'partition', node, direction, ttlSeconds: 3 });
-        await stage.calm(500);
+        await stage.runFault({ kind: 'partition', node, direction, ttlSeconds: 3 });
+        await stage.idle(500);
       }
     },
   ),
@@ -50,15 +50,15 @@ export const SCENARIOS: readonly Scenario[] = [
       // With two of three servers cut off, the third is alone as well.
       const cut = [leader, ...stage.others(leader)].slice(0, Math.ceil(stage.nodes.length / 2));
       await Promise.all(cut.map((node) => stage.inject({ kind: 'partition', node, ttlSeconds: 4 })));
-      await stage.over();
+      await stage.waitUntilEnded();
       await stage.recovered();
     },
   ),
   scenario('flaky-link', 'The leader’s links lose, delay and reorder datagrams', async (stage) => {
     const node = await stage.leader();
-    await stage.suffer({ kind: 'loss', node, percent: 25, ttlSeconds: 3 });
-    await stage.suffer({ kind: 'delay', node, delayMs: 40, jitterMs: 30, ttlSeconds: 3 });
-    await stage.suffer({ kind: 'reorder', node, percent: 30, ttlSeconds: 3 });
+    await stage.runFault({ kind: 'loss', node, percent: 25, ttlSeconds: 3 });
+    await stage.runFault({ kind: 'delay', node, delayMs: 40, jitterMs: 30, ttlSeconds: 3 });
+    await stage.runFault({ kind: 'reorder', node, percent: 30, ttlSeconds: 3 });
   }),
   scenario(
     'slow-disk',
@@ -66,8 +66,8 @@ export const SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       const leader = await stage.leader();
       const [follower = leader] = stage.others(leader);
-      await stage.suffer({ kind: 'slow-disk', node: follower, delayMs: 300, ttlSeconds: 3 });
-      await stage.suffer({ kind: 'slow-disk', node: await stage.leader(), delayMs: 1_500, ttlSeconds: 4 });
+      await stage.runFault({ kind: 'slow-disk', node: follower, delayMs: 300, ttlSeconds: 3 });
+      await stage.runFault({ kind: 'slow-disk', node: await stage.leader(), delayMs: 1_500, ttlSeconds: 4 });
     },
   ),
   scenario(
@@ -75,10 +75,10 @@ export const SCENARIOS: readonly Scenario[] = [
     'The leader’s disk is full, then a follower’s; the other servers continue',
     async (stage) => {
       const leader = await stage.leader();
-      await stage.suffer({ kind: 'full-disk', node: leader, ttlSeconds: 3 });
+      await stage.runFault({ kind: 'full-disk', node: leader, ttlSeconds: 3 });
       const next = await stage.leader();
       const [follower = next] = stage.others(next);
-      await stage.suffer({ kind: 'full-disk', node: follower, ttlSeconds: 3 });
+      await stage.runFault({ kind: 'full-disk', node: follower, ttlSeconds: 3 });
     },
   ),
   scenario(
@@ -86,8 +86,8 @@ export const SCENARIOS: readonly Scenario[] = [
     'Each server in turn transfers leadership, stops and restarts',
     async (stage) => {
       for (const node of stage.nodes) {
-        if (stage.nodes.length > 1 && (await stage.leader()) === node) await stage.handOver();
-        await stage.suffer({ kind: 'kill', node, ttlSeconds: 1 });
+        if (stage.nodes.length > 1 && (await stage.leader()) === node) await stage.transferLeadership();
+        await stage.runFault({ kind: 'kill', node, ttlSeconds: 1 });
       }
     },
   ),
@@ -106,8 +106,8 @@ async function randomRound(stage: Stage): Promise<void> {
   const { random, nodes } = stage;
   const leader = await stage.leader();
   const others = stage.others(leader);
-  const struck = random.chance(0.6) ? [leader, ...others] : [...others, leader];
-  for (const node of struck.slice(0, random.between(1, Math.min(3, nodes.length) + 1))) {
+  const targets = random.chance(0.6) ? [leader, ...others] : [...others, leader];
+  for (const node of targets.slice(0, random.between(1, Math.min(3, nodes.length) + 1))) {
     const kind = random.pick([...NETWORK, ...OTHERS]);
     const peer = random.chance(0.5) ? null : random.pick([...stage.others(node), null]);
     const direction = random.pick(['in', 'out', 'both'] as const);
@@ -120,11 +120,11 @@ async function randomRound(stage: Stage): Promise<void> {
       ...FAULT_KINDS[kind].measures(random.fraction()),
       ttlSeconds,
     });
-    await stage.calm(random.between(0, 1_000));
+    await stage.idle(random.between(0, 1_000));
   }
-  await stage.over();
+  await stage.waitUntilEnded();
   await stage.recovered();
-  await stage.calm(random.between(0, 1_000));
+  await stage.idle(random.between(0, 1_000));
 }
 
 /** Every fault targets the leader, where it has the most impact. */
@@ -135,19 +135,19 @@ async function smokeRound(stage: Stage): Promise<void> {
     // A leader would hardly notice a partition from one follower alone.
     const place =
       kind === 'partition' ? { direction: 'in' as const, ttlSeconds: 2 } : { peer, ttlSeconds: 1 };
-    await stage.suffer({ kind, node, ...place, ...FAULT_KINDS[kind].measures(0.5) });
+    await stage.runFault({ kind, node, ...place, ...FAULT_KINDS[kind].measures(0.5) });
   }
   for (const kind of OTHERS) {
     const node = await stage.leader();
-    await stage.suffer({ kind, node, ...FAULT_KINDS[kind].measures(0.1), ttlSeconds: 2 });
+    await stage.runFault({ kind, node, ...FAULT_KINDS[kind].measures(0.1), ttlSeconds: 2 });
   }
   await stage.pauseHolder();
 }
 
 /** @throws CommandError (wrong usage) if there is no scenario of that name */
 export function scenarioNamed(name: string): Scenario {
-  const found = SCENARIOS.find((each) => each.name === name);
+  const found = SCENARIOS.find((item) => item.name === name);
   if (found !== undefined) return found;
-  const names = SCENARIOS.map((each) => each.name).join(', ');
+  const names = SCENARIOS.map((item) => item.name).join(', ');
   throw wrongUsage(`bramble chaos: there is no scenario "${name}"; there are ${names}`);
 }

@@ -7,25 +7,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
 import type { FaultRequest } from '../../agent/api.ts';
-import { stillWords } from '../../agent/cluster/stall-text.ts';
+import { describeStall } from '../../agent/cluster/stall-text.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
 import { CommandError, EXIT, humanDuration } from '../../core/cli/index.ts';
 import { type Prng, RecordedClient } from '../../sim/index.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';
 import type { Tally } from '../clients/tally.ts';
-import type { Say, Watcher } from '../clients/watch.ts';
+import type { Emit, Watcher } from '../clients/watch.ts';
 import type { Agents } from './agents.ts';
-import type { Chronicle, FaultSpan } from './event-log.ts';
+import type { EventLog, FaultSpan } from './event-log.ts';
 import { pauseHolder } from './late-holder.ts';
 
 /** The cluster must recover within this time after its faults end. */
-const BACK_MS_MAX = 60_000;
+const RECOVERY_MS_MAX = 60_000;
 /** Allows for the startup of a newly bootstrapped cluster. */
 const READY_MS_MAX = 20_000;
-const LOOK_EVERY_MS = 50;
-const ANSWER_MS_MAX = 20_000;
-const DEAF_MS = 600;
+const POLL_INTERVAL_MS = 50;
+const REQUEST_TIMEOUT_MS = 20_000;
+const DROP_RESPONSES_MS = 600;
 
 export interface StageOptions {
   readonly access: Access;
@@ -37,12 +37,12 @@ export interface StageOptions {
   readonly history: History;
   readonly watcher: Watcher;
   readonly tally: Tally;
-  readonly chronicle: Chronicle;
+  readonly eventLog: EventLog;
   readonly random: Prng;
   readonly durationMs: number;
   /** Prefix of the run's lock, log and key names. */
   readonly prefix: string;
-  readonly say: Say;
+  readonly emit: Emit;
   readonly signal: AbortSignal;
 }
 
@@ -51,9 +51,9 @@ export class Stalled extends Error {
   override readonly name = 'Stalled';
 }
 
-type Timed = FaultRequest & { readonly node: string; readonly ttlSeconds: number };
+type TimedFault = FaultRequest & { readonly node: string; readonly ttlSeconds: number };
 
-interface Standing {
+interface ActiveFault {
   readonly id: string;
   readonly node: string;
   /** The latest time at which the fault expires, even if the run notices later. */
@@ -67,7 +67,7 @@ export class Stage {
   readonly #options: StageOptions;
   readonly #endMs: number;
   readonly #injecting = new Set<Promise<unknown>>();
-  #standing: readonly Standing[] = [];
+  #active: readonly ActiveFault[] = [];
   /** The ids of ended faults from which the cluster has not yet recovered. */
   readonly #ended: string[] = [];
   #holders = 0;
@@ -85,7 +85,7 @@ export class Stage {
     return this.#options.nodes;
   }
 
-  get goesOn(): boolean {
+  get hasTimeLeft(): boolean {
     return this.#options.tally.now() < this.#endMs;
   }
 
@@ -100,51 +100,51 @@ export class Stage {
 
   async leader(): Promise<string> {
     const { watcher, signal } = this.#options;
-    while (watcher.leader === null) await sleep(LOOK_EVERY_MS, undefined, { signal });
+    while (watcher.leader === null) await sleep(POLL_INTERVAL_MS, undefined, { signal });
     return watcher.leader;
   }
 
   /** Resolves when the fault is active. */
-  inject(request: Timed): Promise<void> {
+  inject(request: TimedFault): Promise<void> {
     const injected = this.#inject(request).finally(() => this.#injecting.delete(injected));
     this.#injecting.add(injected);
     return injected;
   }
 
-  async #inject(request: Timed): Promise<void> {
-    const { agents, signal, tally, chronicle, say } = this.#options;
+  async #inject(request: TimedFault): Promise<void> {
+    const { agents, signal, tally, eventLog, emit } = this.#options;
     signal.throwIfAborted();
     const fromMs = tally.now();
     const { id, hand, node, kind } = await agents.inject(request);
     const what = faultWords({ ...request, kind });
     // Log only after the injection, because the agent may refuse the fault.
-    say('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000).replace('.0', '')}`, {
+    emit('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000).replace('.0', '')}`, {
       fault: request,
     });
     const endsMs = tally.now() + request.ttlSeconds * 1_000;
     const span: FaultSpan = { what, node, hand, fromMs, toMs: null, stillMs: null };
-    this.#standing = [...this.#standing, { id, node, endsMs, span }];
-    chronicle.faults.push(span);
+    this.#active = [...this.#active, { id, node, endsMs, span }];
+    eventLog.faults.push(span);
   }
 
   /** Resolves when all injected faults have ended. */
-  async over(): Promise<void> {
+  async waitUntilEnded(): Promise<void> {
     const { agents, signal, tally } = this.#options;
-    await Promise.all(this.#standing.map((fault) => agents.over(fault, signal)));
+    await Promise.all(this.#active.map((fault) => agents.waitUntilEnded(fault, signal)));
     signal.throwIfAborted();
-    for (const { span, endsMs } of this.#standing) span.toMs = Math.min(endsMs, tally.now());
-    this.#ended.push(...this.#standing.map(({ id }) => id));
-    this.#standing = [];
+    for (const { span, endsMs } of this.#active) span.toMs = Math.min(endsMs, tally.now());
+    this.#ended.push(...this.#active.map(({ id }) => id));
+    this.#active = [];
   }
 
   /** Clears all faults, including those still being injected. */
   async clear(): Promise<void> {
     const { agents, tally } = this.#options;
     await Promise.allSettled(this.#injecting);
-    const standing = this.#standing;
-    this.#standing = [];
-    await Promise.all(standing.map((fault) => agents.clear(fault)));
-    for (const { span } of standing) span.toMs ??= tally.now();
+    const active = this.#active;
+    this.#active = [];
+    await Promise.all(active.map((fault) => agents.clear(fault)));
+    for (const { span } of active) span.toMs ??= tally.now();
   }
 
   /**
@@ -157,8 +157,8 @@ export class Stage {
     let write: 'none' | 'awaited' | 'acknowledged' = 'none';
     const missing = (): string | null => {
       if (watcher.leader === null) return 'there is no leader';
-      const silent = watcher.awaited(sinceMs);
-      if (silent.length > 0) return `${silent.join(', ')} not responding`;
+      const unresponsive = watcher.unconfirmed(sinceMs);
+      if (unresponsive.length > 0) return `${unresponsive.join(', ')} not responding`;
       if (write === 'none') {
         write = 'awaited';
         void tally.nextWrite().then(() => {
@@ -170,7 +170,7 @@ export class Stage {
     for (;;) {
       const found = missing();
       if (found === null || performance.now() - sinceMs > withinMs) return found;
-      await sleep(LOOK_EVERY_MS, undefined, { signal });
+      await sleep(POLL_INTERVAL_MS, undefined, { signal });
     }
   }
 
@@ -182,36 +182,36 @@ export class Stage {
 
   /** Resolves when the cluster is as healthy as before the faults. */
   async recovered(): Promise<void> {
-    const { tally, chronicle, say } = this.#options;
-    const missing = await this.#healthy(BACK_MS_MAX);
+    const { tally, eventLog, emit } = this.#options;
+    const missing = await this.#healthy(RECOVERY_MS_MAX);
     if (missing !== null) {
-      throw new Stalled(`${humanDuration(BACK_MS_MAX)} after the faults ended, ${missing}`);
+      throw new Stalled(`${humanDuration(RECOVERY_MS_MAX)} after the faults ended, ${missing}`);
     }
-    const survived = chronicle.faults.filter(({ stillMs, toMs }) => stillMs === null && toMs !== null);
-    if (survived.length === 0) return;
-    for (const span of survived) span.stillMs = tally.longestStill(span.fromMs, span.toMs as number);
-    const longest = Math.max(...survived.map(({ stillMs }) => stillMs as number));
+    const recoveredFrom = eventLog.faults.filter(({ stillMs, toMs }) => stillMs === null && toMs !== null);
+    if (recoveredFrom.length === 0) return;
+    for (const span of recoveredFrom) span.stillMs = tally.longestStall(span.fromMs, span.toMs as number);
+    const longest = Math.max(...recoveredFrom.map(({ stillMs }) => stillMs as number));
     const ended = this.#ended.splice(0);
     if (ended.length > 0) {
-      const what = survived.map((span) => span.what).join(', ');
-      chronicle.standstill = { ms: Math.round(longest), faults: ended, what };
+      const what = recoveredFrom.map((span) => span.what).join(', ');
+      eventLog.standstill = { ms: Math.round(longest), faults: ended, what };
     }
-    say('over', `recovered; meanwhile ${stillWords(longest)}`);
+    emit('over', `recovered; meanwhile ${describeStall(longest)}`);
   }
 
   /** Injects one fault, and waits until it has ended and the cluster has recovered. */
-  async suffer(request: Timed): Promise<void> {
+  async runFault(request: TimedFault): Promise<void> {
     await this.inject(request);
-    await this.over();
+    await this.waitUntilEnded();
     await this.recovered();
   }
 
-  async calm(durationMs: number): Promise<void> {
+  async idle(durationMs: number): Promise<void> {
     await sleep(durationMs, undefined, { signal: this.#options.signal });
   }
 
-  async handOver(): Promise<void> {
-    this.#options.say('transfer', `${this.#options.watcher.leader} transfers leadership`);
+  async transferLeadership(): Promise<void> {
+    this.#options.emit('transfer', `${this.#options.watcher.leader} transfers leadership`);
     await this.#options.client.members.transferLeader();
   }
 
@@ -220,61 +220,61 @@ export class Stage {
     const { client, prefix, signal } = this.#options;
     const lock = `${prefix}late-${++this.#holders}`;
     await client.logs.create(lock, { guard: lock });
-    let over = (): void => {};
-    const broken = await Promise.race([
+    let waitUntilEnded = (): void => {};
+    const violation = await Promise.race([
       pauseHolder({
         ...this.#options,
         lock,
         log: lock,
         onPaused: () => {
-          over = this.#befallClient('the holder of a lock paused', 'process');
+          waitUntilEnded = this.#recordClientFault('the holder of a lock paused', 'process');
         },
-        onAwake: () => over(),
+        onAwake: () => waitUntilEnded(),
       }),
       aborted(signal).then(() => null),
     ]);
     signal.throwIfAborted();
-    if (broken !== null) this.problems.push(broken);
+    if (violation !== null) this.problems.push(violation);
   }
 
   /** Records a client-side fault for the report. Call the returned function when the fault ends. */
-  #befallClient(what: string, hand: FaultSpan['hand']): () => void {
-    const { tally, chronicle } = this.#options;
+  #recordClientFault(what: string, hand: FaultSpan['hand']): () => void {
+    const { tally, eventLog } = this.#options;
     const span: FaultSpan = { what, node: null, hand, fromMs: tally.now(), toMs: null, stillMs: null };
-    chronicle.faults.push(span);
+    eventLog.faults.push(span);
     return () => {
       span.toMs = tally.now();
-      span.stillMs = tally.longestStill(span.fromMs, span.toMs);
+      span.stillMs = tally.longestStall(span.fromMs, span.toMs);
     };
   }
 
   /** Drops the responses to a client's append, so that the client retransmits it. */
   async loseReplies(): Promise<void> {
-    const { access, history, prefix, say, signal } = this.#options;
-    let deaf = false;
+    const { access, history, prefix, emit, signal } = this.#options;
+    let isDropping = false;
     let lost = 0;
     const loseArriving = (): boolean => {
-      if (deaf) lost++;
-      return deaf;
+      if (isDropping) lost++;
+      return isDropping;
     };
-    const client = await connectTo(access, ANSWER_MS_MAX, { loseArriving });
+    const client = await connectTo(access, REQUEST_TIMEOUT_MS, { loseArriving });
     const recorded = new RecordedClient(client, history);
     const log = `${prefix}lost-${++this.#holders}`;
     await client.logs.create(log);
     try {
       for (let record = 1; record <= 3; record++) {
-        deaf = true;
-        const over = this.#befallClient('responses to a client dropped', 'client');
+        isDropping = true;
+        const waitUntilEnded = this.#recordClientFault('responses to a client dropped', 'client');
         const data = `record ${record}, retransmitted\n`;
         const appended = recorded.append(log, data);
         // If the run is stopped meanwhile, nothing awaits this promise, and its rejection must not end the process.
         appended.catch(() => {});
-        await sleep(DEAF_MS, undefined, { signal }).finally(() => {
-          deaf = false;
-          over();
+        await sleep(DROP_RESPONSES_MS, undefined, { signal }).finally(() => {
+          isDropping = false;
+          waitUntilEnded();
         });
         const { offset } = await appended;
-        say(
+        emit(
           'retried',
           `${lost} responses to an append were lost; after retries, the record is at offset ${offset}`,
         );

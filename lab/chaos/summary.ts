@@ -4,18 +4,18 @@ import { humanDuration } from '../../core/cli/index.ts';
 import type { Result } from './result.ts';
 
 /** What a linearizable history proves about the faults. */
-export const HARMLESS =
+export const NO_VIOLATIONS =
   'no acknowledged write was lost, duplicated or reordered, and no lock had two holders';
 
-export function meaning({ passed, verdict, problems }: Result): string {
-  if (passed) return `Linearizable: ${HARMLESS}.`;
+export function explainVerdict({ passed, verdict, problems }: Result): string {
+  if (passed) return `Linearizable: ${NO_VIOLATIONS}.`;
   if (verdict.verdict === 'unknown' && problems.length === 0) {
     return 'The checker could not determine whether the history is linearizable.';
   }
   return 'A guarantee was violated.';
 }
 
-export function word({ passed, verdict, problems }: Result): 'PASSED' | 'FAILED' | 'UNKNOWN' {
+export function verdictLabel({ passed, verdict, problems }: Result): 'PASSED' | 'FAILED' | 'UNKNOWN' {
   if (passed) return 'PASSED';
   return verdict.verdict === 'unknown' && problems.length === 0 ? 'UNKNOWN' : 'FAILED';
 }
@@ -30,22 +30,22 @@ export function operations({ tally, clients, tookMs }: Result): string {
 }
 
 /** Describes the longest write stall and its fault, or returns null if there was no fault. */
-export function longestStill({ chronicle }: Result): string | null {
-  const [longest] = [...chronicle.faults].sort((a, b) => (b.stillMs ?? 0) - (a.stillMs ?? 0));
+export function describeLongestStall({ eventLog }: Result): string | null {
+  const [longest] = [...eventLog.faults].sort((a, b) => (b.stillMs ?? 0) - (a.stillMs ?? 0));
   if (longest === undefined || longest.stillMs === null) return null;
   return `Writes stalled for ${humanDuration(longest.stillMs)} at most (${longest.what}).`;
 }
 
 export function summary(result: Result): string[] {
-  const { verdict, problems, chronicle } = result;
-  const still = longestStill(result);
-  const count = chronicle.faults.length;
+  const { verdict, problems, eventLog } = result;
+  const stall = describeLongestStall(result);
+  const count = eventLog.faults.length;
   return [
     '',
     operations(result),
-    ...(still === null ? [] : [`${count === 1 ? 'One fault' : `${count} faults`}. ${still}`]),
-    meaning(result),
+    ...(stall === null ? [] : [`${count === 1 ? 'One fault' : `${count} faults`}. ${stall}`]),
+    explainVerdict(result),
     ...[...verdict.why, ...problems].map((why) => `  ${why}`),
-    word(result),
+    verdictLabel(result),
   ];
 }

@@ -23,7 +23,7 @@ export type HistoryLine = (Operation | LostLine) & {
 };
 
 /** Rotates a history file. Returns the path of the old content, which the next rotation overwrites. */
-export function setAside(historyFile: string): string {
+export function rotateHistory(historyFile: string): string {
   const before = join(dirname(historyFile), 'history-before.jsonl');
   renameSync(historyFile, before);
   writeFileSync(historyFile, '');
@@ -35,7 +35,7 @@ export class History extends HistoryRecorder {
   readonly #stream: WriteStream;
   readonly #listener: (line: HistoryLine) => void;
   /** Operations in flight, in order of invocation, each marked with an unknown outcome. */
-  readonly #underWay = new Set<Operation>();
+  readonly #inFlight = new Set<Operation>();
   #lines = 0;
   #sizeBytes = 0;
 
@@ -55,13 +55,13 @@ export class History extends HistoryRecorder {
     return String(process.hrtime.bigint());
   }
 
-  protected begin(begun: Operation): (ended: Operation) => void {
-    this.#underWay.add(begun);
-    return (ended) => this.#end(begun, ended);
+  protected begin(invoked: Operation): (ended: Operation) => void {
+    this.#inFlight.add(invoked);
+    return (ended) => this.#end(invoked, ended);
   }
 
-  #end(begun: Operation, line: Operation): void {
-    this.#underWay.delete(begun);
+  #end(invoked: Operation, line: Operation): void {
+    this.#inFlight.delete(invoked);
     this.#write(line);
   }
 
@@ -74,25 +74,25 @@ export class History extends HistoryRecorder {
    * with an unknown outcome, because other clients may have seen their effects.
    */
   async *soFar(): AsyncGenerator<Buffer | string> {
-    const underWay = Array.from(this.#underWay, lineOf);
+    const inFlight = Array.from(this.#inFlight, lineOf);
     const sizeBytes = this.#sizeBytes;
     await new Promise<void>((resolve) => {
       if (this.#stream.writableEnded) resolve();
       else this.#stream.write('', () => resolve());
     });
     if (sizeBytes > 0) yield* createReadStream(this.path, { end: sizeBytes - 1 });
-    yield underWay.join('');
+    yield inFlight.join('');
   }
 
   /** Writes the operations still in flight with an unknown outcome. Their later results are discarded. */
   async close(): Promise<void> {
-    for (const begun of this.#underWay) this.#end(begun, begun);
+    for (const invoked of this.#inFlight) this.#end(invoked, invoked);
     await new Promise<void>((resolve) => this.#stream.end(resolve));
   }
 
   #write(what: Operation | LostLine): void {
     if (this.#stream.writableEnded) return;
-    const [earliest] = this.#underWay;
+    const [earliest] = this.#inFlight;
     const line: HistoryLine = earliest === undefined ? what : { ...what, underWaySinceNs: earliest.invokeNs };
     const text = lineOf(line);
     this.#lines++;

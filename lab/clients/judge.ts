@@ -7,22 +7,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { HistoryReader, judge, type Verdict } from '../../sim/index.ts';
 
 /** The checker yields to the event loop this often, so that Ctrl-C is handled. */
-const TURN_MS = 50;
+const YIELD_INTERVAL_MS = 50;
 /** A server must have written the plain files of what it has applied within this time. */
 const FILES_MS_MAX = 10_000;
 
-export async function judgeHistory(path: string, timeoutMs: number): Promise<Verdict> {
+export async function checkHistoryFile(path: string, timeoutMs: number): Promise<Verdict> {
   const reader = new HistoryReader();
   for await (const line of createInterface({ input: createReadStream(path) })) {
     if (!reader.add(line)) break;
   }
   const steps = judge(reader.finish(), { clock: performance, timeoutMs });
-  let turnAt = performance.now();
+  let yieldedAt = performance.now();
   for (let step = steps.next(); ; step = steps.next()) {
     if (step.done === true) return step.value;
-    if (performance.now() - turnAt < TURN_MS) continue;
+    if (performance.now() - yieldedAt < YIELD_INTERVAL_MS) continue;
     await new Promise((resolve) => setImmediate(resolve));
-    turnAt = performance.now();
+    yieldedAt = performance.now();
   }
 }
 

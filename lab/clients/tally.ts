@@ -12,7 +12,7 @@ export interface Sample {
 const WRITES: readonly Operation['op'][] = ['append', 'put', 'cas', 'delete', 'release'];
 
 /** Whether this line of the history acknowledges a write. */
-export function isWritten(line: HistoryLine): boolean {
+export function isAcknowledgedWrite(line: HistoryLine): boolean {
   return line.op !== 'lost' && line.code === 0 && WRITES.includes(line.op);
 }
 
@@ -22,7 +22,7 @@ export class Tally {
   readonly #startMs = monotonicMs();
   /** When each write was acknowledged, in milliseconds since the run began. */
   readonly #writes: number[] = [];
-  #awaited: { readonly sinceMs: number; resolve(): void }[] = [];
+  #writeWaiters: { readonly sinceMs: number; resolve(): void }[] = [];
 
   /** Milliseconds since the run began. */
   now(): number {
@@ -44,9 +44,9 @@ export class Tally {
     if (line.op === 'acquire') return;
     const endMs = line.completeNs === null ? this.now() : this.at(line.completeNs);
     this.samples.push({ atMs, tookMs: endMs - atMs, outcome });
-    if (!isWritten(line)) return;
+    if (!isAcknowledgedWrite(line)) return;
     this.#writes.push(endMs);
-    this.#awaited = this.#awaited.filter(({ sinceMs, resolve }) => {
+    this.#writeWaiters = this.#writeWaiters.filter(({ sinceMs, resolve }) => {
       if (atMs < sinceMs) return true;
       resolve();
       return false;
@@ -55,11 +55,11 @@ export class Tally {
 
   /** Resolves when a write that a client sends from now on is acknowledged. */
   nextWrite(): Promise<void> {
-    return new Promise((resolve) => this.#awaited.push({ sinceMs: this.now(), resolve }));
+    return new Promise((resolve) => this.#writeWaiters.push({ sinceMs: this.now(), resolve }));
   }
 
   /** The longest time without an acknowledged write that overlaps [fromMs, toMs]. */
-  longestStill(fromMs: number, toMs: number): number {
+  longestStall(fromMs: number, toMs: number): number {
     let longest = 0;
     for (let index = 1; index < this.#writes.length; index++) {
       const before = this.#writes[index - 1] as number;

@@ -26,11 +26,15 @@ export interface WorkloadOptions {
 }
 
 /** Longer than any injected fault, so that few operations end with an unknown outcome. */
-const ANSWER_MS_MAX = 20_000;
+const REQUEST_TIMEOUT_MS = 20_000;
 const MIX: Mix = { locks: 6, appends: 0, keys: 3, reads: 1 };
 
 /** Creates the logs that do not exist yet. */
-export async function makeLogs(access: Access, { locks }: Names, timeoutMs = ANSWER_MS_MAX): Promise<void> {
+export async function createLogs(
+  access: Access,
+  { locks }: Names,
+  timeoutMs = REQUEST_TIMEOUT_MS,
+): Promise<void> {
   await using client = await connectTo(access, timeoutMs);
   const present = new Set((await client.logs.list()).map((log) => log.name));
   for (const [guard, logs] of Object.entries(locks)) {
@@ -69,7 +73,7 @@ export class Workload {
 
   async #work(number: number, prng: Prng): Promise<void> {
     const { access, history, names, title, pauseMs, signal } = this.#options;
-    const client = await connectTo(access, ANSWER_MS_MAX, { name: `${title} ${number}` });
+    const client = await connectTo(access, REQUEST_TIMEOUT_MS, { name: `${title} ${number}` });
     try {
       const options = { client, recorder: history, names, mix: MIX, ends: this.#ends, prng };
       let worker = new Worker(options);

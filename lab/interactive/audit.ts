@@ -12,7 +12,7 @@ import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { ClusterView, ScenarioView } from '../../agent/api.ts';
 import { spawnSelf } from '../../core/cli/index.ts';
-import { HARMLESS } from '../chaos/summary.ts';
+import { NO_VIOLATIONS } from '../chaos/summary.ts';
 import type { History } from '../clients/history.ts';
 import { withoutOwnSettings } from '../local/child.ts';
 
@@ -21,20 +21,20 @@ const SETTLED_MS = 2_000;
 /** The checker runs at a lower priority than the clients. */
 const NICE = 10;
 
-export interface Judgement {
+export interface CheckResult {
   readonly verdict: 'linearizable' | 'not-linearizable' | 'unknown';
   readonly operations: number;
   readonly why: readonly string[];
 }
 
 /** Resolves to null if the check was stopped. */
-type Judge = () => Promise<Judgement | null>;
+type Checker = () => Promise<CheckResult | null>;
 
-export async function judgeSoFar(
+export async function checkSoFar(
   history: History,
   entry: string | null,
   signal: AbortSignal,
-): Promise<Judgement | null> {
+): Promise<CheckResult | null> {
   const child = spawnSelf(entry, ['check', '-', '--json'], {
     stdio: ['pipe', 'pipe', 'ignore'],
     env: withoutOwnSettings(),
@@ -43,104 +43,104 @@ export async function judgeSoFar(
     signal,
   });
   // An aborted check has no verdict. A check that crashed has the verdict `unknown`, so it cannot pass as a success.
-  const nothing = (): Judgement | null =>
+  const noResult = (): CheckResult | null =>
     signal.aborted ? null : { verdict: 'unknown', operations: history.lines, why: [] };
   child.on('error', () => {});
-  if (child.pid === undefined || child.stdin === null || child.stdout === null) return nothing();
+  if (child.pid === undefined || child.stdin === null || child.stdout === null) return noResult();
   try {
     setPriority(child.pid, NICE);
-    const [said] = await Promise.all([
+    const [output] = await Promise.all([
       text(child.stdout),
       pipeline(Readable.from(history.soFar()), child.stdin),
     ]);
-    return JSON.parse(said) as Judgement;
+    return JSON.parse(output) as CheckResult;
   } catch {
-    return nothing();
+    return noResult();
   }
 }
 
 export class Audit {
-  readonly #judge: Judge;
-  readonly #say: (judgement: Judgement, words: string) => void;
-  #isOwed = false;
+  readonly #checker: Checker;
+  readonly #emit: (result: CheckResult, message: string) => void;
+  #isCheckDue = false;
   #disturbedAtMs = Number.NEGATIVE_INFINITY;
   #seenAtMs = Number.NEGATIVE_INFINITY;
   /** The leader and the unresponsive servers at the last observation. Null until the cluster is first healthy. */
   #seen: string | null = null;
-  #judging: Promise<void> | null = null;
-  #last: Judgement | null = null;
+  #runningCheck: Promise<void> | null = null;
+  #last: CheckResult | null = null;
 
-  constructor(judge: Judge, say: (judgement: Judgement, words: string) => void) {
-    this.#judge = judge;
-    this.#say = say;
+  constructor(checker: Checker, emit: (result: CheckResult, message: string) => void) {
+    this.#checker = checker;
+    this.#emit = emit;
   }
 
   /** Whether the history is still needed: a check is due (`owed`) or running (`judging`), or it found a violation. */
-  get standing(): 'settled' | 'owed' | 'judging' | 'failed' {
-    if (this.#judging !== null) return 'judging';
+  get state(): 'settled' | 'owed' | 'judging' | 'failed' {
+    if (this.#runningCheck !== null) return 'judging';
     if (this.#last?.verdict === 'not-linearizable') return 'failed';
-    return this.#isOwed ? 'owed' : 'settled';
+    return this.#isCheckDue ? 'owed' : 'settled';
   }
 
   /**
    * Records the current state of the cluster. A user may kill a server manually, so a leader change, an outage or a
    * recovery also counts as a fault. `isScenarioRunning` postpones the check while a chaos scenario runs.
    */
-  see(
+  observe(
     { faults, leader, nodes }: Pick<ClusterView, 'faults' | 'leader' | 'nodes'>,
-    isElsewhere: boolean,
+    isScenarioRunning: boolean,
     nowMs: number,
   ): void {
-    const silent = nodes.filter(({ role }) => role === 'unknown').map(({ id }) => id);
-    const seen = [leader, ...silent].join(' ');
+    const unresponsive = nodes.filter(({ role }) => role === 'unknown').map(({ id }) => id);
+    const seen = [leader, ...unresponsive].join(' ');
     // The checker itself can stall a slow machine. Counting that as a fault would trigger checks forever.
-    const isChanged = this.#seen !== null && seen !== this.#seen && this.#judging === null;
-    const isHurt = faults.length > 0 || isChanged;
-    if ((leader !== null && silent.length === 0) || this.#seen !== null) this.#seen = seen;
-    if (isHurt) {
-      this.#isOwed = true;
+    const isChanged = this.#seen !== null && seen !== this.#seen && this.#runningCheck === null;
+    const hasFault = faults.length > 0 || isChanged;
+    if ((leader !== null && unresponsive.length === 0) || this.#seen !== null) this.#seen = seen;
+    if (hasFault) {
+      this.#isCheckDue = true;
       if (this.#last?.verdict !== 'not-linearizable') this.#last = null;
     }
-    if (isHurt || leader === null || isElsewhere) this.#disturbedAtMs = nowMs;
+    if (hasFault || leader === null || isScenarioRunning) this.#disturbedAtMs = nowMs;
     this.#seenAtMs = nowMs;
   }
 
   /** Records a fault outside the cluster, such as a paused client. */
-  disturbed(nowMs: number): void {
-    this.#isOwed = true;
+  recordClientFault(nowMs: number): void {
+    this.#isCheckDue = true;
     if (this.#last?.verdict !== 'not-linearizable') this.#last = null;
     this.#disturbedAtMs = nowMs;
   }
 
   /** Runs a check if one is due, and resolves when it is done. */
-  async turn(): Promise<void> {
+  async checkIfDue(): Promise<void> {
     // A fault counts as ended only once that was observed: the agent may be down, or the machine suspended.
-    const isDue = this.#isOwed && this.#seenAtMs - this.#disturbedAtMs >= SETTLED_MS;
-    if (isDue && this.#judging === null) await this.#check();
+    const isDue = this.#isCheckDue && this.#seenAtMs - this.#disturbedAtMs >= SETTLED_MS;
+    if (isDue && this.#runningCheck === null) await this.#check();
   }
 
   /** Runs any outstanding check, even during a fault. Call this after the clients have stopped. */
   async finish(): Promise<void> {
-    await this.#judging;
-    if (this.#isOwed) await this.#check();
+    await this.#runningCheck;
+    if (this.#isCheckDue) await this.#check();
   }
 
   #check(): Promise<void> {
     if (this.#last?.verdict === 'not-linearizable') return Promise.resolve();
-    this.#isOwed = false;
-    this.#judging = this.#reach().finally(() => {
-      this.#judging = null;
+    this.#isCheckDue = false;
+    this.#runningCheck = this.#runCheck().finally(() => {
+      this.#runningCheck = null;
     });
-    return this.#judging;
+    return this.#runningCheck;
   }
 
-  async #reach(): Promise<void> {
-    const first = await this.#judge();
-    const judgement = first?.verdict === 'not-linearizable' ? await this.#judge() : first;
-    if (judgement === null) return;
+  async #runCheck(): Promise<void> {
+    const first = await this.#checker();
+    const result = first?.verdict === 'not-linearizable' ? await this.#checker() : first;
+    if (result === null) return;
     // If another fault started in the meantime, this result is already outdated.
-    if (!this.#isOwed || judgement.verdict === 'not-linearizable') this.#last = judgement;
-    this.#say(judgement, wordsOf(judgement));
+    if (!this.#isCheckDue || result.verdict === 'not-linearizable') this.#last = result;
+    this.#emit(result, describeResult(result));
   }
 
   /** Returns the status for the console. `work` describes the workload. */
@@ -149,22 +149,22 @@ export class Audit {
       const states = { linearizable: 'passed', 'not-linearizable': 'failed', unknown: 'unknown' } as const;
       const { verdict } = this.#last;
       const violations = verdict === 'not-linearizable' ? 1 : 0;
-      return { state: states[verdict], text: wordsOf(this.#last), violations };
+      return { state: states[verdict], text: describeResult(this.#last), violations };
     }
     const next =
-      this.#judging !== null
+      this.#runningCheck !== null
         ? 'checking the history'
-        : this.#isOwed
+        : this.#isCheckDue
           ? 'the history will be checked when the fault ends'
           : 'the history is checked after each fault';
     return { state: 'running', text: `${work}; ${next}`, violations: 0 };
   }
 }
 
-function wordsOf({ verdict, operations, why }: Judgement): string {
+function describeResult({ verdict, operations, why }: CheckResult): string {
   switch (verdict) {
     case 'linearizable':
-      return `${HARMLESS} (${operations} operations checked)`;
+      return `${NO_VIOLATIONS} (${operations} operations checked)`;
     case 'not-linearizable':
       return `a guarantee was violated, the history is not linearizable: ${why.join(' ')}`;
     case 'unknown':

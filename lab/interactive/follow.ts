@@ -6,18 +6,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterView, Happening } from '../../agent/api.ts';
 
 /** Delay before reconnecting to the agent. */
-const AGAIN_MS = 500;
+const RECONNECT_MS = 500;
 
 export interface FollowOptions {
   /** The agent's base URL. */
   readonly url: string;
   readonly signal: AbortSignal;
-  readonly onHappening: (happening: Happening) => void;
+  readonly onEvent: (event: Happening) => void;
   readonly onView: (view: ClusterView) => void;
 }
 
 /** Resolves when the signal aborts. After a reconnect, the agent replays the missed events that it still has. */
-export async function follow({ url, signal, onHappening, onView }: FollowOptions): Promise<void> {
+export async function follow({ url, signal, onEvent, onView }: FollowOptions): Promise<void> {
   let last = 0;
   while (!signal.aborted) {
     try {
@@ -31,12 +31,12 @@ export async function follow({ url, signal, onHappening, onView }: FollowOptions
         if (event === 'view') onView(data as ClusterView);
         if (event !== 'happening') continue;
         last = (data as Happening).id;
-        onHappening(data as Happening);
+        onEvent(data as Happening);
       }
     } catch (error) {
       // Connection errors are expected while an agent restarts. A parse error is a bug.
       if (error instanceof SyntaxError) throw error;
     }
-    await sleep(AGAIN_MS, undefined, { signal }).catch(() => {});
+    await sleep(RECONNECT_MS, undefined, { signal }).catch(() => {});
   }
 }

@@ -9,7 +9,7 @@ import { type Access, connectTo } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';
 import { StoppedHolder } from '../clients/stopped-holder.ts';
 
-const ANSWER_MS_MAX = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 
 export interface HolderPauseOptions {
   readonly entry: string | null;
@@ -30,7 +30,7 @@ export interface PauseRequest {
 
 export class HolderPause {
   readonly #options: HolderPauseOptions;
-  #underWay: Promise<void> | null = null;
+  #inProgress: Promise<void> | null = null;
   /** The currently paused holder, or null. */
   paused: PausedHolderView | null = null;
 
@@ -38,23 +38,23 @@ export class HolderPause {
     this.#options = options;
   }
 
-  get isUnderWay(): boolean {
-    return this.#underWay !== null;
+  get isInProgress(): boolean {
+    return this.#inProgress !== null;
   }
 
   /** Resolves when no holder is paused or about to be. */
-  async over(): Promise<void> {
-    await this.#underWay;
+  async waitUntilEnded(): Promise<void> {
+    await this.#inProgress;
   }
 
   /** Starts a pause, unless one is in progress. */
   begin(request: PauseRequest): void {
-    this.#underWay ??= this.#pause(request)
+    this.#inProgress ??= this.#pause(request)
       .catch((error: Error) => {
         if (!this.#options.signal.aborted) this.#options.onFailure(error);
       })
       .finally(() => {
-        this.#underWay = null;
+        this.#inProgress = null;
       });
   }
 
@@ -69,7 +69,7 @@ export class HolderPause {
       const token = await history.record(
         { client, op: 'acquire', key: lock, arg: { shared: false, owner: `${client}.1`, depth: 1 } },
         () => holder.token,
-        (given) => ({ token: given }),
+        (granted) => ({ token: granted }),
       );
       const { awake } = holder.stop();
       this.paused = { lock, token, client: name };
@@ -92,7 +92,7 @@ async function writeLate(
   history: History,
   { client, lock, log, token }: { client: number; lock: string; log: string; token: number },
 ): Promise<void> {
-  await using writer = await connectTo(access, ANSWER_MS_MAX);
+  await using writer = await connectTo(access, REQUEST_TIMEOUT_MS);
   const data = `client ${client}, late\n`;
   const written = history.record(
     { client, op: 'append', key: log, arg: { data, lock, token } },

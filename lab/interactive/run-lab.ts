@@ -10,7 +10,7 @@ import { scenarioNamed } from '../chaos/scenarios.ts';
 import type { LabCluster } from '../local/cluster.ts';
 import { Stop } from '../local/stop.ts';
 import { withLab } from '../local/with-lab.ts';
-import { tend } from './supervisor.ts';
+import { supervise } from './supervisor.ts';
 
 const NODES_MAX = 9;
 
@@ -26,8 +26,8 @@ export async function runLab(context: Context): Promise<number> {
   if (smoke) context.outliveStdout(stop.unread);
   const options = {
     dir,
-    nodes: ranged(context, 'nodes', 1, NODES_MAX) as number,
-    port: ranged(context, 'port', 1, 65_535),
+    nodes: numberInRange(context, 'nodes', 1, NODES_MAX) as number,
+    port: numberInRange(context, 'port', 1, 65_535),
     stop,
     introduce: (cluster: LabCluster) =>
       smoke ? [] : introduction(cluster, { dir, entry: context.entry, workload }),
@@ -37,7 +37,7 @@ export async function runLab(context: Context): Promise<number> {
       smoke
         ? runScenario(context, {
             target: targetOf(lab),
-            say: lab.printer.say,
+            emit: lab.printer.emit,
             stop,
             scenario: scenarioNamed('smoke'),
             durationMs: 0,
@@ -45,7 +45,7 @@ export async function runLab(context: Context): Promise<number> {
             historyFile: dir === null ? null : lab.historyFile,
             reportFile: null,
           })
-        : tend(lab, { stop, workload, monitoring: settings.switch('monitoring') }),
+        : supervise(lab, { stop, workload, monitoring: settings.switch('monitoring') }),
     );
     if (stop.failure !== null) throw new CommandError(`The lab ended: ${stop.failure}`, EXIT.no);
     const code = exit ?? (smoke ? stop.exit : EXIT.fine);
@@ -56,7 +56,7 @@ export async function runLab(context: Context): Promise<number> {
   }
 }
 
-function ranged({ settings }: Context, flag: string, low: number, high: number): number | null {
+function numberInRange({ settings }: Context, flag: string, low: number, high: number): number | null {
   const value = settings.number(flag);
   if (value === null || (value >= low && value <= high)) return value;
   throw wrongUsage(`bramble lab: --${flag} must be ${low} to ${high}, not ${value}`);

@@ -5,27 +5,27 @@
  * This is the measure of clients/tally.ts, computed incrementally because the lab keeps no list of its writes.
  */
 
-import type { FaultView, StandstillView } from '../../agent/api.ts';
+import type { FaultView, StallView } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
 import { folded } from '../../agent/faults/plan/sides.ts';
 
-export class Standstill {
-  #isHurt = false;
+export class StallMeter {
+  #hasActiveFault = false;
   /** True from the start of a fault until the first acknowledged write after its end. */
-  #isOpen = false;
+  #isMeasuring = false;
   /** Descriptions of the faults in the current measurement, by id. */
   readonly #faults = new Map<string, string>();
-  #wroteAtMs: number | null = null;
+  #lastWriteAtMs: number | null = null;
   /** Null before the first fault, and until a write is acknowledged after the latest fault started. */
   longestMs: number | null = null;
   /** The last completed measurement, if any. */
-  last: StandstillView | null = null;
+  last: StallView | null = null;
 
   /** Records the currently active faults. */
-  see(faults: readonly FaultView[]): void {
-    this.#isHurt = faults.length > 0;
-    if (this.#isHurt && !this.#isOpen) {
-      this.#isOpen = true;
+  observe(faults: readonly FaultView[]): void {
+    this.#hasActiveFault = faults.length > 0;
+    if (this.#hasActiveFault && !this.#isMeasuring) {
+      this.#isMeasuring = true;
       this.longestMs = null;
       this.#faults.clear();
     }
@@ -33,13 +33,13 @@ export class Standstill {
   }
 
   /** Records an acknowledged write at `atMs` on a monotonic clock. */
-  wrote(atMs: number): void {
-    if (this.#isOpen && this.#wroteAtMs !== null) {
-      this.longestMs = Math.max(this.longestMs ?? 0, atMs - this.#wroteAtMs);
+  recordWrite(atMs: number): void {
+    if (this.#isMeasuring && this.#lastWriteAtMs !== null) {
+      this.longestMs = Math.max(this.longestMs ?? 0, atMs - this.#lastWriteAtMs);
     }
-    this.#wroteAtMs = atMs;
-    if (!this.#isOpen || this.#isHurt) return;
-    this.#isOpen = false;
+    this.#lastWriteAtMs = atMs;
+    if (!this.#isMeasuring || this.#hasActiveFault) return;
+    this.#isMeasuring = false;
     this.last = {
       ms: Math.round(this.longestMs ?? 0),
       faults: [...this.#faults.keys()],

@@ -10,28 +10,31 @@ import { type Stop, untilAborted } from '../local/stop.ts';
 import type { Lab } from '../local/with-lab.ts';
 import type { Audit } from './audit.ts';
 import { follow } from './follow.ts';
-import { Standstill } from './stall.ts';
-import { type Board, work } from './work.ts';
+import { StallMeter } from './stall.ts';
+import { type StatusBoard, work } from './work.ts';
 
 /** How long the console shows a scenario's verdict before it returns to the lab's own workload. */
 const VERDICT_MS = 60_000;
 const NAME = 'lab';
 
-export interface TendOptions {
+export interface SupervisorOptions {
   readonly stop: Stop;
   readonly workload: boolean;
   readonly monitoring: boolean;
 }
 
-export async function tend(lab: Lab, { stop, workload, monitoring }: TendOptions): Promise<number> {
+export async function supervise(
+  lab: Lab,
+  { stop, workload, monitoring }: SupervisorOptions,
+): Promise<number> {
   const { signal } = stop;
-  const stage = new Stage(lab);
-  void stage.follow(signal);
+  const board = new LabStatusBoard(lab);
+  void board.follow(signal);
   const stopMonitoring = monitoring ? await startMonitoring(lab) : null;
   try {
-    if (workload) await work({ lab, board: stage, stop: signal, hurry: stop.hurry });
+    if (workload) await work({ lab, board, stop: signal, hurry: stop.hurry });
     await untilAborted(signal);
-    lab.printer.say('stopping', 'stopping');
+    lab.printer.emit('stopping', 'stopping');
     return EXIT.fine;
   } finally {
     await stopMonitoring?.();
@@ -45,18 +48,18 @@ async function startMonitoring({ cluster, directory, printer }: Lab): Promise<()
     agents: cluster.describe().agents,
   });
   for (const { program, url, text } of await monitoring.start()) {
-    printer.say('monitoring', text, { program, url });
+    printer.emit('monitoring', text, { program, url });
   }
   return () => monitoring.stop();
 }
 
 /** Prints the agents' events, and reports the lab's workload to them while no other scenario runs. */
-class Stage implements Board {
+class LabStatusBoard implements StatusBoard {
   readonly #lab: Lab;
   readonly #agents: Agents;
   #shown: ScenarioView | null = null;
   #shownSince = 0;
-  readonly #standstill = new Standstill();
+  readonly #standstill = new StallMeter();
   /** The last leadership message that was printed. */
   #leadership: string | null = null;
   /** Checks the history of the lab's clients. Null without a workload. */
@@ -73,23 +76,23 @@ class Stage implements Board {
     await follow({
       url: cluster.console,
       signal,
-      onView: (view) => this.#see(view),
-      onHappening: ({ kind, node, text }) => {
+      onView: (view) => this.#observe(view),
+      onEvent: ({ kind, node, text }) => {
         if (signal.aborted || text.startsWith(`${NAME}:`)) return;
-        if (kind === 'leader') this.#sayLeadership(text, node);
-        else printer.say(kind, text, { node });
+        if (kind === 'leader') this.#printLeadership(text, node);
+        else printer.emit(kind, text, { node });
       },
     });
   }
 
-  #see(view: ClusterView): void {
+  #observe(view: ClusterView): void {
     const { scenario, leader, term } = view;
-    const isElsewhere = scenario !== null && scenario.name !== NAME && !isOver(scenario);
-    this.audit?.see(view, isElsewhere, performance.now());
-    this.#standstill.see(view.faults);
+    const isScenarioRunning = scenario !== null && scenario.name !== NAME && !hasFinished(scenario);
+    this.audit?.observe(view, isScenarioRunning, performance.now());
+    this.#standstill.observe(view.faults);
     // An agent sends no event for a leader that it finds on its first poll, but the user should still see it.
     if (leader !== null && this.#leadership === null)
-      this.#sayLeadership(`${leader} is leader, term ${term}`, leader);
+      this.#printLeadership(`${leader} is leader, term ${term}`, leader);
     if (scenario?.name !== this.#shown?.name || scenario?.state !== this.#shown?.state) {
       this.#shownSince = performance.now();
     }
@@ -99,14 +102,14 @@ class Stage implements Board {
   }
 
   /** Prints each leader once, although it appears both as an event and in the view. */
-  #sayLeadership(text: string, node: string | null): void {
+  #printLeadership(text: string, node: string | null): void {
     if (text === this.#leadership) return;
     this.#leadership = text;
-    this.#lab.printer.say('leader', text, { node });
+    this.#lab.printer.emit('leader', text, { node });
   }
 
-  wrote(): void {
-    this.#standstill.wrote(performance.now());
+  recordWrite(): void {
+    this.#standstill.recordWrite(performance.now());
   }
 
   async report(work: Omit<ScenarioView, 'name' | 'recoveredAfterMs' | 'standstill'>): Promise<string | null> {
@@ -114,13 +117,13 @@ class Stage implements Board {
     const mayShow =
       shown === null ||
       shown.name === NAME ||
-      (isOver(shown) && performance.now() - this.#shownSince > VERDICT_MS);
+      (hasFinished(shown) && performance.now() - this.#shownSince > VERDICT_MS);
     const { longestMs: recoveredAfterMs, last } = this.#standstill;
     const standstill = last === null ? {} : { standstill: last };
     return mayShow ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...work }) : null;
   }
 }
 
-function isOver({ state }: ScenarioView): boolean {
+function hasFinished({ state }: ScenarioView): boolean {
   return state !== 'running' && state !== 'checking';
 }

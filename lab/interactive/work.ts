@@ -12,23 +12,23 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError } from 'bramble';
 import type { ScenarioView } from '../../agent/api.ts';
 import type { Names } from '../../sim/index.ts';
-import { History, outcomeOf, setAside } from '../clients/history.ts';
-import { isWritten } from '../clients/tally.ts';
-import { makeLogs, removeAll, Workload } from '../clients/workload.ts';
+import { History, outcomeOf, rotateHistory } from '../clients/history.ts';
+import { isAcknowledgedWrite } from '../clients/tally.ts';
+import { createLogs, removeAll, Workload } from '../clients/workload.ts';
 import type { Lab } from '../local/with-lab.ts';
-import { Audit, judgeSoFar } from './audit.ts';
+import { Audit, checkSoFar } from './audit.ts';
 import { HolderPause } from './holder-pause.ts';
 
 const CLIENTS = 6;
 /** The pause between a client's operations. It is long, because a lab may run in the background for days. */
 const PAUSE_MS = [50, 250] as const;
 const TITLE = 'lab client';
-const WHAT = `${CLIENTS} clients lock, append, read and change keys`;
+const WORKLOAD_DESCRIPTION = `${CLIENTS} clients lock, append, read and change keys`;
 /**
  * The history is rotated at this size if no check is outstanding. That is about 20 minutes of work, which takes a few
  * seconds to check.
  */
-const LINES_ENOUGH = 100_000;
+const ROTATE_AT_LINES = 100_000;
 /** Continuous faults postpone the check indefinitely. At this size, the history is rotated unchecked. */
 const LINES_MAX = 1_000_000;
 /** Prefix of all lock, log and key names of the lab's clients. */
@@ -36,30 +36,30 @@ const PREFIX = 'lab-';
 /** How often the lab reports the workload's status to the agents, and thus to the console. */
 const REPORT_MS = 1_000;
 /** How often the lab prints the throughput. */
-const TELL_MS = 10_000;
+const RATE_INTERVAL_MS = 10_000;
 /** How long the clients may take to finish their operations in flight. */
-const GOODBYE_MS_MAX = 5_000;
+const DRAIN_MS_MAX = 5_000;
 /** Timeout of each request that prepares a new history. The clients continue meanwhile, but status reports pause. */
 const PREPARE_MS_MAX = 3_000;
 
 /** Receives the workload's status. */
-export interface Board {
+export interface StatusBoard {
   audit: Audit | null;
   /** Called for each acknowledged write. */
-  wrote(): void;
+  recordWrite(): void;
   /** Resolves to the lock whose holder is to be paused, or to null. */
   report(work: Omit<ScenarioView, 'name' | 'recoveredAfterMs' | 'standstill'>): Promise<string | null>;
 }
 
 export interface WorkOptions {
   readonly lab: Pick<Lab, 'access' | 'historyFile' | 'entry'> & {
-    readonly printer: Pick<Lab['printer'], 'say'>;
+    readonly printer: Pick<Lab['printer'], 'emit'>;
   };
-  readonly board: Board;
+  readonly board: StatusBoard;
   readonly stop: AbortSignal;
   /** Aborts the final check, which may still run after `stop`. */
   readonly hurry?: AbortSignal;
-  readonly linesEnough?: number;
+  readonly rotateAtLines?: number;
 }
 
 /**
@@ -90,17 +90,17 @@ class Work {
   #history: History;
   /** The number of the current history, starting at 1. */
   #number = 1;
-  #told = { operations: 0, atMs: performance.now() };
+  #lastRate = { operations: 0, atMs: performance.now() };
 
   constructor(options: WorkOptions) {
     this.#options = options;
     const { lab, stop, hurry = stop, board } = options;
     this.#history = this.#begin();
     this.#audit = new Audit(
-      () => judgeSoFar(this.#history, lab.entry, hurry),
-      ({ verdict }, words) => {
+      () => checkSoFar(this.#history, lab.entry, hurry),
+      ({ verdict }, message) => {
         const where = verdict === 'linearizable' ? '' : `; bramble check ${lab.historyFile} shows more`;
-        lab.printer.say('verdict', `checked: ${words}${where}`, { verdict });
+        lab.printer.emit('verdict', `checked: ${message}${where}`, { verdict });
       },
     );
     board.audit = this.#audit;
@@ -110,10 +110,10 @@ class Work {
       signal: stop,
       name: `${TITLE} ${CLIENTS + 1}`,
       onChange: () => {
-        this.#audit.disturbed(performance.now());
+        this.#audit.recordClientFault(performance.now());
         void this.#report();
       },
-      onFailure: ({ message }) => lab.printer.say('workload', `no holder could be paused: ${message}`),
+      onFailure: ({ message }) => lab.printer.emit('workload', `no holder could be paused: ${message}`),
     });
   }
 
@@ -122,28 +122,28 @@ class Work {
     while (!stop.aborted) {
       await this.#untilReady();
       if (stop.aborted) break;
-      if (this.#number === 1) lab.printer.say('workload', WHAT);
-      await this.#fill();
+      if (this.#number === 1) lab.printer.emit('workload', WORKLOAD_DESCRIPTION);
+      await this.#runClients();
       if (stop.aborted) break;
-      if (this.#audit.standing === 'failed') return this.#rest();
-      this.#leave();
+      if (this.#audit.state === 'failed') return this.#holdVerdict();
+      this.#rotate();
     }
     await this.#history.close();
-    await this.#lastWord();
+    await this.#finalCheck();
   }
 
   /** Runs the outstanding check if the lab was stopped during a fault or before its verdict. */
-  async #lastWord(): Promise<void> {
+  async #finalCheck(): Promise<void> {
     const { lab, stop, hurry = stop } = this.#options;
-    if (hurry.aborted || !['owed', 'judging'].includes(this.#audit.standing)) return;
-    lab.printer.say('checking', 'checking the history; press Ctrl-C again to skip the check');
+    if (hurry.aborted || !['owed', 'judging'].includes(this.#audit.state)) return;
+    lab.printer.emit('checking', 'checking the history; press Ctrl-C again to skip the check');
     await this.#audit.finish();
   }
 
   #begin(): History {
     return new History(this.#options.lab.historyFile, (line) => {
       if (line.op !== 'lost') this.#counts[outcomeOf(line)]++;
-      if (isWritten(line)) this.#options.board.wrote();
+      if (isAcknowledgedWrite(line)) this.#options.board.recordWrite();
     });
   }
 
@@ -153,7 +153,7 @@ class Work {
     for (let tries = 1; !stop.aborted; tries++) {
       const problem = await this.#prepare(this.#number);
       if (problem === null) return;
-      if (tries === 1) lab.printer.say('workload', `the clients wait: ${problem.message}`);
+      if (tries === 1) lab.printer.emit('workload', `the clients wait: ${problem.message}`);
       await pause(REPORT_MS, stop);
     }
   }
@@ -166,7 +166,7 @@ class Work {
     const { access } = this.#options.lab;
     try {
       if (number === 1) await removeAll(access, PREFIX, PREPARE_MS_MAX);
-      await makeLogs(access, namesOf(number), PREPARE_MS_MAX);
+      await createLogs(access, namesOf(number), PREPARE_MS_MAX);
       if (number > 2) await removeAll(access, `${PREFIX}${number - 2}-`, PREPARE_MS_MAX);
       return null;
     } catch (error) {
@@ -176,9 +176,9 @@ class Work {
   }
 
   /** Runs the clients until the history is due for rotation or the lab stops. */
-  async #fill(): Promise<void> {
+  async #runClients(): Promise<void> {
     const { lab, stop } = this.#options;
-    const over = new AbortController();
+    const stopClients = new AbortController();
     const workload = new Workload({
       access: lab.access,
       history: this.#history,
@@ -187,82 +187,82 @@ class Work {
       title: TITLE,
       pauseMs: PAUSE_MS,
       seed: this.#number,
-      signal: AbortSignal.any([stop, over.signal]),
+      signal: AbortSignal.any([stop, stopClients.signal]),
     });
     workload.start();
     while (!stop.aborted) {
       await pause(REPORT_MS, stop);
       if (stop.aborted) break;
-      void this.#audit.turn();
+      void this.#audit.checkIfDue();
       await this.#report();
-      this.#tell();
-      if (!this.#isEnough() || this.#holderPause.isUnderWay) continue;
+      this.#printRate();
+      if (!this.#isRotationDue() || this.#holderPause.isInProgress) continue;
       if (this.#history.lines >= LINES_MAX) break;
       // If the cluster fails while the next logs are created, the clients continue with this history.
-      if ((await this.#prepare(this.#number + 1)) === null && this.#isEnough()) break;
+      if ((await this.#prepare(this.#number + 1)) === null && this.#isRotationDue()) break;
     }
-    over.abort();
+    stopClients.abort();
     // The clients may be waiting for a response that never arrives.
-    const given = new AbortController();
-    await Promise.race([workload.ended(), pause(GOODBYE_MS_MAX, given.signal)]);
-    given.abort();
-    await this.#holderPause.over();
+    const drained = new AbortController();
+    await Promise.race([workload.ended(), pause(DRAIN_MS_MAX, drained.signal)]);
+    drained.abort();
+    await this.#holderPause.waitUntilEnded();
     await this.#history.close();
   }
 
   /** Reports the workload's status, and pauses a holder if a user has requested it. */
   async #report(): Promise<void> {
     const { locks } = namesOf(this.#number);
-    const { paused, isUnderWay } = this.#holderPause;
+    const { paused, isInProgress } = this.#holderPause;
     const lock = await this.#options.board.report({
-      ...this.#audit.report(WHAT),
+      ...this.#audit.report(WORKLOAD_DESCRIPTION),
       operations: { ...this.#counts },
       // Pause one holder at a time, so that other clients can take over the lock.
-      pausable: isUnderWay ? [] : Object.keys(locks),
+      pausable: isInProgress ? [] : Object.keys(locks),
       ...(paused === null ? {} : { paused }),
     });
     const [log] = locks[lock ?? ''] ?? [];
     if (lock !== null && log !== undefined) this.#holderPause.begin({ lock, log, history: this.#history });
   }
 
-  #isEnough(): boolean {
-    const { linesEnough = LINES_ENOUGH } = this.#options;
+  #isRotationDue(): boolean {
+    const { rotateAtLines = ROTATE_AT_LINES } = this.#options;
     const { lines } = this.#history;
-    const { standing } = this.#audit;
-    if (standing === 'judging') return false;
-    return lines >= (standing === 'settled' ? linesEnough : LINES_MAX);
+    const { state } = this.#audit;
+    if (state === 'judging') return false;
+    return lines >= (state === 'settled' ? rotateAtLines : LINES_MAX);
   }
 
-  #leave(): void {
+  #rotate(): void {
     const { historyFile, printer } = this.#options.lab;
-    const before = setAside(historyFile);
+    const before = rotateHistory(historyFile);
     this.#history = this.#begin();
     this.#number++;
     // A fault that is still active will be checked against the new history only.
-    const doubt = this.#audit.standing === 'owed' ? ', not checked since the last fault began' : '';
-    const text = `started a new history to keep checks fast; the previous one is ${before}${doubt}`;
-    printer.say('history', text, { before });
+    const uncheckedNote = this.#audit.state === 'owed' ? ', not checked since the last fault began' : '';
+    const text = `started a new history to keep checks fast; the previous one is ${before}${uncheckedNote}`;
+    printer.emit('history', text, { before });
   }
 
-  #tell(): void {
+  #printRate(): void {
     const { ok, refused, unknown } = this.#counts;
     const nowMs = performance.now();
-    const tookMs = nowMs - this.#told.atMs;
-    if (tookMs < TELL_MS) return;
+    const tookMs = nowMs - this.#lastRate.atMs;
+    if (tookMs < RATE_INTERVAL_MS) return;
     const operations = ok + refused + unknown;
-    const perSecond = Math.round(((operations - this.#told.operations) / tookMs) * 1_000);
-    this.#told = { operations, atMs: nowMs };
-    const doubts = unknown === 0 ? '' : `, ${unknown} with unknown outcome`;
-    const text = `${perSecond} operations per second; ${operations} so far, ${refused} refused${doubts}`;
-    this.#options.lab.printer.say('rate', text, { operations, refused, unknown, perSecond });
+    const perSecond = Math.round(((operations - this.#lastRate.operations) / tookMs) * 1_000);
+    this.#lastRate = { operations, atMs: nowMs };
+    const unknownNote = unknown === 0 ? '' : `, ${unknown} with unknown outcome`;
+    const text = `${perSecond} operations per second; ${operations} so far, ${refused} refused${unknownNote}`;
+    this.#options.lab.printer.emit('rate', text, { operations, refused, unknown, perSecond });
   }
 
   /** Keeps the verdict visible after a history with a violation has filled up and the clients have stopped. */
-  async #rest(): Promise<void> {
+  async #holdVerdict(): Promise<void> {
     const { lab, stop, board } = this.#options;
-    lab.printer.say('workload', 'the history is full: the clients have stopped, the cluster keeps running');
+    lab.printer.emit('workload', 'the history is full: the clients have stopped, the cluster keeps running');
     while (!stop.aborted) {
-      await board.report({ ...this.#audit.report(WHAT), operations: { ...this.#counts } });
+      await board.report({ ...this.#audit.report(WORKLOAD_DESCRIPTION), operations: { ...this.#counts } });
       await pause(REPORT_MS, stop);
     }
   }

@@ -46,7 +46,7 @@ export class Child {
   readonly #options: ChildOptions;
   #process: ChildProcess | null = null;
   #log: WriteStream | null = null;
-  #expected = false;
+  #isStopping = false;
 
   constructor(options: ChildOptions) {
     this.#options = options;
@@ -59,7 +59,7 @@ export class Child {
   /** Starts the process and waits for its `listening` event. */
   async start(): Promise<void> {
     const { what, args, env = {}, entry, hold, logFile, onEnd } = this.#options;
-    this.#expected = false;
+    this.#isStopping = false;
     this.#log ??= createWriteStream(logFile, { flags: 'a' });
     const log = this.#log;
     const child = spawnSelf(entry, args, {
@@ -92,7 +92,7 @@ export class Child {
         clearTimeout(timer);
         const how = signal === null ? `with code ${code}` : `by ${signal}`;
         reject(new StartError(`The ${what} ended ${how}: ${lastLine}`, signal));
-        if (ready && this.#process === child && !this.#expected) onEnd(how);
+        if (ready && this.#process === child && !this.#isStopping) onEnd(how);
       });
     });
   }
@@ -100,13 +100,13 @@ export class Child {
   /** Stops the process cleanly, even if it is paused, and kills it if that takes too long. */
   async stop(): Promise<void> {
     const child = this.#process;
-    this.#expected = true;
+    this.#isStopping = true;
     if (child !== null && child.exitCode === null && child.signalCode === null) {
-      const gone = new Promise<void>((resolve) => child.on('exit', () => resolve()));
+      const exited = new Promise<void>((resolve) => child.on('exit', () => resolve()));
       child.kill('SIGTERM');
       child.kill('SIGCONT');
       const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
-      await gone;
+      await exited;
       clearTimeout(timer);
     }
     await new Promise<void>((resolve) => (this.#log === null ? resolve() : this.#log.end(resolve)));
@@ -123,12 +123,12 @@ export function withoutOwnSettings(extra: Readonly<Record<string, string>> = {})
   return { ...environment, ...extra };
 }
 
-export function readLines(stream: NodeJS.ReadableStream | null, take: (line: string) => void): void {
+export function readLines(stream: NodeJS.ReadableStream | null, onLine: (line: string) => void): void {
   let rest = '';
   stream?.setEncoding('utf8');
   stream?.on('data', (text: string) => {
     const lines = (rest + text).split('\n');
     rest = lines.pop() as string;
-    for (const line of lines) take(line);
+    for (const line of lines) onLine(line);
   });
 }

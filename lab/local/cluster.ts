@@ -14,7 +14,7 @@ import { heldForMs } from '../../agent/faults/process.ts';
 import { type Context, EXIT, main } from '../../core/cli/index.ts';
 import { Child, StartError } from './child.ts';
 import { labVariable } from './lab-command.ts';
-import { freePorts, keepPorts, PORT_DEFAULT, portsIn } from './ports.ts';
+import { freePorts, loadPorts, PORT_DEFAULT, savePorts } from './ports.ts';
 
 const HOST = '127.0.0.1';
 /** Delay before a process is restarted. */
@@ -22,7 +22,7 @@ const RESTART_MS = 1_000;
 /** How many port ranges the lab tries if another program takes a port during startup. */
 const PORT_TRIES = 5;
 const PORTS_APART_MAX = 100;
-const HELD_LOOK_MS = 100;
+const HOLD_POLL_MS = 100;
 
 /** The gateway's default port, used if it is free. */
 const GATEWAY_PORT = 7_780;
@@ -67,7 +67,7 @@ interface Node {
   readonly agent: Child;
 }
 
-interface Ended {
+interface ExitedProcess {
   readonly what: string;
   readonly child: Child;
   readonly agentDir: string | null;
@@ -125,28 +125,28 @@ export class LabCluster {
   /** Starts all processes, and resolves when they are listening. */
   async start(): Promise<void> {
     const { port, nodes, directory } = this.#options;
-    const known = portsIn(directory);
+    const savedPorts = loadPorts(directory);
     let first = port ?? PORT_DEFAULT;
     for (let tries = 1; ; tries++) {
-      const ports = known ?? (await freePorts(first, nodes));
+      const ports = savedPorts ?? (await freePorts(first, nodes));
       if (ports.length < nodes) throw new StartError('Too few ports are free; name others with --port');
       // Save the ports first: their file marks the keys in this folder as belonging to a lab.
-      keepPorts(directory, ports);
+      savePorts(directory, ports);
       await this.#makeKey();
       writeFileSync(this.tokenFile, `${this.token}\n`, { mode: 0o600 });
       this.#gateway = await this.#makeGateway(ports);
-      this.#nodes = ports.map((each, index) => this.#node(`n${index + 1}`, each, ports));
+      this.#nodes = ports.map((item, index) => this.#node(`n${index + 1}`, item, ports));
       const started = await Promise.allSettled(this.#children.map((child) => child.start()));
-      const failed = started.flatMap((one) => (one.status === 'rejected' ? [one.reason as Error] : []));
+      const failed = started.flatMap((item) => (item.status === 'rejected' ? [item.reason as Error] : []));
       if (failed.length === 0) return;
       await Promise.all(this.#children.map((child) => child.stop()));
       const taken = failed.every((error) => error instanceof StartError && error.portTaken);
-      if (known !== null && tries === 1) {
+      if (savedPorts !== null && tries === 1) {
         // A server of a lab that was killed may still be closing its files.
         await sleep(RESTART_MS);
         continue;
       }
-      if (known !== null || !taken || tries === PORT_TRIES) throw failed[0];
+      if (savedPorts !== null || !taken || tries === PORT_TRIES) throw failed[0];
       // The servers may already have formed a cluster, which would look for them at the old ports.
       for (const { dataDir } of this.#nodes) rmSync(dataDir, { recursive: true, force: true });
       // Use a random offset, so that two labs that start simultaneously do not collide again.
@@ -170,10 +170,10 @@ export class LabCluster {
   async #makeGateway(ports: readonly number[]): Promise<{ url: string; child: Child }> {
     const { context, directory, hold } = this.#options;
     const free = await freePorts(GATEWAY_PORT, ports.length + 1);
-    const port = free.find((one) => !ports.includes(one));
+    const port = free.find((item) => !ports.includes(item));
     if (port === undefined) throw new StartError('No port is free for the gateway');
     const what = 'gateway';
-    const servers = ports.map((each) => `${HOST}:${each}`).join(',');
+    const servers = ports.map((item) => `${HOST}:${item}`).join(',');
     const child = new Child({
       entry: context.entry,
       hold,
@@ -183,7 +183,7 @@ export class LabCluster {
         ...['--key-file', this.keyFile, '--open'],
       ],
       logFile: join(directory, 'gateway.log'),
-      onEnd: (how) => void this.#again({ what, child, agentDir: null, how }),
+      onEnd: (how) => void this.#restart({ what, child, agentDir: null, how }),
     });
     return { url: `http://${HOST}:${port}`, child };
   }
@@ -194,8 +194,8 @@ export class LabCluster {
     const address = `${HOST}:${port}`;
     const dataDir = join(directory, id);
     const agentDir = join(directory, `${id}-agent`);
-    const peers = ports.map((each, index) => `n${index + 1}=${HOST}:${each}`).join(',');
-    const agents = ports.map((each) => `${HOST}:${each}`).join(',');
+    const peers = ports.map((item, index) => `n${index + 1}=${HOST}:${item}`).join(',');
+    const agents = ports.map((item) => `${HOST}:${item}`).join(',');
     const logFile = (what: string): string => join(directory, `${what}.log`);
     const server = new Child({
       entry,
@@ -206,7 +206,7 @@ export class LabCluster {
         ...['--key-file', this.keyFile, '--peers', peers, '--allow-fault-injection'],
       ],
       logFile: logFile(id),
-      onEnd: (how) => void this.#again({ what: `server ${id}`, child: server, agentDir, how }),
+      onEnd: (how) => void this.#restart({ what: `server ${id}`, child: server, agentDir, how }),
     });
     // The first node's agent exports the gateway's metrics.
     const gateway = port === ports[0] ? ['--gateway', this.gateway] : [];
@@ -221,18 +221,18 @@ export class LabCluster {
       ],
       env: labVariable(),
       logFile: logFile(`${id}-agent`),
-      onEnd: (how) => void this.#again({ what: `agent of ${id}`, child: agent, agentDir: null, how }),
+      onEnd: (how) => void this.#restart({ what: `agent of ${id}`, child: agent, agentDir: null, how }),
     });
     return { id, address, dataDir, agentDir, server, agent };
   }
 
   /** Restarts a process. For a server, first waits for any hold that its agent has recorded in `agentDir`. */
-  async #again(ended: Ended): Promise<void> {
+  async #restart(ended: ExitedProcess): Promise<void> {
     const { what, child, agentDir, how } = ended;
     if (this.#stopping) return;
     this.#options.onChange(`${what} ended ${how}; restarting it`);
     await sleep(RESTART_MS);
-    while (agentDir !== null && !this.#stopping && (await heldForMs(agentDir)) > 0) await sleep(HELD_LOOK_MS);
+    while (agentDir !== null && !this.#stopping && (await heldForMs(agentDir)) > 0) await sleep(HOLD_POLL_MS);
     if (this.#stopping) return;
     try {
       await child.start();
@@ -240,7 +240,7 @@ export class LabCluster {
     } catch (error) {
       // The process can also be killed while it starts.
       if (error instanceof StartError && error.signal !== null)
-        await this.#again({ ...ended, how: `by ${error.signal}` });
+        await this.#restart({ ...ended, how: `by ${error.signal}` });
       else if (!this.#stopping) this.#options.onFailure((error as Error).message);
     }
   }

@@ -16,16 +16,16 @@ export class EventPrinter {
     this.#early = options.later ? [] : null;
   }
 
-  readonly say = (event: string, text: string, fields: Readonly<Record<string, unknown>> = {}): void => {
+  readonly emit = (event: string, text: string, fields: Readonly<Record<string, unknown>> = {}): void => {
     const { output } = this.#context;
     const seconds = ((performance.now() - this.#startedAt) / 1_000).toFixed(1);
     const line = `${output.colour('dim', `${seconds.padStart(6)} s`)}  ${text}`;
-    const say = (): void => {
+    const emit = (): void => {
       if (this.#json) void output.json({ event, seconds: Number(seconds), text, ...fields });
       else void output.line(line);
     };
-    if (this.#early === null) say();
-    else this.#early.push(say);
+    if (this.#early === null) emit();
+    else this.#early.push(emit);
   };
 
   /** Prints `object` with --json and `lines` otherwise, followed by the buffered events. */
@@ -33,7 +33,7 @@ export class EventPrinter {
     const { output } = this.#context;
     if (this.#json) await output.json(object);
     else for (const line of lines) await output.line(line);
-    for (const say of this.#early ?? []) say();
+    for (const emit of this.#early ?? []) emit();
     this.#early = null;
   }
 }

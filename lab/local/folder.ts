@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { badConfiguration } from '../../core/cli/index.ts';
 
 /** A guard that has just resumed a server may still be writing, so the shell tries twice. */
-const KEEPER = 'cat >/dev/null; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
+const CLEANUP_SCRIPT = 'cat >/dev/null; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
 
 export interface TemporaryFolder {
   readonly directory: string;
@@ -34,17 +34,17 @@ export function makeTemporary(prefix: string): string {
 export function makeFolder(): TemporaryFolder {
   const directory = makeTemporary('bramble-lab-');
   // Detach the shell, so that Ctrl-C in a terminal does not reach it.
-  const keeper = spawn('/bin/sh', ['-c', KEEPER, directory], {
+  const cleaner = spawn('/bin/sh', ['-c', CLEANUP_SCRIPT, directory], {
     env: { PATH: '/usr/bin:/bin' },
     stdio: ['pipe', 'ignore', 'ignore'],
     cwd: '/',
     detached: true,
   });
   // Without a shell, the folder is left behind if the lab is killed, and only then.
-  keeper.on('error', () => {});
-  keeper.unref();
-  if (keeper.pid === undefined) return { directory, hold: null };
-  const hold = keeper.stdin as Socket;
+  cleaner.on('error', () => {});
+  cleaner.unref();
+  if (cleaner.pid === undefined) return { directory, hold: null };
+  const hold = cleaner.stdin as Socket;
   hold.on('error', () => {});
   hold.unref();
   return { directory, hold };

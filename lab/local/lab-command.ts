@@ -8,7 +8,7 @@ import { LAB_VARIABLE } from '../../agent/lab-variable.ts';
 import { shellWord } from '../../core/cli/index.ts';
 
 /** `argv` are the program's arguments. `script` is the npm script that was run, if any. */
-export function commandAgain(argv: readonly string[], script: string | undefined): string {
+export function restartCommand(argv: readonly string[], script: string | undefined): string {
   const [lab = 'lab', ...rest] = argv.map(shellWord);
   if (script === 'lab') return ['npm run lab', ...(rest.length > 0 ? ['--', ...rest] : [])].join(' ');
   const program = script === 'bramble' ? 'npm run -s bramble --' : 'bramble';
@@ -17,5 +17,5 @@ export function commandAgain(argv: readonly string[], script: string | undefined
 
 /** The environment for the lab's agents. */
 export function labVariable(): Readonly<Record<string, string>> {
-  return { [LAB_VARIABLE]: commandAgain(process.argv.slice(2), process.env.npm_lifecycle_event) };
+  return { [LAB_VARIABLE]: restartCommand(process.argv.slice(2), process.env.npm_lifecycle_event) };
 }

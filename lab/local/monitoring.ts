@@ -32,7 +32,8 @@ const READY_CHECK_MS = 100;
 const STOP_MS_MAX = 5_000;
 
 /** A shell script that runs its arguments as a command, and kills it when file descriptor 3 closes. */
-const KEEPER = '"$@" 3<&- & child=$!; { read -r _ <&3; kill $child; } 2>/dev/null & exec 3<&-; wait $child';
+const SUPERVISOR_SCRIPT =
+  '"$@" 3<&- & child=$!; { read -r _ <&3; kill $child; } 2>/dev/null & exec 3<&-; wait $child';
 
 export interface MonitoringOptions {
   /** Where the programs keep their data. */
@@ -176,7 +177,7 @@ export class Monitoring {
 
   async #launch({ program, command, environment = {}, url, ready }: Launch): Promise<Monitor> {
     const logFile = join(this.#options.directory, `${program}.log`);
-    const child = spawn('sh', ['-c', KEEPER, 'sh', ...command], {
+    const child = spawn('sh', ['-c', SUPERVISOR_SCRIPT, 'sh', ...command], {
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
       env: { ...withoutOwnSettings(), ...environment },
       // A terminal's Ctrl-C must reach only the lab, which stops its processes in order.
@@ -196,9 +197,9 @@ export class Monitoring {
     });
     this.#children.push({ child, ended });
     for (let waited = 0; running && !this.#stopping && waited < READY_MS_MAX; waited += READY_CHECK_MS) {
-      const answer = await fetch(ready).catch(() => null);
-      await answer?.body?.cancel();
-      if (answer?.ok) return { program, url, text: `${program} is at ${url}` };
+      const response = await fetch(ready).catch(() => null);
+      await response?.body?.cancel();
+      if (response?.ok) return { program, url, text: `${program} is at ${url}` };
       await sleep(READY_CHECK_MS);
     }
     return { program, url: null, text: `${program} did not start; see ${logFile}` };
@@ -243,6 +244,6 @@ function findProgram(name: string): string | null {
 /** Finds Grafana's home path: relative to the program, or in the packages' location. */
 function grafanaHome(program: string): string | null {
   const above = dirname(dirname(realpathSync(program)));
-  const places = [above, join(above, 'share', 'grafana'), '/usr/share/grafana'];
-  return places.find((place) => existsSync(join(place, 'conf', 'defaults.ini'))) ?? null;
+  const candidates = [above, join(above, 'share', 'grafana'), '/usr/share/grafana'];
+  return candidates.find((candidate) => existsSync(join(candidate, 'conf', 'defaults.ini'))) ?? null;
 }

@@ -13,18 +13,18 @@ const HOST = '127.0.0.1';
 const FILE_NAME = 'ports.json';
 /** How long the processes of a killed lab may take to exit. */
 const ENDING_MS_MAX = 10_000;
-const LOOK_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /**
  * Returns the ports of the cluster in a lab's directory, or null if it has none yet. They are part of the cluster's
  * membership.
  */
-export function portsIn(directory: string): readonly number[] | null {
+export function loadPorts(directory: string): readonly number[] | null {
   const file = join(directory, FILE_NAME);
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as number[]) : null;
 }
 
-export function keepPorts(directory: string, ports: readonly number[]): void {
+export function savePorts(directory: string, ports: readonly number[]): void {
   writeFileSync(join(directory, FILE_NAME), `${JSON.stringify(ports)}\n`);
 }
 
@@ -43,9 +43,9 @@ export async function freePorts(first: number, count: number): Promise<number[]>
 
 /** Waits until these ports are free. Resolves to false if another program keeps one of them. */
 export async function untilFree(ports: readonly number[]): Promise<boolean> {
-  for (let waitedMs = 0; waitedMs < ENDING_MS_MAX; waitedMs += LOOK_MS) {
+  for (let waitedMs = 0; waitedMs < ENDING_MS_MAX; waitedMs += POLL_INTERVAL_MS) {
     if ((await Promise.all(ports.map(isFree))).every(Boolean)) return true;
-    await sleep(LOOK_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
   return false;
 }

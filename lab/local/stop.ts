@@ -9,13 +9,13 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export class Stop {
   readonly #controller = new AbortController();
   readonly #hurry = new AbortController();
-  #by: NodeJS.Signals | null = null;
+  #receivedSignal: NodeJS.Signals | null = null;
   #failure: string | null = null;
   #unread = false;
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     // After a single Ctrl-C, the final check may still run.
-    if (this.#by !== null || signal !== 'SIGINT') this.#hurry.abort();
-    this.#by ??= signal;
+    if (this.#receivedSignal !== null || signal !== 'SIGINT') this.#hurry.abort();
+    this.#receivedSignal ??= signal;
     this.#controller.abort();
   };
 
@@ -41,7 +41,9 @@ export class Stop {
   /** The exit code of a run that was stopped before it finished. */
   get exit(): number {
     if (this.#failure !== null) return EXIT.no;
-    return this.#unread ? EXIT.unknown : EXIT.signalBase + constants.signals[this.#by ?? 'SIGINT'];
+    return this.#unread
+      ? EXIT.unknown
+      : EXIT.signalBase + constants.signals[this.#receivedSignal ?? 'SIGINT'];
   }
 
   fail(what: string): void {

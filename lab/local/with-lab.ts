@@ -10,12 +10,12 @@ import type { Socket } from 'node:net';
 import { join, resolve } from 'node:path';
 import { badConfiguration, CommandError, type Context, EXIT, makeUsable } from '../../core/cli/index.ts';
 import type { Access } from '../clients/access.ts';
-import { setAside } from '../clients/history.ts';
+import { rotateHistory } from '../clients/history.ts';
 import { StartError } from './child.ts';
 import { LabCluster } from './cluster.ts';
 import { EventPrinter } from './event-printer.ts';
 import { makeFolder } from './folder.ts';
-import { isFree, portsIn, untilFree } from './ports.ts';
+import { isFree, loadPorts, untilFree } from './ports.ts';
 import { type Stop, untilAborted } from './stop.ts';
 
 export interface LabOptions {
@@ -46,32 +46,32 @@ export async function withLab(
   work: (lab: Lab) => Promise<number>,
 ): Promise<number | null> {
   const { dir, port } = options;
-  const given = dir === null ? null : resolve(context.folder, dir);
-  const isKnown = given !== null && (await checkCluster(given, options));
-  if (!isKnown && port !== null && !(await isFree(port))) {
+  const permanent = dir === null ? null : resolve(context.folder, dir);
+  const isExisting = permanent !== null && (await checkCluster(permanent, options));
+  if (!isExisting && port !== null && !(await isFree(port))) {
     throw badConfiguration(`Cannot start the lab: port ${port} is in use; choose another with --port`);
   }
-  const temporary = given === null ? makeFolder() : null;
-  const directory = given ?? (temporary?.directory as string);
+  const temporary = permanent === null ? makeFolder() : null;
+  const directory = permanent ?? (temporary?.directory as string);
   await makeUsable(directory);
-  const tidy = (): void => {
+  const cleanUp = (): void => {
     if (temporary === null) return;
     rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
     temporary.hold?.destroy();
   };
-  const tidied = context.onEnd(tidy);
+  const cancelCleanup = context.onEnd(cleanUp);
   try {
     return await runIn({ directory, hold: temporary?.hold ?? null }, context, options, work);
   } finally {
-    tidied();
-    tidy();
+    cancelCleanup();
+    cleanUp();
   }
 }
 
 /** Whether `directory` contains a lab cluster that can be resumed. Throws if its content conflicts with the options. */
 async function checkCluster(directory: string, { nodes, port }: LabOptions): Promise<boolean> {
   const action = `Cannot start a lab in ${directory}`;
-  const ports = portsIn(directory);
+  const ports = loadPorts(directory);
   if (ports === null) {
     const found = ['n1', 'cluster.key', 'agent.token'].find((name) => existsSync(join(directory, name)));
     if (found === undefined) return false;
@@ -119,7 +119,7 @@ async function runIn(
     onChange: (text) => {
       // A server that restarts during shutdown must not recreate the file.
       if (isUp) write();
-      printer.say('process', text);
+      printer.emit('process', text);
     },
     onFailure: (text) => stop.fail(text),
   });
@@ -134,7 +134,7 @@ async function runIn(
     isUp = true;
     const described = cluster.describe();
     // lab.json names the history, so a program that reads lab.json must find that file, even if it is still empty.
-    if (existsSync(described.historyFile)) setAside(described.historyFile);
+    if (existsSync(described.historyFile)) rotateHistory(described.historyFile);
     else writeFileSync(described.historyFile, '');
     write();
     await printer.begin(described, introduce(cluster));

@@ -1,11 +1,11 @@
 // Which requests a gateway admits.
 
 import test from 'ava';
-import { Access, checkReach, reaches } from '../../gateway/access.ts';
+import { Access, checkScope, isInScope } from '../../gateway/access.ts';
 import { Problem } from '../../gateway/problem.ts';
-import { ANYBODY, type Holder, parseTokens } from '../../gateway/tokens.ts';
+import { ANONYMOUS, type Principal, parseTokens } from '../../gateway/tokens.ts';
 
-const sensor: Holder = { name: 'sensor', isNamed: true, may: ['write'], prefixes: ['home/', 'home-'] };
+const sensor: Principal = { name: 'sensor', isNamed: true, may: ['write'], prefixes: ['home/', 'home-'] };
 const isOwnName = (host: string): boolean => host === '10.0.0.1:7780';
 const open = new Access({ tokens: null, isOwnName });
 const closed = new Access({ tokens: { find: (token) => (token === 'right' ? sensor : null) }, isOwnName });
@@ -47,9 +47,9 @@ test('Access: a web page of another origin is refused, with and without a token'
   }
   t.is(
     open.admit(head({ origin: 'http://10.0.0.1:7780', 'sec-fetch-site': 'same-origin' }), 'read'),
-    ANYBODY,
+    ANONYMOUS,
   );
-  t.is(open.admit(head({ 'sec-fetch-site': 'none' }), 'read'), ANYBODY);
+  t.is(open.admit(head({ 'sec-fetch-site': 'none' }), 'read'), ANONYMOUS);
 });
 
 test('Access: a page behind a proxy that replaces Host is of the same origin', (t) => {
@@ -89,22 +89,22 @@ test('Access: a token is needed, must be known, and must allow what is asked for
   );
   const basic = `Basic ${Buffer.from('sensor:right').toString('base64')}`;
   t.is(closed.admit(head({ authorization: basic }), 'write'), sensor);
-  t.is(closed.admit(head({}), null), ANYBODY);
+  t.is(closed.admit(head({}), null), ANONYMOUS);
 });
 
-test('checkReach: a token reaches only the names under its prefixes', (t) => {
+test('checkScope: a token reaches only the names under its prefixes', (t) => {
   t.is(
-    reasonOf(() => checkReach(sensor, 'home/kitchen')),
+    reasonOf(() => checkScope(sensor, 'home/kitchen')),
     'none',
   );
   for (const name of ['', 'home', 'homes', 'Home/a', 'app/home/']) {
     t.is(
-      reasonOf(() => checkReach(sensor, name)),
+      reasonOf(() => checkScope(sensor, name)),
       'not-allowed',
       name,
     );
   }
-  t.true(reaches(ANYBODY, ''));
+  t.true(isInScope(ANONYMOUS, ''));
 });
 
 test('parseTokens: an error says what is wrong, and never quotes a secret', (t) => {

@@ -35,7 +35,7 @@ class Numbers {
 const sourceOf = (numbers: Numbers, bytes = 1): Source<number> => ({
   position: (one) => one,
   bytes: () => bytes,
-  news: (signal) => numbers.from(numbers.count + 1, signal),
+  newItems: (signal) => numbers.from(numbers.count + 1, signal),
 });
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -61,7 +61,7 @@ test('Feed: every follower gets all numbers in order, and only the feed waits at
   await Promise.all(followers);
   const all = Array.from({ length: 60 }, (_, at) => at + 1);
   for (const list of got) t.deepEqual(list, all);
-  t.true(feed.isOver);
+  t.true(feed.isStopped);
 });
 
 test('Feed: a follower that is too slow for the feed reads on by itself', async (t) => {
@@ -96,13 +96,13 @@ test('Feeds: keeps one feed for each name, and makes a new one after all followe
   numbers.add();
   const feeds = new Feeds();
   const source = sourceOf(numbers);
-  const first = feeds.of('a', source);
-  t.is(feeds.of('a', source), first);
-  t.not(feeds.of('b', source), first);
+  const first = feeds.getOrCreate('a', source);
+  t.is(feeds.getOrCreate('a', source), first);
+  t.not(feeds.getOrCreate('b', source), first);
   const { signal } = new AbortController();
   for await (const one of first.follow(() => numbers.from(1, signal), signal)) {
     t.is(one, 1);
     break;
   }
-  t.not(feeds.of('a', source), first);
+  t.not(feeds.getOrCreate('a', source), first);
 });

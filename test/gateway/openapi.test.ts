@@ -2,11 +2,11 @@
 
 import { Validator } from '@seriousme/openapi-schema-validator';
 import test from 'ava';
-import { Numbers } from '../../gateway/numbers.ts';
+import { GatewayMetrics } from '../../gateway/numbers.ts';
 import { openApi } from '../../gateway/openapi.ts';
 import { allRoutes } from '../../gateway/run-gateway.ts';
 
-const routes = allRoutes({ version: '1.2.3', isOpen: true, numbers: new Numbers() });
+const routes = allRoutes({ version: '1.2.3', isOpen: true, numbers: new GatewayMetrics() });
 
 test('openApi: a valid description with every route of the table', async (t) => {
   const description = openApi(routes, { version: '1.2.3', isOpen: true }) as {

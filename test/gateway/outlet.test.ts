@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { Writable } from 'node:stream';
 import test from 'ava';
-import { Outlet, SlowReaders } from '../../gateway/outlet.ts';
+import { SlowReaders, StreamWriter } from '../../gateway/outlet.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 /** Readers that each have one piece waiting, and take it only when told to. */
@@ -17,7 +17,7 @@ function readersBehind(count: number, pieceBytes: number) {
         take = taken;
       },
     });
-    const outcome = new Outlet(response as ServerResponse, clock, slow).write(piece).then(
+    const outcome = new StreamWriter(response as ServerResponse, clock, slow).write(piece).then(
       () => 'taken',
       (error) => error.name,
     );

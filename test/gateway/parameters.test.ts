@@ -1,25 +1,25 @@
 // How the gateway reads a request's headers.
 
 import test from 'ava';
-import { Call, type Parts } from '../../gateway/call.ts';
+import { Call, type Components } from '../../gateway/call.ts';
 import type { Request } from '../../gateway/messages.ts';
 import { negotiate } from '../../gateway/negotiation.ts';
-import { CLIENT, holderOf } from '../../gateway/parameters.ts';
+import { CLIENT, holderOptions } from '../../gateway/parameters.ts';
 import type { Route } from '../../gateway/route.ts';
 import type { Form } from '../../gateway/route-spec.ts';
-import { ANYBODY, type Holder } from '../../gateway/tokens.ts';
+import { ANONYMOUS, type Principal } from '../../gateway/tokens.ts';
 
-test('holderOf: names the holder by its token and its client header, or else by its user agent', (t) => {
-  const thermostat: Holder = { ...ANYBODY, name: 'thermostat', isNamed: true };
+test('holderOptions: names the holder by its token and its client header, or else by its user agent', (t) => {
+  const thermostat: Principal = { ...ANONYMOUS, name: 'thermostat', isNamed: true };
   const curl = { 'user-agent': 'curl/8.5.0 (x86_64)' };
   const firefox = { 'user-agent': 'Mozilla/5.0 (X11; Linux aarch64) Firefox/140.0' };
   const zoe = { 'bramble-client': Buffer.from('Zoë').toString('latin1') };
-  const cases: [Record<string, string>, Holder, string | undefined][] = [
-    [{}, ANYBODY, undefined],
-    [curl, ANYBODY, 'curl/8.5.0'],
-    [firefox, ANYBODY, 'a browser'],
-    [{ ...curl, ...zoe }, ANYBODY, 'Zoë'],
-    [{ 'bramble-client': 'Zo\xeb' }, ANYBODY, 'Zoë'],
+  const cases: [Record<string, string>, Principal, string | undefined][] = [
+    [{}, ANONYMOUS, undefined],
+    [curl, ANONYMOUS, 'curl/8.5.0'],
+    [firefox, ANONYMOUS, 'a browser'],
+    [{ ...curl, ...zoe }, ANONYMOUS, 'Zoë'],
+    [{ 'bramble-client': 'Zo\xeb' }, ANONYMOUS, 'Zoë'],
     [curl, thermostat, 'thermostat'],
     [zoe, thermostat, 'Zoë (thermostat)'],
     [{ 'bramble-client': 'x'.repeat(100) }, thermostat, `${'x'.repeat(51)} (thermostat)`],
@@ -27,8 +27,8 @@ test('holderOf: names the holder by its token and its client header, or else by 
   for (const [headers, holder, name] of cases) {
     const request = { headers, query: '', repeated: [] } as unknown as Request;
     const route = { parameters: [CLIENT] } as unknown as Route;
-    const call = new Call({ route, request, names: {}, parts: {} as Parts, holder });
-    t.is(holderOf(call).holder, name, JSON.stringify(headers));
+    const call = new Call({ route, request, names: {}, parts: {} as Components, principal: holder });
+    t.is(holderOptions(call).holder, name, JSON.stringify(headers));
   }
 });
 

@@ -8,7 +8,7 @@ function crowd(state: State): Connections<number> {
   const connections = new Connections<number>();
   for (let number = 0; number < CONNECTIONS_MAX; number++) {
     connections.add(number, '10.0.0.9');
-    connections.turn(number, state);
+    connections.setState(number, state);
   }
   return connections;
 }
@@ -17,13 +17,13 @@ test('Connections: evicts the longest idle connection of the address that has th
   const connections = crowd('idle');
   t.is(connections.add(-1, '10.0.0.1'), 0);
   connections.remove(0);
-  connections.turn(1, 'working');
+  connections.setState(1, 'working');
   t.is(connections.add(-2, '10.0.0.1'), 2);
 });
 
 test('Connections: evicts a connection that does not read its response before one that is being served', (t) => {
   const connections = crowd('working');
-  connections.turn(7, 'answering');
+  connections.setState(7, 'answering');
   t.is(connections.add(-1, '10.0.0.9'), 7);
 });
 
@@ -47,7 +47,7 @@ test('Connections: a waiter is evicted before a lock holder, even if its address
   for (let number = 0; number < 100; number++) {
     connections.remove(number);
     connections.add(1_000 + number, '10.0.0.2');
-    connections.turn(1_000 + number, 'working');
+    connections.setState(1_000 + number, 'working');
   }
   t.is(connections.add(-1, '10.0.0.1'), 1_000);
 });

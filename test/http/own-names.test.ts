@@ -6,7 +6,7 @@ test('ownNames: accepts only IP addresses, the node’s own names and added name
   const isOwn = ownNames({
     node: 'pi1',
     addresses: ['0.0.0.0:7710', '[fd00::1]:7710', 'pi2.example.org:7710'],
-    more: ['Console.example.org'],
+    extraNames: ['Console.example.org'],
   });
   const own = [
     '10.0.0.11:7710',

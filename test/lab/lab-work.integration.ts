@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { connect } from '#core/index.ts';
 import type { Audit } from '../../lab/interactive/audit.ts';
-import { type Board, work } from '../../lab/interactive/work.ts';
+import { type StatusBoard, work } from '../../lab/interactive/work.ts';
 import { clusterView, faultView } from '../support/cluster-view.ts';
 import { bramble, ENTRY, eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
@@ -17,10 +17,10 @@ test('lab: replaces a long history with a new one as soon as no verdict on it is
   const server = await startServer(t);
   const folder = temporaryFolder(t);
   const historyFile = join(folder, 'history.jsonl');
-  const said: string[] = [];
-  const count = (event: string): number => said.filter((each) => each === event).length;
+  const messages: string[] = [];
+  const count = (event: string): number => messages.filter((each) => each === event).length;
   const lines = (): number => readFileSync(historyFile, 'utf8').split('\n').length - 1;
-  const board = { audit: null as Audit | null, wrote: () => {}, report: async () => null };
+  const board = { audit: null as Audit | null, recordWrite: () => {}, report: async () => null };
   const stop = new AbortController();
   t.teardown(() => stop.abort());
   const ended = work({
@@ -28,11 +28,11 @@ test('lab: replaces a long history with a new one as soon as no verdict on it is
       access: { servers: [server.address], keyFile: null },
       historyFile,
       entry: ENTRY,
-      printer: { say: (event) => void said.push(event) },
+      printer: { emit: (event) => void messages.push(event) },
     },
     board,
     stop: stop.signal,
-    linesEnough: 100,
+    rotateAtLines: 100,
   });
   await eventually(() => count('workload') > 0 && lines() >= 100, 'the clients work');
   // The server is unresponsive when the lab creates the logs for the next history.
@@ -41,11 +41,11 @@ test('lab: replaces a long history with a new one as soon as no verdict on it is
   process.kill(server.pid, 'SIGCONT');
   await eventually(() => count('history') >= 3, 'the fourth history');
 
-  board.audit?.see(HURT, false, 0);
+  board.audit?.observe(HURT, false, 0);
   const left = count('history');
   await eventually(() => lines() > 300, 'a history with an outstanding check keeps growing');
   t.true(count('history') <= left + 1, 'unless a rotation had already started');
-  board.audit?.see(CALM, false, 10_000);
+  board.audit?.observe(CALM, false, 10_000);
   await eventually(() => count('verdict') === 1, 'the verdict');
   await eventually(() => count('history') > left + 1, 'it is rotated after the verdict');
   // A history without operations proves nothing, and `check` says so.
@@ -65,11 +65,11 @@ test('lab: replaces a long history with a new one as soon as no verdict on it is
 test('lab: pauses a holder on request; its lock passes on, and its late write is refused', async (t) => {
   const server = await startServer(t);
   const historyFile = join(temporaryFolder(t), 'history.jsonl');
-  const reports: Parameters<Board['report']>[0][] = [];
-  const said: string[] = [];
-  const board: Board = {
+  const reports: Parameters<StatusBoard['report']>[0][] = [];
+  const messages: string[] = [];
+  const board: StatusBoard = {
     audit: null,
-    wrote: () => {},
+    recordWrite: () => {},
     report: async (work) => {
       reports.push(work);
       // Ask twice, to show that the lab pauses one holder at a time.
@@ -84,7 +84,7 @@ test('lab: pauses a holder on request; its lock passes on, and its late write is
       access: { servers: [server.address], keyFile: null },
       historyFile,
       entry: ENTRY,
-      printer: { say: (event, text) => void said.push(`${event}: ${text}`) },
+      printer: { emit: (event, text) => void messages.push(`${event}: ${text}`) },
     },
     board,
     stop: stop.signal,
@@ -105,9 +105,9 @@ test('lab: pauses a holder on request; its lock passes on, and its late write is
       ['write-refused', 'lab client 7'],
     ],
   );
-  board.audit?.see(CALM, false, performance.now() + 10_000);
-  await eventually(() => said.some((line) => line.startsWith('verdict')), 'the history is checked');
+  board.audit?.observe(CALM, false, performance.now() + 10_000);
+  await eventually(() => messages.some((line) => line.startsWith('verdict')), 'the history is checked');
   stop.abort();
   await ended;
-  t.regex(said.find((line) => line.startsWith('verdict')) ?? '', /no acknowledged write was lost/);
+  t.regex(messages.find((line) => line.startsWith('verdict')) ?? '', /no acknowledged write was lost/);
 });

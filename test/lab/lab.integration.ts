@@ -40,40 +40,46 @@ test.serial(
   async (t) => {
     const folder = temporaryFolder(t);
     const lab = startBramble(t, ['lab', '--dir', 'lab', '--json'], { folder });
-    const told = await labJson(lab);
-    t.deepEqual(JSON.parse(readFileSync(join(folder, 'lab', 'lab.json'), 'utf8')), told as never);
+    const description = await labJson(lab);
+    t.deepEqual(JSON.parse(readFileSync(join(folder, 'lab', 'lab.json'), 'utf8')), description as never);
     t.deepEqual(
-      told.servers.map((server) => server.id),
+      description.servers.map((server) => server.id),
       ['n1', 'n2', 'n3'],
     );
-    const page = await fetch(told.console);
+    const page = await fetch(description.console);
     t.regex(page.headers.get('content-type') ?? '', /^text\/html/);
-    t.true(told.console.endsWith(`/#token=${readFileSync(told.tokenFile, 'utf8').trim()}`));
-    t.true((await fetch(`${told.gateway.url}/v1/logs`)).ok, 'the lab’s gateway needs no token');
-    t.regex(await (await fetch(`${told.agents[0]?.url}/metrics`)).text(), /^bramble_gateway_up\{.*\} 1$/m);
+    t.true(description.console.endsWith(`/#token=${readFileSync(description.tokenFile, 'utf8').trim()}`));
+    t.true((await fetch(`${description.gateway.url}/v1/logs`)).ok, 'the lab’s gateway needs no token');
+    t.regex(
+      await (await fetch(`${description.agents[0]?.url}/metrics`)).text(),
+      /^bramble_gateway_up\{.*\} 1$/m,
+    );
     const environment = {
-      BRAMBLE_SERVERS: told.servers.map((server) => server.address).join(','),
-      BRAMBLE_KEY_FILE: told.keyFile,
+      BRAMBLE_SERVERS: description.servers.map((server) => server.address).join(','),
+      BRAMBLE_KEY_FILE: description.keyFile,
     };
     t.is((await bramble(t, ['status'], { environment })).code, 0);
     await eventually(
       () =>
-        existsSync(told.historyFile) &&
-        /"op":"append".*"code":0/.test(readFileSync(told.historyFile, 'utf8')),
+        existsSync(description.historyFile) &&
+        /"op":"append".*"code":0/.test(readFileSync(description.historyFile, 'utf8')),
       'the workload appends',
     );
     await eventually(
-      () => /"op":"read".*"offset":([4-9]\d|\d{3})/.test(readFileSync(told.historyFile, 'utf8')),
+      () => /"op":"read".*"offset":([4-9]\d|\d{3})/.test(readFileSync(description.historyFile, 'utf8')),
       'what was written later is read too, and not only each log’s beginning',
     );
-    const keys = readFileSync(told.historyFile, 'utf8').match(/"key":"[^"]*"/g) ?? [];
+    const keys = readFileSync(description.historyFile, 'utf8').match(/"key":"[^"]*"/g) ?? [];
     t.deepEqual(
       keys.filter((key) => !key.startsWith('"key":"lab-')),
       [],
       'a user’s writes under other names cannot look like a violation',
     );
     // One agent's address is enough for the faults of all nodes.
-    const agents = { BRAMBLE_AGENTS: new URL(told.console).host, BRAMBLE_AGENT_TOKEN_FILE: told.tokenFile };
+    const agents = {
+      BRAMBLE_AGENTS: new URL(description.console).host,
+      BRAMBLE_AGENT_TOKEN_FILE: description.tokenFile,
+    };
     const fault = (...args: string[]) => bramble(t, ['fault', ...args], { environment: agents });
     const add = ['add', 'delay', '--delay', '1ms', '--node', 'n2'];
     await eventually(async () => (await fault(...add)).code === 0, 'the agents know each other');
@@ -83,7 +89,7 @@ test.serial(
     lab.kill('SIGINT');
     const ended = await lab.ended;
     t.is(ended.code, 0, ended.stderr);
-    t.false(pids(told).some(isAlive));
+    t.false(pids(description).some(isAlive));
     t.false(existsSync(join(folder, 'lab', 'lab.json')));
     const said = ended.stdout.toString().trim().split('\n').slice(1);
     const events = said.map((line) => JSON.parse(line) as { event: unknown; text: string });
@@ -96,12 +102,12 @@ test.serial(
 test.serial('lab: ends cleanly when a terminal sends Ctrl-C to its whole process group', async (t) => {
   const args = ['-w', process.execPath, ENTRY, 'lab', '--nodes', '1', '--dir', 'lab', '--json'];
   const lab = startProgram(t, 'setsid', args, { folder: temporaryFolder(t) });
-  const told = await labJson(lab);
+  const description = await labJson(lab);
   await lab.line(/"event":"workload"/);
   process.kill(-lab.pid, 'SIGINT');
   const ended = await lab.ended;
   t.is(ended.code, 0, ended.stdout.toString() + ended.stderr);
-  t.false(pids(told).some(isAlive));
+  t.false(pids(description).some(isAlive));
 });
 
 test.serial(
@@ -112,8 +118,8 @@ test.serial(
     let address = '';
     for (const signal of ['SIGKILL', 'SIGINT'] as const) {
       const lab = startBramble(t, args, { folder });
-      const told = await labJson(lab);
-      const { servers, keyFile, historyFile } = told;
+      const description = await labJson(lab);
+      const { servers, keyFile, historyFile } = description;
       const client = await connect({ servers: servers.map((server) => server.address), keyFile });
       if (address === '') await client.kv.put('mine', 'kept');
       else t.is(servers[0]?.address, address);
@@ -154,17 +160,17 @@ test.serial('lab: kill -9 leaves no file and no process, not even a paused serve
   const args = ['lab', '--nodes', '1', '--no-workload', '--json'];
   const folder = temporaryFolder(t);
   const lab = startBramble(t, args, { environment: { TMPDIR: folder } });
-  const told = await labJson(lab);
+  const description = await labJson(lab);
   const agents = {
-    BRAMBLE_AGENTS: new URL(told.console).host,
-    BRAMBLE_AGENT_TOKEN_FILE: told.tokenFile,
+    BRAMBLE_AGENTS: new URL(description.console).host,
+    BRAMBLE_AGENT_TOKEN_FILE: description.tokenFile,
   };
   const paused = await bramble(t, ['fault', 'add', 'pause', '--ttl', '60s'], { environment: agents });
   t.is(paused.code, 0, paused.stderr);
   lab.kill('SIGKILL');
   await lab.ended;
   // The limit is shorter than the fault's own time.
-  await eventually(() => !pids(told).some(isAlive), 'all processes have ended', 40_000);
+  await eventually(() => !pids(description).some(isAlive), 'all processes have ended', 40_000);
   await eventually(() => readdirSync(folder).length === 0, 'the temporary folder is gone');
   t.pass();
 });

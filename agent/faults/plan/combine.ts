@@ -5,8 +5,8 @@ import type { FaultView } from '../../api.ts';
 import type { Fault } from './request.ts';
 
 /** Returns why a fault conflicts with the active faults of its node, or null if it does not. */
-export function conflict(fault: Fault, standing: readonly FaultView[]): string | null {
-  for (const other of standing) {
+export function conflict(fault: Fault, active: readonly FaultView[]): string | null {
+  for (const other of active) {
     if (other.node !== fault.node) continue;
     if (FAULT_KINDS[other.kind].place === 'process') {
       return `Cannot add ${fault.kind} to ${fault.node}: its server is stopped by ${other.kind} (${other.id}); clear that fault first`;
@@ -20,6 +20,6 @@ export function conflict(fault: Fault, standing: readonly FaultView[]): string |
 
 function sameLink(a: Pick<Fault, 'peer' | 'direction'>, b: Pick<Fault, 'peer' | 'direction'>): boolean {
   const peers = a.peer === null || b.peer === null || a.peer === b.peer;
-  const ways = a.direction === 'both' || b.direction === 'both' || a.direction === b.direction;
-  return peers && ways;
+  const directions = a.direction === 'both' || b.direction === 'both' || a.direction === b.direction;
+  return peers && directions;
 }

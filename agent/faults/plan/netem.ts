@@ -18,7 +18,7 @@ import {
   valuesOf,
 } from '../../../core/base/fault-kinds.ts';
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
-import { type Way, ways } from './route.ts';
+import { type PeerEndpoint, parseEndpoints } from './route.ts';
 
 /** The root's handle. It is unusual enough to distinguish our qdisc from another program's. */
 export const ROOT_HANDLE = 'b7a:';
@@ -28,7 +28,7 @@ export const FIRST_BAND = 4;
 export const PEERS_MAX = BANDS - FIRST_BAND + 1;
 const PRIOMAP = '1 2 2 2 1 2 0 0 1 1 1 1 1 1 1 1'.split(' ');
 /** The queue limit of one netem qdisc. The server's own shaper has the same limit. */
-export const WAITING_DATAGRAMS_MAX = 10_000;
+export const QUEUED_DATAGRAMS_MAX = 10_000;
 
 /** One peer's band: which datagrams go there, and what happens to them. */
 export interface Leaf {
@@ -45,30 +45,37 @@ type NetworkFault = GuardedFault & { readonly target: NetworkTarget };
  * Returns all peers in band order. It merges the peers of all faults, because a fault does not know peers that joined
  * after it started.
  */
-export function banded(faults: readonly NetworkFault[]): Way[] {
-  return ways(Object.assign({}, ...faults.map(({ target }) => target.peers)));
+export function peersByBand(faults: readonly NetworkFault[]): PeerEndpoint[] {
+  return parseEndpoints(Object.assign({}, ...faults.map(({ target }) => target.peers)));
 }
 
 /** Returns the bands for all faults on one device. */
 export function leaves(faults: readonly NetworkFault[]): Leaf[] {
   const target = faults[0]?.target;
   if (target === undefined) return [];
-  return banded(faults).flatMap((way, index): Leaf[] => {
-    const here = faults.filter(({ peer }) => peer === null || peer === way.node);
-    if (here.length === 0) return [];
-    const ip = way.isIpv6 ? 'ip6' : 'ip';
+  return peersByBand(faults).flatMap((endpoint, index): Leaf[] => {
+    const matching = faults.filter(({ peer }) => peer === null || peer === endpoint.node);
+    if (matching.length === 0) return [];
+    const ip = endpoint.isIpv6 ? 'ip6' : 'ip';
     const match = [
-      ...['protocol', way.isIpv6 ? 'ipv6' : 'ip', 'pref', String(100 + FIRST_BAND + index), 'u32'],
-      ...['match', ip, 'dst', `${way.host}/${way.isIpv6 ? 128 : 32}`],
+      ...['protocol', endpoint.isIpv6 ? 'ipv6' : 'ip', 'pref', String(100 + FIRST_BAND + index), 'u32'],
+      ...['match', ip, 'dst', `${endpoint.host}/${endpoint.isIpv6 ? 128 : 32}`],
       ...['match', ip, 'protocol', '17', '0xff'],
       ...['match', ip, 'sport', String(target.port), '0xffff'],
-      ...['match', ip, 'dport', String(way.port), '0xffff'],
+      ...['match', ip, 'dport', String(endpoint.port), '0xffff'],
     ];
-    return [{ band: FIRST_BAND + index, match, police: policeOf(here), netem: netemOf(here) }];
+    return [
+      {
+        band: FIRST_BAND + index,
+        match,
+        police: policerArguments(matching),
+        netem: netemArguments(matching),
+      },
+    ];
   });
 }
 
-function policeOf(faults: readonly NetworkFault[]): string[] {
+function policerArguments(faults: readonly NetworkFault[]): string[] {
   for (const fault of faults) {
     const action = FAULT_KINDS[fault.kind].tc?.action?.(valuesOf(fault));
     if (action !== undefined) return ['action', ...action.split(' ')];
@@ -76,17 +83,17 @@ function policeOf(faults: readonly NetworkFault[]): string[] {
   return [];
 }
 
-function netemOf(faults: readonly NetworkFault[]): string[] {
+function netemArguments(faults: readonly NetworkFault[]): string[] {
   let options: NetemOptions = {};
   for (const kind of kindsWhere(({ tc }) => tc !== undefined)) {
-    const fault = faults.find((one) => one.kind === kind);
+    const fault = faults.find((candidate) => candidate.kind === kind);
     if (fault !== undefined)
       options = { ...options, ...FAULT_KINDS[kind].tc?.netem(valuesOf(fault), options) };
   }
-  const words = NETEM_OPTIONS.flatMap((name) =>
+  const args = NETEM_OPTIONS.flatMap((name) =>
     options[name] === undefined ? [] : [name, ...options[name].split(' ')],
   );
-  return ['limit', String(WAITING_DATAGRAMS_MAX), ...words];
+  return ['limit', String(QUEUED_DATAGRAMS_MAX), ...args];
 }
 
 const classOf = (band: number): string => `${ROOT_HANDLE}${band.toString(16)}`;
@@ -130,11 +137,11 @@ export function steps(device: string, before: readonly Leaf[], after: readonly L
 /** Returns why the kernel cannot combine these faults, or null if it can. */
 export function netemProblem(faults: readonly NetworkFault[]): string | null {
   const planned = leaves(faults);
-  const peers = banded(faults).length;
+  const peers = peersByBand(faults).length;
   if (peers > PEERS_MAX) return `${peers} peers, but tc supports at most ${PEERS_MAX}`;
-  const lone = faults.find(({ kind }) => FAULT_KINDS[kind].tc?.needsOnlyNetem);
-  if (planned.length > 1 && lone !== undefined) {
-    return `${lone.kind} cannot be combined with faults towards another peer (the kernel refuses such a tree)`;
+  const exclusive = faults.find(({ kind }) => FAULT_KINDS[kind].tc?.needsOnlyNetem);
+  if (planned.length > 1 && exclusive !== undefined) {
+    return `${exclusive.kind} cannot be combined with faults towards another peer (the kernel refuses such a tree)`;
   }
   return null;
 }
@@ -150,7 +157,7 @@ export interface Qdisc {
  * handle of its own.
  */
 export function rootOwner(qdiscs: readonly Qdisc[]): 'none' | 'bramble' | 'other' {
-  const root = qdiscs.find((one) => one.root === true);
+  const root = qdiscs.find((candidate) => candidate.root === true);
   if (root === undefined || root.handle === '0:') return 'none';
   return root.handle === ROOT_HANDLE && root.kind === 'prio' ? 'bramble' : 'other';
 }

@@ -9,7 +9,7 @@
  */
 
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
-import { type Way, ways } from './route.ts';
+import { type PeerEndpoint, parseEndpoints } from './route.ts';
 
 export const TABLE = 'inet bramble_faults';
 
@@ -32,10 +32,12 @@ const SETS: readonly SetRow[] = [
 ];
 
 /** The peers that a partition cuts off, each with the set that it belongs to. */
-export function cuts(fault: Partition): { readonly set: string; readonly way: Way }[] {
-  const meant = ways(fault.target.peers).filter(({ node }) => fault.peer === null || fault.peer === node);
+export function cuts(fault: Partition): { readonly set: string; readonly way: PeerEndpoint }[] {
+  const targets = parseEndpoints(fault.target.peers).filter(
+    ({ node }) => fault.peer === null || fault.peer === node,
+  );
   return SETS.filter(({ way }) => fault.direction === 'both' || fault.direction === way).flatMap((set) =>
-    meant.filter(({ isIpv6 }) => isIpv6 === set.isIpv6).map((way) => ({ set: set.name, way })),
+    targets.filter(({ isIpv6 }) => isIpv6 === set.isIpv6).map((way) => ({ set: set.name, way })),
   );
 }
 
@@ -46,8 +48,8 @@ export function nftScript(faults: readonly Partition[], now: number): string {
   const sets = SETS.map(({ name, isIpv6 }) => {
     const elements = faults.flatMap((fault) => {
       const seconds = Math.max(1, Math.ceil((fault.endsAt - now) / 1_000));
-      const here = cuts(fault).filter(({ set }) => set === name);
-      return here.map(({ way }) => `${way.host} . ${way.port} timeout ${seconds}s`);
+      const matching = cuts(fault).filter(({ set }) => set === name);
+      return matching.map(({ way }) => `${way.host} . ${way.port} timeout ${seconds}s`);
     });
     const type = isIpv6 ? 'ipv6_addr' : 'ipv4_addr';
     const filled = elements.length === 0 ? '' : ` elements = { ${elements.join(', ')} }`;
@@ -90,12 +92,12 @@ export interface NftListing {
  * expired all its elements.
  */
 export function droppedBy(fault: Partition, listing: NftListing): number | null {
-  const meant = new Set(cuts(fault).map(({ set, way }) => `${set} ${way.host} ${way.port}`));
+  const targets = new Set(cuts(fault).map(({ set, way }) => `${set} ${way.host} ${way.port}`));
   const found = listing.nftables.flatMap(({ set }) =>
     (set?.elem ?? []).flatMap(({ elem }) => {
       const key = `${set?.name} ${elem?.val.concat.join(' ')}`;
-      return meant.has(key) ? [elem?.counter?.packets ?? 0] : [];
+      return targets.has(key) ? [elem?.counter?.packets ?? 0] : [];
     }),
   );
-  return found.length === 0 ? null : found.reduce((sum, one) => sum + one, 0);
+  return found.length === 0 ? null : found.reduce((sum, count) => sum + count, 0);
 }

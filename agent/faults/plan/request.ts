@@ -25,44 +25,44 @@ const NODE = /^[a-z0-9-]{1,32}$/;
 export function readFault(body: unknown, node: string): Fault | string {
   if (typeof body !== 'object' || body === null || Array.isArray(body))
     return 'The body must be a JSON object';
-  const given = body as Partial<Record<keyof FaultRequest, unknown>>;
-  const unknown = Object.keys(given).find((name) => !FIELDS.includes(name) && name !== SPLIT);
+  const fields = body as Partial<Record<keyof FaultRequest, unknown>>;
+  const unknown = Object.keys(fields).find((name) => !FIELDS.includes(name) && name !== SPLIT);
   if (unknown !== undefined) return `There is no field "${unknown}"; there are ${FIELDS.join(', ')}`;
   const kinds = Object.keys(FAULT_KINDS);
-  const { kind } = given;
+  const { kind } = fields;
   if (typeof kind !== 'string' || !kinds.includes(kind)) {
     const found = kind === undefined ? 'missing' : JSON.stringify(kind);
     return `"kind" is ${found}; it must be one of ${kinds.join(', ')}`;
   }
-  const ttlSeconds = given.ttlSeconds ?? TTL_SECONDS_DEFAULT;
+  const ttlSeconds = fields.ttlSeconds ?? TTL_SECONDS_DEFAULT;
   if (typeof ttlSeconds !== 'number' || !(ttlSeconds >= 1 && ttlSeconds <= TTL_SECONDS_MAX)) {
     return `"ttlSeconds" is ${JSON.stringify(ttlSeconds)}; it must be 1 to ${TTL_SECONDS_MAX}`;
   }
-  const where = readPlace(given, kind as FaultKind, node);
-  if (typeof where === 'string') return where;
-  const parameters = readParameters(given, kind as FaultKind);
+  const target = readTarget(fields, kind as FaultKind, node);
+  if (typeof target === 'string') return target;
+  const parameters = readParameters(fields, kind as FaultKind);
   if (typeof parameters === 'string') return parameters;
-  const fault = { kind: kind as FaultKind, ...where, ttlSeconds, ...parameters };
-  if (!(SPLIT in given)) return fault;
+  const fault = { kind: kind as FaultKind, ...target, ttlSeconds, ...parameters };
+  if (!(SPLIT in fields)) return fault;
   if (kind !== 'partition') return `A ${kind} takes no "split"`;
-  const split = readSplit(given[SPLIT]);
+  const split = readSplit(fields[SPLIT]);
   return typeof split === 'string' ? split : { ...fault, split };
 }
 
-function readPlace(
-  given: Partial<Record<keyof FaultRequest, unknown>>,
+function readTarget(
+  fields: Partial<Record<keyof FaultRequest, unknown>>,
   kind: FaultKind,
   self: string,
 ): Pick<Fault, 'node' | 'peer' | 'direction'> | string {
-  const node = given.node ?? self;
-  const peer = given.peer ?? null;
+  const node = fields.node ?? self;
+  const peer = fields.peer ?? null;
   if (typeof node !== 'string' || !NODE.test(node))
     return `"node" is ${JSON.stringify(node)}, which is not a node id`;
   if (peer !== null && (typeof peer !== 'string' || !NODE.test(peer))) {
     return `"peer" is ${JSON.stringify(peer)}; it must be a node's id, or null for all`;
   }
   if (peer === node) return `"peer" is ${node} itself; a link has two ends`;
-  const direction = given.direction ?? 'both';
+  const direction = fields.direction ?? 'both';
   if (direction !== 'in' && direction !== 'out' && direction !== 'both') {
     return `"direction" is ${JSON.stringify(direction)}; it must be in, out or both`;
   }
@@ -73,7 +73,7 @@ function readPlace(
 }
 
 function readParameters(
-  given: Partial<Record<keyof FaultRequest, unknown>>,
+  fields: Partial<Record<keyof FaultRequest, unknown>>,
   kind: FaultKind,
 ): Partial<Record<Parameter, number>> | string {
   const { needs, takes } = FAULT_KINDS[kind];
@@ -82,7 +82,7 @@ function readParameters(
     Parameter,
     readonly [number, number],
   ][]) {
-    const value = given[name];
+    const value = fields[name];
     if (value === undefined) {
       if (needs.includes(name)) return `A ${kind} needs "${name}": ${lowest} to ${highest}`;
       continue;
@@ -101,12 +101,12 @@ function readParameters(
 export function readSideRequest(
   body: object,
 ): { readonly sides: Sides; readonly ttlSeconds: number } | string {
-  const { sides: given, ...rest } = body as Readonly<Record<string, unknown>>;
+  const { sides: fields, ...rest } = body as Readonly<Record<string, unknown>>;
   const { kind } = rest;
   if (kind !== 'partition') return `"sides" belongs to a partition, not to ${JSON.stringify(kind)}`;
   const place = ['node', 'peer', 'direction', SPLIT].find((name) => name in rest);
   if (place !== undefined) return `"sides" already selects the links: omit "${place}"`;
-  const sides = readSides(given);
+  const sides = readSides(fields);
   if (typeof sides === 'string') return sides;
   const fault = readFault(rest, sides[0][0] as string);
   return typeof fault === 'string' ? fault : { sides, ttlSeconds: fault.ttlSeconds };

@@ -1,6 +1,6 @@
 /** A peer's endpoint as tc and nft match it: its server's IP address and UDP port. No IO. */
 
-export interface Way {
+export interface PeerEndpoint {
   readonly node: string;
   readonly host: string;
   readonly port: number;
@@ -14,9 +14,9 @@ const ADDRESS = /^(?:[\d.]+|\[[0-9a-fA-F:.]+\]):\d+$/;
  * Parses each node's `host:port`, sorted by node. Throws unless each is an IP address, because the addresses come from
  * the network and are interpolated into tc and nft commands.
  */
-export function ways(peers: Readonly<Record<string, string>>): Way[] {
+export function parseEndpoints(peers: Readonly<Record<string, string>>): PeerEndpoint[] {
   return Object.entries(peers)
-    .map(([node, address]): Way => {
+    .map(([node, address]): PeerEndpoint => {
       if (!ADDRESS.test(address))
         throw new Error(`${node} is at ${JSON.stringify(address)}, not an IP address`);
       const at = address.lastIndexOf(':');

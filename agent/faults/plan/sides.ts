@@ -11,20 +11,20 @@ const ID = /^split-[a-z0-9]{1,16}$/;
 export const isSplitId = (id: string): boolean => ID.test(id);
 
 /** Returns an error message if the value is invalid. */
-export function readSides(given: unknown): Sides | string {
+export function readSides(value: unknown): Sides | string {
   const isSide = (side: unknown): side is string[] =>
     Array.isArray(side) && side.length > 0 && side.every((id) => typeof id === 'string' && NODE.test(id));
-  if (!Array.isArray(given) || given.length !== 2 || !given.every(isSide)) {
+  if (!Array.isArray(value) || value.length !== 2 || !value.every(isSide)) {
     return '"sides" must be two lists of nodes, such as [["n1", "n2"], ["n3"]]';
   }
-  const all = given.flat();
-  const double = all.find((id, at) => all.indexOf(id) !== at);
-  return double === undefined ? (given as unknown as Sides) : `${double} can be on one side only`;
+  const all = value.flat();
+  const duplicate = all.find((id, at) => all.indexOf(id) !== at);
+  return duplicate === undefined ? (value as unknown as Sides) : `${duplicate} can be on one side only`;
 }
 
 /** Validates the `split` field that one agent forwards to another. */
-export function readSplit(given: unknown): Split | string {
-  const { id, sides } = (given ?? {}) as Partial<Record<keyof Split, unknown>>;
+export function readSplit(value: unknown): Split | string {
+  const { id, sides } = (value ?? {}) as Partial<Record<keyof Split, unknown>>;
   if (typeof id !== 'string' || !isSplitId(id)) return '"split" needs an "id" such as split-8k2vq';
   const read = readSides(sides);
   return typeof read === 'string' ? read : { id, sides: read };
@@ -32,25 +32,25 @@ export function readSplit(given: unknown): Split | string {
 
 /** The request for each link between the two sides. */
 export function cutsOf(split: Split, ttlSeconds: number): (FaultRequest & { readonly split: Split })[] {
-  const [one, other] = split.sides;
+  const [first, second] = split.sides;
   const kind = 'partition';
-  return one.flatMap((node) =>
-    other.map((peer) => ({ kind, node, peer, direction: 'both', ttlSeconds, split }) as const),
+  return first.flatMap((node) =>
+    second.map((peer) => ({ kind, node, peer, direction: 'both', ttlSeconds, split }) as const),
   );
 }
 
 /** Merges the cuts of each split into one fault with the split's id. */
 export function folded(faults: readonly FaultView[]): readonly FaultView[] {
-  const wholes = new Map<string, FaultView>();
+  const merged = new Map<string, FaultView>();
   for (const fault of faults) {
     const id = fault.split?.id ?? fault.id;
-    const before = wholes.get(id);
-    wholes.set(id, before === undefined ? { ...fault, id } : together(before, fault));
+    const before = merged.get(id);
+    merged.set(id, before === undefined ? { ...fault, id } : mergeCuts(before, fault));
   }
-  return [...wholes.values()];
+  return [...merged.values()];
 }
 
-function together(one: FaultView, other: FaultView): FaultView {
-  const packets = one.packets === null || other.packets === null ? null : one.packets + other.packets;
-  return { ...one, packets, expiresInMs: Math.max(one.expiresInMs, other.expiresInMs) };
+function mergeCuts(first: FaultView, second: FaultView): FaultView {
+  const packets = first.packets === null || second.packets === null ? null : first.packets + second.packets;
+  return { ...first, packets, expiresInMs: Math.max(first.expiresInMs, second.expiresInMs) };
 }

@@ -17,16 +17,16 @@ const lab: ScenarioView = {
 
 test('HolderPauses: the lab gets a request once, only while it is fresh, and only for a lock that it offers', async (t) => {
   const clock = new ManualClock();
-  const pauses = new HolderPauses({ clock, secret: null, own: () => lab, others: () => [] });
+  const pauses = new HolderPauses({ clock, secret: null, localScenario: () => lab, others: () => [] });
   t.is(pauses.take(), null);
-  t.deepEqual(await pauses.ask({ lock: 'files' }), { lock: 'files' });
-  t.like(await t.throwsAsync(pauses.ask({ lock: 'files' })), { status: 409, code: 'busy' });
+  t.deepEqual(await pauses.request({ lock: 'files' }), { lock: 'files' });
+  t.like(await t.throwsAsync(pauses.request({ lock: 'files' })), { status: 409, code: 'busy' });
   t.is(pauses.take(), 'files');
   t.is(pauses.take(), null);
-  await pauses.ask({ lock: 'files' });
+  await pauses.request({ lock: 'files' });
   clock.advance(60_000);
   t.is(pauses.take(), null, 'the request expired');
-  t.like(await t.throwsAsync(pauses.ask({ lock: 'mine' })), { status: 404 });
-  t.like(await t.throwsAsync(pauses.ask({ lock: 7 })), { status: 400 });
-  t.like(await t.throwsAsync(pauses.ask(null)), { status: 400 });
+  t.like(await t.throwsAsync(pauses.request({ lock: 'mine' })), { status: 404 });
+  t.like(await t.throwsAsync(pauses.request({ lock: 7 })), { status: 400 });
+  t.like(await t.throwsAsync(pauses.request(null)), { status: 400 });
 });

@@ -29,7 +29,7 @@ test('Recordings: skips older agents and bad responses, converts clocks, and que
     report: { node: { id, agent: `${base}/${id}` } } as NodeReport,
     msAgo: 0,
   }));
-  const recordings = new Recordings({ clock: nodeClock, own: async () => own!, others: () => heard });
+  const recordings = new Recordings({ clock: nodeClock, local: async () => own!, others: () => heard });
   const beforeMs = nodeClock.now();
   const all = await Promise.all(Array.from({ length: 50 }, () => recordings.json({ here: false })));
   t.is(new Set(all).size, 1);

@@ -1,10 +1,10 @@
 import test from 'ava';
 import type { ServerStatus } from 'bramble';
 import { nodeReport } from '../../../agent/cluster/report.ts';
-import { RecentNumbers } from '../../../agent/collectors/numbers.ts';
+import { MetricsWindow } from '../../../agent/collectors/numbers.ts';
 
 test('nodeReport: the loss of a link that works again leaves out the datagrams lost while it was cut', (t) => {
-  const recent = new RecentNumbers(5_000);
+  const recent = new MetricsWindow(5_000);
   const lossAt = (
     at: number,
     silentMs: number,
@@ -22,7 +22,7 @@ test('nodeReport: the loss of a link that works again leaves out the datagrams l
       serverAddress: '',
       url: null,
       status,
-      answers: true,
+      isResponsive: true,
       heardMsAgo: 0,
       recent,
       locks: null,
@@ -43,7 +43,7 @@ test('nodeReport: the loss of a link that works again leaves out the datagrams l
 });
 
 test('nodeReport: an unresponsive server has no role, no leader and no working link, regardless of its last status', (t) => {
-  const recent = new RecentNumbers(5_000);
+  const recent = new MetricsWindow(5_000);
   const metrics = [{ name: 'peer_silent_ms.n2', value: 10 }];
   const members = [{ id: 'n1', role: 'leader' }, { id: 'n2' }];
   const status = { node: 'n1', leader: 'n1', uptimeMs: 1, metrics, members } as unknown as ServerStatus;
@@ -54,7 +54,7 @@ test('nodeReport: an unresponsive server has no role, no leader and no working l
       serverAddress: '',
       url: null,
       status,
-      answers,
+      isResponsive: answers,
       heardMsAgo: 0,
       recent,
       locks: null,

@@ -1,12 +1,12 @@
 // Which past events an agent keeps for a page that is opened late.
 
 import test from 'ava';
-import { type News, Timeline } from '../../../agent/cluster/timeline.ts';
+import { type EventDetails, Timeline } from '../../../agent/cluster/timeline.ts';
 
 test('Timeline: after an hour of refused writes, a new page still gets the event of the first leader', (t) => {
   let nowMs = 0;
   const timeline = new Timeline(() => nowMs);
-  const news = (kind: News['kind'], text: string): News => ({ kind, node: 'n1', text });
+  const news = (kind: EventDetails['kind'], text: string): EventDetails => ({ kind, node: 'n1', text });
   timeline.add([news('leader', 'n1 leads')]);
   for (nowMs = 0; nowMs < 3_600_000; nowMs += 500) timeline.add([news('append-refused', 'a late write')]);
   timeline.add([news('verdict', 'lab: all is well')]);

@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import type { FaultView, IncidentView, NodeReport, NodeView, ScenarioView } from '../../../agent/api.ts';
-import { newsBetween } from '../../../agent/cluster/events.ts';
-import { type News, Timeline } from '../../../agent/cluster/timeline.ts';
+import { eventsBetween } from '../../../agent/cluster/events.ts';
+import { type EventDetails, Timeline } from '../../../agent/cluster/timeline.ts';
 import { clusterView } from '../../../agent/cluster/view.ts';
 import { faultView } from '../../support/cluster-view.ts';
 
@@ -162,28 +162,30 @@ function lookOf([own, ...others]: readonly NodeReport[]) {
   return { view: clusterView(own as NodeReport, heard(...others)), reports };
 }
 
-function told(before: readonly NodeReport[], after: readonly NodeReport[]): string[] {
-  return newsBetween(lookOf(before), lookOf(after)).map(({ kind, text }) => `${kind}: ${text}`);
+function describeChanges(before: readonly NodeReport[], after: readonly NodeReport[]): string[] {
+  return eventsBetween(lookOf(before), lookOf(after)).map(({ kind, text }) => `${kind}: ${text}`);
 }
 
-test('newsBetween: reports a lost and a new leader, an unresponsive node, an expired lease and a late append', (t) => {
+test('eventsBetween: reports a lost and a new leader, an unresponsive node, an expired lease and a late append', (t) => {
   const calm = [report('n1'), report('n2'), report('n3')];
-  t.deepEqual(told(calm, calm), []);
+  t.deepEqual(describeChanges(calm, calm), []);
   const leaderless = IDS.map((id) => report(id, { leader: null }));
-  t.deepEqual(told(calm, leaderless), ['no-leader: no leader (n1 timed out or transferred leadership)']);
-  t.deepEqual(told(leaderless, calm), ['leader: n1 is leader, term 5']);
+  t.deepEqual(describeChanges(calm, leaderless), [
+    'no-leader: no leader (n1 timed out or transferred leadership)',
+  ]);
+  t.deepEqual(describeChanges(leaderless, calm), ['leader: n1 is leader, term 5']);
   const silent = [report('n1'), report('n2'), report('n3', {}, { heardMsAgo: 3_000 })];
-  t.deepEqual(told(calm, silent), ['node-lost: n3 is unresponsive']);
-  t.deepEqual(told(silent, calm), ['node-back: n3 is back']);
+  t.deepEqual(describeChanges(calm, silent), ['node-lost: n3 is unresponsive']);
+  t.deepEqual(describeChanges(silent, calm), ['node-back: n3 is back']);
   const busy = [report('n1', { leaseExpiries: 1, lateAppendsRefused: 2 }), report('n2'), report('n3')];
-  t.deepEqual(told(calm, busy), [
+  t.deepEqual(describeChanges(calm, busy), [
     'lease-expired: a lease expired, and its lock went to the next waiter',
     'append-refused: a write with a stale fencing token was refused (2 times)',
   ]);
-  t.deepEqual(told(busy, calm), [], 'a server that started again counts from 0');
+  t.deepEqual(describeChanges(busy, calm), [], 'a server that started again counts from 0');
 });
 
-test('newsBetween: names the late client if the server knows it, and reports each client once', (t) => {
+test('eventsBetween: names the late client if the server knows it, and reports each client once', (t) => {
   const incident = { lock: 'files', token: 7, client: 'backup.sh', currentToken: 8, currentClient: 'alice' };
   const after = (...numbers: number[]) =>
     IDS.map((id) =>
@@ -198,14 +200,14 @@ test('newsBetween: names the late client if the server knows it, and reports eac
         }),
       }),
     );
-  t.deepEqual(told(after(), after(1, 2, 3)), [
+  t.deepEqual(describeChanges(after(), after(1, 2, 3)), [
     'lease-expired: the lease of backup.sh on lock "files" expired (token 7): alice holds it with token 8',
     'append-refused: a stale write by backup.sh was refused: it had token 7 of lock "files", and alice holds it with token 8 (2 times)',
   ]);
-  const [, refused] = newsBetween(lookOf(after()), lookOf(after(1, 2, 3)));
+  const [, refused] = eventsBetween(lookOf(after()), lookOf(after(1, 2, 3)));
   t.deepEqual(refused?.late, { ...incident, times: 2 });
-  t.deepEqual(told(after(1, 2, 3), after(1, 2, 3)), []);
-  t.is(told(after(5, 6), after(1)).length, 1, 'a server that started again counts from 1');
+  t.deepEqual(describeChanges(after(1, 2, 3), after(1, 2, 3)), []);
+  t.is(describeChanges(after(5, 6), after(1)).length, 1, 'a server that started again counts from 1');
 });
 
 test('clusterView: the commit rate comes from the leader alone, and is 0 without a leader', (t) => {
@@ -219,24 +221,28 @@ test('clusterView: the commit rate comes from the leader alone, and is 0 without
   t.is(rates(null), 0);
 });
 
-test('newsBetween: reports a leader’s fault before the next leader, and names it as the cause', (t) => {
+test('eventsBetween: reports a leader’s fault before the next leader, and names it as the cause', (t) => {
   const calm = IDS.map((id) => report(id));
   const cut = faultView({ kind: 'kill', node: 'n1', peer: null });
   const elsewhere = faultView({ id: 'n3-a', kind: 'pause', node: 'n3', peer: null });
   const after = IDS.map((id) =>
     report(id, { leader: 'n2', term: 6, faults: id === 'n1' ? [cut] : id === 'n3' ? [elsewhere] : [] }),
   );
-  t.deepEqual(told(calm, after), [
+  t.deepEqual(describeChanges(calm, after), [
     'fault: n1 killed',
     'fault: n3 paused',
     'leader: n2 is leader, term 6 (n1 killed)',
   ]);
   const health = 'not responding';
   const died = IDS.map((id) => report(id, { leader: 'n2', term: 6 }, id === 'n1' ? { health } : {}));
-  t.deepEqual(told(calm, died), ['leader: n2 is leader, term 6 (n1: not responding)'], 'nobody here did it');
+  t.deepEqual(
+    describeChanges(calm, died),
+    ['leader: n2 is leader, term 6 (n1: not responding)'],
+    'nobody here did it',
+  );
 });
 
-test('newsBetween: explains why there is no leader, also when no fault was injected', (t) => {
+test('eventsBetween: explains why there is no leader, also when no fault was injected', (t) => {
   const calm = IDS.map((id) => report(id));
   const silent = { role: 'unknown', health: 'not responding' } as const;
   const without = (lost: readonly string[], fault?: FaultView) =>
@@ -244,34 +250,41 @@ test('newsBetween: explains why there is no leader, also when no fault was injec
       const faults = fault?.node === id ? [fault] : [];
       return report(id, { leader: null, faults }, lost.includes(id) ? silent : { health: 'no leader' });
     });
-  t.deepEqual(told(calm, without(['n2', 'n3'])), ['no-leader: no leader (1 of 3 servers responding)']);
-  t.deepEqual(told(calm, without(['n1', 'n2'])), [
+  t.deepEqual(describeChanges(calm, without(['n2', 'n3'])), [
+    'no-leader: no leader (1 of 3 servers responding)',
+  ]);
+  t.deepEqual(describeChanges(calm, without(['n1', 'n2'])), [
     'no-leader: no leader (n1: not responding, 1 of 3 servers responding)',
   ]);
   const [alone] = without([]);
   const members = calm[0]!.members.map((member) => ({ ...member, reachable: member.id === 'n1' }));
   t.deepEqual(
-    told([calm[0]!], [{ ...alone!, members }]),
+    describeChanges([calm[0]!], [{ ...alone!, members }]),
     ['no-leader: no leader (n1 timed out or transferred leadership)'],
     'an agent without peers cannot know which servers respond',
   );
   const cut = faultView({ node: 'n2', peer: null });
   const words = 'n2 cut off from the others';
-  t.deepEqual(told(calm, without(['n1'], cut)), [
+  t.deepEqual(describeChanges(calm, without(['n1'], cut)), [
     `fault: ${words}`,
     `no-leader: no leader (n1: not responding, ${words})`,
   ]);
 });
 
-test('newsBetween: blames a change of leader on a recent fault, or else on a delay or a leadership transfer', (t) => {
+test('eventsBetween: blames a change of leader on a recent fault, or else on a delay or a leadership transfer', (t) => {
   const calm = IDS.map((id) => report(id));
   const after = IDS.map((id) => report(id, { leader: 'n2', term: 6 }, { role: 'follower' }));
-  t.deepEqual(told(calm, after), ['leader: n2 is leader, term 6 (n1 timed out or transferred leadership)']);
+  t.deepEqual(describeChanges(calm, after), [
+    'leader: n2 is leader, term 6 (n1 timed out or transferred leadership)',
+  ]);
   const hurt = [report('n1', { faults: [faultView({ kind: 'pause', peer: null })] }), ...calm.slice(1)];
-  t.deepEqual(told(hurt, after), ['healed: ended: n1 paused', 'leader: n2 is leader, term 6 (n1 paused)']);
+  t.deepEqual(describeChanges(hurt, after), [
+    'healed: ended: n1 paused',
+    'leader: n2 is leader, term 6 (n1 paused)',
+  ]);
 });
 
-test('newsBetween: reports a fault and its end, and a scenario and its verdict', (t) => {
+test('eventsBetween: reports a fault and its end, and a scenario and its verdict', (t) => {
   const fault = faultView({ kind: 'delay', direction: 'out', delayMs: 40, jitterMs: 5 });
   const scenario = (state: 'running' | 'passed', text: string) =>
     ({
@@ -285,19 +298,22 @@ test('newsBetween: reports a fault and its end, and a scenario and its verdict',
   const calm = [report('n1')];
   const hurt = [report('n1', { faults: [fault], scenario: scenario('running', 'kills n1') })];
   const over = [report('n1', { scenario: scenario('passed', 'linearizable') })];
-  t.deepEqual(told(calm, hurt), ['fault: n1 → n2 delayed by 40 ± 5 ms', 'scenario: leader-killed: kills n1']);
-  t.deepEqual(told(hurt, over), [
+  t.deepEqual(describeChanges(calm, hurt), [
+    'fault: n1 → n2 delayed by 40 ± 5 ms',
+    'scenario: leader-killed: kills n1',
+  ]);
+  t.deepEqual(describeChanges(hurt, over), [
     'healed: ended: n1 → n2 delayed by 40 ± 5 ms',
     'verdict: leader-killed: linearizable',
   ]);
   const more = { ...scenario('running', 'goes on'), operations: { ok: 2, refused: 0, unknown: 0 } };
-  t.deepEqual(told(over, [report('n1', { scenario: more })]), []);
+  t.deepEqual(describeChanges(over, [report('n1', { scenario: more })]), []);
 });
 
 test('Timeline: a reader that reconnects gets what it missed, or everything if the agent has restarted', (t) => {
   let now = 0;
   const timeline = new Timeline(() => now);
-  const news = (text: string): News => ({ kind: 'leader', node: 'n1', text });
+  const news = (text: string): EventDetails => ({ kind: 'leader', node: 'n1', text });
   timeline.add([news('a'), news('b')]);
   now = 1_000;
   timeline.add([news('c')]);
@@ -310,7 +326,7 @@ test('Timeline: a reader that reconnects gets what it missed, or everything if t
   t.is(timeline.after(0).length, 500);
 });
 
-test('clusterView, newsBetween: mark a holder that the lab has paused, and report the pause and its end', (t) => {
+test('clusterView, eventsBetween: mark a holder that the lab has paused, and report the pause and its end', (t) => {
   const holder = { session: 1, token: 12, remainingMs: 900, client: 'lab client 7' };
   const locks = ['files', 'mine'].map((name) => ({
     name,
@@ -341,6 +357,6 @@ test('clusterView, newsBetween: mark a holder that the lab has paused, and repor
     [undefined, undefined],
   ]);
   const words = 'the holder of lock "files" paused (lab client 7, token 12)';
-  t.deepEqual(told(calm, still), [`fault: ${words}`]);
-  t.deepEqual(told(still, calm), [`healed: ended: ${words}`]);
+  t.deepEqual(describeChanges(calm, still), [`fault: ${words}`]);
+  t.deepEqual(describeChanges(still, calm), [`healed: ended: ${words}`]);
 });

@@ -3,13 +3,13 @@
 import test from 'ava';
 import type { FaultView, ScenarioView } from '../../../agent/api.ts';
 import { Watch } from '../../../agent/cluster/watch.ts';
-import { RecentNumbers } from '../../../agent/collectors/numbers.ts';
+import { MetricsWindow } from '../../../agent/collectors/numbers.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';
-import type { OwnServer } from '../../../agent/collectors/own-server.ts';
+import type { LocalServer } from '../../../agent/collectors/own-server.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-const SILENT = { answers: false, status: null, heardMsAgo: null, locks: null, address: 'n1:7700' };
+const UNRESPONSIVE = { isResponsive: false, status: null, heardMsAgo: null, locks: null, address: 'n1:7700' };
 
 test('Watch: a fault’s remaining time runs down even while an unresponsive server delays the next poll', async (t) => {
   const clock = new ManualClock(0);
@@ -19,12 +19,12 @@ test('Watch: a fault’s remaining time runs down even while an unresponsive ser
     clock,
     url: () => null,
     faults: async () => [faultView({ expiresInMs: 9_000 })],
-    server: { ...SILENT, recent: new RecentNumbers(1), poll: () => never } as unknown as OwnServer,
+    server: { ...UNRESPONSIVE, recent: new MetricsWindow(1), poll: () => never } as unknown as LocalServer,
     others: {
-      heard: [],
+      latestReports: [],
       ownUrl: null,
       poll: () => never,
-      pollHeard: async () => {},
+      pollResponsive: async () => {},
     } as unknown as OtherAgents,
   });
   await watch.faultsChanged();
@@ -39,14 +39,14 @@ test('Watch: a poll finishes even while the agent’s own server does not respon
     url: () => null,
     faults: async () => [],
     server: {
-      ...SILENT,
+      ...UNRESPONSIVE,
       status: { members: [] },
-      recent: new RecentNumbers(1),
+      recent: new MetricsWindow(1),
       poll: () => new Promise<void>(() => {}),
-    } as unknown as OwnServer,
-    others: { heard: [], ownUrl: null, poll: async () => {} } as unknown as OtherAgents,
+    } as unknown as LocalServer,
+    others: { latestReports: [], ownUrl: null, poll: async () => {} } as unknown as OtherAgents,
   });
-  await watch.look();
+  await watch.poll();
   t.pass();
 });
 
@@ -57,8 +57,8 @@ test('Watch: soon forgets a running scenario that no longer reports, but keeps a
     clock,
     url: () => null,
     faults: async () => [],
-    server: { ...SILENT, recent: new RecentNumbers(1) } as unknown as OwnServer,
-    others: { heard: [], ownUrl: null } as unknown as OtherAgents,
+    server: { ...UNRESPONSIVE, recent: new MetricsWindow(1) } as unknown as LocalServer,
+    others: { latestReports: [], ownUrl: null } as unknown as OtherAgents,
   });
   const scenario = (state: ScenarioView['state']): ScenarioView => ({
     name: 'leader-killed',
@@ -86,15 +86,15 @@ test('Watch: an older list of faults that arrives late does not replace a newer 
     url: () => null,
     faults: () => new Promise((resolve) => void answers.push(resolve)),
     server: {
-      ...SILENT,
-      recent: new RecentNumbers(1),
+      ...UNRESPONSIVE,
+      recent: new MetricsWindow(1),
       poll: () => new Promise<void>(() => {}),
-    } as unknown as OwnServer,
+    } as unknown as LocalServer,
     others: {
-      heard: [],
+      latestReports: [],
       ownUrl: null,
       poll: async () => {},
-      pollHeard: async () => {},
+      pollResponsive: async () => {},
     } as unknown as OtherAgents,
   });
   const changes = [watch.faultsChanged(), watch.faultsChanged()];

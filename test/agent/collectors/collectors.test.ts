@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import test from 'ava';
 import { type Client, RefusedError, type ServerStatus } from 'bramble';
 import { lockViews } from '../../../agent/collectors/lock-views.ts';
-import { RecentNumbers } from '../../../agent/collectors/numbers.ts';
-import { OwnServer } from '../../../agent/collectors/own-server.ts';
+import { MetricsWindow } from '../../../agent/collectors/numbers.ts';
+import { LocalServer } from '../../../agent/collectors/own-server.ts';
 import { NO_PI, Pi } from '../../../agent/collectors/pi.ts';
 import { socketDrops } from '../../../agent/collectors/socket-drops.ts';
 import { temporaryFolder } from '../../support/processes.ts';
@@ -14,7 +14,7 @@ import { raspberryPi } from '../../support/raspberry-pi.ts';
 
 test('Pi: reads the board, the media and the throttling from the recorded files of a Pi', async (t) => {
   const pi = new Pi(raspberryPi(t));
-  await pi.look();
+  await pi.poll();
   t.like(pi.health.info, { boot: 'sd-card', data: 'usb' });
   t.regex(pi.health.info?.model ?? '', /^Raspberry Pi 4/);
   const on = pi.health.throttled
@@ -31,7 +31,7 @@ test('Pi: counts each start of a condition once, even if it falls between two po
   const times: number[] = [];
   for (const bits of ['0', '10000', '10001', '10001', '10000', '10001']) {
     writeFileSync(path, `${bits}\n`);
-    await pi.look();
+    await pi.poll();
     times.push(pi.health.throttled[0]?.times ?? -1);
   }
   t.deepEqual(times, [0, 1, 2, 2, 2, 3]);
@@ -46,9 +46,9 @@ test('Pi: an agent that restarts does not count earlier conditions again', async
   const timesAt = async (uptimeSeconds: number): Promise<readonly number[]> => {
     put('proc/uptime', `${uptimeSeconds}.25 1.00\n`);
     const pi = new Pi(root);
-    await pi.look();
+    await pi.poll();
     const first = pi.health.throttled[0]?.times ?? -1;
-    await pi.look();
+    await pi.poll();
     return [first, pi.health.throttled[0]?.times ?? -1];
   };
   put('sys/devices/platform/soc/soc:firmware/get_throttled', '10000\n');
@@ -62,13 +62,13 @@ test('Pi: finds the firmware’s throttling flags on a Pi 5, which keeps them in
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, '1\n');
   const pi = new Pi(root);
-  await pi.look();
+  await pi.poll();
   t.true(pi.health.throttled[0]?.now);
 });
 
 test('Pi: reports nothing on a machine that is not a Pi', async (t) => {
   const pi = new Pi(temporaryFolder(t));
-  await pi.look();
+  await pi.poll();
   t.deepEqual(pi.health, NO_PI);
 });
 
@@ -84,21 +84,21 @@ test('socketDrops: adds up the drops of the IPv4 and IPv6 sockets on a port', as
   t.is(await socketDrops(root, 9), null);
 });
 
-test('RecentNumbers: measures growth within the window, and starts over when the server restarts', (t) => {
-  const recent = new RecentNumbers(5_000);
+test('MetricsWindow: measures growth within the window, and starts over when the server restarts', (t) => {
+  const recent = new MetricsWindow(5_000);
   const add = (at: number, value: number, uptimeMs = at): void =>
     recent.add({ uptimeMs, metrics: [{ name: 'sent', value }] }, at);
   t.is(recent.perSecond('sent'), 0);
   for (let second = 0; second <= 20; second++) add(second * 1_000, second * 10);
   t.is(recent.perSecond('sent'), 10);
-  t.is(recent.growth('sent'), 60);
+  t.is(recent.increase('sent'), 60);
   add(21_000, 3, 100);
-  t.is(recent.growth('sent'), 0);
+  t.is(recent.increase('sent'), 0);
   add(22_000, 8, 1_100);
   t.is(recent.perSecond('sent'), 5);
 });
 
-test('OwnServer: fetches a leader’s status and locks in parallel, so that an unresponsive leader costs one timeout', async (t) => {
+test('LocalServer: fetches a leader’s status and locks in parallel, so that an unresponsive leader costs one timeout', async (t) => {
   const status = { node: 'n1', leader: 'n1', uptimeMs: 1, metrics: [] } as Partial<ServerStatus>;
   const holder = { session: 1, token: 2, remainingMs: 3, address: '10.0.0.21:54182' };
   let isStopped = false;
@@ -117,9 +117,9 @@ test('OwnServer: fetches a leader’s status and locks in parallel, so that an u
       list: () => answer('locks', [{ lock: 'a', grants: [{ ...holder, mode: 'shared' }], waiters: [] }]),
     },
   } as unknown as Client;
-  const server = new OwnServer('n1:7700', client);
+  const server = new LocalServer('n1:7700', client);
   await server.poll();
-  t.true(server.answers);
+  t.true(server.isResponsive);
   t.deepEqual(server.locks, [{ name: 'a', mode: 'shared', holders: [holder], waiters: 0, queue: [] }]);
   isStopped = true;
   asked.length = 0;
@@ -127,10 +127,10 @@ test('OwnServer: fetches a leader’s status and locks in parallel, so that an u
   t.deepEqual(asked.sort(), ['locks', 'status']);
   giveUp();
   await poll;
-  t.false(server.answers);
+  t.false(server.isResponsive);
 });
 
-test('OwnServer: fetches incidents when the server’s count grows, and copes with an older server that has none', async (t) => {
+test('LocalServer: fetches incidents when the server’s count grows, and copes with an older server that has none', async (t) => {
   const counted = { expired: 0 };
   const asked: (number | undefined)[] = [];
   let answer = (): unknown => [];
@@ -146,7 +146,7 @@ test('OwnServer: fetches incidents when the server’s count grows, and copes wi
       },
     },
   } as unknown as Client;
-  const server = new OwnServer('n1:7700', client);
+  const server = new LocalServer('n1:7700', client);
   await server.poll();
   t.deepEqual(asked, []);
   const incident = { type: 'lease-expired', lock: 'files', token: 7, client: 'alice' };
@@ -165,7 +165,7 @@ test('OwnServer: fetches incidents when the server’s count grows, and copes wi
   counted.expired = 3;
   await server.poll();
   t.is(server.incidents, null);
-  t.true(server.answers);
+  t.true(server.isResponsive);
   t.deepEqual(asked, [0, 4]);
 });
 

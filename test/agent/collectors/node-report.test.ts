@@ -2,7 +2,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'ava';
 import type { NodeReport, ScenarioView } from '../../../agent/api.ts';
-import { newsBetween } from '../../../agent/cluster/events.ts';
+import { eventsBetween } from '../../../agent/cluster/events.ts';
 import { clusterView } from '../../../agent/cluster/view.ts';
 import { readReport } from '../../../agent/collectors/node-report.ts';
 import { OtherAgents } from '../../../agent/collectors/other-agents.ts';
@@ -33,11 +33,11 @@ const REPORT: NodeReport = {
 };
 
 /** Yields copies of `value` in which one part at a time is replaced by a value of another type. */
-function* spoilt(value: unknown): Generator<unknown> {
+function* corrupted(value: unknown): Generator<unknown> {
   for (const other of [undefined, null, 7, 'x', true, [], {}, [null], [{}]]) yield other;
   if (typeof value !== 'object' || value === null) return;
   for (const [name, inner] of Object.entries(value)) {
-    for (const other of spoilt(inner)) {
+    for (const other of corrupted(inner)) {
       yield Array.isArray(value) ? [other] : { ...value, [name]: other };
     }
   }
@@ -46,14 +46,14 @@ function* spoilt(value: unknown): Generator<unknown> {
 test('readReport: every malformed report is either refused or safe to build a view from', async (t) => {
   t.deepEqual(await readReport(Response.json(REPORT)), REPORT);
   let refused = 0;
-  for (const body of spoilt(REPORT)) {
+  for (const body of corrupted(REPORT)) {
     const answer = new Response(JSON.stringify(body) ?? 'null');
     const report = await readReport(answer).catch(() => null);
     if (report === null) refused += 1;
     else {
       const look = { view: clusterView(REPORT, [{ report, msAgo: 0 }]), reports: [REPORT, report] };
       const before = { view: clusterView(REPORT, []), reports: [REPORT] };
-      t.notThrows(() => [...newsBetween(before, look), ...newsBetween(look, before)]);
+      t.notThrows(() => [...eventsBetween(before, look), ...eventsBetween(look, before)]);
     }
   }
   t.true(refused > 300, `${refused}`);
@@ -112,7 +112,7 @@ test('OtherAgents: a late response does not replace the response to a later requ
   early?.end(JSON.stringify(REPORT));
   await polls[0];
   t.deepEqual(
-    others.heard.map(({ report }) => report.term),
+    others.latestReports.map(({ report }) => report.term),
     [4],
   );
 });

@@ -4,21 +4,24 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'ava';
 import { CommandError, EXIT } from '#core/cli/index.ts';
-import { inFlags } from '../../../agent/commands/fault.ts';
+import { withFlagNames } from '../../../agent/commands/fault.ts';
 import { readFault } from '../../../agent/faults/plan/request.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { bramble } from '../../support/processes.ts';
 
-test('inFlags: turns field names into flags, and adds the units that the command line needs', (t) => {
-  const said = (body: object): string => {
+test('withFlagNames: turns field names into flags, and adds the units that the command line needs', (t) => {
+  const errorFor = (body: object): string => {
     const problem = readFault(body, 'n1');
-    return (inFlags(new CommandError(String(problem), EXIT.usage)) as CommandError).message;
+    return (withFlagNames(new CommandError(String(problem), EXIT.usage)) as CommandError).message;
   };
-  t.is(said({ kind: 'delay' }), 'A delay needs --delay: 1ms to 60000ms');
-  t.is(said({ kind: 'rate', kilobitsPerSecond: 0.5 }), '--rate is 0.5kbit; it must be 8kbit to 10000000kbit');
-  t.is(said({ kind: 'kill', ttlSeconds: 7_200 }), '--ttl is 7200s; it must be 1s to 3600s');
-  t.is(said({ kind: 'loss', percent: 200 }), '--percent is 200; it must be 0.01 to 100');
-  t.is(said({ kind: 'loss', percent: 2, peer: 'n1' }), '--peer is n1 itself; a link has two ends');
+  t.is(errorFor({ kind: 'delay' }), 'A delay needs --delay: 1ms to 60000ms');
+  t.is(
+    errorFor({ kind: 'rate', kilobitsPerSecond: 0.5 }),
+    '--rate is 0.5kbit; it must be 8kbit to 10000000kbit',
+  );
+  t.is(errorFor({ kind: 'kill', ttlSeconds: 7_200 }), '--ttl is 7200s; it must be 1s to 3600s');
+  t.is(errorFor({ kind: 'loss', percent: 200 }), '--percent is 200; it must be 0.01 to 100');
+  t.is(errorFor({ kind: 'loss', percent: 2, peer: 'n1' }), '--peer is n1 itself; a link has two ends');
 });
 
 test('fault clear: does not report the fault of an unresponsive agent as cleared', async (t) => {

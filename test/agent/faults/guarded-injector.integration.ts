@@ -7,13 +7,13 @@ import { pathToFileURL } from 'node:url';
 import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { nodeClock } from '#core/node/clock.ts';
-import { GuardedHand } from '../../../agent/faults/guarded-injector.ts';
+import { GuardedInjector } from '../../../agent/faults/guarded-injector.ts';
 import { bootId, heldForMs, isStopped, whenStopped } from '../../../agent/faults/process.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { childrenOf } from '../../support/process-table.ts';
 import { ENTRY, eventually, temporaryFolder } from '../../support/processes.ts';
 
-test('GuardedHand: a fault lasts its time even if the guard starts slowly, and the next fault reuses the guard', async (t) => {
+test('GuardedInjector: a fault lasts its time even if the guard starts slowly, and the next fault reuses the guard', async (t) => {
   const directory = temporaryFolder(t);
   const entry = join(directory, 'slow.mjs');
   const starts = join(directory, 'starts');
@@ -24,34 +24,34 @@ test('GuardedHand: a fault lasts its time even if the guard starts slowly, and t
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
   const pid = victim.pid as number;
-  const hand = new GuardedHand({ entry, directory, clock: nodeClock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   const request = { id: 'n1-a', kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
   const target = { type: 'process', pid } as const;
-  const fault = await hand.add({ ...request, hand: 'process', target }, 2_000);
+  const fault = await injector.add({ ...request, hand: 'process', target }, 2_000);
   t.is(fault.kind, 'pause');
   t.true(await isStopped(pid));
   await eventually(
     async () => (await isStopped(pid)) === false,
     'the process resumes when the fault expires',
   );
-  t.deepEqual(await hand.list(), []);
-  await hand.add({ ...request, id: 'n1-b', hand: 'process', target }, 60_000);
-  await hand.end('n1-b');
+  t.deepEqual(await injector.list(), []);
+  await injector.add({ ...request, id: 'n1-b', hand: 'process', target }, 60_000);
+  await injector.end('n1-b');
   t.is(await isStopped(pid), false);
   t.is(readFileSync(starts, 'utf8'), '.', 'one guard served both');
 });
 
-test('GuardedHand: each fault expires in its own time, and ending one leaves the others active', async (t) => {
+test('GuardedInjector: each fault expires in its own time, and ending one leaves the others active', async (t) => {
   const directory = temporaryFolder(t);
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   const pause = async (id: string, ttlMs: number): Promise<number> => {
     const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
     t.teardown(() => void victim.kill('SIGKILL'));
     const pid = victim.pid as number;
     const request = { id, kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
-    await hand.add({ ...request, hand: 'process', target: { type: 'process', pid } }, ttlMs);
+    await injector.add({ ...request, hand: 'process', target: { type: 'process', pid } }, ttlMs);
     return pid;
   };
   const long = await pause('n1-a', 600_000);
@@ -61,69 +61,72 @@ test('GuardedHand: each fault expires in its own time, and ending one leaves the
     await eventually(async () => (await isStopped(pid)) === false, 'the fault expires');
   }
   t.deepEqual([await isStopped(long), await isStopped(longer)], [true, true]);
-  await hand.end('n1-a');
+  await injector.end('n1-a');
   t.deepEqual([await isStopped(long), await isStopped(longer)], [false, true]);
 });
 
-test('GuardedHand: a pause ends when its process is killed, and the guard stays until then', async (t) => {
+test('GuardedInjector: a pause ends when its process is killed, and the guard stays until then', async (t) => {
   const directory = temporaryFolder(t);
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
   // The guard needs the real time. Only the agent's timers are manual.
   const clock = Object.assign(new ManualClock(), { now: () => nodeClock.now() });
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   const request = { id: 'n1-a', kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
   const target = { type: 'process', pid: victim.pid as number } as const;
-  await hand.add({ ...request, hand: 'process', target }, 600_000);
-  t.is((await hand.list()).length, 1);
+  await injector.add({ ...request, hand: 'process', target }, 600_000);
+  t.is((await injector.list()).length, 1);
   t.is(clock.timers, 0);
   victim.kill('SIGKILL');
-  await eventually(async () => (await hand.list()).length === 0, 'the pause is over');
+  await eventually(async () => (await injector.list()).length === 0, 'the pause is over');
   t.is(clock.timers, 1, 'the idle timer is set');
 });
 
-test('GuardedHand: killing a server that is already gone leaves no fault, and the server may start', async (t) => {
+test('GuardedInjector: killing a server that is already gone leaves no fault, and the server may start', async (t) => {
   const directory = temporaryFolder(t);
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   const request = { id: 'n1-a', kind: 'kill', node: 'n1', peer: null, direction: 'both' } as const;
-  const added = hand.add({ ...request, hand: 'process', target: { type: 'process', pid: 2 ** 30 } }, 600_000);
+  const added = injector.add(
+    { ...request, hand: 'process', target: { type: 'process', pid: 2 ** 30 } },
+    600_000,
+  );
   await t.throwsAsync(added, { message: /process \d+ is gone/ });
-  t.deepEqual(await hand.list(), []);
+  t.deepEqual(await injector.list(), []);
   t.is(await heldForMs(directory), 0);
 });
 
-test('GuardedHand: a state file that a power cut left empty does not block later faults', async (t) => {
+test('GuardedInjector: a state file that a power cut left empty does not block later faults', async (t) => {
   const directory = temporaryFolder(t);
   // After a power cut, a new file that was not synced has a name but no content.
   writeFileSync(join(directory, 'guard.json'), '');
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
   const pid = victim.pid as number;
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   const request = { id: 'n1-a', kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
-  await hand.add({ ...request, hand: 'process', target: { type: 'process', pid } }, 60_000);
-  await hand.end('n1-a');
+  await injector.add({ ...request, hand: 'process', target: { type: 'process', pid } }, 60_000);
+  await injector.end('n1-a');
   t.is(await isStopped(pid), false);
 });
 
-test('GuardedHand: a request that lists faults does not wait for a guard that is starting', async (t) => {
+test('GuardedInjector: a request that lists faults does not wait for a guard that is starting', async (t) => {
   const directory = temporaryFolder(t);
   const entry = join(directory, 'silent.mjs');
   // This guard never finishes starting, and lives as long as its pipe is open.
   writeFileSync(entry, 'process.stdin.resume();\n');
-  const hand = new GuardedHand({ entry, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  const injector = new GuardedInjector({ entry, directory, clock: nodeClock, logger: SILENT_LOGGER });
   const request = { id: 'n1-a', kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
-  const added = hand.add({ ...request, hand: 'process', target: { type: 'process', pid: 0 } }, 2_000);
+  const added = injector.add({ ...request, hand: 'process', target: { type: 'process', pid: 0 } }, 2_000);
   await new Promise((resolve) => setImmediate(resolve));
-  t.deepEqual(await hand.list(), []);
-  await hand.close();
+  t.deepEqual(await injector.list(), []);
+  await injector.close();
   await t.throwsAsync(added, { message: /the guard exited/ });
 });
 
-test('GuardedHand: retries undoing an earlier agent’s fault until it succeeds', async (t) => {
+test('GuardedInjector: retries undoing an earlier agent’s fault until it succeeds', async (t) => {
   const directory = temporaryFolder(t);
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
@@ -136,40 +139,40 @@ test('GuardedHand: retries undoing an earlier agent’s fault until it succeeds'
     const faults = [{ ...fault, endsAt: 0, target: { type: 'process', pid: left } }];
     writeFileSync(join(directory, 'guard.json'), JSON.stringify({ boot, faults }));
   };
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   leave('a process that no signal reaches');
-  await hand.clearLeftovers();
+  await injector.clearLeftovers();
   leave(pid);
   await eventually(async () => (await isStopped(pid)) === false, 'the next attempt wakes it');
   t.false(await isStopped(pid));
 });
 
-test('GuardedHand: a fault that cannot be ended shows as overdue, and the guard retries even while it closes', async (t) => {
+test('GuardedInjector: a fault that cannot be ended shows as overdue, and the guard retries even while it closes', async (t) => {
   const directory = temporaryFolder(t);
   const hold = join(directory, 'hold.json');
   const state = join(directory, 'guard.json');
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   const request = { id: 'n1-a', kind: 'kill', node: 'n1', peer: null, direction: 'both' } as const;
   /** Kills a server, and makes its hold file impossible to remove. */
   const addStuck = async (): Promise<void> => {
     const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
     const target = { type: 'process', pid: victim.pid as number } as const;
-    await hand.add({ ...request, hand: 'process', target }, 600_000);
+    await injector.add({ ...request, hand: 'process', target }, 600_000);
     rmSync(hold);
     mkdirSync(hold);
   };
   await addStuck();
-  await hand.end('n1-a');
-  t.true(((await hand.list())[0]?.expiresInMs ?? 1) <= 0);
+  await injector.end('n1-a');
+  t.true(((await injector.list())[0]?.expiresInMs ?? 1) <= 0);
   rmSync(hold, { recursive: true });
-  await eventually(async () => (await hand.list()).length === 0, 'the guard retries');
+  await eventually(async () => (await injector.list()).length === 0, 'the guard retries');
 
   const isOverdue = () => JSON.parse(readFileSync(state, 'utf8')).faults[0].endsAt <= nodeClock.now();
   const closeOnce = async (change: () => void): Promise<void> => {
     await addStuck();
-    const closed = hand.close();
+    const closed = injector.close();
     await eventually(isOverdue, 'the guard has tried once');
     rmSync(hold, { recursive: true });
     change();
@@ -183,15 +186,16 @@ test('GuardedHand: a fault that cannot be ended shows as overdue, and the guard 
   rmSync(state);
 });
 
-test('GuardedHand: a pause ends when its guard dies, and does not begin if the guard cannot record it', async (t) => {
+test('GuardedInjector: a pause ends when its guard dies, and does not begin if the guard cannot record it', async (t) => {
   const directory = temporaryFolder(t);
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
   const pid = victim.pid as number;
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
   const request = { id: 'n1-a', kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
-  const pause = () => hand.add({ ...request, hand: 'process', target: { type: 'process', pid } }, 600_000);
+  const pause = () =>
+    injector.add({ ...request, hand: 'process', target: { type: 'process', pid } }, 600_000);
   await pause();
   const guard = childrenOf(process.pid).find(({ command }) => command.includes(directory));
   process.kill(guard?.pid as number, 'SIGKILL');
@@ -201,7 +205,7 @@ test('GuardedHand: a pause ends when its guard dies, and does not begin if the g
   t.false(await isStopped(pid));
 });
 
-test('GuardedHand: a retry to undo leftover faults does not touch a fault that began since', async (t) => {
+test('GuardedInjector: a retry to undo leftover faults does not touch a fault that began since', async (t) => {
   const directory = temporaryFolder(t);
   const state = join(directory, 'guard.json');
   const left = {
@@ -213,16 +217,16 @@ test('GuardedHand: a retry to undo leftover faults does not touch a fault that b
   };
   writeFileSync(state, JSON.stringify({ boot: await bootId(), faults: [left] }));
   const clock = Object.assign(new ManualClock(), { now: () => nodeClock.now() });
-  const hand = new GuardedHand({ entry: ENTRY, directory, clock, logger: SILENT_LOGGER });
-  t.teardown(() => hand.close());
-  await hand.clearLeftovers();
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
+  await injector.clearLeftovers();
   t.is(clock.timers, 1);
   rmSync(state);
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
   const pause = (id: string, pid: number) => {
     const request = { id, kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
-    return hand.add({ ...request, hand: 'process', target: { type: 'process', pid } }, 600_000);
+    return injector.add({ ...request, hand: 'process', target: { type: 'process', pid } }, 600_000);
   };
   await pause('n1-b', victim.pid as number);
   clock.advance(1_000);

@@ -1,12 +1,12 @@
 import { networkInterfaces } from 'node:os';
 import test from 'ava';
 import type { ServerStatus } from 'bramble';
-import { kernelWay } from '../../../agent/faults/kernel-route.ts';
+import { kernelTarget } from '../../../agent/faults/kernel-route.ts';
 
-test('kernelWay: returns null for servers on one machine, because all programs share the loopback device', async (t) => {
+test('kernelTarget: returns null for servers on one machine, because all programs share the loopback device', async (t) => {
   const way = (own: string, other: string) => {
     const members = Object.entries({ n1: own, n2: other }).map(([id, address]) => ({ id, address }));
-    return kernelWay({ node: 'n1', members } as unknown as ServerStatus, null);
+    return kernelTarget({ node: 'n1', members } as unknown as ServerStatus, null);
   };
   t.is(await way('127.0.0.1:7700', '192.0.2.1:7700'), null);
   const addresses = Object.values(networkInterfaces()).flatMap((all) => all ?? []);

@@ -39,7 +39,7 @@ test('steps: a second fault on a link replaces that link’s netem, and leaves t
 test('steps: a rate limit drops datagrams that would wait over half a second, like the server’s own limit', (t) => {
   const [, , filter] = commands([], leaves([networkFault({ kind: 'rate', kilobitsPerSecond: 800 })]));
   t.regex(filter ?? '', / flowid b7a:4 action police rate 800kbit burst 51514 conform-exceed drop\/ok$/);
-  t.is(netem.WAITING_DATAGRAMS_MAX, SHAPED_DATAGRAMS_MAX);
+  t.is(netem.QUEUED_DATAGRAMS_MAX, SHAPED_DATAGRAMS_MAX);
 });
 
 test('steps: returns no commands if nothing has changed', (t) => {

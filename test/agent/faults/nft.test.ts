@@ -1,7 +1,7 @@
 // The exact nft script that cuts servers off from each other, and how the agent reads nft's listing.
 
 import test from 'ava';
-import { NftHand } from '../../../agent/faults/nft.ts';
+import { NftInjector } from '../../../agent/faults/nft.ts';
 import { droppedBy, type NftListing, nftScript } from '../../../agent/faults/plan/nft.ts';
 import { networkFault } from './plan-kit.ts';
 
@@ -77,9 +77,9 @@ test('nftScript: refuses a server’s address that is not a plain IP address', (
   }
 });
 
-test('NftHand: a cut is over once all rules are flushed, and any other failure of nft throws', async (t) => {
+test('NftInjector: a cut is over once all rules are flushed, and any other failure of nft throws', async (t) => {
   const cut = networkFault({ kind: 'partition', hand: 'nft' });
-  const failing = (why: string) => new NftHand(() => Promise.reject(new Error(why))).packets([cut]);
+  const failing = (why: string) => new NftInjector(() => Promise.reject(new Error(why))).packets([cut]);
   t.deepEqual([...(await failing('Error: No such file or directory'))], [[cut.id, null]]);
   await t.throwsAsync(failing('Command failed'));
 });

@@ -7,10 +7,10 @@ import { RefusedError, UnknownOutcomeError } from 'bramble';
 import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
 import type { FaultView } from '../../../agent/api.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';
-import type { OwnServer } from '../../../agent/collectors/own-server.ts';
+import type { LocalServer } from '../../../agent/collectors/own-server.ts';
 import { faultWords } from '../../../agent/faults/describe.ts';
 import type { GuardedFault } from '../../../agent/faults/guard-protocol.ts';
-import type { GuardedHand } from '../../../agent/faults/guarded-injector.ts';
+import type { GuardedInjector } from '../../../agent/faults/guarded-injector.ts';
 import { NodeFaults } from '../../../agent/faults/node-faults.ts';
 import { folded } from '../../../agent/faults/plan/sides.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -23,14 +23,14 @@ interface Bench {
   readonly clock: ManualClock;
   /** The requests that the agent of n2 received. */
   readonly asked: string[];
-  readonly standing: FaultView[];
+  readonly active: FaultView[];
 }
 
 interface BenchOptions {
   readonly n2Refuses?: boolean;
   readonly kernelLacksNft?: boolean;
-  readonly server?: OwnServer;
-  readonly heard?: readonly object[];
+  readonly server?: LocalServer;
+  readonly latestReports?: readonly object[];
 }
 
 async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<Bench> {
@@ -55,20 +55,20 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
   await new Promise<void>((resolve) => agent.listen(0, '127.0.0.1', resolve));
   t.teardown(() => void agent.close());
   const url = `http://127.0.0.1:${(agent.address() as AddressInfo).port}`;
-  const standing: FaultView[] = [];
-  const guarded: Pick<GuardedHand, 'add' | 'end' | 'list'> = {
+  const active: FaultView[] = [];
+  const guarded: Pick<GuardedInjector, 'add' | 'end' | 'list'> = {
     add: async ({ target: _, ...fault }: Omit<GuardedFault, 'endsAt'>, ttlMs) => {
       if (fault.hand === 'nft' && options.kernelLacksNft) throw new Error('nft: Operation not supported');
       const view = { ...fault, expiresInMs: ttlMs, packets: 0 };
-      standing.push(view);
+      active.push(view);
       return view;
     },
     end: async (id) =>
-      void standing.splice(
-        standing.findIndex((one) => one.id === id),
+      void active.splice(
+        active.findIndex((one) => one.id === id),
         1,
       ),
-    list: async () => [...standing],
+    list: async () => [...active],
   };
   const members = ['n1', 'n2', 'n3'].map((id) => ({ id }));
   const clock = new ManualClock(0);
@@ -78,37 +78,37 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
     server:
       options.server ??
       ({
-        answers: false,
+        isResponsive: false,
         status: { members },
         client: { faults: { add: () => Promise.reject(new Error('not allowed')) } },
-      } as unknown as OwnServer),
+      } as unknown as LocalServer),
     others: {
-      heard: options.heard ?? [],
+      latestReports: options.latestReports ?? [],
       urlOf: (node: string) => (node === 'n2' || node === 'n3' ? url : null),
     } as unknown as OtherAgents,
-    guarded: guarded as GuardedHand,
+    guarded: guarded as GuardedInjector,
     clock,
-    secret: { token: TOKEN, mayBeSent: false },
+    secret: { token: TOKEN, allowClearText: false },
     kernel: async () => ({ type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) }),
   });
-  return { nodeFaults, clock, asked, standing };
+  return { nodeFaults, clock, asked, active };
 }
 
 test('NodeFaults: each end of a link carries out half of a two-way delay, and both halves end together', async (t) => {
-  const { nodeFaults, asked, standing } = await bench(t);
+  const { nodeFaults, asked, active } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', peer: 'n2', delayMs: 40, ttlSeconds: 20 });
   t.like(fault, { node: 'n1', peer: 'n2', direction: 'out', hand: 'tc', expiresInMs: 20_000 });
   const half = { kind: 'delay', node: 'n2', peer: 'n1', direction: 'out', ttlSeconds: 20, delayMs: 40 };
   t.deepEqual(asked, [`POST /api/faults ${JSON.stringify(half)}`]);
   await nodeFaults.clear(fault.id);
-  t.is(standing.length, 0);
+  t.is(active.length, 0);
   t.is(asked[1], 'DELETE /api/faults/n2-other');
 });
 
 test('NodeFaults: all other agents carry out a delay of incoming datagrams, and one id ends it everywhere', async (t) => {
-  const { nodeFaults, asked, standing } = await bench(t);
+  const { nodeFaults, asked, active } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', direction: 'in', delayMs: 40 });
-  t.deepEqual(standing, [], 'there is no local fault');
+  t.deepEqual(active, [], 'there is no local fault');
   t.is(asked.length, 2);
   await nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 });
   await nodeFaults.clear(fault.id);
@@ -117,20 +117,20 @@ test('NodeFaults: all other agents carry out a delay of incoming datagrams, and 
 
 test('NodeFaults: clearAll ends the local faults, and asks each responsive agent to end its own', async (t) => {
   const msAgo = { n2: 100, n3: 100, n4: 60_000 };
-  const heard = Object.entries(msAgo).map(([id, ms]) => ({ report: { node: { id } }, msAgo: ms }));
-  const { nodeFaults, asked, standing } = await bench(t, { heard });
+  const latestReports = Object.entries(msAgo).map(([id, ms]) => ({ report: { node: { id } }, msAgo: ms }));
+  const { nodeFaults, asked, active } = await bench(t, { latestReports });
   await nodeFaults.add({ kind: 'partition' });
   await nodeFaults.clearAll({ here: true });
-  t.deepEqual([standing, asked], [[], []]);
+  t.deepEqual([active, asked], [[], []]);
   await nodeFaults.clearAll({ here: false });
   t.deepEqual(asked, ['DELETE /api/faults?here=1', 'DELETE /api/faults?here=1']);
 });
 
 test('NodeFaults: if the other end refuses its half of a fault, the local half does not stay', async (t) => {
-  const { nodeFaults, standing } = await bench(t, { n2Refuses: true });
+  const { nodeFaults, active } = await bench(t, { n2Refuses: true });
   const error = await t.throwsAsync(nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 }));
   t.regex(error?.message ?? '', /the kernel also rejected it: n2 says no/);
-  t.deepEqual(standing, []);
+  t.deepEqual(active, []);
 });
 
 test('NodeFaults: nft carries out a partition in both directions at once', async (t) => {
@@ -141,33 +141,33 @@ test('NodeFaults: nft carries out a partition in both directions at once', async
 
 test('NodeFaults: a fault in an unresponsive server counts as cleared at once, and is cleared there when it responds', async (t) => {
   const fault = { kind: 'loss', peer: null, direction: 'both', delayMs: 0, jitterMs: 0, percent: 5 };
-  let standing = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
+  let active = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
   const faults = {
-    list: async () => standing,
+    list: async () => active,
     clear: async (id: string) => {
-      standing = standing.filter((one) => one.id !== id);
-      return standing;
+      active = active.filter((one) => one.id !== id);
+      return active;
     },
   };
-  const server = { answers: true, client: { faults } } as unknown as OwnServer;
+  const server = { isResponsive: true, client: { faults } } as unknown as LocalServer;
   const { nodeFaults } = await bench(t, { server });
   t.is((await nodeFaults.list()).length, 1);
-  const paused = Object.assign(server, { answers: false });
+  const paused = Object.assign(server, { isResponsive: false });
   await nodeFaults.clear('n1-a');
   t.deepEqual(await nodeFaults.list(), []);
-  t.is(standing.length, 1, 'it does not know yet');
-  paused.answers = true;
+  t.is(active.length, 1, 'it does not know yet');
+  paused.isResponsive = true;
   t.deepEqual(await nodeFaults.list(), []);
-  t.is(standing.length, 0);
+  t.is(active.length, 0);
 });
 
 test('NodeFaults: the faults of an unresponsive server still expire on time', async (t) => {
   const fault = { kind: 'loss', peer: null, direction: 'both', delayMs: 0, jitterMs: 0, percent: 5 };
-  const standing = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
-  const server = { answers: true, client: { faults: { list: async () => standing } } };
-  const { nodeFaults, clock } = await bench(t, { server: server as unknown as OwnServer });
+  const active = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
+  const server = { isResponsive: true, client: { faults: { list: async () => active } } };
+  const { nodeFaults, clock } = await bench(t, { server: server as unknown as LocalServer });
   await nodeFaults.list();
-  server.answers = false;
+  server.isResponsive = false;
   clock.advance(50_000);
   t.is((await nodeFaults.list())[0]?.expiresInMs, 10_000);
   clock.advance(10_000);
@@ -175,42 +175,51 @@ test('NodeFaults: the faults of an unresponsive server still expire on time', as
 });
 
 test('NodeFaults: a fault that an unresponsive server may have applied is cleared when it responds', async (t) => {
-  let standing = [{ id: '' }];
+  let active = [{ id: '' }];
   const faults = {
-    list: async () => standing,
+    list: async () => active,
     add: async (id: string) => {
-      standing = [{ id }];
+      active = [{ id }];
       throw new UnknownOutcomeError('no answer');
     },
     clear: async () => {
-      standing = [];
-      return standing;
+      active = [];
+      return active;
     },
   };
-  const server = { answers: false, status: { members: [] }, client: { faults } } as unknown as OwnServer;
+  const server = {
+    isResponsive: false,
+    status: { members: [] },
+    client: { faults },
+  } as unknown as LocalServer;
   const { nodeFaults } = await bench(t, { server });
   await t.throwsAsync(nodeFaults.add({ kind: 'full-disk' }), { message: /its server is not responding$/ });
-  t.is(standing.length, 1);
-  Object.assign(server, { answers: true });
+  t.is(active.length, 1);
+  Object.assign(server, { isResponsive: true });
   t.deepEqual(await nodeFaults.list(), []);
-  t.deepEqual(standing, []);
+  t.deepEqual(active, []);
 });
 
 test('NodeFaults: refuses to pause or kill if the server reports an invalid process id, such as -1 or 0', async (t) => {
   for (const pid of [-1, 0, 1.5, Number.NaN]) {
     const metrics = Object.entries({ pid, supervised: 1 }).map(([name, value]) => ({ name, value }));
-    const answers = { poll: async () => {}, silenced() {}, answers: true, address: '127.0.0.1:7700' };
+    const answers = {
+      poll: async () => {},
+      markUnresponsive() {},
+      isResponsive: true,
+      address: '127.0.0.1:7700',
+    };
     const faults = { list: async () => [] };
     const server = {
       ...answers,
       status: { members: [], metrics },
       client: { faults },
-    } as unknown as OwnServer;
-    const { nodeFaults, standing } = await bench(t, { server });
+    } as unknown as LocalServer;
+    const { nodeFaults, active } = await bench(t, { server });
     for (const kind of ['kill', 'pause']) {
       await t.throwsAsync(nodeFaults.add({ kind }), { message: /is not a valid server PID/ });
     }
-    t.deepEqual(standing, []);
+    t.deepEqual(active, []);
   }
 });
 
@@ -220,17 +229,17 @@ test('NodeFaults: refuses to kill a server on another machine, or one that nothi
       .filter(([name], index) => name !== 'supervised' || index === 0)
       .map(([name, value]) => ({ name, value }));
     const server = {
-      silenced() {},
-      answers: true,
+      markUnresponsive() {},
+      isResponsive: true,
       address,
       status: { members: [], metrics: [] },
       // The server may have restarted with another PID since the last poll.
       poll: async () => void Object.assign(server, { status: { members: [], metrics } }),
       client: { faults: { list: async () => [] } },
-    } as unknown as OwnServer;
-    const { nodeFaults, standing } = await bench(t, { server });
+    } as unknown as LocalServer;
+    const { nodeFaults, active } = await bench(t, { server });
     const error = await nodeFaults.add({ kind: 'kill' }).then(() => undefined, String);
-    t.is(standing.length, error === undefined ? 1 : 0);
+    t.is(active.length, error === undefined ? 1 : 0);
     return error;
   };
   t.regex((await whyNot('192.0.2.1:7700', 1)) ?? '', /192\.0\.2\.1:7700 is another machine/);
@@ -240,11 +249,11 @@ test('NodeFaults: refuses to kill a server on another machine, or one that nothi
 
 test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops them and the fault is called loss', async (t) => {
   const fault = { kind: 'corrupt', peer: 'n2', direction: 'out', percent: 5 };
-  const bare = { answers: false, status: { members: [{ id: 'n1' }, { id: 'n2' }] } };
+  const bare = { isResponsive: false, status: { members: [{ id: 'n1' }, { id: 'n2' }] } };
   const refusing = new RefusedError('Cannot inject corrupt', 4, 'faults-not-allowed');
   const refuses = { add: () => Promise.reject(refusing) };
   const { nodeFaults } = await bench(t, {
-    server: { ...bare, client: { faults: refuses } } as unknown as OwnServer,
+    server: { ...bare, client: { faults: refuses } } as unknown as LocalServer,
   });
   t.like(await nodeFaults.add(fault), { kind: 'loss', percent: 5, hand: 'tc' });
   await t.throwsAsync(nodeFaults.add(fault), { message: /the same link already has one/ });
@@ -254,7 +263,7 @@ test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops
       { id, fault: taken, remainingMs, hits: 0 },
     ],
   };
-  const other = await bench(t, { server: { ...bare, client: { faults: takes } } as unknown as OwnServer });
+  const other = await bench(t, { server: { ...bare, client: { faults: takes } } as unknown as LocalServer });
   t.like(await other.nodeFaults.add(fault), { kind: 'corrupt', hand: 'transport' });
 });
 
@@ -270,10 +279,10 @@ test('NodeFaults: if the kernel lacks nft, tc carries out a partition, one half 
 });
 
 test('NodeFaults: a partition that neither nft nor tc can do is refused with both reasons', async (t) => {
-  const { nodeFaults, standing } = await bench(t, { kernelLacksNft: true, n2Refuses: true });
+  const { nodeFaults, active } = await bench(t, { kernelLacksNft: true, n2Refuses: true });
   const error = await t.throwsAsync(nodeFaults.add({ kind: 'partition', peer: 'n2' }));
   t.regex(error?.message ?? '', /the kernel also rejected it: nft: Operation not supported; n2 says no/);
-  t.deepEqual(standing, []);
+  t.deepEqual(active, []);
 });
 
 test('NodeFaults: the error for an unknown server names it, and lists the known servers', async (t) => {
@@ -285,21 +294,21 @@ test('NodeFaults: the error for an unknown server names it, and lists the known 
 });
 
 test('NodeFaults: a split cuts every link between its sides at once, and ends by its one id', async (t) => {
-  const { nodeFaults, asked, standing } = await bench(t);
+  const { nodeFaults, asked, active } = await bench(t);
   const sides = [['n1'], ['n2', 'n3']] as const;
   const fault = await nodeFaults.add({ kind: 'partition', sides, ttlSeconds: 20 });
   t.like(fault, { kind: 'partition', expiresInMs: 20_000, split: { id: fault.id, sides } });
   t.deepEqual(
-    standing.map(({ node, peer, split }) => [node, peer, split?.id]),
+    active.map(({ node, peer, split }) => [node, peer, split?.id]),
     [
       ['n1', 'n2', fault.id],
       ['n1', 'n3', fault.id],
     ],
   );
-  t.is(folded(standing).length, 1);
-  t.is(faultWords(folded(standing)[0]!), 'n1 cut off from n2, n3');
+  t.is(folded(active).length, 1);
+  t.is(faultWords(folded(active)[0]!), 'n1 cut off from n2, n3');
   await nodeFaults.clear(fault.id);
-  t.deepEqual([standing, asked], [[], []]);
+  t.deepEqual([active, asked], [[], []]);
   await t.throwsAsync(nodeFaults.clear(fault.id), { message: `There is no fault ${fault.id}` });
 });
 
@@ -311,7 +320,7 @@ test('NodeFaults: a split asks other nodes for their cuts, and leaves no cut if 
   t.deepEqual(asked, [`POST /api/faults ${JSON.stringify(cut)}`]);
   const other = await bench(t, { n2Refuses: true });
   await t.throwsAsync(other.nodeFaults.add(request), { message: 'n2 says no' });
-  t.deepEqual(other.standing, []);
+  t.deepEqual(other.active, []);
 });
 
 const NOT_SIDES: readonly (readonly [string, object, RegExp])[] = [
@@ -329,8 +338,8 @@ const NOT_SIDES: readonly (readonly [string, object, RegExp])[] = [
 
 for (const [what, body, message] of NOT_SIDES) {
   test(`NodeFaults: a split with ${what} is refused with a reason`, async (t) => {
-    const { nodeFaults, standing } = await bench(t);
+    const { nodeFaults, active } = await bench(t);
     await t.throwsAsync(nodeFaults.add({ kind: 'partition', ...body }), { message });
-    t.deepEqual(standing, []);
+    t.deepEqual(active, []);
   });
 }

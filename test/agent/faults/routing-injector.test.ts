@@ -1,7 +1,7 @@
 // How tc faults follow a change of route. The tests use fake routes and a fake tc that tracks its state.
 
 import test from 'ava';
-import { RoutedHand } from '../../../agent/faults/routing-injector.ts';
+import { RoutingInjector } from '../../../agent/faults/routing-injector.ts';
 import { ToolError } from '../../../agent/faults/run-tool.ts';
 import type { NetworkFault } from '../../../agent/faults/tc-device.ts';
 import { networkFault, PEERS } from './plan-kit.ts';
@@ -16,7 +16,7 @@ class Machine {
   written: readonly NetworkFault[] = [];
   isBusy = false;
 
-  readonly hand = new RoutedHand(
+  readonly injector = new RoutingInjector(
     async (_tool, args) => {
       const command = args.join(' ');
       const device = args[args.indexOf('dev') + 1] as string;
@@ -40,7 +40,7 @@ class Machine {
   );
 
   async follow(): Promise<void> {
-    await this.hand.follow(this.written, async (faults) => {
+    await this.injector.follow(this.written, async (faults) => {
       this.written = faults;
     });
   }
@@ -51,60 +51,63 @@ async function withDelay(peer: string | null): Promise<Machine> {
   const { target } = networkFault({ kind: 'delay' });
   const own = '10.0.0.1:7700';
   machine.written = [networkFault({ kind: 'delay', delayMs: 40, peer, target: { ...target, own } })];
-  await machine.hand.apply(machine.written);
+  await machine.injector.apply(machine.written);
   return machine;
 }
 
-test('RoutedHand: when Wi-Fi takes over from the cable, the fault moves to the Wi-Fi device', async (t) => {
+test('RoutingInjector: when Wi-Fi takes over from the cable, the fault moves to the Wi-Fi device', async (t) => {
   const machine = await withDelay(null);
   await machine.follow();
   t.deepEqual([...machine.roots], ['eth0']);
   for (const address of Object.values(PEERS)) machine.routes.set(address, 'wlan0');
   await machine.follow();
   t.deepEqual([...machine.roots], ['wlan0']);
-  t.is(machine.hand.idle(machine.written[0] as NetworkFault), null);
-  await machine.hand.apply([]);
+  t.is(machine.injector.idle(machine.written[0] as NetworkFault), null);
+  await machine.injector.apply([]);
   t.deepEqual([...machine.roots], []);
 });
 
-test('RoutedHand: a fault without a route says so, and acts again when the route is back', async (t) => {
+test('RoutingInjector: a fault without a route says so, and acts again when the route is back', async (t) => {
   const machine = await withDelay('n2');
   machine.routes.clear();
   await machine.follow();
   t.deepEqual([...machine.roots], []);
-  t.is(machine.hand.idle(machine.written[0] as NetworkFault), 'this machine has no route to n2');
+  t.is(machine.injector.idle(machine.written[0] as NetworkFault), 'this machine has no route to n2');
   // Ending another fault applies what is left; a fault without a route must not keep that from working.
-  await machine.hand.apply(machine.written);
+  await machine.injector.apply(machine.written);
   machine.routes.set(PEERS.n2, 'eth0');
   await machine.follow();
   t.deepEqual([...machine.roots], ['eth0']);
-  t.is(machine.hand.idle(machine.written[0] as NetworkFault), null);
+  t.is(machine.injector.idle(machine.written[0] as NetworkFault), null);
 });
 
-test('RoutedHand: a new device that belongs to another program is left alone, and the fault names it', async (t) => {
+test('RoutingInjector: a new device that belongs to another program is left alone, and the fault names it', async (t) => {
   const machine = await withDelay('n2');
   machine.foreign.add('wlan0');
   machine.routes.set(PEERS.n2, 'wlan0');
   for (let attempt = 0; attempt < 2; attempt++) {
     await machine.follow();
     t.deepEqual([...machine.roots], []);
-    t.regex(machine.hand.idle(machine.written[0] as NetworkFault) ?? '', /wlan0 has a queueing discipline/);
+    t.regex(
+      machine.injector.idle(machine.written[0] as NetworkFault) ?? '',
+      /wlan0 has a queueing discipline/,
+    );
   }
   machine.foreign.clear();
   await machine.follow();
   t.deepEqual([...machine.roots], ['wlan0']);
 });
 
-test('RoutedHand: a fault stays on a device that the user has named', async (t) => {
+test('RoutingInjector: a fault stays on a device that the user has named', async (t) => {
   const machine = new Machine();
   machine.written = [networkFault({ kind: 'delay', delayMs: 40 })];
-  await machine.hand.apply(machine.written);
+  await machine.injector.apply(machine.written);
   machine.routes.clear();
   await machine.follow();
   t.deepEqual([...machine.roots], ['eth0']);
 });
 
-test('RoutedHand: a fault stays in place when the machine is too busy to report its routes', async (t) => {
+test('RoutingInjector: a fault stays in place when the machine is too busy to report its routes', async (t) => {
   const machine = await withDelay(null);
   const before = machine.written;
   machine.isBusy = true;

@@ -3,16 +3,16 @@
 import process from 'node:process';
 import test from 'ava';
 import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
-import { Numbers } from '../../../agent/collectors/numbers.ts';
-import { isSame, serverProcess } from '../../../agent/faults/server-process.ts';
+import { StatusMetrics } from '../../../agent/collectors/numbers.ts';
+import { isSameProcess, serverProcess } from '../../../agent/faults/server-process.ts';
 
 // Only Linux reports when a process started, and has containers with their own process ids.
 const onLinux = process.platform === 'linux' ? test : test.skip;
 
 /** The metrics of a server that is this process, with the overrides in `other`. */
-function numbers(other: Readonly<Record<string, number | null>> = {}): Numbers {
+function numbers(other: Readonly<Record<string, number | null>> = {}): StatusMetrics {
   const all = { ...Object.fromEntries(ownProcessNumbers()), ...other };
-  return new Numbers({
+  return new StatusMetrics({
     metrics: Object.entries(all).flatMap(([name, value]) => (value === null ? [] : [{ name, value }])),
   });
 }
@@ -21,9 +21,9 @@ onLinux('serverProcess: identifies the server by process id, start time and name
   const target = serverProcess(numbers());
   if (typeof target === 'string') return t.fail(target);
   t.is(target.pid, process.pid);
-  t.true(isSame(target));
-  t.false(isSame({ ...target, startTicks: (target.startTicks ?? 0) + 1 }));
-  t.true(isSame({ type: 'process', pid: 2 ** 30 }), 'without a start time, the PID is enough');
+  t.true(isSameProcess(target));
+  t.false(isSameProcess({ ...target, startTicks: (target.startTicks ?? 0) + 1 }));
+  t.true(isSameProcess({ type: 'process', pid: 2 ** 30 }), 'without a start time, the PID is enough');
 });
 
 const refusals: readonly (readonly [string, Readonly<Record<string, number | null>>, RegExp])[] = [

@@ -1,7 +1,7 @@
 // The tc injector, tested with a fake tc that can fail on demand.
 
 import test from 'ava';
-import { TcHand } from '../../../agent/faults/tc.ts';
+import { TcInjector } from '../../../agent/faults/tc.ts';
 import { networkFault } from './plan-kit.ts';
 
 const DELAY = networkFault({ kind: 'delay', delayMs: 40 });
@@ -25,25 +25,25 @@ class FakeTc {
   };
 }
 
-test('TcHand: a fault that could not be ended at first is ended by the next attempt', async (t) => {
+test('TcInjector: a fault that could not be ended at first is ended by the next attempt', async (t) => {
   for (const fails of [/ del /, / del | show /]) {
     const tc = new FakeTc();
-    const hand = new TcHand(tc.run);
-    await hand.apply([DELAY]);
+    const injector = new TcInjector(tc.run);
+    await injector.apply([DELAY]);
     tc.fails = fails;
-    await t.throwsAsync(hand.apply([]));
-    await t.throwsAsync(hand.apply([]), undefined, 'it still knows that something is there');
+    await t.throwsAsync(injector.apply([]));
+    await t.throwsAsync(injector.apply([]), undefined, 'it still knows that something is there');
     t.true(tc.hasRoot);
     tc.fails = null;
-    await hand.apply([]);
+    await injector.apply([]);
     t.false(tc.hasRoot);
   }
 });
 
-test('TcHand: removes what an earlier agent has left, also when tc fails at first', async (t) => {
+test('TcInjector: removes what an earlier agent has left, also when tc fails at first', async (t) => {
   const tc = new FakeTc();
-  await new TcHand(tc.run).apply([DELAY]);
-  const next = new TcHand(tc.run);
+  await new TcInjector(tc.run).apply([DELAY]);
+  const next = new TcInjector(tc.run);
   next.inherit('eth0');
   tc.fails = / show /;
   await t.throwsAsync(next.apply([]));
@@ -52,34 +52,34 @@ test('TcHand: removes what an earlier agent has left, also when tc fails at firs
   t.false(tc.hasRoot);
 });
 
-test('TcHand: leaves another program’s root qdisc alone, even one that appeared during a fault', async (t) => {
+test('TcInjector: leaves another program’s root qdisc alone, even one that appeared during a fault', async (t) => {
   const tc = Object.assign(new FakeTc(), { hasRoot: true, isForeign: true });
-  await t.throwsAsync(new TcHand(tc.run).apply([DELAY]), {
+  await t.throwsAsync(new TcInjector(tc.run).apply([DELAY]), {
     message: /that bramble did not create and will not replace/,
   });
   t.true(tc.hasRoot);
-  const left = new TcHand(tc.run);
+  const left = new TcInjector(tc.run);
   left.inherit('eth0');
   await left.apply([]);
   t.true(tc.hasRoot);
 
   Object.assign(tc, { hasRoot: false, isForeign: false });
-  const hand = new TcHand(tc.run);
-  await hand.apply([DELAY]);
+  const injector = new TcInjector(tc.run);
+  await injector.apply([DELAY]);
   tc.isForeign = true;
-  await hand.apply([]);
+  await injector.apply([]);
   t.true(tc.hasRoot);
 });
 
-test('TcHand: puts each peer’s fault on the device that leads there, and names a peer without a route', async (t) => {
+test('TcInjector: puts each peer’s fault on the device that leads there, and names a peer without a route', async (t) => {
   const commands: string[] = [];
-  const hand = new TcHand(async (_tool, args) => {
+  const injector = new TcInjector(async (_tool, args) => {
     commands.push(args.join(' '));
     return args.includes('show') ? '[]' : '';
   });
   const target = { ...DELAY.target, devices: { n2: 'eth0', n3: 'wlan0' } };
   const both = networkFault({ kind: 'delay', delayMs: 40, peer: null, target });
-  await hand.apply([both]);
+  await injector.apply([both]);
   const made = (device: string) => commands.filter((one) => one.startsWith(`filter add dev ${device} `));
   t.regex(made('eth0').join('\n'), /^.* dst 10\.0\.0\.2\/32 .*$/);
   t.regex(made('wlan0').join('\n'), /^.* dst 10\.0\.0\.3\/32 .*$/);
@@ -89,8 +89,8 @@ test('TcHand: puts each peer’s fault on the device that leads there, and names
     peer: 'n3',
     target: { ...target, devices: { n2: 'eth0' } },
   });
-  await t.throwsAsync(hand.apply([both, lost]), { message: 'this machine has no route to n3 now' });
+  await t.throwsAsync(injector.apply([both, lost]), { message: 'this machine has no route to n3 now' });
   commands.length = 0;
-  await hand.apply([]);
+  await injector.apply([]);
   t.deepEqual(new Set(commands.map((one) => /dev (\w+)/.exec(one)?.[1])), new Set(['eth0', 'wlan0']));
 });

@@ -1,9 +1,9 @@
 // Runs in a network namespace with two interfaces on one subnet, and prints the devices chosen for network faults.
 
 import type { ServerStatus } from 'bramble';
-import { kernelWay } from '../../../agent/faults/kernel-route.ts';
+import { kernelTarget } from '../../../agent/faults/kernel-route.ts';
 
 const members = Object.entries({ n1: process.argv[2], n2: '10.9.0.12:7700', n3: '10.8.0.13:7700' });
 const status = { node: 'n1', members: members.map(([id, address]) => ({ id, address })) };
-const way = await kernelWay(status as unknown as ServerStatus, null);
+const way = await kernelTarget(status as unknown as ServerStatus, null);
 process.stdout.write(JSON.stringify(way?.devices ?? null));

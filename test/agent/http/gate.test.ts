@@ -1,7 +1,7 @@
 // Authentication and rate limiting of mutating requests.
 
 import test from 'ava';
-import { Gate } from '../../../agent/http/gate.ts';
+import { Authenticator } from '../../../agent/http/gate.ts';
 import { ApiProblem } from '../../../agent/http/problem.ts';
 import { signedHead } from '../../../agent/http/proof.ts';
 import type { Request } from '../../../agent/http/server.ts';
@@ -12,17 +12,17 @@ const TOKEN = 'sixteen-letters-';
 const ask = (authorization?: string, from = '10.0.0.9') =>
   ({ headers: { authorization }, from }) as unknown as Request;
 
-async function codeOf(gate: Gate, request: Request): Promise<string> {
+async function codeOf(gate: Authenticator, request: Request): Promise<string> {
   try {
-    await gate.pass(request);
+    await gate.authenticate(request);
     return 'passed';
   } catch (error) {
     return error instanceof ApiProblem ? `${error.status} ${error.code}` : String(error);
   }
 }
 
-async function nonceOf(gate: Gate): Promise<string> {
-  const error = await gate.pass(ask()).catch((refusal: ApiProblem) => refusal);
+async function nonceOf(gate: Authenticator): Promise<string> {
+  const error = await gate.authenticate(ask()).catch((refusal: ApiProblem) => refusal);
   return /nonce="(.*)"/.exec(error?.headers['www-authenticate'] ?? '')?.[1] ?? '';
 }
 
@@ -34,18 +34,18 @@ function signed(nonce: string, token = TOKEN, changed: Partial<Request> = {}): R
   return { headers, from, method, target, bytes: async () => Buffer.from(body), ...changed } as Request;
 }
 
-test('Gate: the right token passes, and a missing or wrong token gets its own error', async (t) => {
-  const gate = new Gate(TOKEN, new ManualClock());
+test('Authenticator: the right token passes, and a missing or wrong token gets its own error', async (t) => {
+  const gate = new Authenticator(TOKEN, new ManualClock());
   t.is(await codeOf(gate, ask(`Bearer ${TOKEN}`)), 'passed');
   t.is(await codeOf(gate, ask()), '401 token-required');
   t.is(await codeOf(gate, ask(`Basic ${TOKEN}`)), '401 token-required');
   t.is(await codeOf(gate, ask(`Bearer ${TOKEN}x`)), '401 wrong-token');
-  t.is(await codeOf(new Gate(null, new ManualClock()), ask(`Bearer ${TOKEN}`)), '401 no-token');
+  t.is(await codeOf(new Authenticator(null, new ManualClock()), ask(`Bearer ${TOKEN}`)), '401 no-token');
 });
 
-test('Gate: after too many tries it refuses an address for a while, even with the right token', async (t) => {
+test('Authenticator: after too many tries it refuses an address for a while, even with the right token', async (t) => {
   const clock = new ManualClock();
-  const gate = new Gate(TOKEN, clock);
+  const gate = new Authenticator(TOKEN, clock);
   const tries = async (): Promise<number> => {
     let count = 0;
     while ((await codeOf(gate, ask('Bearer wrong'))) === '401 wrong-token') count++;
@@ -60,9 +60,9 @@ test('Gate: after too many tries it refuses an address for a while, even with th
   t.is(await tries(), 60);
 });
 
-test('Gate: a proof of the token passes once, and for the request that it was made for', async (t) => {
+test('Authenticator: a proof of the token passes once, and for the request that it was made for', async (t) => {
   const clock = new ManualClock();
-  const gate = new Gate(TOKEN, clock);
+  const gate = new Authenticator(TOKEN, clock);
   const request = signed(await nonceOf(gate));
   t.is(await codeOf(gate, request), 'passed');
   t.is(await codeOf(gate, request), '401 stale-proof', 'an eavesdropper replays it');
@@ -75,7 +75,7 @@ test('Gate: a proof of the token passes once, and for the request that it was ma
   }
   t.is(await codeOf(gate, signed(await nonceOf(gate), 'another-sixteen-letters')), '401 wrong-token');
   t.is(
-    await codeOf(gate, signed(await nonceOf(new Gate(TOKEN, clock)))),
+    await codeOf(gate, signed(await nonceOf(new Authenticator(TOKEN, clock)))),
     '401 stale-proof',
     'of another agent',
   );
@@ -84,8 +84,8 @@ test('Gate: a proof of the token passes once, and for the request that it was ma
   t.is(await codeOf(gate, old), '401 stale-proof');
 });
 
-test('Gate: requesting nonces does not count towards the rate limit', async (t) => {
-  const gate = new Gate(TOKEN, new ManualClock());
+test('Authenticator: requesting nonces does not count towards the rate limit', async (t) => {
+  const gate = new Authenticator(TOKEN, new ManualClock());
   for (let count = 0; count < 100; count++) await nonceOf(gate);
   t.is(await codeOf(gate, signed(await nonceOf(gate))), 'passed');
 });

@@ -5,7 +5,7 @@ import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { startAgent, type TestAgent, TOKEN } from '../../support/agents.ts';
 import { mutated } from '../../support/arbitrary.ts';
-import { PATIENCE_MS } from '../../support/processes.ts';
+import { IDLE_TIMEOUT_MS } from '../../support/processes.ts';
 import { scale } from '../../support/scale.ts';
 
 /** No server listens at this address. The agent must cope with that too. */
@@ -19,7 +19,7 @@ function open(agent: TestAgent): Socket {
 }
 
 /** Sends `bytes` and returns the response. Stops when the connection closes or is idle for `silenceMs`. */
-function say(agent: TestAgent, bytes: string | Uint8Array, silenceMs = PATIENCE_MS): Promise<string> {
+function sendRaw(agent: TestAgent, bytes: string | Uint8Array, silenceMs = IDLE_TIMEOUT_MS): Promise<string> {
   return new Promise((resolve) => {
     const socket = open(agent);
     let answer = '';
@@ -50,14 +50,14 @@ test('agent: malformed, mutated and oversized requests are refused, and it keeps
   const agent = await startAgent(t, NO_SERVER);
   const request = (line: string, body = ''): string =>
     `${line} HTTP/1.1\r\nhost: n1\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
-  t.regex(await say(agent, 'GARBAGE\r\n\r\n'), /^HTTP\/1.1 400/);
+  t.regex(await sendRaw(agent, 'GARBAGE\r\n\r\n'), /^HTTP\/1.1 400/);
   t.regex(
-    await say(agent, `GET / HTTP/1.1\r\nhost: n1\r\nx: ${'y'.repeat(20_000)}\r\n\r\n`),
+    await sendRaw(agent, `GET / HTTP/1.1\r\nhost: n1\r\nx: ${'y'.repeat(20_000)}\r\n\r\n`),
     /^HTTP\/1.1 431/,
   );
-  t.regex(await say(agent, request('GET /%E0%A4%A')), /^HTTP\/1.1 400/);
-  t.regex(await say(agent, request('DELETE /../../etc/passwd')), /^HTTP\/1.1 404/);
-  t.regex(await say(agent, request('GET //')), /^HTTP\/1.1 40/);
+  t.regex(await sendRaw(agent, request('GET /%E0%A4%A')), /^HTTP\/1.1 400/);
+  t.regex(await sendRaw(agent, request('DELETE /../../etc/passwd')), /^HTTP\/1.1 404/);
+  t.regex(await sendRaw(agent, request('GET //')), /^HTTP\/1.1 40/);
 
   const prng = new Prng(11);
   const bodies = ['{"kind":"delay","delayMs":4}', '[[[[[[', '"x"', 'null', `{"kind":"${'k'.repeat(5_000)}"}`];
@@ -72,7 +72,7 @@ test('agent: malformed, mutated and oversized requests are refused, and it keeps
   const tries = Array.from({ length: scale(1_000) }, () => {
     const bytes = Buffer.from(request(prng.pick(lines), prng.pick(bodies)));
     // The agent waits for the rest of an incomplete request, so the test gives up early.
-    return say(agent, prng.chance(0.7) ? mutated(prng, bytes) : bytes, 500);
+    return sendRaw(agent, prng.chance(0.7) ? mutated(prng, bytes) : bytes, 500);
   });
   const answers = await Promise.all(tries);
   const statuses = answers.map((answer) => /^HTTP\/1.1 (\d+)/.exec(answer)?.[1] ?? 'none');
@@ -100,22 +100,25 @@ test('agent: refuses a wrong method before it asks for a token, and lists the al
   t.is(await ask('GET', '/api/scenario', 'allow'), '405 PUT');
   t.regex(await ask('POST', '/api/faults', 'www-authenticate'), /^401 Bearer, Bramble nonce="/);
   t.regex(await ask('DELETE', '/api/faults/n1-x', 'www-authenticate'), /^401 Bearer, Bramble nonce="/);
-  t.regex(await say(agent, 'GET //metrics HTTP/1.1\r\nhost: n1\r\n\r\n'), /^HTTP\/1.1 404/);
-  t.regex(await say(agent, 'GET http://x/healthz HTTP/1.1\r\nhost: n1\r\n\r\n'), /^HTTP\/1.1 200/);
+  t.regex(await sendRaw(agent, 'GET //metrics HTTP/1.1\r\nhost: n1\r\n\r\n'), /^HTTP\/1.1 404/);
+  t.regex(await sendRaw(agent, 'GET http://x/healthz HTTP/1.1\r\nhost: n1\r\n\r\n'), /^HTTP\/1.1 200/);
 });
 
 test('agent: refuses a foreign host name, except for metrics, health and requests with the token', async (t) => {
   const agent = await startAgent(t, { ...NO_SERVER }, { flags: ['--host-names', 'console.example'] });
   const ask = (path: string, host: string): Promise<string> =>
-    say(agent, `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n\r\n`);
+    sendRaw(agent, `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n\r\n`);
   for (const path of ['/', '/api/status', '/api/events', '/api/node']) {
     t.regex(await ask(path, 'evil.example:7710'), /^HTTP\/1.1 421/, path);
   }
-  t.regex(await say(agent, 'GET http://evil.example/ HTTP/1.1\r\nhost: 10.0.0.1\r\n\r\n'), /^HTTP\/1.1 421/);
+  t.regex(
+    await sendRaw(agent, 'GET http://evil.example/ HTTP/1.1\r\nhost: 10.0.0.1\r\n\r\n'),
+    /^HTTP\/1.1 421/,
+  );
   for (const path of ['/metrics', '/healthz']) t.regex(await ask(path, 'agents'), /^HTTP\/1.1 200/, path);
   const earlier = `GET /api/node HTTP/1.1\r\nhost: pi1.example\r\nauthorization: Bearer ${TOKEN}\r\n\r\n`;
   t.regex(
-    await say(agent, earlier),
+    await sendRaw(agent, earlier),
     /^HTTP\/1.1 200/,
     'a command of the first release sends the token under any name',
   );

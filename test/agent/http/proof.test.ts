@@ -3,14 +3,14 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
-import { askForChange, EarlierAgentError } from '../../../agent/http/proof.ts';
+import { askForChange, LegacyAgentError } from '../../../agent/http/proof.ts';
 import { hmac } from '../../../agent/token.ts';
 import { hmacOfPage } from '../../../web/console/hmac.ts';
 
 const TOKEN = 'sixteen-letters-';
 
 /** Returns the Authorization headers that reach an agent whose WWW-Authenticate header is `ways`. */
-async function sentTo(t: ExecutionContext, ways: string, mayBeSent: boolean): Promise<string[]> {
+async function sentTo(t: ExecutionContext, ways: string, allowClearText: boolean): Promise<string[]> {
   const sent: string[] = [];
   const server = createServer((request, response) => {
     const { authorization = 'nothing' } = request.headers;
@@ -22,8 +22,8 @@ async function sentTo(t: ExecutionContext, ways: string, mayBeSent: boolean): Pr
   t.teardown(() => void server.close());
   const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/api/faults?here=1`);
   const change = { method: 'DELETE', signal: AbortSignal.timeout(60_000) };
-  await askForChange(url, change, { token: TOKEN, mayBeSent }, hmac).catch((error: unknown) => {
-    if (!(error instanceof EarlierAgentError)) throw error;
+  await askForChange(url, change, { token: TOKEN, allowClearText }, hmac).catch((error: unknown) => {
+    if (!(error instanceof LegacyAgentError)) throw error;
     sent.push('refused');
   });
   return sent;
@@ -31,8 +31,8 @@ async function sentTo(t: ExecutionContext, ways: string, mayBeSent: boolean): Pr
 
 test('askForChange: shows a proof, and never the token, to an agent that takes one', async (t) => {
   const proof = hmac(TOKEN, 'bramble-agent-1\nonce\nDELETE\n/api/faults?here=1\n');
-  for (const mayBeSent of [false, true]) {
-    const sent = await sentTo(t, 'Bearer, Bramble nonce="once"', mayBeSent);
+  for (const allowClearText of [false, true]) {
+    const sent = await sentTo(t, 'Bearer, Bramble nonce="once"', allowClearText);
     t.deepEqual(sent, ['nothing', `Bramble nonce="once", proof="${proof}"`]);
   }
 });

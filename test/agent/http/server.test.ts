@@ -7,12 +7,12 @@ test('AgentServer: closes an unused connection without an error, which a browser
   t.teardown(() => server.close());
   const { address, port } = await server.listen('127.0.0.1', 0);
   const socket = connect(port, address);
-  let said = '';
+  let output = '';
   socket.on('data', (data) => {
-    said += data;
+    output += data;
   });
   await new Promise((resolve) => socket.on('close', resolve));
-  t.is(said, '');
+  t.is(output, '');
 });
 
 test('AgentServer: closes a connection that does not read its response', async (t) => {

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import type { ServerStatus } from 'bramble';
-import { Numbers } from '../../../agent/collectors/numbers.ts';
+import { StatusMetrics } from '../../../agent/collectors/numbers.ts';
 import { NO_PI } from '../../../agent/collectors/pi.ts';
-import { sampleOf } from '../../../agent/metrics/sample.ts';
+import { buildSample } from '../../../agent/metrics/sample.ts';
 
 const NUMBERS = {
   loop_lag_ms: 20,
@@ -28,7 +28,7 @@ const NUMBERS = {
 };
 
 /** Returns the metrics by name and labels. */
-function told(change: Partial<ServerStatus> = {}, answers = true): Record<string, number> {
+function exported(change: Partial<ServerStatus> = {}, isResponsive = true): Record<string, number> {
   const member = { address: '', role: 'follower', voter: true, commitIndex: 9, reachable: true };
   const status = {
     node: 'n1',
@@ -46,7 +46,12 @@ function told(change: Partial<ServerStatus> = {}, answers = true): Record<string
     ...change,
   } as unknown as ServerStatus;
   const rest = { socketDrops: 1, faults: [], scenario: null, pi: NO_PI };
-  const { values } = sampleOf({ answers, status, numbers: new Numbers(status), ...rest });
+  const { values } = buildSample({
+    isResponsive,
+    status,
+    numbers: new StatusMetrics(status),
+    ...rest,
+  });
   const lines = [...values].flatMap(([name, all]) =>
     all.map(({ labels, part, value }) => {
       const shown = Object.values(labels).join(' ');
@@ -56,8 +61,8 @@ function told(change: Partial<ServerStatus> = {}, answers = true): Record<string
   return Object.fromEntries(lines);
 }
 
-test('sampleOf: converts the server’s units to seconds, and passes bucket counts on unchanged', (t) => {
-  t.like(told(), {
+test('buildSample: converts the server’s units to seconds, and passes bucket counts on unchanged', (t) => {
+  t.like(exported(), {
     server_up: 1,
     server_uptime_seconds: 60,
     server_loop_lag_seconds: 0.02,
@@ -83,29 +88,35 @@ test('sampleOf: converts the server’s units to seconds, and passes bucket coun
   });
 });
 
-test('sampleOf: a cut link has no round trip, and only a leader reports how many voters it reaches', (t) => {
-  const leads = told();
+test('buildSample: a cut link has no round trip, and only a leader reports how many voters it reaches', (t) => {
+  const leads = exported();
   t.like(leads, { 'peer_reachable n3': 0, voters: 3, voters_reachable: 2 });
   t.false('peer_round_trip_seconds n3' in leads);
-  t.false('voters_reachable' in told({ leader: 'n2' }));
+  t.false('voters_reachable' in exported({ leader: 'n2' }));
 });
 
-test('sampleOf: reports an unresponsive gateway as down, and no gateway metrics on a node without one', (t) => {
-  const of = (gateway: Numbers | null) => {
-    const rest = { numbers: new Numbers(null), socketDrops: null, faults: [], scenario: null, pi: NO_PI };
-    const { values } = sampleOf({ answers: false, status: null, ...rest, gateway });
+test('buildSample: reports an unresponsive gateway as down, and no gateway metrics on a node without one', (t) => {
+  const of = (gateway: StatusMetrics | null) => {
+    const rest = {
+      numbers: new StatusMetrics(null),
+      socketDrops: null,
+      faults: [],
+      scenario: null,
+      pi: NO_PI,
+    };
+    const { values } = buildSample({ isResponsive: false, status: null, ...rest, gateway });
     return [...values]
       .filter(([name]) => name.startsWith('bramble_gateway'))
       .map(([name, [one]]) => [name, one?.value]);
   };
   t.deepEqual(of(null), [['bramble_gateway_up', 0]]);
-  t.deepEqual(of(new Numbers({ metrics: [{ name: 'streams', value: 3 }] })), [
+  t.deepEqual(of(new StatusMetrics({ metrics: [{ name: 'streams', value: 3 }] })), [
     ['bramble_gateway_up', 1],
     ['bramble_gateway_streams', 3],
   ]);
-  t.false(Object.keys(told()).some((name) => name.startsWith('gateway')));
+  t.false(Object.keys(exported()).some((name) => name.startsWith('gateway')));
 });
 
-test('sampleOf: reports nothing about an unresponsive server except that it is down', (t) => {
-  t.deepEqual(told({}, false), { server_up: 0, scenario_running: 0 });
+test('buildSample: reports nothing about an unresponsive server except that it is down', (t) => {
+  t.deepEqual(exported({}, false), { server_up: 0, scenario_running: 0 });
 });

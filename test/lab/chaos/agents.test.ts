@@ -20,6 +20,6 @@ test('Agents.waitUntilEnded: waits for a fault on another node, even if it knows
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const agents = new Agents(new AgentsClient([`127.0.0.1:${port}`], null));
-  await agents.over(fault, new AbortController().signal);
+  await agents.waitUntilEnded(fault, new AbortController().signal);
   t.deepEqual(heard, []);
 });

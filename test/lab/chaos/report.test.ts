@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { checkHistory, readHistory } from '#sim/index.ts';
-import { Chronicle } from '../../../lab/chaos/event-log.ts';
+import { EventLog } from '../../../lab/chaos/event-log.ts';
 import { report } from '../../../lab/chaos/report.ts';
 import type { Result } from '../../../lab/chaos/result.ts';
 import { scenarioNamed } from '../../../lab/chaos/scenarios.ts';
@@ -26,9 +26,9 @@ function resultOf(lines: readonly Operation[], problems: readonly string[] = [])
   const verdict = checkHistory(readHistory(lines.map((line) => JSON.stringify(line))));
   const tally = new Tally();
   for (const line of lines) tally.add(line);
-  const chronicle = new Chronicle();
-  chronicle.told(100, 'leader', 'n1 is leader, term 2', 'n1');
-  chronicle.told(400, 'leader', 'n2 is leader, term 3', 'n2');
+  const chronicle = new EventLog();
+  chronicle.record(100, 'leader', 'n1 is leader, term 2', 'n1');
+  chronicle.record(400, 'leader', 'n2 is leader, term 3', 'n2');
   chronicle.faults.push({
     what: 'n1 <killed>',
     node: 'n1',
@@ -43,7 +43,7 @@ function resultOf(lines: readonly Operation[], problems: readonly string[] = [])
     verdict,
     problems,
     tally,
-    chronicle,
+    eventLog: chronicle,
     nodes: ['n1', 'n2', 'n3'],
     clients: 2,
     tookMs: 1_000,

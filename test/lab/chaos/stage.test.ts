@@ -7,7 +7,7 @@ import type { ServerStatus } from '#core/index.ts';
 import { Prng } from '#sim/index.ts';
 import { AgentsClient } from '../../../agent/faults/agents-client.ts';
 import { Agents } from '../../../lab/chaos/agents.ts';
-import { Chronicle } from '../../../lab/chaos/event-log.ts';
+import { EventLog } from '../../../lab/chaos/event-log.ts';
 import { Stage, type StageOptions } from '../../../lab/chaos/stage.ts';
 import { Tally } from '../../../lab/clients/tally.ts';
 import { Watcher } from '../../../lab/clients/watch.ts';
@@ -45,40 +45,40 @@ async function agent(t: ExecutionContext, injectMs: number) {
   return {
     asked,
     standing,
-    agents: new Agents(new AgentsClient([address], { token: 'token', mayBeSent: false })),
+    agents: new Agents(new AgentsClient([address], { token: 'token', allowClearText: false })),
   };
 }
 
-function stageWith(agents: Agents, signal: AbortSignal): { stage: Stage; chronicle: Chronicle } {
-  const chronicle = new Chronicle();
+function stageWith(agents: Agents, signal: AbortSignal): { stage: Stage; eventLog: EventLog } {
+  const eventLog = new EventLog();
   const options: Partial<StageOptions> = {
     agents,
     signal,
-    chronicle,
+    eventLog: eventLog,
     nodes: ['n1', 'n2', 'n3'],
     durationMs: 0,
     tally: new Tally(),
     random: new Prng(1),
-    say: () => {},
+    emit: () => {},
   };
   // These tests do not use the options for clients and servers.
-  return { chronicle, stage: new Stage(options as StageOptions) };
+  return { eventLog, stage: new Stage(options as StageOptions) };
 }
 
 test('Stage: a fault is over when its agent does not see it any more', async (t) => {
   const { agents, standing } = await agent(t, 0);
-  const { stage, chronicle } = stageWith(agents, new AbortController().signal);
+  const { stage, eventLog } = stageWith(agents, new AbortController().signal);
   await stage.inject({ kind: 'kill', node: 'n1', ttlSeconds: 60 });
-  t.like(chronicle.faults[0], { what: 'n1 killed', node: 'n1', hand: 'process', toMs: null });
+  t.like(eventLog.faults[0], { what: 'n1 killed', node: 'n1', hand: 'process', toMs: null });
   let over = false;
-  const waiting = stage.over().then(() => {
+  const waiting = stage.waitUntilEnded().then(() => {
     over = true;
   });
   await new Promise((resolve) => setTimeout(resolve, 150));
   t.false(over);
   standing.clear();
   await waiting;
-  t.true((chronicle.faults[0]?.toMs ?? 0) > 0);
+  t.true((eventLog.faults[0]?.toMs ?? 0) > 0);
 });
 
 test('Stage: when it is stopped while it injects a fault, it clears that fault too', async (t) => {
@@ -104,7 +104,7 @@ test('Stage: clearing a fault that has ended by itself is fine', async (t) => {
 
 test('Stage: the cluster has recovered once it has a leader, all servers respond and a later write succeeds', async (t) => {
   const { agents, standing } = await agent(t, 0);
-  const told: string[] = [];
+  const messages: string[] = [];
   const watcher = new Watcher(() => {});
   const tally = new Tally();
   const options = {
@@ -112,13 +112,13 @@ test('Stage: the cluster has recovered once it has a leader, all servers respond
     watcher,
     tally,
     signal: new AbortController().signal,
-    chronicle: new Chronicle(),
-    say: (_: string, text: string) => void told.push(text),
+    eventLog: new EventLog(),
+    emit: (_: string, text: string) => void messages.push(text),
   };
   const stage = new Stage({ ...options, durationMs: 0 } as unknown as StageOptions);
   await stage.inject({ kind: 'kill', node: 'n1', ttlSeconds: 1 });
   standing.clear();
-  await stage.over();
+  await stage.waitUntilEnded();
   let recovered = false;
   const waiting = stage.recovered().then(() => {
     recovered = true;
@@ -133,26 +133,26 @@ test('Stage: the cluster has recovered once it has a leader, all servers respond
   write();
   await look();
   t.false(recovered);
-  watcher.see('a', { node: 'n1', leader: 'n1', term: 2 } as ServerStatus, performance.now());
+  watcher.observe('a', { node: 'n1', leader: 'n1', term: 2 } as ServerStatus, performance.now());
   await look();
   t.false(recovered);
   write();
   await waiting;
   // The stage reports the recovery even without a stall, so that the fault does not appear to continue.
-  t.deepEqual(told, ['n1 killed, for 1 s', 'recovered; meanwhile writes continued']);
+  t.deepEqual(messages, ['n1 killed, for 1 s', 'recovered; meanwhile writes continued']);
 });
 
 test('Stage: does not announce a fault that no agent accepts', async (t) => {
-  const told: string[] = [];
+  const messages: string[] = [];
   const options = {
     agents: new Agents(new AgentsClient([], null)),
     signal: new AbortController().signal,
     tally: new Tally(),
-    say: (_: string, text: string) => void told.push(text),
+    emit: (_: string, text: string) => void messages.push(text),
   };
   const stage = new Stage({ ...options, durationMs: 0 } as unknown as StageOptions);
   await t.throwsAsync(stage.inject({ kind: 'kill', node: 'n1', ttlSeconds: 1 }));
-  t.deepEqual(told, []);
+  t.deepEqual(messages, []);
 });
 
 test('Stage: others returns all other nodes, in the same order for the same seed', (t) => {

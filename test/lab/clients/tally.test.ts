@@ -35,12 +35,12 @@ test('Tally: the longest stall is the whole gap between writes that overlaps the
   // Use the tally's own start, so that a pause of this process does not shift the times.
   const startMs = -tally.at('0');
   for (const at of [0, 100, 150, 950, 1_000, 3_000]) tally.add(put(startMs, at, at + 10));
-  t.is(Math.round(tally.longestStill(200, 300)), 800);
-  t.is(Math.round(tally.longestStill(20, 100)), 100);
+  t.is(Math.round(tally.longestStall(200, 300)), 800);
+  t.is(Math.round(tally.longestStall(20, 100)), 100);
   // A refusal acknowledges nothing.
   tally.add(put(startMs, 3_500, 3_510, 5));
   tally.add(put(startMs, 5_000, 5_010));
-  t.is(Math.round(tally.longestStill(3_400, 3_600)), 2_000);
+  t.is(Math.round(tally.longestStall(3_400, 3_600)), 2_000);
 });
 
 test('Tally: nextWrite waits for a write that began after the call', async (t) => {

@@ -7,87 +7,87 @@ import test from 'ava';
 import { HistoryReader, judge } from '#sim/index.ts';
 import type { NodeView } from '../../../agent/api.ts';
 import { History } from '../../../lab/clients/history.ts';
-import { Audit, type Judgement, judgeSoFar } from '../../../lab/interactive/audit.ts';
+import { Audit, type CheckResult, checkSoFar } from '../../../lab/interactive/audit.ts';
 import { clusterView, faultView } from '../../support/cluster-view.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 const CALM = clusterView();
 const HURT = clusterView({ faults: [faultView()] });
 
-function audited(...verdicts: readonly Judgement['verdict'][]): { audit: Audit; said: string[] } {
+function audited(...verdicts: readonly CheckResult['verdict'][]): { audit: Audit; verdicts: string[] } {
   const left = [...verdicts];
-  const said: string[] = [];
-  const next = async (): Promise<Judgement> => ({ verdict: left.shift()!, operations: 7, why: ['Why.'] });
-  return { said, audit: new Audit(next, ({ verdict }) => void said.push(verdict)) };
+  const verdicts: string[] = [];
+  const next = async (): Promise<CheckResult> => ({ verdict: left.shift()!, operations: 7, why: ['Why.'] });
+  return { verdicts, audit: new Audit(next, ({ verdict }) => void verdicts.push(verdict)) };
 }
 
 test('Audit: checks once, shortly after the last fault ends, and never before the first fault', async (t) => {
-  const { audit, said } = audited('linearizable');
-  audit.see(CALM, false, 60_000);
-  await audit.turn();
-  t.deepEqual(said, []);
-  audit.see(HURT, false, 61_000);
+  const { audit, verdicts } = audited('linearizable');
+  audit.observe(CALM, false, 60_000);
+  await audit.checkIfDue();
+  t.deepEqual(verdicts, []);
+  audit.observe(HURT, false, 61_000);
   t.like(audit.report('clients'), { state: 'running' });
-  await audit.turn();
-  t.deepEqual(said, [], 'the end of the fault has not been observed');
-  audit.see(clusterView({ leader: null }), false, 62_000);
-  audit.see(CALM, false, 63_000);
-  await audit.turn();
-  t.deepEqual(said, [], 'there was no leader a moment ago');
-  audit.see(CALM, false, 65_000);
-  await audit.turn();
-  await audit.turn();
-  t.deepEqual(said, ['linearizable']);
+  await audit.checkIfDue();
+  t.deepEqual(verdicts, [], 'the end of the fault has not been observed');
+  audit.observe(clusterView({ leader: null }), false, 62_000);
+  audit.observe(CALM, false, 63_000);
+  await audit.checkIfDue();
+  t.deepEqual(verdicts, [], 'there was no leader a moment ago');
+  audit.observe(CALM, false, 65_000);
+  await audit.checkIfDue();
+  await audit.checkIfDue();
+  t.deepEqual(verdicts, ['linearizable']);
   t.like(audit.report('clients'), { state: 'passed', violations: 0 });
-  audit.see(HURT, false, 66_000);
+  audit.observe(HURT, false, 66_000);
   t.like(audit.report('clients'), { state: 'running' }, 'the new fault has no verdict yet');
 });
 
 test('Audit: also checks once after a server was killed by hand', async (t) => {
-  const { audit, said } = audited('linearizable', 'linearizable');
+  const { audit, verdicts } = audited('linearizable', 'linearizable');
   const [n1, n2, n3] = CALM.nodes as [NodeView, NodeView, NodeView];
   const nodes = [n1, n2, { ...n3, role: 'unknown' } as const];
-  audit.see(clusterView({ leader: null, nodes }), false, 0);
-  audit.see(clusterView({ nodes }), false, 500);
-  audit.see(CALM, false, 1_000);
-  audit.see(CALM, false, 10_000);
-  await audit.turn();
-  t.deepEqual(said, [], 'startup does not count as a fault');
+  audit.observe(clusterView({ leader: null, nodes }), false, 0);
+  audit.observe(clusterView({ nodes }), false, 500);
+  audit.observe(CALM, false, 1_000);
+  audit.observe(CALM, false, 10_000);
+  await audit.checkIfDue();
+  t.deepEqual(verdicts, [], 'startup does not count as a fault');
   for (const atMs of [11_000, 12_000, 13_000, 14_000]) {
-    audit.see(clusterView({ nodes }), false, atMs);
-    await audit.turn();
+    audit.observe(clusterView({ nodes }), false, atMs);
+    await audit.checkIfDue();
   }
-  t.deepEqual(said, ['linearizable'], 'it need not come back');
-  audit.see(clusterView({ nodes, leader: 'n2' }), false, 20_000);
-  audit.see(clusterView({ nodes, leader: 'n2' }), false, 22_000);
-  await audit.turn();
-  t.is(said.length, 2);
+  t.deepEqual(verdicts, ['linearizable'], 'it need not come back');
+  audit.observe(clusterView({ nodes, leader: 'n2' }), false, 20_000);
+  audit.observe(clusterView({ nodes, leader: 'n2' }), false, 22_000);
+  await audit.checkIfDue();
+  t.is(verdicts.length, 2);
 });
 
 test('Audit: reports a violation only if a second check finds it too, and then stays failed', async (t) => {
   const doubt = audited('not-linearizable', 'linearizable');
   const harm = audited('not-linearizable', 'not-linearizable');
   for (const { audit } of [doubt, harm]) {
-    audit.see(HURT, false, 0);
-    audit.see(CALM, false, 2_000);
-    await audit.turn();
-    audit.see(HURT, false, 3_000);
+    audit.observe(HURT, false, 0);
+    audit.observe(CALM, false, 2_000);
+    await audit.checkIfDue();
+    audit.observe(HURT, false, 3_000);
   }
-  t.deepEqual([doubt.said, harm.said], [['linearizable'], ['not-linearizable']]);
+  t.deepEqual([doubt.verdicts, harm.verdicts], [['linearizable'], ['not-linearizable']]);
   t.like(harm.audit.report('clients'), { state: 'failed', violations: 1 });
 });
 
 test('Audit: waits while there is no leader and while a scenario runs', async (t) => {
   const leaderless = clusterView({ leader: null });
   for (const [view, isElsewhere] of [[leaderless, false] as const, [CALM, true] as const]) {
-    const { audit, said } = audited('linearizable');
-    audit.see(HURT, false, 0);
-    for (const atMs of [1_000, 9_000]) audit.see(view, isElsewhere, atMs);
-    await audit.turn();
-    t.deepEqual(said, []);
-    for (const atMs of [10_000, 12_000]) audit.see(CALM, false, atMs);
-    await audit.turn();
-    t.deepEqual(said, ['linearizable']);
+    const { audit, verdicts } = audited('linearizable');
+    audit.observe(HURT, false, 0);
+    for (const atMs of [1_000, 9_000]) audit.observe(view, isElsewhere, atMs);
+    await audit.checkIfDue();
+    t.deepEqual(verdicts, []);
+    for (const atMs of [10_000, 12_000]) audit.observe(CALM, false, atMs);
+    await audit.checkIfDue();
+    t.deepEqual(verdicts, ['linearizable']);
   }
 });
 
@@ -95,27 +95,27 @@ test('Audit: runs one check at a time; a new leader during a check needs no new 
   const calm = audited('linearizable');
   const harm = audited('not-linearizable', 'not-linearizable');
   for (const { audit } of [calm, harm]) {
-    audit.see(HURT, false, 0);
-    audit.see(CALM, false, 2_000);
+    audit.observe(HURT, false, 0);
+    audit.observe(CALM, false, 2_000);
   }
-  const judging = [calm.audit.turn(), harm.audit.turn()];
-  calm.audit.see(clusterView({ leader: 'n2' }), false, 3_000);
-  harm.audit.see(HURT, false, 3_000);
-  harm.audit.see(CALM, false, 5_000);
-  judging.push(harm.audit.turn());
+  const judging = [calm.audit.checkIfDue(), harm.audit.checkIfDue()];
+  calm.audit.observe(clusterView({ leader: 'n2' }), false, 3_000);
+  harm.audit.observe(HURT, false, 3_000);
+  harm.audit.observe(CALM, false, 5_000);
+  judging.push(harm.audit.checkIfDue());
   await Promise.all(judging);
-  t.is(calm.audit.standing, 'settled');
-  t.is(harm.audit.standing, 'failed');
-  await harm.audit.turn();
-  t.deepEqual(harm.said, ['not-linearizable'], 'a violation is never retracted');
+  t.is(calm.audit.state, 'settled');
+  t.is(harm.audit.state, 'failed');
+  await harm.audit.checkIfDue();
+  t.deepEqual(harm.verdicts, ['not-linearizable'], 'a violation is never retracted');
 });
 
-test('judgeSoFar: the verdict is unknown if the checker dies, and there is none if it was stopped', async (t) => {
+test('checkSoFar: the verdict is unknown if the checker dies, and there is none if it was stopped', async (t) => {
   const folder = temporaryFolder(t);
   const history = new History(join(folder, 'history.jsonl'));
   const missing = join(folder, 'missing.js');
-  t.like(await judgeSoFar(history, missing, new AbortController().signal), { verdict: 'unknown' });
-  t.is(await judgeSoFar(history, missing, AbortSignal.abort()), null);
+  t.like(await checkSoFar(history, missing, new AbortController().signal), { verdict: 'unknown' });
+  t.is(await checkSoFar(history, missing, AbortSignal.abort()), null);
   await history.close();
 });
 
@@ -159,13 +159,13 @@ test('History: soFar includes an unfinished write, so that a read of its value i
 });
 
 test('Audit: a lab that ends during a fault still gets a verdict, and a lab without faults gets none', async (t) => {
-  const { audit, said } = audited('linearizable');
-  audit.see(CALM, false, 0);
+  const { audit, verdicts } = audited('linearizable');
+  audit.observe(CALM, false, 0);
   await audit.finish();
-  t.deepEqual(said, []);
-  audit.see(HURT, false, 1_000);
-  await audit.turn();
+  t.deepEqual(verdicts, []);
+  audit.observe(HURT, false, 1_000);
+  await audit.checkIfDue();
   await audit.finish();
   await audit.finish();
-  t.deepEqual(said, ['linearizable']);
+  t.deepEqual(verdicts, ['linearizable']);
 });
