@@ -22,8 +22,8 @@ import {
 import { type AgentConfig, readAgentConfig } from './agent-config.ts';
 import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';
+import { openLocalServer } from './collectors/local-server.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
-import { openLocalServer } from './collectors/own-server.ts';
 import { Recorder } from './collectors/recorder.ts';
 import { GuardedInjector } from './faults/guarded-injector.ts';
 import { kernelTarget } from './faults/kernel-route.ts';

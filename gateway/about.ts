@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
+import type { GatewayMetrics } from './metrics.ts';
 import { contentTypeOf } from './negotiation.ts';
-import type { GatewayMetrics } from './numbers.ts';
 import { openApi } from './openapi.ts';
 import { problem, problemTable } from './problem.ts';
 import { json, type Route } from './route.ts';

@@ -8,8 +8,8 @@
 import { type Clock, UnavailableError } from 'bramble';
 import { jsonText, type Stream } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
-import type { StreamWriter } from './outlet.ts';
 import { EVENTS } from './parameters.ts';
+import type { StreamWriter } from './stream-writer.ts';
 
 /** Proxies close a connection that is idle for half a minute or more. */
 const COMMENT_EVERY_MS = 10_000;

@@ -10,8 +10,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from 'bramble';
 import { readBody, sendReply } from '../http/messages.ts';
 import type { Download, Headers, Reply, Request, Stream } from './messages.ts';
-import { ReaderGone, type SlowReaders, StreamWriter } from './outlet.ts';
 import { badRequest, Problem, problem } from './problem.ts';
+import { ReaderGone, type SlowReaders, StreamWriter } from './stream-writer.ts';
 import { quoteInput } from './validation.ts';
 
 const BODIES_BYTES_MAX = 64 * 1_048_576;

@@ -7,11 +7,11 @@ import { jsonArray, jsonLine, mapped } from './collections.ts';
 import { eventStream, eventText, retryDuringOutage } from './events.ts';
 import { memoize } from './feed.ts';
 import type { Outcome } from './messages.ts';
-import type { StreamWriter } from './outlet.ts';
 import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest } from './problem.ts';
 import type { Route } from './route.ts';
 import { decimal, Entry, KeyEventId, Prefix, Whole } from './schemas.ts';
+import type { StreamWriter } from './stream-writer.ts';
 import { validate } from './validation.ts';
 
 const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'all' });

@@ -11,11 +11,11 @@ import { CODES, type Lease as LeaseState, RefusedError } from 'bramble';
 import type { Call } from './call.ts';
 import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
 import type { Reply, Stream } from './messages.ts';
-import { ReaderGone } from './outlet.ts';
 import { CLIENT, holderOptions, inPath, inQuery, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
 import { asIndefinite, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import { decimal, duration, Lease, LeaseName, Name, Positive, ReleasedLease } from './schemas.ts';
+import { ReaderGone } from './stream-writer.ts';
 
 /** The maximum wait of one acquire call. The next call keeps the same position in the queue. */
 const WAIT_MS = 10_000;

@@ -3,10 +3,10 @@
 import type { Clock, Timer } from 'bramble';
 import type * as z from 'zod';
 import { jsonText, type Stream } from './messages.ts';
-import { ReaderGone, type StreamWriter } from './outlet.ts';
 import { LINES } from './parameters.ts';
 import { problemOf } from './problem.ts';
 import type { LockLine } from './schemas.ts';
+import { ReaderGone, type StreamWriter } from './stream-writer.ts';
 
 const LINE_EVERY_MS = 1_000;
 /** How long the head of the response waits for the servers' first reply, so that a refusal has its status. */

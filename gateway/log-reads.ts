@@ -10,12 +10,12 @@ import { memoize } from './feed.ts';
 import { LOG } from './logs.ts';
 import type { Outcome, Stream } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
-import type { StreamWriter } from './outlet.ts';
 import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
 import type { Route } from './route.ts';
 import type { Form } from './route-spec.ts';
 import { decimal, LogEntry, RecordEventId, Switch, Whole } from './schemas.ts';
+import type { StreamWriter } from './stream-writer.ts';
 
 const FROM = inQuery('from', decimal(Whole), 'The offset of the first record.');
 const LAST = inQuery('last', decimal(Whole), 'Begin this many records before the end; 0: only new ones.');

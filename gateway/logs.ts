@@ -4,7 +4,6 @@ import { CODES, type KeepOptions, RefusedError } from 'bramble';
 import * as z from 'zod';
 import { RECORD_BYTES_MAX } from '../core/cli/index.ts';
 import { checkRight, isInScope } from './access.ts';
-import { sizeRefusal } from './batch.ts';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
 import {
@@ -32,6 +31,7 @@ import {
   Switch,
   Whole,
 } from './schemas.ts';
+import { sizeRefusal } from './transactions.ts';
 
 export const LOG = inPath('log', Name, 'The name of the log.', { names: 'one' });
 const GUARD = inQuery('guard', Name, 'A lock: only its holder can append.', { names: 'one' });

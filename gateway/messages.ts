@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { escapeControls } from '../core/cli/index.ts';
 import type { Headers, Reply } from '../http/messages.ts';
-import type { StreamWriter } from './outlet.ts';
+import type { StreamWriter } from './stream-writer.ts';
 
 export type { Headers, Reply };
 

@@ -19,7 +19,6 @@ import {
 import { ownNames } from '../http/own-names.ts';
 import { aboutRoutes } from './about.ts';
 import { Access } from './access.ts';
-import { BATCH_ROUTES } from './batch.ts';
 import { type CertificateFiles, type GatewayConfig, readCertificate, readGatewayConfig } from './config.ts';
 import { Dispatcher } from './dispatch.ts';
 import { Feeds } from './feed.ts';
@@ -32,10 +31,11 @@ import { Listings } from './listings.ts';
 import { LOCK_ROUTES } from './locks.ts';
 import { LOG_READ_ROUTES } from './log-reads.ts';
 import { LOG_ROUTES } from './logs.ts';
-import { GatewayMetrics } from './numbers.ts';
+import { GatewayMetrics } from './metrics.ts';
 import type { Route } from './route.ts';
 import { GatewayServer } from './server.ts';
 import { Tokens } from './tokens.ts';
+import { BATCH_ROUTES } from './transactions.ts';
 
 /** How often the certificate files are checked for a renewal. */
 const CERTIFICATE_POLL_MS = 60_000;

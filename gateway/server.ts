@@ -15,9 +15,9 @@ import { type Certificate, HEADER_BYTES_MAX, HttpServer } from '../http/server.t
 import type { Dispatcher } from './dispatch.ts';
 import { Exchange, type Shared } from './exchange.ts';
 import { jsonText, type Reply, type Stream } from './messages.ts';
-import type { GatewayMetrics } from './numbers.ts';
-import { SlowReaders } from './outlet.ts';
+import type { GatewayMetrics } from './metrics.ts';
 import { badRequest, type Problem, problem, problemOf } from './problem.ts';
+import { SlowReaders } from './stream-writer.ts';
 
 export const CONNECTIONS_MAX = 2_048;
 const PIPELINED_MAX = 32;

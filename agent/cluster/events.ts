@@ -11,7 +11,7 @@ import type {
 } from '../api.ts';
 import { faultWords } from '../faults/describe.ts';
 import { folded } from '../faults/plan/sides.ts';
-import { staleHolderEvents } from './late-clients.ts';
+import { staleHolderEvents } from './stale-holders.ts';
 import { describeStall } from './stall-text.ts';
 import type { EventDetails } from './timeline.ts';
 

@@ -10,7 +10,7 @@ import type {
   PeerReport,
   ScenarioView,
 } from '../api.ts';
-import { type MetricsWindow, StatusMetrics } from '../collectors/numbers.ts';
+import { type MetricsWindow, StatusMetrics } from '../collectors/status-metrics.ts';
 
 export interface ReportInput {
   readonly node: string;

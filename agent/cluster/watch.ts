@@ -5,8 +5,8 @@
 
 import type { Clock, Timer } from 'bramble';
 import type { FaultView, Happening, NodeReport, ScenarioView, ToldView } from '../api.ts';
+import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
-import type { LocalServer } from '../collectors/own-server.ts';
 import type { Recorder } from '../collectors/recorder.ts';
 import { eventsBetween, type Observation } from './events.ts';
 import { nodeReport } from './report.ts';

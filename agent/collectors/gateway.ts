@@ -2,7 +2,7 @@
 
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
-import { StatusMetrics } from './numbers.ts';
+import { StatusMetrics } from './status-metrics.ts';
 
 const RESPONSE_TIMEOUT_MS = 2_000;
 

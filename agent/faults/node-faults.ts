@@ -16,9 +16,9 @@ import {
 } from 'bramble';
 import { FAULT_KINDS, type FaultKind } from '../../core/base/fault-kinds.ts';
 import type { FaultView, Split } from '../api.ts';
-import { StatusMetrics } from '../collectors/numbers.ts';
+import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
-import type { LocalServer } from '../collectors/own-server.ts';
+import { StatusMetrics } from '../collectors/status-metrics.ts';
 import { ApiProblem, badRequest, conflict as conflictProblem, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';

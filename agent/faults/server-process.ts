@@ -4,7 +4,7 @@
  */
 
 import { ownPidNamespace, startOfProcess } from '../../core/cli/index.ts';
-import type { StatusMetrics } from '../collectors/numbers.ts';
+import type { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 
 /** Returns an error message if no local process is certain to be the server. */

@@ -7,7 +7,7 @@ import { AgentsClient } from '../../agent/faults/agents-client.ts';
 import { type Context, EXIT, wrongUsage } from '../../core/cli/index.ts';
 import { verdictJson } from '../../sim/index.ts';
 import type { Access } from '../clients/access.ts';
-import { compareFiles } from '../clients/judge.ts';
+import { compareFiles } from '../clients/verify.ts';
 import type { Emit } from '../clients/watch.ts';
 import type { LabDescription } from '../local/cluster.ts';
 import { makeTemporary } from '../local/folder.ts';

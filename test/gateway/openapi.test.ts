@@ -2,7 +2,7 @@
 
 import { Validator } from '@seriousme/openapi-schema-validator';
 import test from 'ava';
-import { GatewayMetrics } from '../../gateway/numbers.ts';
+import { GatewayMetrics } from '../../gateway/metrics.ts';
 import { openApi } from '../../gateway/openapi.ts';
 import { allRoutes } from '../../gateway/run-gateway.ts';
 

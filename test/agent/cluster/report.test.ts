@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { ServerStatus } from 'bramble';
 import { nodeReport } from '../../../agent/cluster/report.ts';
-import { MetricsWindow } from '../../../agent/collectors/numbers.ts';
+import { MetricsWindow } from '../../../agent/collectors/status-metrics.ts';
 
 test('nodeReport: the loss of a link that works again leaves out the datagrams lost while it was cut', (t) => {
   const recent = new MetricsWindow(5_000);

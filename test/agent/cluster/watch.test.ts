@@ -3,9 +3,9 @@
 import test from 'ava';
 import type { FaultView, ScenarioView } from '../../../agent/api.ts';
 import { Watch } from '../../../agent/cluster/watch.ts';
-import { MetricsWindow } from '../../../agent/collectors/numbers.ts';
+import type { LocalServer } from '../../../agent/collectors/local-server.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';
-import type { LocalServer } from '../../../agent/collectors/own-server.ts';
+import { MetricsWindow } from '../../../agent/collectors/status-metrics.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 

@@ -4,11 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'ava';
 import { type Client, RefusedError, type ServerStatus } from 'bramble';
+import { LocalServer } from '../../../agent/collectors/local-server.ts';
 import { lockViews } from '../../../agent/collectors/lock-views.ts';
-import { MetricsWindow } from '../../../agent/collectors/numbers.ts';
-import { LocalServer } from '../../../agent/collectors/own-server.ts';
 import { NO_PI, Pi } from '../../../agent/collectors/pi.ts';
 import { socketDrops } from '../../../agent/collectors/socket-drops.ts';
+import { MetricsWindow } from '../../../agent/collectors/status-metrics.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 import { raspberryPi } from '../../support/raspberry-pi.ts';
 

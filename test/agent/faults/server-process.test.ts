@@ -3,7 +3,7 @@
 import process from 'node:process';
 import test from 'ava';
 import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
-import { StatusMetrics } from '../../../agent/collectors/numbers.ts';
+import { StatusMetrics } from '../../../agent/collectors/status-metrics.ts';
 import { isSameProcess, serverProcess } from '../../../agent/faults/server-process.ts';
 
 // Only Linux reports when a process started, and has containers with their own process ids.

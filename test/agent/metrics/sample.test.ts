@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import type { ServerStatus } from 'bramble';
-import { StatusMetrics } from '../../../agent/collectors/numbers.ts';
 import { NO_PI } from '../../../agent/collectors/pi.ts';
+import { StatusMetrics } from '../../../agent/collectors/status-metrics.ts';
 import { buildSample } from '../../../agent/metrics/sample.ts';
 
 const NUMBERS = {

@@ -1,7 +1,7 @@
 // Authentication and rate limiting of mutating requests.
 
 import test from 'ava';
-import { Authenticator } from '../../../agent/http/gate.ts';
+import { Authenticator } from '../../../agent/http/authenticator.ts';
 import { ApiProblem } from '../../../agent/http/problem.ts';
 import { signedHead } from '../../../agent/http/proof.ts';
 import type { Request } from '../../../agent/http/server.ts';

@@ -7,7 +7,7 @@ import { type Client, connect, type LockIncident, RefusedError, type ServerStatu
 import { nodeClock } from '../../core/cli/index.ts';
 import type { IncidentView, LockView } from '../api.ts';
 import { lockViews } from './lock-views.ts';
-import { MetricsWindow, StatusMetrics } from './numbers.ts';
+import { MetricsWindow, StatusMetrics } from './status-metrics.ts';
 
 /** A local server that takes longer to respond is effectively down. */
 const RESPONSE_TIMEOUT_MS = 1_000;
