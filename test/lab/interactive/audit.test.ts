@@ -14,8 +14,8 @@ import { temporaryFolder } from '../../support/processes.ts';
 const CALM = clusterView();
 const HURT = clusterView({ faults: [faultView()] });
 
-function audited(...verdicts: readonly CheckResult['verdict'][]): { audit: Audit; verdicts: string[] } {
-  const left = [...verdicts];
+function audited(...results: readonly CheckResult['verdict'][]): { audit: Audit; verdicts: string[] } {
+  const left = [...results];
   const verdicts: string[] = [];
   const next = async (): Promise<CheckResult> => ({ verdict: left.shift()!, operations: 7, why: ['Why.'] });
   return { verdicts, audit: new Audit(next, ({ verdict }) => void verdicts.push(verdict)) };
