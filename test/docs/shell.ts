@@ -1,0 +1,141 @@
+// A reader's terminal: one bash in its own network and PID namespaces. Examples can therefore use the default ports,
+// and no process outlives the test.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { cleanEnvironment, PATIENCE_MS, type Teardown, temporaryFolder } from '../support/processes.ts';
+import { type CommandStep, outputMatches, type Step } from './page.ts';
+
+export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+
+/** The cluster of docs/getting-started.md. The subshell keeps it out of the reader's job table. */
+const CLUSTER = `
+export BRAMBLE_INSECURE=1 BRAMBLE_SERVERS=127.0.0.1:7700,127.0.0.1:7701,127.0.0.1:7702
+(for n in 1 2 3; do
+  bramble server --listen 127.0.0.1:$((7699 + n)) --data n$n \\
+    --peers n1=127.0.0.1:7700,n2=127.0.0.1:7701,n3=127.0.0.1:7702 >n$n.log 2>&1 &
+done)
+bramble kv list --timeout ${PATIENCE_MS}ms`;
+
+const GATEWAY = `
+(bramble gateway >gateway.log 2>&1 &)
+until curl -sf -o /dev/null http://127.0.0.1:7780/v1/ready; do sleep 0.2; done`;
+
+const JOB_NOTICE = /^\[\d+\][+-]? |^bash: line \d+: +\d+ (?:Killed|Terminated)/;
+const POLL_MS = 25;
+
+function linesOf(output: string): string[] {
+  const lines = output === '' ? [] : output.replace(/\n$/, '').split('\n');
+  return lines.filter((line) => !JOB_NOTICE.test(line));
+}
+
+/** A folder in which `bramble`, `node` and both libraries work as they do after docs/install.md. */
+function prepareFolder(folder: string): NodeJS.ProcessEnv {
+  mkdirSync(join(folder, '.bin'));
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(join(ROOT, 'bin/bramble.cjs'), join(folder, '.bin/bramble'));
+  symlinkSync(process.execPath, join(folder, '.bin/node'));
+  symlinkSync(join(ROOT, 'core'), join(folder, 'node_modules/bramble'));
+  return cleanEnvironment({
+    PATH: `${folder}/.bin:${process.env.PATH}`,
+    PYTHONPATH: join(ROOT, 'clients/python/src'),
+    PYTHONDONTWRITEBYTECODE: '1',
+    PYTHONUNBUFFERED: '1',
+    no_proxy: '*',
+  });
+}
+
+export class Shell {
+  readonly #folder: string;
+  readonly #bash: ChildProcess;
+  readonly #timeoutMs: number;
+  #foreground = '';
+  #background = '';
+  #exitCode = '';
+
+  constructor(t: Teardown, timeoutMs = PATIENCE_MS) {
+    this.#timeoutMs = timeoutMs;
+    this.#folder = temporaryFolder(t);
+    this.#bash = spawn('unshare', ['--net', '--pid', '--fork', '--kill-child', '--mount-proc', 'bash'], {
+      cwd: this.#folder,
+      env: prepareFolder(this.#folder),
+      stdio: ['pipe', 'pipe', 'pipe'],
+    });
+    this.#bash.stdin!.on('error', () => {}).write('ip link set lo up; set -m; exec 3>&2 2>&1\n');
+    this.#bash.stdout!.setEncoding('utf8').on('data', (text: string) => {
+      const [output = '', code, rest] = (this.#foreground + text).split('\0');
+      this.#foreground = rest === undefined ? this.#foreground + text : output + rest;
+      if (rest !== undefined) this.#exitCode = code!;
+    });
+    this.#bash.stderr!.setEncoding('utf8').on('data', (text: string) => {
+      this.#background += text;
+    });
+    const closed = once(this.#bash, 'close');
+    t.teardown(async () => {
+      // TERM comes first, so that `bramble lock` can remove the control group of its job.
+      this.#bash.stdin!.end('kill $(jobs -p); wait\n');
+      await Promise.race([closed, setTimeout(5_000, null, { ref: false })]);
+      this.#bash.kill('SIGKILL');
+      await closed;
+    });
+  }
+
+  async startCluster({ hasGateway }: { readonly hasGateway: boolean }): Promise<void> {
+    const command = hasGateway ? `${CLUSTER} &&${GATEWAY}` : CLUSTER;
+    const defaults = { line: 0, output: [], exitCode: 0, isBackground: false, isPolled: false };
+    await this.run({ type: 'command', command, ...defaults });
+  }
+
+  /** Throws if the output or the exit code differs from the page. */
+  async run(step: Step): Promise<void> {
+    if (step.type === 'skip') return;
+    if (step.type === 'file') return writeFileSync(join(this.#folder, step.name), step.text, { mode: 0o755 });
+    const deadline = performance.now() + this.#timeoutMs;
+    this.#send(step);
+    while (!this.#matches(step)) {
+      const isWrong = this.#exitCode !== '' && !this.#canStillMatch(step);
+      if (performance.now() > deadline || (isWrong && !step.isPolled)) throw this.#mismatch(step);
+      if (isWrong) this.#send(step);
+      await setTimeout(POLL_MS);
+    }
+    this.#background = '';
+  }
+
+  #send({ command, isBackground }: CommandStep): void {
+    this.#foreground = '';
+    this.#exitCode = '';
+    const quoted = `'${command.replaceAll("'", `'\\''`)}'`;
+    const redirection = isBackground ? '>&3 2>&3' : '';
+    this.#bash.stdin!.write(`eval ${quoted} </dev/null ${redirection} 3>&-; printf '\\0%s\\0' $?\n`);
+  }
+
+  #matches({ output, exitCode }: CommandStep): boolean {
+    if (this.#exitCode !== String(exitCode)) return false;
+    return outputMatches(output, linesOf(this.#foreground), linesOf(this.#background));
+  }
+
+  /** After the command has ended, only background jobs can supply the missing lines. */
+  #canStillMatch({ output, exitCode, isPolled }: CommandStep): boolean {
+    if (isPolled || this.#exitCode !== String(exitCode)) return false;
+    const printed = linesOf(this.#foreground).length + linesOf(this.#background).length;
+    return printed < output.length || output.includes('…');
+  }
+
+  #mismatch({ line, command, output, exitCode }: CommandStep): Error {
+    return new Error(
+      [
+        `line ${line}: $ ${command}`,
+        `--- expected, with exit code ${exitCode}:`,
+        ...output,
+        `--- got, with exit code ${this.#exitCode || '(still running)'}:`,
+        ...linesOf(this.#foreground),
+        '--- and from background jobs:',
+        ...linesOf(this.#background),
+      ].join('\n'),
+    );
+  }
+}
