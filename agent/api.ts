@@ -137,7 +137,7 @@ export interface WaiterView {
 }
 
 /** A client with a stale fencing token, and the lock's current holder. */
-export interface LateView {
+export interface StaleHolderView {
   readonly lock: string;
   readonly token: number;
   /** The stale holder's client name, if known. */
@@ -211,14 +211,14 @@ export interface ClusterView {
 }
 
 /** A view with the time at which the agent sent it. */
-export interface ToldView extends ClusterView {
+export interface TimedView extends ClusterView {
   /**
    * The agent's monotonic clock. It gives the interval between two views even if the client's machine was suspended.
    */
   readonly clockMs: number;
 }
 
-export type HappeningKind =
+export type TimelineEventKind =
   | 'leader'
   | 'no-leader'
   | 'node-lost'
@@ -233,16 +233,16 @@ export type HappeningKind =
   | 'verdict';
 
 /** One entry of the cluster's event timeline. */
-export interface Happening {
+export interface TimelineEvent {
   readonly id: number;
-  readonly kind: HappeningKind;
+  readonly kind: TimelineEventKind;
   /** The affected node, if any. */
   readonly node: string | null;
   readonly text: string;
   /** Only for `fault` and `healed`. */
   readonly fault?: FaultView;
   /** The client whose lease expired or whose write was refused. Only for `lease-expired` and `append-refused`. */
-  readonly late?: LateView;
+  readonly late?: StaleHolderView;
   /** Only for `standstill`. */
   readonly standstill?: StallView;
   readonly msAgo: number;
@@ -274,7 +274,7 @@ export interface NodeReport {
   readonly committedPerSecond?: number | null;
 }
 
-export interface IncidentView extends Omit<LateView, 'times'> {
+export interface IncidentView extends Omit<StaleHolderView, 'times'> {
   /** Sequence number. It resets when the server restarts. */
   readonly number: number;
   readonly type: 'lease-expired' | 'write-refused';

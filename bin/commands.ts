@@ -42,11 +42,13 @@ function allCommands(commands: readonly Command[]): Command[] {
   ];
 }
 
+export const ALL_COMMANDS: readonly Command[] = allCommands(COMMANDS);
+
 /** `build` identifies the sources of a single binary or a package. It is null in a checkout. */
 export function start(build: Build | null = null): Promise<never> {
   return runProgram({
     argv: calledAs === undefined ? args : [calledAs, ...args],
-    commands: allCommands(COMMANDS),
+    commands: ALL_COMMANDS,
     entry,
     version: build?.version ?? manifest.version,
     commit: build?.commit ?? null,

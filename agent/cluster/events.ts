@@ -4,13 +4,13 @@ import { kindsWhere } from '../../core/base/fault-kinds.ts';
 import type {
   ClusterView,
   FaultView,
-  HappeningKind,
   NodeReport,
   NodeView,
   PausedHolderView,
+  TimelineEventKind,
 } from '../api.ts';
-import { faultWords } from '../faults/describe.ts';
-import { folded } from '../faults/plan/sides.ts';
+import { describeFault } from '../faults/describe.ts';
+import { mergeSplits } from '../faults/plan/sides.ts';
 import { staleHolderEvents } from './stale-holders.ts';
 import { describeStall } from './stall-text.ts';
 import type { EventDetails } from './timeline.ts';
@@ -20,7 +20,7 @@ export interface Observation {
   readonly reports: readonly NodeReport[];
 }
 
-const event = (kind: HappeningKind, node: string | null, text: string): EventDetails => ({
+const event = (kind: TimelineEventKind, node: string | null, text: string): EventDetails => ({
   kind,
   node,
   text,
@@ -63,7 +63,7 @@ function leaderEvents(before: ClusterView, after: ClusterView): EventDetails[] {
  */
 function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): string {
   const affectsLeader = ({ node, peer }: FaultView): boolean => node === id || peer === id;
-  const leaderFaults = folded(faults.filter(affectsLeader)).map(faultWords);
+  const leaderFaults = mergeSplits(faults.filter(affectsLeader)).map(describeFault);
   const health = nodes.find((node) => node.id === id)?.health ?? 'ok';
   const omitHealth = leaderFaults.length > 0 || health === 'ok' || health === 'no leader';
   const stopped = faults.filter(
@@ -72,7 +72,7 @@ function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): s
   const causes = [
     ...leaderFaults,
     ...(omitHealth ? [] : [`${id}: ${health}`]),
-    ...(leader === null ? [...stopped.map(faultWords), ...quorumLoss(nodes)] : []),
+    ...(leader === null ? [...stopped.map(describeFault), ...quorumLoss(nodes)] : []),
   ];
   // A healthy leader on a busy machine can miss its heartbeats. From outside, that looks like a transfer.
   return causes.length > 0 ? causes.join(', ') : `${id} timed out or transferred leadership`;
@@ -114,14 +114,14 @@ function memberEvents(before: ClusterView, after: ClusterView): EventDetails[] {
 }
 
 function faultEvents(earlier: readonly FaultView[], later: readonly FaultView[]): EventDetails[] {
-  const [before, after] = [folded(earlier), folded(later)];
+  const [before, after] = [mergeSplits(earlier), mergeSplits(later)];
   const previousIds = new Set(before.map(({ id }) => id));
   const currentIds = new Set(after.map(({ id }) => id));
   const started = after.filter(({ id }) => !previousIds.has(id));
   const ended = before.filter(({ id }) => !currentIds.has(id));
   return [
-    ...started.map((fault) => ({ ...event('fault', fault.node, faultWords(fault)), fault })),
-    ...ended.map((fault) => ({ ...event('healed', fault.node, `ended: ${faultWords(fault)}`), fault })),
+    ...started.map((fault) => ({ ...event('fault', fault.node, describeFault(fault)), fault })),
+    ...ended.map((fault) => ({ ...event('healed', fault.node, `ended: ${describeFault(fault)}`), fault })),
   ];
 }
 

@@ -1,6 +1,6 @@
 /** Timeline events for stale lock holders: expired leases and fenced writes. No IO. */
 
-import type { IncidentView, LateView, NodeReport } from '../api.ts';
+import type { IncidentView, NodeReport, StaleHolderView } from '../api.ts';
 import type { EventDetails } from './timeline.ts';
 
 /** Returns the events on one server between two of its reports. */
@@ -29,16 +29,16 @@ function incidentEvent(node: string, group: readonly IncidentView[]): EventDetai
 
 const times = (count: number): string => (count === 1 ? '' : ` (${count} times)`);
 
-function describeCurrentHolder({ currentToken, currentClient = 'another client' }: LateView): string {
+function describeCurrentHolder({ currentToken, currentClient = 'another client' }: StaleHolderView): string {
   return currentToken === null ? 'the lock is free' : `${currentClient} holds it with token ${currentToken}`;
 }
 
-function describeExpiry(late: LateView): string {
+function describeExpiry(late: StaleHolderView): string {
   const { lock, token, client = 'a client', times: count } = late;
   return `the lease of ${client} on lock "${lock}" expired (token ${token}): ${describeCurrentHolder(late)}${times(count)}`;
 }
 
-function describeFencedWrite(late: LateView): string {
+function describeFencedWrite(late: StaleHolderView): string {
   const { lock, token, client = 'a client', times: count } = late;
   return `a stale write by ${client} was refused: it had token ${token} of lock "${lock}", and ${describeCurrentHolder(late)}${times(count)}`;
 }

@@ -1,21 +1,21 @@
 /** Numbers the cluster's events and retains the most recent ones. No IO. */
 
-import type { FaultView, Happening, HappeningKind, LateView, StallView } from '../api.ts';
+import type { FaultView, StaleHolderView, StallView, TimelineEvent, TimelineEventKind } from '../api.ts';
 
 /** An event that has no id or time yet. */
 export interface EventDetails {
-  readonly kind: HappeningKind;
+  readonly kind: TimelineEventKind;
   readonly node: string | null;
   readonly text: string;
   readonly fault?: FaultView;
-  readonly late?: LateView;
+  readonly late?: StaleHolderView;
   readonly standstill?: StallView;
 }
 
 /** How many events are retained for clients that connect late or reconnect. */
 const EVENTS_MAX = 500;
 /** A looping client can flood these kinds. They are retained separately so that they cannot evict the others. */
-const FREQUENT_KINDS: readonly HappeningKind[] = [
+const FREQUENT_KINDS: readonly TimelineEventKind[] = [
   'append-refused',
   'lease-expired',
   'node-lost',
@@ -41,7 +41,7 @@ export class Timeline {
     this.#now = now;
   }
 
-  add(items: readonly EventDetails[]): Happening[] {
+  add(items: readonly EventDetails[]): TimelineEvent[] {
     if (items.length === 0) return [];
     const added = items.map((event) => ({ id: this.#next++, at: this.#now(), event }));
     this.#frequent = [...this.#frequent, ...added.filter(isFrequent)].slice(-EVENTS_MAX);
@@ -52,7 +52,7 @@ export class Timeline {
   }
 
   /** Returns the events after `id`. An id that has not been issued yet predates a restart, so it yields all events. */
-  after(id: number): Happening[] {
+  after(id: number): TimelineEvent[] {
     const from = id >= this.#next ? 0 : id;
     return [...this.#frequent, ...this.#infrequent]
       .filter((entry) => entry.id > from)
@@ -60,7 +60,7 @@ export class Timeline {
       .map((entry) => this.#toEvent(entry));
   }
 
-  #toEvent({ id, at, event: details }: StoredEvent): Happening {
+  #toEvent({ id, at, event: details }: StoredEvent): TimelineEvent {
     return { id, ...details, msAgo: Math.round(this.#now() - at) };
   }
 }

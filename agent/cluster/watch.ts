@@ -4,7 +4,7 @@
  */
 
 import type { Clock, Timer } from 'bramble';
-import type { FaultView, Happening, NodeReport, ScenarioView, ToldView } from '../api.ts';
+import type { FaultView, NodeReport, ScenarioView, TimedView, TimelineEvent } from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import type { Recorder } from '../collectors/recorder.ts';
@@ -26,8 +26,8 @@ const SCENARIO_MS_MAX = 600_000;
 const SCENARIO_SILENT_MS_MAX = 15_000;
 
 export interface Listener {
-  view(view: ToldView): void;
-  event(event: Happening): void;
+  view(view: TimedView): void;
+  event(event: TimelineEvent): void;
 }
 
 export interface WatchOptions {
@@ -118,7 +118,7 @@ export class Watch {
     });
   }
 
-  view(): ToldView {
+  view(): TimedView {
     const view = clusterView(this.report(), this.#options.others.latestReports);
     return { ...view, clockMs: Math.round(this.#options.clock.now()) };
   }

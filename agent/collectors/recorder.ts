@@ -6,7 +6,7 @@
 import { type Client, type Clock, RefusedError, type ServerStatus } from 'bramble';
 import type { FaultView, ServerRecording } from '../api.ts';
 import { clockShift } from './clock-shift.ts';
-import { Tape } from './trace-ring.ts';
+import { TraceRing } from './trace-ring.ts';
 
 /** More pages than a server buffers. Any remainder is fetched on the next poll. */
 const PAGES_MAX = 12;
@@ -22,7 +22,7 @@ export interface RecorderOptions {
 
 export class Recorder {
   readonly #options: RecorderOptions;
-  readonly #ring = new Tape();
+  readonly #ring = new TraceRing();
   /** Identifies the server's current incarnation. `#next` is the sequence number of its next trace event. */
   #startedAtMs: number | null = null;
   #next = 0;
@@ -61,7 +61,7 @@ export class Recorder {
     try {
       for (let pages = 0; pages < PAGES_MAX; pages++) if (!(await this.#fetchPage())) return;
     } catch (error) {
-      if (!(error instanceof RefusedError && error.reason === 'malformed')) return this.#ring.missed();
+      if (!(error instanceof RefusedError && error.reason === 'malformed')) return this.#ring.markOutage();
       this.#legacyUptimeMs = uptimeMs;
       this.#ring.reset();
     }
@@ -75,7 +75,7 @@ export class Recorder {
     this.#shiftMs = clockShift({ sentAtMs, otherMs: page.nowMs, receivedAtMs: clock.now() }, this.#shiftMs);
     if (page.startedAtMs !== this.#startedAtMs) {
       this.#startedAtMs = page.startedAtMs;
-      this.#ring.missed();
+      this.#ring.markOutage();
       const isFromStart = this.#next === 0;
       this.#next = 0;
       if (!isFromStart) return true;
@@ -83,7 +83,7 @@ export class Recorder {
     if (page.skipped) this.#ring.reset();
     this.#ring.add(page.notes, this.#shiftMs);
     this.#next = page.next;
-    if (!page.more) this.#ring.heard(page.nowMs + this.#shiftMs);
+    if (!page.more) this.#ring.markComplete(page.nowMs + this.#shiftMs);
     return page.more;
   }
 }

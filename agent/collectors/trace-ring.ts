@@ -27,7 +27,7 @@ interface ActiveFault {
   readonly dueMs: number;
 }
 
-export class Tape {
+export class TraceRing {
   #states: RecordedState[] = [];
   readonly #series = new Map<string, Series>();
   #silences: RecordedSpan[] = [];
@@ -59,14 +59,14 @@ export class Tape {
   }
 
   /** Records that the trace is complete up to `atMs`, which ends any outage. */
-  heard(atMs: number): void {
+  markComplete(atMs: number): void {
     if (this.isInOutage) this.#silences.push({ ...(this.#silences.pop() as RecordedSpan), untilMs: atMs });
     this.#completeUntilMs = atMs;
     this.#trim(atMs - RECORDED_MS);
   }
 
   /** Starts an outage: the server is unresponsive, or has restarted since its last response. */
-  missed(): void {
+  markOutage(): void {
     if (!this.isInOutage && this.#completeUntilMs !== null)
       this.#silences.push({ fromMs: this.#completeUntilMs, untilMs: null });
   }

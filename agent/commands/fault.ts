@@ -12,8 +12,8 @@ import {
 } from '../../core/cli/index.ts';
 import type { FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
-import { faultWords, idleWords, insteadWords } from '../faults/describe.ts';
-import { folded } from '../faults/plan/sides.ts';
+import { describeFault, describeIdle, describeSubstitution } from '../faults/describe.ts';
+import { mergeSplits } from '../faults/plan/sides.ts';
 import { AGENTS_FLAGS, openAgents } from './agents-flags.ts';
 
 const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];
@@ -71,7 +71,7 @@ async function print({ output, settings }: Context, faults: readonly FaultView[]
       remaining,
       fault.hand,
       String(fault.packets ?? '–'),
-      `${faultWords(fault)}${idleWords(fault)}`,
+      `${describeFault(fault)}${describeIdle(fault)}`,
     ];
   });
   for (const line of columns([['ID', 'LEFT', 'BY', 'DATAGRAMS', 'FAULT'], ...rows])) await output.line(line);
@@ -91,7 +91,7 @@ export const FAULT_LIST: Command = {
     const pending = found.map(({ url }) => agents.request<Faults>(`${url}/api/faults?here=1`));
     const faults = (await Promise.all(pending)).flatMap((response) => response.faults);
     faults.push(...(await remoteFaults(agents, found)));
-    if (faults.length > 0) await print(context, [...folded(faults)].sort(byId));
+    if (faults.length > 0) await print(context, [...mergeSplits(faults)].sort(byId));
     else if (!context.settings.switch('json')) context.output.message('No active faults.');
     return EXIT.fine;
   },
@@ -198,7 +198,7 @@ export const FAULT_ADD: Command = {
       throw withFlagNames(error);
     });
     await print(context, [fault]);
-    const substitution = insteadWords(request.kind, fault.kind);
+    const substitution = describeSubstitution(request.kind, fault.kind);
     if (substitution !== null) context.output.message(substitution);
     return EXIT.fine;
   },
@@ -208,7 +208,7 @@ export const FAULT_ADD: Command = {
 function assertCleared({ faults }: Faults): void {
   if (faults.length === 0) return;
   const remaining = faults.map(
-    (fault) => `${faultWords(fault)} (${Math.ceil(fault.expiresInMs / 1_000)} s left)`,
+    (fault) => `${describeFault(fault)} (${Math.ceil(fault.expiresInMs / 1_000)} s left)`,
   );
   const message = `Cannot clear all faults, because an agent is not responding: ${remaining.join(', ')}`;
   throw new CommandError(message, EXIT.unreachable);

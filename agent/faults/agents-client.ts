@@ -3,7 +3,7 @@
 import { CommandError, EXIT } from '../../core/cli/index.ts';
 import type { ApiError, NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
-import { askForChange, LegacyAgentError, type Secret } from '../http/proof.ts';
+import { fetchAuthenticated, LegacyAgentError, type Secret } from '../http/proof.ts';
 import { hmac } from '../token.ts';
 
 export interface Agent {
@@ -84,7 +84,7 @@ export class AgentsClient {
     const change = { method, signal, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
     return this.#secret === null
       ? fetch(url, change)
-      : askForChange(new URL(url), change, this.#secret, hmac);
+      : fetchAuthenticated(new URL(url), change, this.#secret, hmac);
   }
 }
 

@@ -4,7 +4,7 @@ import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
 import type { FaultBackend, FaultKind, FaultRequest, FaultView, Sides, Split } from '../api.ts';
 
 /** Display names of the fault backends. */
-export const HANDS: Readonly<Record<FaultBackend, string>> = {
+export const BACKEND_NAMES: Readonly<Record<FaultBackend, string>> = {
   tc: 'the kernel (tc)',
   nft: 'the kernel (nft)',
   transport: 'the server itself',
@@ -13,12 +13,12 @@ export const HANDS: Readonly<Record<FaultBackend, string>> = {
 };
 
 /** Explains why the agent substituted another fault for the requested one, or returns null if it did not. */
-export function insteadWords(requested: FaultKind, injected: FaultKind): string | null {
+export function describeSubstitution(requested: FaultKind, injected: FaultKind): string | null {
   return requested === injected ? null : (FAULT_KINDS[requested].substitute?.words ?? null);
 }
 
 /** Returns a suffix that explains why a fault currently has no effect, or '' if it is effective. */
-export function idleWords({ idle }: FaultView): string {
+export function describeIdle({ idle }: FaultView): string {
   return idle === undefined ? '' : ` · without effect: ${idle}`;
 }
 
@@ -33,7 +33,9 @@ function describeSides([one, other]: Sides): string {
  * Describes a fault, for example `n1 → n2 delayed by 40 ms` or `n3 killed`. A two-sided partition is described as a
  * whole.
  */
-export function faultWords(fault: FaultRequest & { readonly node: string; readonly split?: Split }): string {
+export function describeFault(
+  fault: FaultRequest & { readonly node: string; readonly split?: Split },
+): string {
   const { kind, node, peer, direction = 'both', split } = fault;
   if (split !== undefined) return describeSides(split.sides);
   const others = peer ?? 'the others';

@@ -2,7 +2,7 @@
 
 import type { FaultView } from '../api.ts';
 import { ApiProblem, conflict, unauthorized } from '../http/problem.ts';
-import { askForChange, LegacyAgentError, type Secret } from '../http/proof.ts';
+import { fetchAuthenticated, LegacyAgentError, type Secret } from '../http/proof.ts';
 import { hmac } from '../token.ts';
 
 /**
@@ -31,7 +31,7 @@ export async function callRemoteAgent(
   if (secret === null) throw unauthorized('no-token', 'This agent was started without --token-file');
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   const change = { method, signal, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
-  const pending = askForChange(new URL(`${url}${path}`), change, secret, hmac);
+  const pending = fetchAuthenticated(new URL(`${url}${path}`), change, secret, hmac);
   const response = await pending.catch((error: Error) => {
     if (error instanceof LegacyAgentError) throw conflict('earlier-agent', legacyAgentMessage({ node, url }));
     throw conflict('agent-silent', `The agent of ${node} (${url}) is not responding: ${error.message}`);

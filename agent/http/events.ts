@@ -7,7 +7,7 @@
 
 import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from 'bramble';
-import type { Happening, ToldView } from '../api.ts';
+import type { TimedView, TimelineEvent } from '../api.ts';
 import type { Watch } from '../cluster/watch.ts';
 import { ApiProblem } from './problem.ts';
 import type { Stream } from './server.ts';
@@ -78,8 +78,8 @@ export class Events {
         lagTimer ??= this.#clock.after(BEHIND_MS_MAX, () => response.destroy());
       }
     };
-    const view = (value: ToldView): void => write(`event: view\ndata: ${JSON.stringify(value)}\n\n`);
-    const event = (value: Happening): void =>
+    const view = (value: TimedView): void => write(`event: view\ndata: ${JSON.stringify(value)}\n\n`);
+    const event = (value: TimelineEvent): void =>
       write(`event: happening\nid: ${value.id}\ndata: ${JSON.stringify(value)}\n\n`);
     write('retry: 1000\n\n');
     if (this.#labCommand !== null)

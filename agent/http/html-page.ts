@@ -13,7 +13,7 @@ function elementContent(html: string, element: 'script' | 'style'): string {
  * The Content-Security-Policy allows only the page's own script and style, and connections only to its agent.
  * `extraSources` adds sources, by directive name.
  */
-export function headersOf(
+export function pageHeaders(
   html: string,
   extraSources: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, string>> {

@@ -37,7 +37,7 @@ export class LegacyAgentError extends Error {
 }
 
 /** Sends an authenticated request. Resolves to the response, whatever its status. */
-export async function askForChange(
+export async function fetchAuthenticated(
   url: URL,
   change: MutatingRequest,
   secret: Secret,

@@ -4,7 +4,7 @@
  */
 
 import { gunzipSync } from 'node:zlib';
-import { headersOf } from '../http/html-page.ts';
+import { pageHeaders } from '../http/html-page.ts';
 import { ApiProblem } from '../http/problem.ts';
 import { checkoutPage } from './checkout.ts';
 import { embeddedPage, type PageName } from './embedded.ts';
@@ -43,7 +43,7 @@ async function loadPage(name: PageName): Promise<Page> {
       );
     }));
   const html = gunzipSync(gzipped);
-  return { headers: headersOf(html.toString('utf8'), EXTRA_POLICY[name]), html, gzipped };
+  return { headers: pageHeaders(html.toString('utf8'), EXTRA_POLICY[name]), html, gzipped };
 }
 
 async function servePage(name: PageName, acceptEncoding: string): Promise<PageResponse> {

@@ -23,7 +23,7 @@
 export const CLUSTER_VERSION = 5;
 
 /** The user-visible features of each version. */
-export const BROUGHT_BY: Readonly<Record<number, string>> = {
+export const VERSION_FEATURES: Readonly<Record<number, string>> = {
   2: 'writes to keys under a fencing token',
   3: '10,000 locks per client, reliable cancellation of waits, deduplicated membership changes',
   4: 'idempotency keys, counters, transactions, named leases, ephemeral keys, values of 64 KiB, semaphores, log retention',

@@ -45,7 +45,7 @@ export const LOG_MARKS_MAX = 2 * LOG_MARKS_PER_AGE + 3;
  * While such a log has records, the leader commits the cluster time this often, or once per mark interval. A leader
  * change adds at most that much to a record's lifetime.
  */
-export const TIME_TOLD_EVERY_MS = 3_600_000;
+export const TIME_ENTRY_INTERVAL_MS = 3_600_000;
 export const KEYS_MAX = 100_000;
 /** The total size of all values. A Raspberry Pi with 2 GB can still write that into a snapshot. */
 export const VALUES_BYTES_MAX = 205_000_000;
@@ -65,9 +65,9 @@ export const SLOTS_MAX = 1_000;
  */
 export const HOLDERS_MAX = 500_000;
 /** A leader writes a deferred release with the next entry, and after this time at the latest. */
-export const EARLY_RELEASE_KEPT_MS = 5_000;
+export const DEFERRED_RELEASE_DELAY_MS_MAX = 5_000;
 /** The maximum number of deferred releases. They all go into one batch of entries, ahead of a waiting request. */
-export const EARLY_RELEASES_MAX = 256;
+export const DEFERRED_RELEASES_MAX = 256;
 /**
  * How often a client retransmits a deferred release, so that it detects a new leader. That costs no more than renewing
  * a lock with the default TTL.
@@ -262,7 +262,7 @@ export const RESEND_START_MS = 200;
 export const RESEND_MIN_MS = 60;
 export const RESEND_MAX_MS = 2_000;
 /** A transfer is abandoned if no fragment was acknowledged for this time. */
-export const TRANSFER_SILENT_MS = 10_000;
+export const TRANSFER_STALL_MS = 10_000;
 /**
  * The send queue limits: for one address, and for all peers or all clients. A Raspberry Pi's network drains them in two
  * seconds.
@@ -334,8 +334,8 @@ export const SEGMENT_BYTES = 16 * 1_048_576;
  * How many bytes of the write-ahead log are preallocated with zeros, and the largest record for which that is done. For
  * a larger record it costs more than it saves.
  */
-export const RUNWAY_BYTES = 65_536;
-export const RUNWAY_RECORD_BYTES_MAX = 4_096;
+export const PREALLOCATE_BYTES = 65_536;
+export const PREALLOCATE_RECORD_BYTES_MAX = 4_096;
 /**
  * A snapshot is due after this many bytes or entries of log. It is also due when as many bytes of deleted and trimmed
  * records can only be removed after it.
@@ -352,7 +352,7 @@ export const STALL_LIMIT_MS = 1_000;
 // --- the client ------------------------------------------------------------------------------------------------------
 
 /** The default request timeout. It never limits the wait for a lock. */
-export const ANSWER_TIMEOUT_MS = 10_000;
+export const REQUEST_TIMEOUT_MS = 10_000;
 /** The retransmission timer before the first measurement: above a local network's round trip with one fsync. */
 export const RESEND_INITIAL_MS = 250;
 /** The shortest retransmission timer. Below it, the jitter of timers and of fsync is larger than the round trip. */
@@ -454,7 +454,7 @@ export const LOGS_SCRUBBED_AT_ONCE = 64;
  */
 export const FILES_AT_ONCE = 16;
 /** Logs that are written and synced at once. Node's thread pool has four threads, and the write-ahead log needs one. */
-export const WRITTEN_AT_ONCE = 3;
+export const CONCURRENT_LOG_WRITES_MAX = 3;
 /**
  * The size of one write into a log's file, and of one step of a copy, a check or a scrub. This limits how long each
  * keeps the loop busy.

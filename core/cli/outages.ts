@@ -3,7 +3,7 @@
 import { UnknownOutcomeError, UnreachableError } from '../base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../base/limits.ts';
 import type { Clock } from '../base/ports.ts';
-import { keepingDoubt } from '../client/request/indefinite-errors.ts';
+import { preservingIndefinite } from '../client/request/indefinite-errors.ts';
 
 export interface OutageOptions {
   readonly clock: Pick<Clock, 'now' | 'sleptMs'>;
@@ -25,7 +25,7 @@ export function retryThroughOutages<T>(
   { clock, hasIdempotencyKey, onOutage }: OutageOptions,
 ): Promise<{ readonly result: T; readonly mayBeDuplicate: boolean }> {
   const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
-  return keepingDoubt(async (outcome) => {
+  return preservingIndefinite(async (outcome) => {
     let indefiniteSince = Number.POSITIVE_INFINITY;
     for (let isFirst = true; ; isFirst = false) {
       const startedAt = now();
@@ -33,7 +33,7 @@ export function retryThroughOutages<T>(
         return { result: await write(), mayBeDuplicate: now() - indefiniteSince >= IDEMPOTENCY_KEY_TTL_MS };
       } catch (error) {
         if (hasIdempotencyKey && error instanceof UnknownOutcomeError) {
-          outcome.isRaised = true;
+          outcome.isIndefinite = true;
           indefiniteSince = Math.min(indefiniteSince, startedAt);
         } else if (!(error instanceof UnreachableError)) throw error;
         if (isFirst) onOutage(error);

@@ -16,7 +16,7 @@
 
 import { toClientName } from '../base/client-name.ts';
 import { UsageError } from '../base/errors.ts';
-import { ANSWER_TIMEOUT_MS, SERVERS_MAX } from '../base/limits.ts';
+import { REQUEST_TIMEOUT_MS, SERVERS_MAX } from '../base/limits.ts';
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { LockIncident, LockInfo } from '../wire/client-messages.ts';
@@ -147,7 +147,7 @@ export class Client {
   #closing: Promise<void> | null = null;
 
   constructor(options: ClientOptions) {
-    const { endpoint, clock, entropy, servers, timeoutMs = ANSWER_TIMEOUT_MS } = options;
+    const { endpoint, clock, entropy, servers, timeoutMs = REQUEST_TIMEOUT_MS } = options;
     if (servers.length === 0 || servers.length > SERVERS_MAX) {
       throw new UsageError(`Cannot connect: ${servers.length} servers, not 1 to ${SERVERS_MAX}`);
     }

@@ -216,7 +216,7 @@ class CourseworkEngine implements Engine {
       resendMs: COURSEWORK_RESEND_MS,
       wait: true,
     } as const;
-    const admission: Admission = { need: 'ordinary', large: 0, session: null, about };
+    const admission: Admission = { kind: 'ordinary', largeUnits: 0, session: null, about };
     this.#sessions.admitNow(admission, ({ id }) => this.#announcer.onAcquire(id, OWNER, undefined));
     for (;;) {
       try {

@@ -6,7 +6,7 @@ import { parseAddress } from '../transport/address.ts';
 import { createEndpoint } from '../transport/endpoint.ts';
 import type { Address, DatagramSocket, Endpoint } from '../transport/interface.ts';
 import { openUdpSocket } from '../transport/udp.ts';
-import { type AskingRole, clientKeyRing, type KeyRing, parseKeyFile } from '../wire/keys.ts';
+import { type ClientRole, clientKeyRing, type KeyRing, parseKeyFile } from '../wire/keys.ts';
 import { nodeClock } from './clock.ts';
 import { nodeCrypto, nodeEntropy } from './crypto.ts';
 import { cannotBind, DualStackSocket, isIPv6 } from './dual-stack.ts';
@@ -48,7 +48,7 @@ function withInboundLoss(socket: DatagramSocket, shouldDrop: () => boolean): Dat
   return {
     address: socket.address,
     send: (datagram, to) => socket.send(datagram, to),
-    complaint: (to) => socket.complaint?.(to) ?? null,
+    diagnose: (to) => socket.diagnose?.(to) ?? null,
     onDatagram: (handler) =>
       socket.onDatagram((datagram, from) => {
         if (!shouldDrop()) handler(datagram, from);
@@ -75,7 +75,7 @@ async function readKeys({
     throw new UsageError('Cannot connect: give one of keyFile, key and insecure');
   }
   if (insecure) return null;
-  const role: AskingRole = observer ? 'observer' : gateway ? 'gateway' : 'client';
+  const role: ClientRole = observer ? 'observer' : gateway ? 'gateway' : 'client';
   if (keyFile !== undefined) {
     const read = await readKeyFile(keyFile, ['client', 'observer', 'gateway', 'cluster']);
     for (const warning of read.warnings) logger.log('warn', warning);

@@ -65,7 +65,7 @@ export class DualStackSocket implements DatagramSocket {
     else if (!this.#closed) this.#open(host).catch(() => {});
   }
 
-  complaint(to: Address): string | null {
+  diagnose(to: Address): string | null {
     return this.#networkErrors.about(to);
   }
 

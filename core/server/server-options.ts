@@ -6,8 +6,8 @@ import type { Storage } from '../storage/interface.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { Crypto } from '../wire/seal.ts';
 import type { Replayed } from './replica/initial-state.ts';
-import type { FaultHands } from './service/faults.ts';
-import type { NamedNumber } from './telemetry.ts';
+import type { FaultInjectors } from './service/faults.ts';
+import type { MetricSample } from './telemetry.ts';
 
 export interface ServerOptions {
   readonly node: string;
@@ -21,7 +21,7 @@ export interface ServerOptions {
   /** Addresses to send join requests to while this server is not in the configuration. */
   readonly contacts: readonly string[];
   /** The address that a member's host name currently resolves to. Null, the default, if it has no host name. */
-  readonly home?: (node: string) => string | null;
+  readonly resolveHost?: (node: string) => string | null;
   readonly files: number;
   readonly insecure: boolean;
   readonly storage: Storage;
@@ -35,9 +35,9 @@ export interface ServerOptions {
   /** The server takes a snapshot of a small state after this many log entries; SNAPSHOT_AFTER_ENTRIES by default. */
   readonly snapshotAfterEntries?: number;
   /** Process, memory and socket metrics, which only the host process can measure. */
-  readonly processNumbers?: () => readonly NamedNumber[];
+  readonly processMetrics?: () => readonly MetricSample[];
   /** The fault injectors. Without them the server refuses fault injection. */
-  readonly faultHands?: FaultHands | null;
+  readonly faultInjectors?: FaultInjectors | null;
   /** The highest cluster version that this release supports; CLUSTER_VERSION by default. */
   readonly versionMax?: number;
   /** A disk operation that takes longer than this counts as stalled; STALL_LIMIT_MS by default. */

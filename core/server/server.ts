@@ -96,7 +96,16 @@ export class Server implements EventLoop, StatusSource {
   }
 
   status(): ServerStatus {
-    const { node, address, version, insecure, clock, storage, endpoint, processNumbers } = this.#options;
+    const {
+      node,
+      address,
+      version,
+      insecure,
+      clock,
+      storage,
+      endpoint,
+      processMetrics: processNumbers,
+    } = this.#options;
     const { raft, machine, appliedIndex, peers, lagMs, isStopping } = this.#replica;
     const { reads, leaseKeeper, serving } = this.#service;
     const now = clock.now();

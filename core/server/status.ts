@@ -7,7 +7,7 @@ import type { Storage } from '../storage/interface.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { MemberStatus, ServerStatus } from '../wire/client-messages.ts';
 import type { Counters } from './counters.ts';
-import { histogramNumbers, type NamedNumber } from './telemetry.ts';
+import { histogramNumbers, type MetricSample } from './telemetry.ts';
 
 /** A member that has not replied for this long is reported as unreachable. */
 const REACHABLE_MS = 1_000;
@@ -31,7 +31,7 @@ export interface StatusInput {
   readonly stopping: boolean;
   readonly loopLagMs: number;
   /** Metrics from the server's other components. */
-  readonly numbers: readonly NamedNumber[];
+  readonly numbers: readonly MetricSample[];
 }
 
 /** Upper bounds of the storage's `syncBuckets`. The last bucket has none. */
@@ -51,7 +51,7 @@ function health(input: StatusInput): string {
 function metrics(input: StatusInput): { name: string; value: number }[] {
   const { storage, endpoint, machine, raft } = input;
   const { syncBuckets: counts, syncMsSum: sum } = storage.counters;
-  const numbers: NamedNumber[] = [
+  const numbers: MetricSample[] = [
     ...input.numbers,
     ...histogramNumbers('fsync_ms', SYNC_BOUNDS_MS, { counts, sum }),
     ['loop_lag_ms', input.loopLagMs],

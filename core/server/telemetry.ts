@@ -5,7 +5,7 @@
 
 import type { Clock } from '../base/ports.ts';
 
-export type NamedNumber = readonly [name: string, value: number];
+export type MetricSample = readonly [name: string, value: number];
 
 const REQUEST_BOUNDS_MS = [1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000];
 const ELECTION_BOUNDS_MS = [100, 200, 300, 500, 750, 1_000, 1_500, 2_000, 5_000, 10_000, 30_000];
@@ -18,9 +18,9 @@ export function histogramNumbers(
   name: string,
   bounds: readonly number[],
   histogram: { readonly counts: readonly number[]; readonly sum: number },
-): NamedNumber[] {
+): MetricSample[] {
   let count = 0;
-  const buckets = bounds.map((bound, index): NamedNumber => {
+  const buckets = bounds.map((bound, index): MetricSample => {
     count += histogram.counts[index] ?? 0;
     return [`${name}.le.${bound}`, count];
   });
@@ -45,7 +45,7 @@ class Histogram {
     this.#sum += value;
   }
 
-  numbers(name: string): NamedNumber[] {
+  numbers(name: string): MetricSample[] {
     return histogramNumbers(name, this.#bounds, { counts: this.#counts, sum: this.#sum });
   }
 }
@@ -99,7 +99,7 @@ export class Telemetry {
     this.#leaderlessSince = null;
   }
 
-  numbers(): NamedNumber[] {
+  numbers(): MetricSample[] {
     return [
       ...this.#requests.numbers('request_ms'),
       ...this.#elections.numbers('election_ms'),

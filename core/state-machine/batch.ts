@@ -7,7 +7,7 @@ import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../base/codes.ts';
 import { KEYS_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
-import type { Answer, BatchWrite } from './commands.ts';
+import type { OperationResult, TransactionWrite } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { KeyExpiryImage } from './image.ts';
 import type { KeyExpiries } from './key-expiries.ts';
@@ -65,7 +65,7 @@ export class Transaction {
    * Applies all writes and returns the result of each. If a write fails, changes nothing and returns a rejection whose
    * `value` is the 1-based position of that write.
    */
-  run(writes: readonly BatchWrite[], draft: EffectsDraft): Answer {
+  run(writes: readonly TransactionWrite[], draft: EffectsDraft): OperationResult {
     for (const [index, write] of writes.entries()) {
       const refusal = this.#stage(write);
       if (refusal !== null) return refused(refusal.code, refusal.reason, index + 1);
@@ -81,7 +81,7 @@ export class Transaction {
     return { code: CODES.done, reason: 'none', value: this.#revision, ttlMs: 0, results: this.#results };
   }
 
-  #apply(step: StagedChange, draft: EffectsDraft): Answer {
+  #apply(step: StagedChange, draft: EffectsDraft): OperationResult {
     if (step.type === 'append') return this.#logs.append(step.log, step.data, draft);
     if (step.type === 'expire') {
       this.#expiries.set(step.expiry);
@@ -100,7 +100,7 @@ export class Transaction {
     return this.#keyStates.get(key) ?? { value: entry?.value ?? null, revision: entry?.revision ?? 0 };
   }
 
-  #stage(write: BatchWrite): Refusal | null {
+  #stage(write: TransactionWrite): Refusal | null {
     if (write.type === 'append') return this.#append(write);
     const { key } = write;
     const { value, revision } = this.#keyState(key);
@@ -137,7 +137,7 @@ export class Transaction {
     }
   }
 
-  #append({ log, data }: Extract<BatchWrite, { type: 'append' }>): Refusal | null {
+  #append({ log, data }: Extract<TransactionWrite, { type: 'append' }>): Refusal | null {
     const info = this.#logs.get(log);
     if (info === null) return { code: CODES.notFound, reason: 'no-such-log' };
     const offset = this.#counts.get(log) ?? info.count;

@@ -11,7 +11,7 @@
 import { ChurnMap } from '../base/churn.ts';
 import { CODES } from '../base/codes.ts';
 import { CLIENT_ID_KEPT_MS, CLIENT_IDS_MAX, SEQUENCE_WINDOW } from '../base/limits.ts';
-import type { Answer, ClientSequence } from './commands.ts';
+import type { ClientSequence, OperationResult } from './commands.ts';
 import { isCacheable } from './idempotency-table.ts';
 import type { ClientIdImage } from './image.ts';
 import { done, refused } from './results.ts';
@@ -44,7 +44,7 @@ export class ClientIds {
     }
   }
 
-  issue(sender: number, timeMs: number, nextId: () => number): Answer {
+  issue(sender: number, timeMs: number, nextId: () => number): OperationResult {
     if (this.#ids.size >= CLIENT_IDS_MAX) return refused(CODES.unavailable, 'too-many-client-ids');
     const clientId = nextId();
     this.#add({ clientId, sender, usedAtMs: timeMs, responses: [] });
@@ -56,8 +56,8 @@ export class ClientIds {
     { clientId, sequence, sender }: ClientSequence,
     digest: string,
     timeMs: number,
-    execute: () => Answer,
-  ): Answer {
+    execute: () => OperationResult,
+  ): OperationResult {
     const node = this.#ids.get(clientId);
     if (node?.image.sender !== sender) return refused(CODES.badRequest, 'client-id-unknown');
     let { responses } = node.image;

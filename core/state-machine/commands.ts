@@ -14,7 +14,7 @@ export type LockMode = 'exclusive' | 'shared';
  * The mode in which a client requests a lock. `slots` makes a shared lock a semaphore with at most that many holders,
  * and needs cluster version 4.
  */
-export interface Sharing {
+export interface SharingMode {
   readonly mode: LockMode;
   readonly slots?: number;
 }
@@ -37,7 +37,7 @@ export interface Holder {
  * A waiter that has sent the leader nothing for three of its retransmission intervals. The log entry that removes it
  * from the queue lists it.
  */
-export interface SilentWaiter extends Holder {
+export interface UnresponsiveWaiter extends Holder {
   readonly lock: string;
 }
 
@@ -61,7 +61,7 @@ export type KeyOperation =
  * A log's retention limits. Records beyond them are deleted automatically. `ageMs` is measured in cluster time, which
  * advances only while there is a leader. An absent field means no limit.
  */
-export interface Keep {
+export interface Retention {
   readonly bytes?: number;
   readonly ageMs?: number;
 }
@@ -80,13 +80,13 @@ export type LogOperation =
       readonly log: string;
       readonly guard: string | null;
       /** Needs cluster version 4. */
-      readonly keep?: Keep;
+      readonly keep?: Retention;
     }
   /** Changes a log's retention. Needs cluster version 4. */
   | {
       readonly type: 'keep-log';
       readonly log: string;
-      readonly keep: Keep;
+      readonly keep: Retention;
       /** Existing records keep their ages. The leader sets this from cluster version 5 on. */
       readonly keepsAges?: true;
     }
@@ -94,7 +94,7 @@ export type LogOperation =
   | { readonly type: 'trim-log'; readonly log: string; readonly before: number };
 
 /** One write of a transaction. */
-export type BatchWrite =
+export type TransactionWrite =
   | KeyOperation
   /** Adds `by` to the key's integer value. An absent key counts as 0. */
   | { readonly type: 'kv-add'; readonly key: string; readonly by: number }
@@ -111,7 +111,7 @@ export type WriteOperation =
   | LogOperation
   | KeyOperation
   /** A transaction: applies all writes in order, or none. Needs cluster version 4. */
-  | { readonly type: 'batch'; readonly fence: Fence | null; readonly writes: readonly BatchWrite[] }
+  | { readonly type: 'batch'; readonly fence: Fence | null; readonly writes: readonly TransactionWrite[] }
   /** Executes the operation only if the fencing token is current. Needs cluster version 2. */
   | { readonly type: 'fenced'; readonly fence: Fence; readonly operation: KeyOperation };
 
@@ -224,7 +224,7 @@ export type Command =
       readonly type: 'request';
       readonly session: number;
       readonly operation: Operation;
-      readonly silent: readonly SilentWaiter[];
+      readonly silent: readonly UnresponsiveWaiter[];
       /**
        * The cluster time (total time with a leader), as this leader measures it. Present only in entries whose effect
        * depends on it, and in entries that only advance the time, whose session is 0. Needs cluster version 4.
@@ -232,7 +232,7 @@ export type Command =
       readonly timeMs?: number;
     } & RequestNumber)
   /** The leader proposes this when a session has timed out and all of its leases have expired. */
-  | { readonly type: 'end-session'; readonly session: number; readonly silent: readonly SilentWaiter[] }
+  | { readonly type: 'end-session'; readonly session: number; readonly silent: readonly UnresponsiveWaiter[] }
   /**
    * Ends the named grants whose tokens are still current, but only if `term` is the term of the entry with this
    * command.
@@ -241,7 +241,7 @@ export type Command =
       readonly type: 'expire';
       readonly term: number;
       readonly grants: readonly { readonly lock: string; readonly token: number }[];
-      readonly silent: readonly SilentWaiter[];
+      readonly silent: readonly UnresponsiveWaiter[];
     }
   /** Advances the cluster time and deletes expired keys. Needs cluster version 5. */
   | { readonly type: 'expire-keys'; readonly timeMs: number }
@@ -250,7 +250,7 @@ export type Command =
   /** Enforces retention: removes the records below `before` from the log with this id. Needs cluster version 4. */
   | { readonly type: 'trim'; readonly log: number; readonly before: number }
   /** Removes unresponsive waiters that block other clients from their queues. Needs cluster version 2. */
-  | { readonly type: 'pass-over'; readonly silent: readonly SilentWaiter[] };
+  | { readonly type: 'pass-over'; readonly silent: readonly UnresponsiveWaiter[] };
 
 /**
  * The result of a request, which its session caches. `value` is:
@@ -265,7 +265,7 @@ export type Command =
  *
  * `ttlMs` is the granted TTL of an acquire, and 0 for everything else.
  */
-export interface Answer {
+export interface OperationResult {
   readonly code: Code;
   readonly reason: Reason;
   readonly value: number;
@@ -306,14 +306,14 @@ export interface LogInfo {
   readonly chain: number;
 }
 
-export interface Grant extends Holder, Sharing {
+export interface Grant extends Holder, SharingMode {
   readonly lock: string;
   readonly token: number;
   readonly depth: number;
   readonly ttlMs: number;
 }
 
-export interface Waiter extends Holder, Sharing {
+export interface Waiter extends Holder, SharingMode {
   readonly lock: string;
   readonly sequence: number;
   readonly ttlMs: number;
@@ -331,7 +331,7 @@ export interface KvChange {
 export type RequestState =
   | { readonly type: 'unseen' }
   | { readonly type: 'pending' }
-  | { readonly type: 'answered'; readonly answer: Answer }
+  | { readonly type: 'answered'; readonly answer: OperationResult }
   /** The client has acknowledged the response. The request is dropped and counted. */
   | { readonly type: 'below' }
   /** The request's sequence number or slot is not allowed. The request is rejected. */
@@ -344,7 +344,7 @@ export interface Effects {
   readonly answers: readonly {
     readonly session: number;
     readonly sequence: number;
-    readonly answer: Answer;
+    readonly answer: OperationResult;
   }[];
   /**
    * False if the command changed nothing: for example a duplicate request, a session that had already ended, or an
@@ -364,7 +364,7 @@ export interface Effects {
   })[];
   readonly queued: readonly Waiter[];
   /** Every waiter that left a queue, with or without a grant. */
-  readonly unqueued: readonly Waiter[];
+  readonly dequeued: readonly Waiter[];
   readonly endedSessions: readonly number[];
   /** The names of the leases whose grants have ended. */
   readonly endedLeases: readonly string[];
@@ -375,7 +375,7 @@ export interface Effects {
   /** The fencing tokens of the grants that gained ephemeral keys. */
   readonly bound: readonly number[];
   /** True if a write was rejected for a stale fencing token: the client was late, or the token was stolen. */
-  readonly refusedLate: boolean;
+  readonly hasStaleToken: boolean;
 }
 
 export type GrantEndCause = 'released' | 'expired' | 'forced' | 'session-ended';

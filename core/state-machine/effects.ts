@@ -6,7 +6,7 @@ type Appendable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer It
 
 export type EffectsDraft = Appendable<Effects>;
 
-export function noEffects(): EffectsDraft {
+export function emptyEffects(): EffectsDraft {
   return {
     answers: [],
     executed: false,
@@ -15,13 +15,13 @@ export function noEffects(): EffectsDraft {
     granted: [],
     ended: [],
     queued: [],
-    unqueued: [],
+    dequeued: [],
     endedSessions: [],
     endedLeases: [],
     files: [],
     changedLogs: [],
     kvChanges: [],
     bound: [],
-    refusedLate: false,
+    hasStaleToken: false,
   };
 }

@@ -18,8 +18,8 @@ import {
   FIRST_ANSWERS_BYTES_MAX,
   FIRST_RESULT_BYTES,
 } from '../base/limits.ts';
-import type { Answer, WriteOperation } from './commands.ts';
-import type { FirstAnswerImage } from './image.ts';
+import type { OperationResult, WriteOperation } from './commands.ts';
+import type { CachedResultImage } from './image.ts';
 import { refused } from './results.ts';
 
 /**
@@ -40,18 +40,18 @@ interface KeyedRequest {
 }
 
 /** Whether this result is cached, so that a retry is not executed. */
-export function isCacheable({ reason }: Answer): boolean {
+export function isCacheable({ reason }: OperationResult): boolean {
   return !FENCING_REASONS.includes(reason);
 }
 
 export class IdempotencyTable {
   #timeMs = 0;
   #bytes = 0;
-  readonly #byKey = new ChurnMap<string, FirstAnswerImage>();
+  readonly #byKey = new ChurnMap<string, CachedResultImage>();
   /**
    * The cached results in time order, starting at #oldest. A Map would scan its deleted entries to find the first one.
    */
-  #byTime: (FirstAnswerImage | null)[] = [];
+  #byTime: (CachedResultImage | null)[] = [];
   #oldest = 0;
 
   get timeMs(): number {
@@ -93,27 +93,27 @@ export class IdempotencyTable {
   }
 
   /** Returns the cached result for this key, or executes the request and caches its result. */
-  once({ key, digest, operation }: KeyedRequest, execute: () => Answer): Answer {
+  once({ key, digest, operation }: KeyedRequest, execute: () => OperationResult): OperationResult {
     const cached = this.#byKey.get(key);
     if (cached !== undefined)
       return cached.digest === digest ? cached.answer : refused(CODES.badRequest, 'key-of-another-request');
-    if (this.#bytes + sizeFor(key, operation) > FIRST_ANSWERS_BYTES_MAX)
+    if (this.#bytes + estimateResultBytes(key, operation) > FIRST_ANSWERS_BYTES_MAX)
       return refused(CODES.unavailable, 'too-many-idempotency-keys');
     const answer = execute();
     if (isCacheable(answer)) this.#insert({ key, digest, answer, timeMs: this.#timeMs });
     return answer;
   }
 
-  image(): FirstAnswerImage[] {
-    return this.#byTime.slice(this.#oldest) as FirstAnswerImage[];
+  image(): CachedResultImage[] {
+    return this.#byTime.slice(this.#oldest) as CachedResultImage[];
   }
 
-  load(timeMs: number, results: readonly FirstAnswerImage[]): void {
+  load(timeMs: number, results: readonly CachedResultImage[]): void {
     this.#timeMs = timeMs;
     for (const answer of results) this.#insert(answer);
   }
 
-  #insert(answer: FirstAnswerImage): void {
+  #insert(answer: CachedResultImage): void {
     this.#byKey.set(answer.key, answer);
     this.#byTime.push(answer);
     this.#bytes += cachedResultBytes(answer);
@@ -121,7 +121,7 @@ export class IdempotencyTable {
 }
 
 /** An upper bound for the memory that this operation's cached result is charged. */
-export function sizeFor(key: string, operation: WriteOperation): number {
+export function estimateResultBytes(key: string, operation: WriteOperation): number {
   return cachedResultBytes({ key, answer: { results: operation.type === 'batch' ? operation.writes : [] } });
 }
 

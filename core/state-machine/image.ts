@@ -7,7 +7,15 @@
  */
 
 import { BYTES_PER_WEIGHT, type Listing } from '../base/steps.ts';
-import type { Answer, Grant, Keep, KvChange, LogInfo, SessionProfile, Waiter } from './commands.ts';
+import type {
+  Grant,
+  KvChange,
+  LogInfo,
+  OperationResult,
+  Retention,
+  SessionProfile,
+  Waiter,
+} from './commands.ts';
 import type { StoredRequest } from './requests.ts';
 
 export interface SessionImage {
@@ -47,18 +55,18 @@ export interface AgeMark {
 }
 
 /** A log's retention state. `newest` marks its last append. */
-export interface KeepImage {
+export interface RetentionImage {
   readonly log: string;
-  readonly keep: Keep;
+  readonly keep: Retention;
   readonly newest: AgeMark;
   readonly marks: readonly AgeMark[];
 }
 
 /** The cached result for an idempotency key, and the time of its log entry. */
-export interface FirstAnswerImage {
+export interface CachedResultImage {
   readonly key: string;
   readonly digest: string;
-  readonly answer: Answer;
+  readonly answer: OperationResult;
   readonly timeMs: number;
 }
 
@@ -70,7 +78,7 @@ export interface ClientIdImage {
   readonly responses: readonly {
     readonly sequence: number;
     readonly digest: string;
-    readonly answer: Answer;
+    readonly answer: OperationResult;
   }[];
 }
 
@@ -95,13 +103,13 @@ export interface MachineImage {
   /** The last changes, without gaps, up to `revision`. */
   readonly changes: readonly KvChange[];
   /** In the order of the logs' names. */
-  readonly keeps: readonly KeepImage[];
+  readonly keeps: readonly RetentionImage[];
   /** In the order of their keys. */
-  readonly boundKeys: readonly EphemeralKeyImage[];
+  readonly ephemeralKeys: readonly EphemeralKeyImage[];
   /** The cluster time (total time with a leader), as of the last entry that carried it. */
   readonly timeMs: number;
   /** In insertion order. */
-  readonly firstAnswers: readonly FirstAnswerImage[];
+  readonly cachedResults: readonly CachedResultImage[];
   /** The least recently used first. */
   readonly clientIds: readonly ClientIdImage[];
   /** By time, then by key. */

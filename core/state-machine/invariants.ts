@@ -26,7 +26,7 @@ import { atOnce, each, type Steps } from '../base/steps.ts';
 import type { Grant, KvChange, LogInfo, Waiter } from './commands.ts';
 import { cachedResultBytes } from './idempotency-table.ts';
 import { type LockImage, type MachineImage, type SessionImage, WEIGHTS } from './image.ts';
-import { fitsWith, type HolderKey, holderKey, lowestHolderLimit } from './lock-records.ts';
+import { type HolderKey, holderKey, isCompatibleWith, lowestHolderLimit } from './lock-records.ts';
 
 /** Checks the image, and that the machine's own indexes agree with it. */
 export function checkMachine(machine: {
@@ -177,7 +177,10 @@ function checkLock(lock: LockImage): void {
   );
   const head = lock.waiters[0];
   if (head !== undefined) {
-    assert(!fitsWith(lock.grants, head), () => `lock ${lock.lock} has a waiter that could be granted`);
+    assert(
+      !isCompatibleWith(lock.grants, head),
+      () => `lock ${lock.lock} has a waiter that could be granted`,
+    );
   }
   if (lock.grants.length + lock.waiters.length > 1) checkHoldersDiffer(lock);
   let previous = 0;
@@ -272,12 +275,12 @@ function* totalValueBytes(values: readonly Pick<KvChange, 'value'>[]): Steps<num
   return bytes;
 }
 
-function* checkEphemeralKeys({ boundKeys, entries }: MachineImage, tokens: ReadonlySet<number>): Steps {
-  if (boundKeys.length === 0) return;
+function* checkEphemeralKeys({ ephemeralKeys, entries }: MachineImage, tokens: ReadonlySet<number>): Steps {
+  if (ephemeralKeys.length === 0) return;
   const keys = new Set<string>();
   yield* each(entries, ({ key }) => keys.add(key));
   let previous = '';
-  yield* each(boundKeys, ({ key, token }) => {
+  yield* each(ephemeralKeys, ({ key, token }) => {
     assert(key > previous, () => `ephemeral key ${key} is out of order`);
     assert(keys.has(key), () => `ephemeral key ${key} does not exist`);
     assert(tokens.has(token), () => `ephemeral key ${key} belongs to token ${token}, whose grant has ended`);
@@ -304,11 +307,11 @@ function* checkKeyExpiries({ keyExpiries, entries }: MachineImage): Steps {
   );
 }
 
-function* checkIdempotencyTable({ timeMs, firstAnswers }: MachineImage): Steps {
+function* checkIdempotencyTable({ timeMs, cachedResults }: MachineImage): Steps {
   const keys = new Set<string>();
   let bytes = 0;
   let previous = Math.max(0, timeMs - FIRST_ANSWER_KEPT_MS + 1);
-  yield* each(firstAnswers, (answer) => {
+  yield* each(cachedResults, (answer) => {
     assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two cached results`);
     assert(answer.timeMs >= previous, () => `the result for idempotency key ${answer.key} is out of order`);
     assert(answer.timeMs <= timeMs, () => `the result for idempotency key ${answer.key} is from the future`);

@@ -22,7 +22,7 @@ import {
   PAGE_BYTES_MAX,
   VALUES_BYTES_MAX,
 } from '../base/limits.ts';
-import type { Answer, KeyOperation, KvChange } from './commands.ts';
+import type { KeyOperation, KvChange, OperationResult } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { EphemeralKeyImage, KvEntryImage } from './image.ts';
 import { encodedBytesMax, type KvPage, KvView, listPage } from './kv-view.ts';
@@ -63,12 +63,12 @@ export class Kv {
   }
 
   /** The fencing tokens of the grants that own ephemeral keys. */
-  boundTokens(): IterableIterator<number> {
+  ephemeralKeyTokens(): IterableIterator<number> {
     return this.#ephemeralKeysByToken.keys();
   }
 
   /** Whether this grant owns an ephemeral key. */
-  hasBound(token: number): boolean {
+  hasEphemeralKeys(token: number): boolean {
     return this.#ephemeralKeysByToken.has(token);
   }
 
@@ -105,7 +105,7 @@ export class Kv {
     return { changes, revision: this.#revision };
   }
 
-  change(operation: KeyOperation, draft: EffectsDraft): Answer {
+  change(operation: KeyOperation, draft: EffectsDraft): OperationResult {
     switch (operation.type) {
       case 'kv-put':
         return this.put(operation.key, operation.value, draft);
@@ -118,7 +118,7 @@ export class Kv {
     }
   }
 
-  put(key: string, value: string, draft: EffectsDraft): Answer {
+  put(key: string, value: string, draft: EffectsDraft): OperationResult {
     const previous = this.#entries.get(key);
     if (previous === undefined && this.#entries.size >= KEYS_MAX)
       return refused(CODES.badRequest, 'too-many-keys');
@@ -132,7 +132,7 @@ export class Kv {
     return done(this.#revision);
   }
 
-  delete(key: string, draft: EffectsDraft): Answer {
+  delete(key: string, draft: EffectsDraft): OperationResult {
     const previous = this.#entries.get(key);
     if (previous === undefined) return refused(CODES.notFound, 'no-such-key');
     this.#bytes -= utf8Bytes(previous.value);
@@ -144,7 +144,7 @@ export class Kv {
   }
 
   /** Puts `value` if the key now has the value `expect`. With null, puts it if the key does not exist. */
-  compareAndSet(key: string, expect: string | null, value: string, draft: EffectsDraft): Answer {
+  compareAndSet(key: string, expect: string | null, value: string, draft: EffectsDraft): OperationResult {
     const current = this.#entries.get(key)?.value ?? null;
     if (current !== expect) {
       return refused(CODES.comparisonFailed, expect === null ? 'key-exists' : 'value-differs');
@@ -176,28 +176,28 @@ export class Kv {
     for (const key of [...(this.#ephemeralKeysByToken.get(token) ?? [])].sort()) this.delete(key, draft);
   }
 
-  image(): { entries: KvEntryImage[]; changes: KvChange[]; boundKeys: EphemeralKeyImage[] } {
+  image(): { entries: KvEntryImage[]; changes: KvChange[]; ephemeralKeys: EphemeralKeyImage[] } {
     // This blocks the event loop, so it copies the key list in one call, which is faster than iterating.
     const entries = this.#keys.list().map((key) => this.#entries.get(key) as KvEntryImage);
     const changes: KvChange[] = [];
     for (let cursor = this.#oldest; cursor <= this.#revision; cursor++) {
       changes.push(this.#changes[cursor % KV_CHANGES_KEPT] as KvChange);
     }
-    const boundKeys = Array.from(this.#tokenByKey, ([key, token]) => ({ key, token }));
-    boundKeys.sort((a, b) => (a.key < b.key ? -1 : 1));
-    return { entries, changes, boundKeys };
+    const ephemeralKeys = Array.from(this.#tokenByKey, ([key, token]) => ({ key, token }));
+    ephemeralKeys.sort((a, b) => (a.key < b.key ? -1 : 1));
+    return { entries, changes, ephemeralKeys };
   }
 
   load({
     revision,
     entries,
     changes,
-    boundKeys,
+    ephemeralKeys,
   }: {
     readonly revision: number;
     readonly entries: readonly KvEntryImage[];
     readonly changes: readonly KvChange[];
-    readonly boundKeys: readonly EphemeralKeyImage[];
+    readonly ephemeralKeys: readonly EphemeralKeyImage[];
   }): void {
     this.#revision = revision;
     this.#oldest = revision - changes.length + 1;
@@ -210,7 +210,7 @@ export class Kv {
       this.#changes[change.revision % KV_CHANGES_KEPT] = change;
       this.#changesBytes += utf8Bytes(change.value ?? '');
     }
-    for (const { key, token } of boundKeys) this.bind(key, token);
+    for (const { key, token } of ephemeralKeys) this.bind(key, token);
   }
 
   #change(key: string, value: string | null, draft: EffectsDraft): void {

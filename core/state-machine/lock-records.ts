@@ -1,7 +1,7 @@
 /** The data structures of one lock, its grants and its wait queue, with helper functions. */
 
 import { ChurnMap } from '../base/churn.ts';
-import type { Grant, Holder, Sharing, SilentWaiter, Waiter } from './commands.ts';
+import type { Grant, Holder, SharingMode, UnresponsiveWaiter, Waiter } from './commands.ts';
 import type { LockImage } from './image.ts';
 
 export type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -76,12 +76,12 @@ export function exclusiveToken(lock: LockRecord | undefined): number {
 }
 
 /** The maximum number of holders that this holder allows, itself included. */
-function holderLimit({ mode, slots = Number.POSITIVE_INFINITY }: Sharing): number {
+function holderLimit({ mode, slots = Number.POSITIVE_INFINITY }: SharingMode): number {
   return mode === 'exclusive' ? 1 : slots;
 }
 
 /** The lowest holder limit among these holders. */
-export function lowestHolderLimit(holders: Iterable<Sharing>): number {
+export function lowestHolderLimit(holders: Iterable<SharingMode>): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const holder of holders) lowest = Math.min(lowest, holderLimit(holder));
   return lowest;
@@ -90,17 +90,17 @@ export function lowestHolderLimit(holders: Iterable<Sharing>): number {
 /**
  * Whether a request is compatible with the current holders. The lowest holder limit among them and the request applies.
  */
-export function isCompatible(lock: LockRecord, requested: Sharing): boolean {
+export function isCompatible(lock: LockRecord, requested: SharingMode): boolean {
   return lock.grants.size < Math.min(lock.holdersMax, holderLimit(requested));
 }
 
 /** The same check against an explicit list of grants. */
-export function fitsWith(grants: readonly Sharing[], requested: Sharing): boolean {
+export function isCompatibleWith(grants: readonly SharingMode[], requested: SharingMode): boolean {
   return grants.length < Math.min(lowestHolderLimit(grants), holderLimit(requested));
 }
 
 /** Extracts the lock mode and the semaphore size. */
-export function sharingOf({ mode, slots }: Sharing): Sharing {
+export function toSharingMode({ mode, slots }: SharingMode): SharingMode {
   return slots === undefined ? { mode } : { mode, slots };
 }
 
@@ -110,7 +110,7 @@ export function* queue(lock: LockRecord): Generator<WaiterRecord> {
 
 export function toWaiter(record: Waiter): Waiter {
   const { session, owner, lock, sequence, ttlMs, resendMs } = record;
-  return { session, owner, lock, sequence, ttlMs, resendMs, ...sharingOf(record) };
+  return { session, owner, lock, sequence, ttlMs, resendMs, ...toSharingMode(record) };
 }
 
 /** Unresponsive waiters by lock. They are dequeued when the lock is next handed over. */
@@ -118,7 +118,7 @@ export type UnresponsiveByLock = ReadonlyMap<string, readonly Holder[]>;
 
 const NO_UNRESPONSIVE_WAITERS: UnresponsiveByLock = new Map();
 
-export function groupByLock(unresponsive: readonly SilentWaiter[]): UnresponsiveByLock {
+export function groupByLock(unresponsive: readonly UnresponsiveWaiter[]): UnresponsiveByLock {
   if (unresponsive.length === 0) return NO_UNRESPONSIVE_WAITERS;
   const byLock = new Map<string, Holder[]>();
   for (const waiter of unresponsive) {

@@ -20,13 +20,13 @@ import { CODES } from '../base/codes.ts';
 import { COUNTER_MAX, GRANTS_PER_SESSION_MAX, WAITERS_PER_LOCK_MAX } from '../base/limits.ts';
 import { each, type Listing, type Steps } from '../base/steps.ts';
 import type {
-  Answer,
   Grant,
   GrantEndCause,
   Holder,
   LockMode,
   Operation,
-  Sharing,
+  OperationResult,
+  SharingMode,
   Waiter,
 } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
@@ -41,7 +41,7 @@ import {
   lowestHolderLimit,
   type Mutable,
   queue,
-  sharingOf,
+  toSharingMode,
   toWaiter,
   toWaiterImage,
   type UnresponsiveByLock,
@@ -85,10 +85,10 @@ export class Locks {
   acquire(
     request: { session: number; sequence: number; index: number; operation: Acquire },
     draft: EffectsDraft,
-  ): Answer | null {
+  ): OperationResult | null {
     const { session, sequence, index, operation } = request;
     const { lock: name, owner, mode, ttlMs, resendMs } = operation;
-    const sharing = sharingOf(operation);
+    const sharing = toSharingMode(operation);
     const lock = this.#locks.get(name);
     const key = holderKey({ session, owner });
     const held = lock?.grants.get(key);
@@ -122,7 +122,7 @@ export class Locks {
     session: number,
     unresponsive: UnresponsiveByLock,
     draft: EffectsDraft,
-  ): Answer {
+  ): OperationResult {
     const lock = this.#locks.get(operation.lock);
     const grant = this.#byToken.get(operation.token);
     if (lock === undefined || grant === undefined || grant.lock !== operation.lock) {
@@ -146,7 +146,12 @@ export class Locks {
    * Removes an owner from the queue and completes its acquire. If the owner was already granted the lock, the grant
    * remains, and the result carries its token.
    */
-  cancel(lock: string, holder: Holder, unresponsive: UnresponsiveByLock, draft: EffectsDraft): Answer {
+  cancel(
+    lock: string,
+    holder: Holder,
+    unresponsive: UnresponsiveByLock,
+    draft: EffectsDraft,
+  ): OperationResult {
     const record = this.#locks.get(lock);
     const key = holderKey(holder);
     const waiter = record?.waiters.get(key);
@@ -160,7 +165,7 @@ export class Locks {
   }
 
   /** Ends every grant of a lock, whoever holds it. */
-  forceRelease(lock: string, unresponsive: UnresponsiveByLock, draft: EffectsDraft): Answer {
+  forceRelease(lock: string, unresponsive: UnresponsiveByLock, draft: EffectsDraft): OperationResult {
     const record = this.#locks.get(lock);
     if (record === undefined) return refused(CODES.notFound, 'no-such-lock');
     for (const grant of [...record.grants.values()]) this.#end(grant, 'forced', draft);
@@ -220,7 +225,7 @@ export class Locks {
   }
 
   /** Whether a request in this mode is compatible with the lock's current holders. */
-  couldJoin(lock: string, requested: Sharing): boolean {
+  couldJoin(lock: string, requested: SharingMode): boolean {
     const record = this.#locks.get(lock);
     return record === undefined || isCompatible(record, requested);
   }
@@ -302,7 +307,7 @@ export class Locks {
       const lock = this.#createLock(name);
       for (const grant of grants) {
         const { session, owner, token, depth, ttlMs } = grant;
-        this.#insert(lock, { session, owner, lock: name, token, depth, ttlMs, ...sharingOf(grant) });
+        this.#insert(lock, { session, owner, lock: name, token, depth, ttlMs, ...toSharingMode(grant) });
       }
       for (const waiter of waiters) this.#enqueue(lock, toWaiter({ lock: name, ...waiter }), waiter.place);
     };
@@ -330,14 +335,14 @@ export class Locks {
 
   #grant(
     lock: LockRecord,
-    requested: Holder & Sharing & { readonly ttlMs: number },
+    requested: Holder & SharingMode & { readonly ttlMs: number },
     draft: EffectsDraft,
   ): Grant {
     assert(isCompatible(lock, requested), () => `a grant of lock ${lock.name} conflicts with a holder`);
     assert(this.#nextToken < COUNTER_MAX, 'token counter exhausted');
     const { session, owner, ttlMs } = requested;
     const token = this.#nextToken++;
-    const grant = { session, owner, lock: lock.name, token, depth: 1, ttlMs, ...sharingOf(requested) };
+    const grant = { session, owner, lock: lock.name, token, depth: 1, ttlMs, ...toSharingMode(requested) };
     this.#insert(lock, grant);
     draft.granted.push({ ...grant });
     return grant;
@@ -389,7 +394,7 @@ export class Locks {
     this.#removeSessionIfIdle(waiter.session);
     if (lock.head === null) this.#contended.delete(lock);
     this.#waiters--;
-    draft.unqueued.push(toWaiter(waiter));
+    draft.dequeued.push(toWaiter(waiter));
   }
 
   /**
@@ -434,7 +439,7 @@ export class Locks {
  * Reentrant acquire: the holder bypasses the queue and gets the same token with a greater depth. A shared holder cannot
  * upgrade to exclusive, because two such upgrades would deadlock.
  */
-function reenter(grant: Mutable<Grant>, mode: LockMode, draft: EffectsDraft): Answer {
+function reenter(grant: Mutable<Grant>, mode: LockMode, draft: EffectsDraft): OperationResult {
   if (grant.mode === 'shared' && mode === 'exclusive') {
     return refused(CODES.badRequest, 'shared-holder-asks-exclusive');
   }
@@ -449,6 +454,6 @@ function sortSet<T>(set: ChurnSet<T>, compare: (a: T, b: T) => number): void {
   for (const item of sorted) set.add(item);
 }
 
-function completeWaiter(waiter: Waiter, answer: Answer, draft: EffectsDraft): void {
+function completeWaiter(waiter: Waiter, answer: OperationResult, draft: EffectsDraft): void {
   draft.answers.push({ session: waiter.session, sequence: waiter.sequence, answer });
 }

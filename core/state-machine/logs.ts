@@ -12,9 +12,9 @@ import { assert } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { COUNTER_MAX, LOGS_MAX } from '../base/limits.ts';
-import type { Answer, Keep, LogInfo } from './commands.ts';
+import type { LogInfo, OperationResult, Retention } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
-import type { KeepImage } from './image.ts';
+import type { RetentionImage } from './image.ts';
 import { done, refused } from './results.ts';
 import { RetentionTable } from './retention.ts';
 import { SortedNames } from './sorted-names.ts';
@@ -48,7 +48,7 @@ export class Logs {
     for (const next of this.#names.after(name)) yield this.get(next) as LogInfo;
   }
 
-  create(name: string, guard: string | null, draft: EffectsDraft, keep: Keep = {}): Answer {
+  create(name: string, guard: string | null, draft: EffectsDraft, keep: Retention = {}): OperationResult {
     if (this.#logs.has(name)) return refused(CODES.comparisonFailed, 'log-exists');
     if (this.#logs.size >= LOGS_MAX) return refused(CODES.badRequest, 'too-many-logs');
     assert(this.#nextId < COUNTER_MAX, 'log counter exhausted');
@@ -60,7 +60,7 @@ export class Logs {
     return done(id);
   }
 
-  delete(name: string, draft: EffectsDraft): Answer {
+  delete(name: string, draft: EffectsDraft): OperationResult {
     const log = this.#logs.get(name);
     if (log === undefined) return refused(CODES.notFound, 'no-such-log');
     this.#logs.delete(name);
@@ -73,7 +73,7 @@ export class Logs {
   }
 
   /** Below cluster version 5 `keepsAges` is false, and all records count as new afterwards. */
-  setRetention(name: string, keep: Keep, keepsAges = false): Answer {
+  setRetention(name: string, keep: Retention, keepsAges = false): OperationResult {
     const log = this.#logs.get(name);
     if (log === undefined) return refused(CODES.notFound, 'no-such-log');
     if (keepsAges) this.retention.change(log, keep, this.timeMs);
@@ -88,7 +88,7 @@ export class Logs {
   }
 
   /** Removes the records below `before`. Succeeds even if they were already removed. */
-  trim(name: string, before: number, draft: EffectsDraft): Answer {
+  trim(name: string, before: number, draft: EffectsDraft): OperationResult {
     const log = this.#logs.get(name);
     if (log === undefined) return refused(CODES.notFound, 'no-such-log');
     if (before > log.count) return refused(CODES.badRequest, 'bad-range');
@@ -101,7 +101,7 @@ export class Logs {
   }
 
   /** Appends a record. The caller has checked the fence. */
-  append(name: string, data: Uint8Array, draft: EffectsDraft): Answer {
+  append(name: string, data: Uint8Array, draft: EffectsDraft): OperationResult {
     const log = this.#logs.get(name);
     assert(log !== undefined, () => `append to unknown log ${name}`);
     assert(log.bytes + data.length < COUNTER_MAX, () => `log ${name} is full`);
@@ -118,7 +118,7 @@ export class Logs {
     return [...this.after('')];
   }
 
-  load(nextId: number, logs: readonly LogInfo[], keeps: readonly KeepImage[]): void {
+  load(nextId: number, logs: readonly LogInfo[], keeps: readonly RetentionImage[]): void {
     this.#nextId = nextId;
     this.retention.load(keeps);
     for (const log of logs) this.#insert({ ...log });

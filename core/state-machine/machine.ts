@@ -14,19 +14,19 @@ import { FILES_LOCK, LOGS_MAX } from '../base/limits.ts';
 import { atOnce, drain, each, eachBatch, type Steps } from '../base/steps.ts';
 import { ClientIds } from './client-ids.ts';
 import type {
-  Answer,
   Command,
   Effects,
   Grant,
   Holder,
   LogInfo,
   Operation,
+  OperationResult,
   RequestState,
   SessionProfile,
-  Sharing,
+  SharingMode,
   Waiter,
 } from './commands.ts';
-import { type EffectsDraft, noEffects } from './effects.ts';
+import { type EffectsDraft, emptyEffects } from './effects.ts';
 import { IdempotencyTable } from './idempotency-table.ts';
 import { type LockImage, type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
 import { checkImageInSteps } from './invariants.ts';
@@ -53,7 +53,7 @@ export interface MachineCounts {
   readonly waiters: number;
   readonly logs: number;
   readonly keys: number;
-  readonly firstAnswers: number;
+  readonly cachedResults: number;
 }
 
 export class Machine {
@@ -77,16 +77,16 @@ export class Machine {
     yield* checkImageInSteps(image);
     const machine = new Machine();
     const { nextSession, revision, timeMs } = image;
-    const keys = { revision, entries: [], changes: [], boundKeys: [] };
+    const keys = { revision, entries: [], changes: [], ephemeralKeys: [] };
     machine.#index = image.index;
     yield* eachBatch(image.sessions, (batch) => machine.#sessions.load(nextSession, batch), WEIGHTS.session);
     yield* machine.#locks.load(image.nextToken, drain(image.locks as LockImage[]));
     machine.#logs.load(image.nextLog, image.logs, image.keeps);
     machine.#logs.timeMs = timeMs;
     yield* eachBatch(image.entries, (entries) => machine.#kv.load({ ...keys, entries }), WEIGHTS.value);
-    yield* eachBatch(image.boundKeys, (boundKeys) => machine.#kv.load({ ...keys, boundKeys }));
+    yield* eachBatch(image.ephemeralKeys, (ephemeralKeys) => machine.#kv.load({ ...keys, ephemeralKeys }));
     machine.#kv.load({ ...keys, changes: image.changes });
-    yield* eachBatch(image.firstAnswers, (batch) => machine.#idempotencyTable.load(timeMs, batch));
+    yield* eachBatch(image.cachedResults, (batch) => machine.#idempotencyTable.load(timeMs, batch));
     yield* eachBatch(image.clientIds, (batch) => machine.#clientIds.load(batch));
     yield* each(image.keyExpiries, (expiry) => machine.#expiries.set(expiry));
     return machine;
@@ -115,7 +115,7 @@ export class Machine {
       keeps: this.#logs.retention.image(),
       ...this.#kv.image(),
       timeMs: this.#idempotencyTable.timeMs,
-      firstAnswers: this.#idempotencyTable.image(),
+      cachedResults: this.#idempotencyTable.image(),
       clientIds: this.#clientIds.image(),
       keyExpiries: this.#expiries.image(),
     };
@@ -126,7 +126,7 @@ export class Machine {
     const { index, term, command } = entry;
     assert(index > this.#index, () => `command ${index} applied after command ${this.#index}`);
     this.#index = index;
-    const draft = noEffects();
+    const draft = emptyEffects();
     switch (command.type) {
       case 'bootstrap':
         this.#bootstrap(command.files, draft);
@@ -165,7 +165,7 @@ export class Machine {
         break;
       case 'pass-over':
         this.#locks.skipUnresponsive(groupByLock(command.silent), draft);
-        draft.executed = draft.unqueued.length > 0;
+        draft.executed = draft.dequeued.length > 0;
         break;
       default:
         unreachable(command);
@@ -234,7 +234,7 @@ export class Machine {
   }
 
   /** Whether a request in this mode is compatible with the lock's current holders. */
-  couldJoin(lock: string, requested: Sharing): boolean {
+  couldJoin(lock: string, requested: SharingMode): boolean {
     return this.#locks.couldJoin(lock, requested);
   }
 
@@ -304,8 +304,8 @@ export class Machine {
     | 'size'
     | 'bytes'
     | 'changesBytes'
-    | 'boundTokens'
-    | 'hasBound'
+    | 'ephemeralKeyTokens'
+    | 'hasEphemeralKeys'
   > {
     return this.#kv;
   }
@@ -316,7 +316,7 @@ export class Machine {
   }
 
   /** The table of idempotency keys. */
-  get firstAnswers(): Pick<IdempotencyTable, 'bytes' | 'dueAtMs' | 'digestOf'> {
+  get cachedResults(): Pick<IdempotencyTable, 'bytes' | 'dueAtMs' | 'digestOf'> {
     return this.#idempotencyTable;
   }
 
@@ -354,7 +354,7 @@ export class Machine {
       sessions: this.#sessions.size,
       logs: this.#logs.size,
       keys: this.#kv.size,
-      firstAnswers: this.#idempotencyTable.size,
+      cachedResults: this.#idempotencyTable.size,
       locks,
       grants,
       waiters,
@@ -419,7 +419,7 @@ export class Machine {
   }
 
   /** Returns null if the request was queued. */
-  #execute(request: Request, index: number, draft: EffectsDraft): Answer | null {
+  #execute(request: Request, index: number, draft: EffectsDraft): OperationResult | null {
     const { session, sequence, operation } = request;
     switch (operation.type) {
       case 'acquire':
@@ -448,8 +448,8 @@ export class Machine {
     }
   }
 
-  #once({ key, digest, operation }: Once, draft: EffectsDraft): Answer {
-    const execute = (): Answer => this.#writes.execute(operation, draft);
+  #once({ key, digest, operation }: Once, draft: EffectsDraft): OperationResult {
+    const execute = (): OperationResult => this.#writes.execute(operation, draft);
     return typeof key === 'string'
       ? this.#idempotencyTable.once({ key, digest, operation }, execute)
       : this.#clientIds.once(key, digest, this.timeMs, execute);
@@ -460,7 +460,7 @@ export class Machine {
     session: number,
     unresponsive: UnresponsiveByLock,
     draft: EffectsDraft,
-  ): Answer {
+  ): OperationResult {
     const { lock, owner, sequence, slot } = operation;
     const acquire = { sequence, slot, answeredBelow: 0 };
     const state = this.#sessions.requestState(session, acquire);

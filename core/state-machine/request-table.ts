@@ -21,12 +21,12 @@
 import { assert } from '../base/assert.ts';
 import { ChurnMap } from '../base/churn.ts';
 import { SESSION_SLOTS_MAX } from '../base/limits.ts';
-import type { Answer, RequestNumber, RequestState } from './commands.ts';
+import type { OperationResult, RequestNumber, RequestState } from './commands.ts';
 import type { RequestDeduplicator, StoredRequest } from './requests.ts';
 
 interface Slot {
   sequence: number;
-  answer: Answer | null;
+  answer: OperationResult | null;
 }
 
 export class RequestTable implements RequestDeduplicator {
@@ -64,7 +64,7 @@ export class RequestTable implements RequestDeduplicator {
     this.#pending.set(sequence, entry);
   }
 
-  settle(sequence: number, answer: Answer): void {
+  settle(sequence: number, answer: OperationResult): void {
     const entry = this.#pending.get(sequence);
     assert(entry !== undefined, () => `request ${sequence} completed twice`);
     this.#pending.delete(sequence);

@@ -20,13 +20,13 @@
 import { assert } from '../base/assert.ts';
 import { ChurnMap } from '../base/churn.ts';
 import { SESSION_WINDOW } from '../base/limits.ts';
-import type { Answer, RequestNumber, RequestState } from './commands.ts';
+import type { OperationResult, RequestNumber, RequestState } from './commands.ts';
 import type { RequestDeduplicator, StoredRequest } from './requests.ts';
 
 export class RequestWindow implements RequestDeduplicator {
   #answeredBelow: number;
   /** By request number. Null: the request is pending. */
-  readonly #requests = new ChurnMap<number, Answer | null>();
+  readonly #requests = new ChurnMap<number, OperationResult | null>();
   /** How many requests are pending. Usually none is, since only a request that waits for a lock stays pending. */
   #pending = 0;
 
@@ -59,7 +59,7 @@ export class RequestWindow implements RequestDeduplicator {
     assert(this.#requests.size <= SESSION_WINDOW, 'a session outgrew its window');
   }
 
-  settle(sequence: number, answer: Answer): void {
+  settle(sequence: number, answer: OperationResult): void {
     assert(this.#requests.get(sequence) === null, () => `request ${sequence} completed twice`);
     this.#requests.set(sequence, answer);
     this.#pending -= 1;

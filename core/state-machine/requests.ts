@@ -3,13 +3,13 @@
  * table (request-table.ts), or a sliding window (request-window.ts) if it was opened below cluster version 3.
  */
 
-import type { Answer, RequestNumber, RequestState } from './commands.ts';
+import type { OperationResult, RequestNumber, RequestState } from './commands.ts';
 
 export interface StoredRequest {
   readonly slot?: number;
   readonly sequence: number;
   /** Null if the request is pending. Only a waiting acquire can be. */
-  readonly answer: Answer | null;
+  readonly answer: OperationResult | null;
 }
 
 export interface RequestDeduplicator {
@@ -17,7 +17,7 @@ export interface RequestDeduplicator {
   /** Records a new request as pending, and discards the results that the client has acknowledged. */
   begin(request: RequestNumber): void;
   /** Caches the result of a pending request. */
-  settle(sequence: number, answer: Answer): void;
+  settle(sequence: number, answer: OperationResult): void;
   /** If `answeredBelow` is 0, this is a table, sorted by slot. Otherwise it is a window, sorted by sequence number. */
   image(): { readonly answeredBelow: number; readonly requests: readonly StoredRequest[] };
 }

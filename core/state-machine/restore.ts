@@ -32,7 +32,7 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     Number.isInteger(floor) && floor >= highestIssued(image) && floor <= RESTORE_FLOOR_MAX,
     () => `restore floor ${floor} is out of range`,
   );
-  const ephemeralKeys = new Set(image.boundKeys.map(({ key }) => key));
+  const ephemeralKeys = new Set(image.ephemeralKeys.map(({ key }) => key));
   const entries = image.entries.filter(({ key }) => !ephemeralKeys.has(key));
   // Keys keep the order of their revisions, in which a watch reports them.
   const revisions = entries.map(({ revision }) => revision).sort((a, b) => a - b);
@@ -51,9 +51,9 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     entries: entries.map((entry) => ({ ...entry, revision: renumbered.get(entry.revision) as number })),
     changes: [],
     keeps: image.keeps,
-    boundKeys: [],
+    ephemeralKeys: [],
     timeMs: image.timeMs,
-    firstAnswers: image.firstAnswers,
+    cachedResults: image.cachedResults,
     clientIds: [],
     keyExpiries: image.keyExpiries
       .filter(({ key }) => !ephemeralKeys.has(key))

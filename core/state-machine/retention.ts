@@ -11,24 +11,22 @@
  */
 
 import { LOG_MARKS_PER_AGE } from '../base/limits.ts';
-import type { Keep, LogInfo } from './commands.ts';
-import type { AgeMark, KeepImage } from './image.ts';
-
-export type { AgeMark as Mark };
+import type { LogInfo, Retention } from './commands.ts';
+import type { AgeMark, RetentionImage } from './image.ts';
 
 function isMarkDue(marks: readonly AgeMark[], timeMs: number, ageMs: number): boolean {
   return timeMs - (marks.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY) >= ageMs / LOG_MARKS_PER_AGE;
 }
 
 export class RetentionTable {
-  readonly #byLog = new Map<string, KeepImage>();
+  readonly #byLog = new Map<string, RetentionImage>();
 
   /** Whether the log has a retention limit. */
   has(log: string): boolean {
     return this.#byLog.has(log);
   }
 
-  get(log: string): Keep {
+  get(log: string): Retention {
     return this.#byLog.get(log)?.keep ?? {};
   }
 
@@ -38,7 +36,7 @@ export class RetentionTable {
   }
 
   /** Sets a log's retention. The age of existing records restarts at zero. */
-  set({ name: log, count }: Pick<LogInfo, 'name' | 'count'>, keep: Keep, timeMs: number): void {
+  set({ name: log, count }: Pick<LogInfo, 'name' | 'count'>, keep: Retention, timeMs: number): void {
     this.#byLog.delete(log);
     if (keep.bytes === undefined && keep.ageMs === undefined) return;
     this.#byLog.set(log, { log, keep, newest: { before: count, timeMs }, marks: [] });
@@ -48,7 +46,7 @@ export class RetentionTable {
    * Like `set`, but records keep their ages if the log already had an age limit. After the limit is lowered, existing
    * records may outlive it by a quarter of the old limit.
    */
-  change(log: Pick<LogInfo, 'name' | 'count'>, keep: Keep, timeMs: number): void {
+  change(log: Pick<LogInfo, 'name' | 'count'>, keep: Retention, timeMs: number): void {
     const current = this.#byLog.get(log.name);
     const { ageMs } = keep;
     if (current?.keep.ageMs === undefined || ageMs === undefined) return this.set(log, keep, timeMs);
@@ -87,11 +85,11 @@ export class RetentionTable {
     return [...current.marks, current.newest].findLast((mark) => mark.timeMs <= limitMs)?.before ?? 0;
   }
 
-  image(): KeepImage[] {
+  image(): RetentionImage[] {
     return [...this.#byLog.values()].sort((a, b) => (a.log < b.log ? -1 : 1));
   }
 
-  load(keeps: readonly KeepImage[]): void {
+  load(keeps: readonly RetentionImage[]): void {
     for (const keep of keeps) this.#byLog.set(keep.log, keep);
   }
 }

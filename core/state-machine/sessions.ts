@@ -9,7 +9,7 @@
 import { assert } from '../base/assert.ts';
 import { COUNTER_MAX, LEASES_MAX, SESSIONS_MAX } from '../base/limits.ts';
 import type { Listing } from '../base/steps.ts';
-import type { Answer, RequestNumber, RequestState, SessionProfile } from './commands.ts';
+import type { OperationResult, RequestNumber, RequestState, SessionProfile } from './commands.ts';
 import type { SessionImage } from './image.ts';
 import { RequestTable } from './request-table.ts';
 import { RequestWindow } from './request-window.ts';
@@ -110,7 +110,7 @@ export class Sessions {
   }
 
   /** Caches the result of a pending request. Does nothing if the session has ended. */
-  settle(session: number, sequence: number, answer: Answer): void {
+  settle(session: number, sequence: number, answer: OperationResult): void {
     this.#sessions.get(session)?.requests.settle(sequence, answer);
   }
 

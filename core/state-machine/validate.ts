@@ -20,7 +20,14 @@ import {
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
 } from '../base/limits.ts';
-import type { BatchWrite, ClientSequence, Fence, Keep, Operation, Sharing } from './commands.ts';
+import type {
+  ClientSequence,
+  Fence,
+  Operation,
+  Retention,
+  SharingMode,
+  TransactionWrite,
+} from './commands.ts';
 
 /** The nonce that identifies an attempt to open a session: 128 random bits in lower-case hexadecimal. */
 export const NONCE_PATTERN = /^[0-9a-f]{32}$/;
@@ -101,15 +108,15 @@ function isIdempotencyKey(key: string | ClientSequence): boolean {
   return typeof key === 'string' ? IDEMPOTENCY_KEY_PATTERN.test(key) : isIntegerInRange(key.sequence, 1);
 }
 
-function isRetention({ bytes = 1, ageMs = 1 }: Keep): boolean {
+function isRetention({ bytes = 1, ageMs = 1 }: Retention): boolean {
   return isIntegerInRange(bytes, 1) && isIntegerInRange(ageMs, 1);
 }
 
-function isSemaphore({ mode, slots = 0 }: Sharing): boolean {
+function isSemaphore({ mode, slots = 0 }: SharingMode): boolean {
   return mode === 'shared' && isIntegerInRange(slots, 2, SLOTS_MAX);
 }
 
-function validateWrites(writes: readonly BatchWrite[]): Reason | null {
+function validateWrites(writes: readonly TransactionWrite[]): Reason | null {
   if (!isIntegerInRange(writes.length, 1, BATCH_WRITES_MAX)) return 'bad-size';
   if (writes.reduce((bytes, write) => bytes + bytesOf(write), 0) > RECORD_BYTES_MAX) return 'bad-size';
   for (const write of writes) {
@@ -119,7 +126,7 @@ function validateWrites(writes: readonly BatchWrite[]): Reason | null {
   return null;
 }
 
-function validateWrite(write: BatchWrite): Reason | null {
+function validateWrite(write: TransactionWrite): Reason | null {
   switch (write.type) {
     case 'append':
       return validateOperation({ ...write, fence: null });
@@ -140,7 +147,7 @@ function validateWrite(write: BatchWrite): Reason | null {
 }
 
 /** The total size of a write's key, values and record. */
-export function bytesOf(write: BatchWrite): number {
+export function bytesOf(write: TransactionWrite): number {
   if (write.type === 'append') return write.data.length;
   const strings = [
     write.key,

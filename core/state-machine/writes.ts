@@ -2,7 +2,7 @@
 
 import { CODES } from '../base/codes.ts';
 import { Transaction } from './batch.ts';
-import type { Answer, BatchWrite, Fence, WriteOperation } from './commands.ts';
+import type { Fence, OperationResult, TransactionWrite, WriteOperation } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { KeyExpiries } from './key-expiries.ts';
 import type { Kv } from './kv.ts';
@@ -25,7 +25,7 @@ export class Writes {
     this.#expiries = expiries;
   }
 
-  execute(operation: WriteOperation, draft: EffectsDraft): Answer {
+  execute(operation: WriteOperation, draft: EffectsDraft): OperationResult {
     switch (operation.type) {
       case 'append':
         return this.#append(operation, draft);
@@ -54,10 +54,10 @@ export class Writes {
 
   /** Returns null if every write passes the fencing check. */
   #checkTransactionFence(
-    writes: readonly BatchWrite[],
+    writes: readonly TransactionWrite[],
     fence: Fence | null,
     draft: EffectsDraft,
-  ): Answer | null {
+  ): OperationResult | null {
     if (fence === null && writes.some(({ type }) => type === 'kv-bind'))
       return refused(CODES.notHolder, 'token-required');
     // A shared grant does not exclude other writers, but its holder may write its own ephemeral keys.
@@ -72,7 +72,7 @@ export class Writes {
     return null;
   }
 
-  #append(operation: Append, draft: EffectsDraft): Answer {
+  #append(operation: Append, draft: EffectsDraft): OperationResult {
     const log = this.#logs.get(operation.log);
     if (log === null) return refused(CODES.notFound, 'no-such-log');
     return (
@@ -85,7 +85,7 @@ export class Writes {
    * Returns null if the fencing token is the current exclusive grant of its lock, in any session. Keys and unguarded
    * logs need no token, but a token that the client supplies must be current.
    */
-  #checkFence(guard: string | null, fence: Fence | null, draft: EffectsDraft): Answer | null {
+  #checkFence(guard: string | null, fence: Fence | null, draft: EffectsDraft): OperationResult | null {
     if (fence === null) {
       if (guard === null) return null;
       return refused(CODES.notHolder, 'token-required', this.#locks.exclusiveToken(guard));
@@ -97,13 +97,13 @@ export class Writes {
     const shared = grant !== null && grant.lock === fence.lock;
     // Semaphore holders may write concurrently, but a guarded log has only one writer at a time.
     if (shared && guard === null && grant.slots !== undefined) return null;
-    draft.refusedLate = !shared;
+    draft.hasStaleToken = !shared;
     return refused(CODES.notHolder, shared ? 'token-is-shared' : 'token-not-current', current);
   }
 }
 
 /** Whether a transaction changes only keys that it makes ephemeral. */
-function writesOnlyEphemeralKeys(writes: readonly BatchWrite[]): boolean {
+function writesOnlyEphemeralKeys(writes: readonly TransactionWrite[]): boolean {
   const ephemeralKeys = new Set(writes.flatMap((write) => (write.type === 'kv-bind' ? [write.key] : [])));
   return writes.every(
     (write) => write.type === 'kv-check' || (write.type !== 'append' && ephemeralKeys.has(write.key)),

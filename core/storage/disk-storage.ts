@@ -23,12 +23,12 @@ import { freshCounters } from './counters.ts';
 import { readContents } from './directory/contents.ts';
 import { type DirectoryLock, lockDirectory } from './directory/directory-lock.ts';
 import { openIdentity } from './directory/identity.ts';
-import { refuseOtherThings } from './directory/ownership.ts';
+import { assertNoForeignFiles } from './directory/ownership.ts';
 import { quarantine } from './directory/quarantine.ts';
 import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './fs/file-system.ts';
 import type { HandleCache } from './fs/handle-cache.ts';
 import type {
-  DiskRoom,
+  DiskSpace,
   Durable,
   NewSnapshot,
   RecordsState,
@@ -74,7 +74,7 @@ export interface StorageOptions {
 
 class DiskStorage implements Storage {
   recovered: Recovered;
-  readonly isBehind: boolean;
+  readonly isRepairDeferred: boolean;
   readonly spool: SpoolFile;
   readonly counters: StorageCounters;
   readonly #fileSystem: FileSystem;
@@ -132,10 +132,10 @@ class DiskStorage implements Storage {
     });
     this.#records = parts.records;
     this.#records.start(onFatal);
-    this.isBehind = parts.records.isRepairDeferred;
+    this.isRepairDeferred = parts.records.isRepairDeferred;
   }
 
-  takenOver(): void {
+  releaseRecovered(): void {
     this.recovered = withoutContent(this.recovered);
   }
 
@@ -180,7 +180,7 @@ class DiskStorage implements Storage {
     return this.#space.freeBytes;
   }
 
-  get room(): DiskRoom {
+  get room(): DiskSpace {
     return this.#space.room(this.#records.bufferedBytes, this.#wal.fileBytes);
   }
 
@@ -188,7 +188,7 @@ class DiskStorage implements Storage {
     this.#space.expectSnapshot(bytes);
   }
 
-  needRoom(bytes: number): void {
+  requestSpace(bytes: number): void {
     this.#space.requestSpace(bytes);
   }
 
@@ -389,7 +389,7 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   const fileSystem = rootedFileSystem(options.fileSystem, directory, (bytes) => {
     counters.bytesWritten += bytes;
   });
-  await refuseOtherThings(fileSystem, directory);
+  await assertNoForeignFiles(fileSystem, directory);
   await fileSystem.makeDirectory('.');
   const lock = await lockDirectory({ fileSystem, directory, logger });
   const context = { fileSystem, counters, lock };

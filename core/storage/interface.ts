@@ -12,7 +12,7 @@
 
 import type { ByteSource } from '../base/byte-streams.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
-import type { FileEffect, Keep, LogInfo } from '../state-machine/commands.ts';
+import type { FileEffect, LogInfo, Retention } from '../state-machine/commands.ts';
 
 export { DamageError } from '../base/errors.ts';
 export type { EntryType, HardState, LogEntry } from '../raft/types.ts';
@@ -105,7 +105,7 @@ export interface Durable {
  */
 export type SpaceState = 'ok' | 'low' | 'full';
 
-export interface DiskRoom {
+export interface DiskSpace {
   /**
    * How much the data may still grow without using the reserve. Counts the records that are not written yet, but not
    * queued log entries. Negative while the reserve is in use.
@@ -143,13 +143,13 @@ export interface StorageCounters {
 export interface RetentionSource {
   /** The cluster version as of the last applied entry. */
   version(): number;
-  keep(log: string): Keep;
+  keep(log: string): Retention;
 }
 
 export interface Storage {
   readonly recovered: Recovered;
   /** Drops the references to the state and the entries in `recovered`, once the server has loaded them. */
-  takenOver(): void;
+  releaseRecovered(): void;
   readonly counters: StorageCounters;
   /**
    * Queues one write: a new hard state, new entries, or both. The entries replace whatever the log has at their indexes
@@ -168,12 +168,12 @@ export interface Storage {
   readonly syncP99Ms: number;
   readonly space: SpaceState;
   readonly freeBytes: number;
-  readonly room: DiskRoom;
+  readonly room: DiskSpace;
   readonly spool: Spool;
   /** The next snapshot will have about this size. The reserve grows so that it fits on a full disk too. */
   expectSnapshot(bytes: number): void;
   /** Reports that an operation of this size was rejected for lack of space. Replaces the previous size. */
-  needRoom(bytes: number): void;
+  requestSpace(bytes: number): void;
   /** The size of the log entries since the last snapshot, which determines when the next snapshot is due. */
   readonly logBytes: number;
   /** Bytes of deleted and trimmed records that stay on the disk until the next snapshot. */
@@ -201,7 +201,7 @@ export interface Storage {
    * True if startup found so many logs that their files are repaired in the background, while the server serves
    * clients.
    */
-  readonly isBehind: boolean;
+  readonly isRepairDeferred: boolean;
   /** Resolves when everything given to applyFiles and stage so far is written to the files, synced or not. */
   filesWritten(): Promise<void>;
   /** The state of every log's records, including everything given to applyFiles and stage. */

@@ -20,9 +20,9 @@ import {
 } from '../base/limits.ts';
 import type { Clock, Entropy, Logger, Timer } from '../base/ports.ts';
 import { type FileSystem, isNoSpace } from './fs/file-system.ts';
-import type { DiskRoom, SpaceState } from './interface.ts';
+import type { DiskSpace, SpaceState } from './interface.ts';
 
-export const BALLAST_NAME = 'reserve';
+export const RESERVE_FILE_NAME = 'reserve';
 
 /** The size of the next snapshot is an estimate. */
 const SNAPSHOT_MARGIN = 9 / 8;
@@ -86,7 +86,7 @@ export class Space {
     this.#reserveBytes = options.reserveBytes ?? Math.max(RESERVE_BYTES_MIN, proportionalBytes);
     this.#freeBytes = freeBytes;
     this.#checkedAt = this.#clock.now();
-    this.#reserveFileBytes = (await this.#fileSystem.status(BALLAST_NAME))?.size ?? 0;
+    this.#reserveFileBytes = (await this.#fileSystem.status(RESERVE_FILE_NAME))?.size ?? 0;
     // The reserve file keeps its size until the server reports the size of its state.
     this.#extraBytes = Math.max(0, this.#reserveFileBytes - this.#reserveBytes);
     await this.#serialize(() => this.#refill());
@@ -122,7 +122,7 @@ export class Space {
   }
 
   /** `pendingBytes` are certain to be written. */
-  room(pendingBytes: number, walBytes: number): DiskRoom {
+  room(pendingBytes: number, walBytes: number): DiskSpace {
     const { isShort } = this;
     const bytes = this.#spareBytes - (this.#writtenBytes() - this.#writtenAtCheck) - pendingBytes;
     return {
@@ -282,7 +282,7 @@ export class Space {
   }
 
   async #resize(size: number): Promise<void> {
-    const file = await this.#fileSystem.open(BALLAST_NAME, 'write');
+    const file = await this.#fileSystem.open(RESERVE_FILE_NAME, 'write');
     try {
       await file.truncate(size);
       this.#reserveFileBytes = size;
@@ -305,8 +305,8 @@ export class Space {
     this.#refilling = true;
     let size = this.#reserveFileBytes;
     try {
-      const present = await this.#fileSystem.status(BALLAST_NAME);
-      const file = await this.#fileSystem.open(BALLAST_NAME, present === null ? 'replace' : 'write');
+      const present = await this.#fileSystem.status(RESERVE_FILE_NAME);
+      const file = await this.#fileSystem.open(RESERVE_FILE_NAME, present === null ? 'replace' : 'write');
       try {
         // Random bytes are incompressible, so the file really occupies its size. File systems compress each part of a
         // file separately, so the same random chunk can be repeated.

@@ -20,7 +20,7 @@ import {
   SHRINK_AFTER_TIMEOUTS,
 } from '../base/limits.ts';
 import type { Timer } from '../base/ports.ts';
-import { partOf } from '../wire/fragment.ts';
+import { fragmentPayload } from '../wire/fragment.ts';
 import {
   ACK_FRAME_OVERHEAD,
   encodeHeader,
@@ -40,7 +40,7 @@ import type { ChannelKeys } from './channel-keys.ts';
 import { countDropped } from './counters.ts';
 import { FragmentReceiver } from './fragment-receiver.ts';
 import { type Delivered, FragmentSender, type Outgoing } from './fragment-sender.ts';
-import type { Address, KeyClass, Remote, Way } from './interface.ts';
+import type { Address, KeyClass, PathInfo, Remote } from './interface.ts';
 import { LossDetector } from './links.ts';
 import { encodeProbe, PathSize } from './path-size.ts';
 import type { Budget, Budgets } from './reassembly.ts';
@@ -167,7 +167,7 @@ export class Channel {
     return this.#replay.highest;
   }
 
-  get pathInfo(): Way {
+  get pathInfo(): PathInfo {
     return { ...this.#route.sizes, progressAt: this.#receiver.progressAt };
   }
 
@@ -259,7 +259,13 @@ export class Channel {
     const { path, blackHole, address } = this.#route;
     const datagramBytes = isNeverRetransmitted && !blackHole.isReduced ? path.due(now) : null;
     if (datagramBytes === null) return;
-    const fragment = { id, index: 0, count: shape.count, size: shape.size, part: partOf(message, shape, 0) };
+    const fragment = {
+      id,
+      index: 0,
+      count: shape.count,
+      size: shape.size,
+      part: fragmentPayload(message, shape, 0),
+    };
     path.sent(fragment, now);
     this.#transmit(encodeProbe(fragment, datagramBytes - this.#route.envelopeBytes), to ?? address);
   }

@@ -51,9 +51,9 @@ import type {
   KeyClass,
   LinkCounters,
   OnFound,
-  OnOver,
+  OnSettled,
+  PathInfo,
   Remote,
-  Way,
 } from './interface.ts';
 import { Links } from './links.ts';
 import { MessageIds } from './message-ids.ts';
@@ -179,19 +179,19 @@ class DatagramEndpoint implements Endpoint {
     return this.#links.watch(address);
   }
 
-  way(to: Address): Way | null {
+  pathInfo(to: Address): PathInfo | null {
     return this.#destinations.channelTo(to)?.pathInfo ?? null;
   }
 
-  complaint(to: Address): string | null {
-    return this.#options.socket.complaint?.(to) ?? null;
+  diagnose(to: Address): string | null {
+    return this.#options.socket.diagnose?.(to) ?? null;
   }
 
   onMessage(handler: (from: Remote, message: Uint8Array) => void): void {
     this.#handler = handler;
   }
 
-  onBegun(isWanted: IsWanted): void {
+  onFirstFragment(isWanted: IsWanted): void {
     this.#isWanted = isWanted;
   }
 
@@ -201,14 +201,14 @@ class DatagramEndpoint implements Endpoint {
 
   // --- sending -------------------------------------------------------------------------------------------------------
 
-  send(to: Address, message: Uint8Array, onSettled?: OnOver): boolean {
+  send(to: Address, message: Uint8Array, onSettled?: OnSettled): boolean {
     if (!this.#sendable(message)) return false;
     const sent = this.#destinations.send({ message, to, onSettled: onSettled ?? null }, to);
     if (sent) this.counters.messagesSent++;
     return sent;
   }
 
-  reply(to: Remote, message: Uint8Array, onSettled?: OnOver): boolean {
+  reply(to: Remote, message: Uint8Array, onSettled?: OnSettled): boolean {
     if (!this.#sendable(message)) return false;
     const channel = this.#channels.get(to.keyClass, to.boot);
     if (channel === null) {

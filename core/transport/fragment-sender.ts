@@ -32,9 +32,9 @@ import {
   RESEND_MAX_MS,
   RESEND_MIN_MS,
   RESEND_START_MS,
-  TRANSFER_SILENT_MS,
+  TRANSFER_STALL_MS,
 } from '../base/limits.ts';
-import { type Geometry, geometry, partOf } from '../wire/fragment.ts';
+import { fragmentPayload, type Geometry, geometry } from '../wire/fragment.ts';
 import type { Fragment, FragmentAck } from '../wire/frame.ts';
 import type { Address } from './interface.ts';
 import {
@@ -146,7 +146,7 @@ export class FragmentSender {
     if (this.#active.length === 0) return null;
     let deadline = this.#timerStartedAt + this.resendMs;
     for (const transfer of this.#active)
-      deadline = Math.min(deadline, transfer.lastAckAt + TRANSFER_SILENT_MS);
+      deadline = Math.min(deadline, transfer.lastAckAt + TRANSFER_STALL_MS);
     return deadline;
   }
 
@@ -242,7 +242,7 @@ export class FragmentSender {
       const transmission = ++transfer.transmissions;
       this.#sentFragments.push({ transfer, index, order: this.#nextOrder++, transmission, sentAt: nowMs });
       const { id, shape } = transfer;
-      const part = partOf(transfer.message, shape, index);
+      const part = fragmentPayload(transfer.message, shape, index);
       return { fragment: { id, index, count: shape.count, size: shape.size, part }, to: transfer.to };
     }
     return null;
@@ -331,7 +331,7 @@ export class FragmentSender {
     }
     this.#markStalledLost(nowMs);
     // Add, as `deadline` does. A subtraction rounds differently, and at the deadline there would be nothing to do.
-    const hasTimedOut = (sinceMs: number) => sinceMs + TRANSFER_SILENT_MS <= nowMs;
+    const hasTimedOut = (sinceMs: number) => sinceMs + TRANSFER_STALL_MS <= nowMs;
     // If the remote is unresponsive, a queued message times out as early as one in flight.
     const isExpired = ({ addedAt }: Waiting) => hasTimedOut(addedAt) && hasTimedOut(this.#lastAckAt);
     const unsent = this.#takeWaiting(isExpired);

@@ -12,7 +12,7 @@ export type { KeyClass } from '../wire/frame.ts';
 export type Address = string;
 
 /** Notifies the sender of a message whether it was delivered. */
-export type OnOver = (isDelivered: boolean) => void;
+export type OnSettled = (isDelivered: boolean) => void;
 
 /**
  * `isNewBoot`: the server's boot id has changed. `isOtherCluster`: it belongs to a different cluster than the servers
@@ -31,7 +31,7 @@ export interface DatagramSocket {
   /** The largest datagram that local sockets accept in bursts. The default is DATAGRAM_BYTES_LOOPBACK. */
   readonly loopbackBytesMax?: number;
   /** Describes why an address is unreachable. Null if the network reported no error. */
-  complaint?(to: Address): string | null;
+  diagnose?(to: Address): string | null;
   /** The socket owns the datagram from now on: the caller must not change it. */
   send(datagram: Uint8Array, to: Address): void;
   /** Sets the one handler, once, before anything arrives. The handler owns the datagrams that it gets. */
@@ -51,7 +51,7 @@ export interface Remote {
 }
 
 /** What an endpoint knows about the path to another one. */
-export interface Way {
+export interface PathInfo {
   /** The largest datagram that is known to arrive. */
   readonly datagramBytes: number;
   /** The smallest datagram size that was lost repeatedly; 0 if there is none. */
@@ -103,9 +103,9 @@ export interface Endpoint {
    * - True: every fragment was acknowledged. A message that fits one datagram reports true immediately.
    * - False: the endpoint dropped the message.
    */
-  send(to: Address, message: Uint8Array, onSettled?: OnOver): boolean;
+  send(to: Address, message: Uint8Array, onSettled?: OnSettled): boolean;
   /** Sends a message to a remote that has sent one. Works like `send`, but never starts a handshake. */
-  reply(to: Remote, message: Uint8Array, onSettled?: OnOver): boolean;
+  reply(to: Remote, message: Uint8Array, onSettled?: OnSettled): boolean;
   /** Sends the queued messages now instead of at the end of the event loop turn. Call it when no more will follow. */
   flush(): void;
   /**
@@ -116,16 +116,16 @@ export interface Endpoint {
   /** Counts the datagrams to and from an address, from the first call on. */
   watch(address: Address): LinkCounters;
   /** Returns null for an address that has not replied yet. */
-  way(to: Address): Way | null;
+  pathInfo(to: Address): PathInfo | null;
   /** See DatagramSocket.diagnose. */
-  complaint(to: Address): string | null;
+  diagnose(to: Address): string | null;
   onMessage(handler: (from: Remote, message: Uint8Array) => void): void;
   /**
    * Sets a filter that is called when the first fragment of a message arrives. `id` identifies the message within its
    * sender's boot. If the filter returns false, the endpoint drops the message and acknowledges all of it, so that the
    * sender stops.
    */
-  onBegun(isWanted: IsWanted): void;
+  onFirstFragment(isWanted: IsWanted): void;
   /**
    * Sets the handler that is called when a suspected address replies to a hello. A new boot there has lost whatever was
    * sent to the old one.

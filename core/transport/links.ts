@@ -7,8 +7,6 @@ import { PEERS_KNOWN_MAX } from '../base/limits.ts';
 import type { ReplayWindow } from '../wire/replay-window.ts';
 import type { Address, LinkCounters } from './interface.ts';
 
-export type { LinkCounters };
-
 /** A datagram counts as lost when so many later ones have arrived. Between idle servers that takes about a second. */
 const LATE_DATAGRAMS = 32;
 

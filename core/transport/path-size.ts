@@ -25,7 +25,7 @@ import {
   PROBE_PAUSE_MS,
   PROBE_TRIES,
 } from '../base/limits.ts';
-import { type Fragment, type FragmentAck, writeFiller, writeFrame } from '../wire/frame.ts';
+import { type Fragment, type FragmentAck, writeFrame, writePadding } from '../wire/frame.ts';
 
 /** The headers of IPv6 and UDP. */
 const HEADERS_BYTES = 48;
@@ -111,6 +111,6 @@ export class PathSize {
 export function encodeProbe(fragment: Fragment | null, sizeBytes: number): Uint8Array {
   const writer = new Writer();
   if (fragment !== null) writeFrame(writer, { type: 'fragment', ...fragment });
-  writeFiller(writer, sizeBytes - writer.size);
+  writePadding(writer, sizeBytes - writer.size);
   return writer.finish();
 }

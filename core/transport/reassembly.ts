@@ -17,7 +17,7 @@ import {
   REASSEMBLY_MESSAGES_PER_SENDER,
   RESEND_START_MS,
 } from '../base/limits.ts';
-import { Assembly, claimedGeometry, wholeAcknowledgement } from '../wire/fragment.ts';
+import { Assembly, claimedGeometry, fullAcknowledgement } from '../wire/fragment.ts';
 import type { Fragment, FragmentAck } from '../wire/frame.ts';
 
 /** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */
@@ -150,7 +150,7 @@ export class Reassembly {
   /** Returns the acknowledgement for message `id`, or null if the message is unknown. */
   acknowledgement(id: number): FragmentAck | null {
     const count = this.#finished.get(id);
-    if (count !== undefined) return wholeAcknowledgement(id, count);
+    if (count !== undefined) return fullAcknowledgement(id, count);
     return this.#assemblies.get(id)?.assembly.acknowledgement(id) ?? null;
   }
 

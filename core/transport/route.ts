@@ -10,7 +10,7 @@
 
 import { DATAGRAM_BYTES_MAX, FRAGMENT_BURST_MAX } from '../base/limits.ts';
 import { BlackHoleDetector } from './black-hole.ts';
-import type { Address, Way } from './interface.ts';
+import type { Address, PathInfo } from './interface.ts';
 import type { PathSize } from './path-size.ts';
 
 export class Route {
@@ -54,7 +54,7 @@ export class Route {
     this.#hasSendCredit = true;
   }
 
-  get sizes(): Pick<Way, 'datagramBytes' | 'lostBytes'> {
+  get sizes(): Pick<PathInfo, 'datagramBytes' | 'lostBytes'> {
     const { bytes, lostBytes } = this.blackHole.isReduced ? this.blackHole : this.path;
     return { datagramBytes: bytes, lostBytes };
   }

@@ -11,13 +11,13 @@
 import type { Code, Reason } from '../base/codes.ts';
 import type { ServerFault, StandingFault } from '../base/faults.ts';
 import type {
-  Answer,
   ClusterChange,
   Grant,
-  Keep,
   KvChange,
   LogInfo,
   Operation,
+  OperationResult,
+  Retention,
   SessionProfile,
   Waiter,
 } from '../state-machine/commands.ts';
@@ -228,7 +228,7 @@ export type ResponseBody =
    * For an acquire, `grantAttempt` is the last attempt that this leader received before it appended the granting entry;
    * 0 if unknown.
    */
-  | { readonly type: 'answer'; readonly answer: Answer; readonly grantAttempt: number }
+  | { readonly type: 'answer'; readonly answer: OperationResult; readonly grantAttempt: number }
   /**
    * A deferred release: the leader of `term` will write it, unless it loses leadership first, and then sends the
    * `answer`. Sent only to a client that has promised to retry the release.
@@ -297,7 +297,7 @@ export type ResponseBody =
       readonly logs: readonly LogInfo[];
       readonly more: boolean;
       /** The retention policies of logs with limited retention. Present only if requested. */
-      readonly keeps?: readonly { readonly log: string; readonly keep: Keep }[];
+      readonly keeps?: readonly { readonly log: string; readonly keep: Retention }[];
     }
   /**
    * The request was not executed. Code 5 is used only if it was never appended to the Raft log.
@@ -311,7 +311,7 @@ export type ResponseBody =
       readonly code: Code;
       readonly reason: Reason;
       readonly leader: string;
-      readonly comeBackMs?: number;
+      readonly retryAfterMs?: number;
     };
 
 export interface ClientResponse {

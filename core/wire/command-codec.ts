@@ -32,7 +32,7 @@ import {
   OLD_KEY_PATTERN,
   OLD_VALUE_BYTES_MAX,
 } from '../base/limits.ts';
-import type { Command, Operation, SessionProfile, SilentWaiter } from '../state-machine/commands.ts';
+import type { Command, Operation, SessionProfile, UnresponsiveWaiter } from '../state-machine/commands.ts';
 import { decodeOperation, encodeOperation } from './operation-codec.ts';
 
 const TAGS = {
@@ -62,7 +62,7 @@ const PROFILES = [
 ] as const satisfies readonly SessionProfile[];
 
 /** The lowest cluster version that supports this command. */
-export function versionOf(command: Command): number {
+export function requiredClusterVersion(command: Command): number {
   if (command.type === 'request' && requiresVersion5(command.operation)) return 5;
   if (
     command.type === 'expire-keys' ||
@@ -251,12 +251,12 @@ function readCommand(reader: Reader, tag = reader.u8()): Command {
   }
 }
 
-function encodeUnresponsiveWaiters(writer: Writer, silent: readonly SilentWaiter[]): void {
+function encodeUnresponsiveWaiters(writer: Writer, silent: readonly UnresponsiveWaiter[]): void {
   assert(silent.length <= COMMAND_LIST_MAX, () => `too many silent waiters: ${silent.length}`);
   writer.list(silent, ({ lock, session, owner }) => writer.text(lock).varint(session).varint(owner));
 }
 
-function decodeUnresponsiveWaiters(reader: Reader): SilentWaiter[] {
+function decodeUnresponsiveWaiters(reader: Reader): UnresponsiveWaiter[] {
   return reader.list(COMMAND_LIST_MAX, () => ({
     lock: reader.text(DECODED_NAME_BYTES_MAX),
     session: reader.varint(),

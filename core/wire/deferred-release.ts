@@ -7,11 +7,11 @@
  *   term + 1   only the leader of that term may start this request
  */
 
-export const WILL_REPEAT = 0;
-export const NOTHING_SAID = 1;
+export const WILL_RETRY = 0;
+export const NO_HINT = 1;
 
 export const onlyInTerm = (term: number): number => term + 1;
 
 /** Whether the leader of `term` may start a request that carries this hint. */
-export const mayBeginIn = (term: number, hint: number): boolean =>
-  hint <= NOTHING_SAID || hint === onlyInTerm(term);
+export const mayStartInTerm = (term: number, hint: number): boolean =>
+  hint <= NO_HINT || hint === onlyInTerm(term);

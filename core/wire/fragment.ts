@@ -41,7 +41,7 @@ export function claimedGeometry(fragment: Fragment): Geometry | null {
 }
 
 /** Returns the part of a message that fragment `index` carries, as a view. */
-export function partOf(message: Uint8Array, shape: Geometry, index: number): Uint8Array {
+export function fragmentPayload(message: Uint8Array, shape: Geometry, index: number): Uint8Array {
   assert(index < shape.count, () => `fragment index ${index} is not below ${shape.count}`);
   const low = index * shape.partBytes;
   return message.subarray(low, Math.min(low + shape.partBytes, shape.size));
@@ -97,7 +97,7 @@ export class Assembly {
 }
 
 /** Acknowledges all fragments of a message whose Assembly has been discarded. */
-export function wholeAcknowledgement(id: number, count: number): FragmentAck {
+export function fullAcknowledgement(id: number, count: number): FragmentAck {
   return { id, base: count, bitmap: new Uint8Array(0) };
 }
 

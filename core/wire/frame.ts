@@ -162,7 +162,7 @@ const PADDING_BYTES_MIN = 4;
 const PADDING_BYTES_MAX = PADDING_BYTES_MIN + ACK_BITMAP_BYTES;
 
 /** Writes exactly `size` bytes of padding frames that every version accepts, or nothing if no frame fits. */
-export function writeFiller(writer: Writer, size: number): void {
+export function writePadding(writer: Writer, size: number): void {
   let remaining = size;
   while (remaining >= PADDING_BYTES_MIN) {
     const rest = remaining - PADDING_BYTES_MAX;

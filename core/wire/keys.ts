@@ -80,10 +80,10 @@ export function serverKeyRing(crypto: Crypto, key: Key, previous: Key | null = n
 }
 
 /** The roles of programs that send requests to servers. */
-export type AskingRole = Exclude<KeyRole, 'cluster'>;
+export type ClientRole = Exclude<KeyRole, 'cluster'>;
 
 /** Returns a client's key ring. Given the cluster key, derives the key for `defaultRole`. */
-export function clientKeyRing(crypto: Crypto, key: Key, defaultRole: AskingRole = 'client'): KeyRing {
+export function clientKeyRing(crypto: Crypto, key: Key, defaultRole: ClientRole = 'client'): KeyRing {
   const role = key.role === 'cluster' ? defaultRole : key.role;
   const derived = deriveKey({ crypto, key, role });
   assert(typeof derived !== 'string', () => `cannot derive: ${String(derived)}`);

@@ -2,7 +2,7 @@
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX, NAMES_PER_MESSAGE_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
-import type { Sharing } from '../state-machine/commands.ts';
+import type { SharingMode } from '../state-machine/commands.ts';
 import type { LockIncident, RequestBody, ResponseBody } from './client-messages.ts';
 import { readFloat, writeFloat } from './float-codec.ts';
 import { decodeLockMode, encodeLockMode } from './operation-codec.ts';
@@ -101,7 +101,7 @@ export function encodeHolderResponse(writer: Writer, body: HolderResponse): void
   writer.optional(slots, (count) => writer.varint(count));
 }
 
-function decodeSharing(reader: Reader): Sharing {
+function decodeSharing(reader: Reader): SharingMode {
   const mode = decodeLockMode(reader);
   const slots = reader.optional(() => reader.varint());
   return slots === null ? { mode } : { mode, slots };

@@ -26,13 +26,13 @@ import {
   NAME_BYTES_MAX,
 } from '../base/limits.ts';
 import type {
-  BatchWrite,
   Fence,
-  Keep,
   KeyOperation,
   LockMode,
   LogInfo,
   Operation,
+  Retention,
+  TransactionWrite,
   WriteOperation,
 } from '../state-machine/commands.ts';
 import { CHANGE_TAGS, decodeChange, encodeAdmin } from './admin-codec.ts';
@@ -163,7 +163,7 @@ function encodeKeyOperation(writer: Writer, operation: KeyOperation): void {
   if (operation.type !== 'kv-delete') writer.text(operation.value);
 }
 
-function encodeBatchWrite(writer: Writer, write: BatchWrite): void {
+function encodeBatchWrite(writer: Writer, write: TransactionWrite): void {
   switch (write.type) {
     case 'append':
       writer.u8(TAGS.append).text(write.log).bytes(write.data);
@@ -186,7 +186,7 @@ function encodeBatchWrite(writer: Writer, write: BatchWrite): void {
   }
 }
 
-function decodeBatchWrite(reader: Reader): BatchWrite {
+function decodeBatchWrite(reader: Reader): TransactionWrite {
   const tag = reader.u8();
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
@@ -205,11 +205,11 @@ function decodeBatchWrite(reader: Reader): BatchWrite {
   }
 }
 
-export function encodeRetention(writer: Writer, { bytes = 0, ageMs = 0 }: Keep): void {
+export function encodeRetention(writer: Writer, { bytes = 0, ageMs = 0 }: Retention): void {
   writer.varint(bytes).varint(ageMs);
 }
 
-export function decodeRetention(reader: Reader): Keep {
+export function decodeRetention(reader: Reader): Retention {
   const [bytes, ageMs] = [reader.varint(), reader.varint()];
   return { ...(bytes === 0 ? {} : { bytes }), ...(ageMs === 0 ? {} : { ageMs }) };
 }

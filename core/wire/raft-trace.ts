@@ -28,13 +28,13 @@ export interface MessageSummary {
   readonly last: number;
 }
 
-export interface MessageNote extends MessageSummary {
+export interface MessageTraceEvent extends MessageSummary {
   readonly type: 'sent' | 'received';
   readonly atMs: number;
   readonly peer: string;
 }
 
-export interface StateNote {
+export interface StateTraceEvent {
   readonly type: 'state';
   readonly atMs: number;
   readonly term: number;
@@ -45,7 +45,7 @@ export interface StateNote {
   readonly votedFor: string;
 }
 
-export type RaftNote = MessageNote | StateNote;
+export type RaftNote = MessageTraceEvent | StateTraceEvent;
 
 /** A page of one server's trace, oldest first. All times are on that server's monotonic clock. */
 export interface RaftNotes {
@@ -82,7 +82,7 @@ function keyNumber(body: RaftBody): number {
   }
 }
 
-export function briefOf({ body, term }: RaftMessage): MessageSummary {
+export function summarizeMessage({ body, term }: RaftMessage): MessageSummary {
   const message = body.type;
   if (body.type === 'append-gap') return { message, term, first: body.from, last: body.to };
   if (body.type === 'append')

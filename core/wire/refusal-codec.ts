@@ -33,7 +33,7 @@ const FALLBACKS: Readonly<Partial<Record<Reason, Reason>>> = {
 
 export function encodeRefusal(
   writer: Writer,
-  { code, reason, leader, comeBackMs: retryAfterMs = 0 }: Refusal,
+  { code, reason, leader, retryAfterMs = 0 }: Refusal,
 ): void {
   const fallback = FALLBACKS[reason];
   if (fallback !== undefined) {
@@ -63,5 +63,5 @@ export function decodeRefusal(reader: Reader): Refusal {
     };
   const retryAfter = RETRY_AFTER.exec(leader);
   if (retryAfter === null) return { type: 'refused', code, reason, leader };
-  return { type: 'refused', code, reason, leader: '', comeBackMs: Number(retryAfter[1]) };
+  return { type: 'refused', code, reason, leader: '', retryAfterMs: Number(retryAfter[1]) };
 }

@@ -18,7 +18,7 @@ export interface RequestHead {
 }
 
 /** Returns null for any other request, and for a malformed one. The server must then decode the whole message. */
-export function headForLeader(message: Uint8Array): RequestHead | null {
+export function peekLeaderRequest(message: Uint8Array): RequestHead | null {
   const reader = new Reader(message);
   try {
     reader.u8();

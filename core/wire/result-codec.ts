@@ -15,7 +15,7 @@ import { assert } from '../base/assert.ts';
 import type { Reader, Writer } from '../base/bytes.ts';
 import { isCode, REASONS, type Reason } from '../base/codes.ts';
 import { ANSWER_BYTES_MAX, DECODED_BATCH_WRITES_MAX } from '../base/limits.ts';
-import type { Answer } from '../state-machine/commands.ts';
+import type { OperationResult } from '../state-machine/commands.ts';
 
 const REASON_INDEX: ReadonlyMap<Reason, number> = new Map(REASONS.map((reason, index) => [reason, index]));
 
@@ -30,7 +30,7 @@ export function decodeReason(reader: Reader): Reason {
   return REASONS[index] ?? reader.fail(`unknown reason ${index}`);
 }
 
-export function encodeResult(writer: Writer, answer: Answer): void {
+export function encodeResult(writer: Writer, answer: OperationResult): void {
   const before = writer.size;
   const { results } = answer;
   writer.u8(results === undefined ? answer.code : answer.code | HAS_RESULTS);
@@ -46,7 +46,7 @@ export function encodeResult(writer: Writer, answer: Answer): void {
 /** A flag in the code byte: a list of transaction results follows. */
 const HAS_RESULTS = 0x80;
 
-export function decodeResult(reader: Reader): Answer {
+export function decodeResult(reader: Reader): OperationResult {
   const first = reader.u8();
   const code = first & ~HAS_RESULTS;
   if (!isCode(code)) return reader.fail(`unknown code ${code}`);

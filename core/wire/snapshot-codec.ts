@@ -53,15 +53,15 @@ import {
 import { atOnce, each, type Steps } from '../base/steps.ts';
 import type { KvChange } from '../state-machine/commands.ts';
 import type {
-  FirstAnswerImage,
-  KeepImage,
+  AgeMark,
+  CachedResultImage,
   KvEntryImage,
   LockImage,
   MachineImage,
   MachineView,
+  RetentionImage,
   SessionImage,
 } from '../state-machine/image.ts';
-import type { Mark } from '../state-machine/retention.ts';
 import { decodeProfile, encodeProfile } from './command-codec.ts';
 import {
   decodeLockMode,
@@ -77,8 +77,8 @@ import { readClientId, readKeyExpiry, writeClientId, writeKeyExpiry } from './ve
 const VERSIONS = { first: 1, withSections: 2 } as const;
 const SECTIONS = {
   end: 0,
-  firstAnswers: 1,
-  boundKeys: 2,
+  cachedResults: 1,
+  ephemeralKeys: 2,
   slots: 3,
   keeps: 4,
   clientIds: 5,
@@ -117,19 +117,21 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   out.listLazily(image.changes, writeChange);
   const hasSections =
     image.timeMs > 0 ||
-    [image.firstAnswers, image.boundKeys, image.keeps, slots, image.clientIds, image.keyExpiries].some(
+    [image.cachedResults, image.ephemeralKeys, image.keeps, slots, image.clientIds, image.keyExpiries].some(
       (items) => items.length > 0,
     );
   if (!hasSections) return out.finish(Uint8Array.of(VERSIONS.first));
-  out.writer.varint(image.timeMs).u8(SECTIONS.firstAnswers);
-  out.listLazily(image.firstAnswers, writeCachedResult);
+  out.writer.varint(image.timeMs).u8(SECTIONS.cachedResults);
+  out.listLazily(image.cachedResults, writeCachedResult);
   /** `items` must be immutable, because they are encoded lazily. */
   const section = <T>(tag: number, items: readonly T[], write: (writer: Writer, item: T) => void): void => {
     if (items.length === 0) return;
     out.writer.u8(tag);
     out.listLazily(items, write);
   };
-  section(SECTIONS.boundKeys, image.boundKeys, (writer, { key, token }) => writer.text(key).varint(token));
+  section(SECTIONS.ephemeralKeys, image.ephemeralKeys, (writer, { key, token }) =>
+    writer.text(key).varint(token),
+  );
   section(SECTIONS.slots, slots, (writer, limit) =>
     writer.bool(limit.waits).varint(limit.number).varint(limit.slots),
   );
@@ -217,7 +219,7 @@ function* addSlots(locks: LockImage[], all: readonly SemaphoreLimit[]): Steps {
 interface Sections
   extends Pick<
     MachineImage,
-    'timeMs' | 'firstAnswers' | 'boundKeys' | 'keeps' | 'clientIds' | 'keyExpiries'
+    'timeMs' | 'cachedResults' | 'ephemeralKeys' | 'keeps' | 'clientIds' | 'keyExpiries'
   > {
   readonly slots: readonly SemaphoreLimit[];
 }
@@ -225,8 +227,8 @@ interface Sections
 function* readSections(input: StreamReader, hasSections: boolean): Steps<Sections> {
   const sections: { -readonly [Name in keyof Sections]: Sections[Name] } = {
     timeMs: hasSections ? yield* input.read((reader) => reader.varint()) : 0,
-    firstAnswers: [],
-    boundKeys: [],
+    cachedResults: [],
+    ephemeralKeys: [],
     slots: [],
     keeps: [],
     clientIds: [],
@@ -239,11 +241,11 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
     if (tag <= before) input.fail(`section ${tag} comes after section ${before}`);
     before = tag;
     switch (tag) {
-      case SECTIONS.firstAnswers:
-        sections.firstAnswers = yield* input.list(CACHED_RESULTS_MAX, readCachedResult);
+      case SECTIONS.cachedResults:
+        sections.cachedResults = yield* input.list(CACHED_RESULTS_MAX, readCachedResult);
         break;
-      case SECTIONS.boundKeys:
-        sections.boundKeys = yield* input.list(KEYS_MAX, (reader) => ({
+      case SECTIONS.ephemeralKeys:
+        sections.ephemeralKeys = yield* input.list(KEYS_MAX, (reader) => ({
           key: reader.text(KEY_BYTES_MAX),
           token: reader.varint(),
         }));
@@ -271,15 +273,15 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
   return sections;
 }
 
-function writeRetention(writer: Writer, { log, keep, newest, marks }: KeepImage): void {
-  const write = ({ before, timeMs }: Mark) => writer.varint(before).varint(timeMs);
+function writeRetention(writer: Writer, { log, keep, newest, marks }: RetentionImage): void {
+  const write = ({ before, timeMs }: AgeMark) => writer.varint(before).varint(timeMs);
   encodeRetention(writer.text(log), keep);
   write(newest);
   writer.list(marks, write);
 }
 
-function readRetention(reader: Reader): KeepImage {
-  const read = (): Mark => ({ before: reader.varint(), timeMs: reader.varint() });
+function readRetention(reader: Reader): RetentionImage {
+  const read = (): AgeMark => ({ before: reader.varint(), timeMs: reader.varint() });
   return {
     log: reader.text(NAME_BYTES_MAX),
     keep: decodeRetention(reader),
@@ -288,7 +290,7 @@ function readRetention(reader: Reader): KeepImage {
   };
 }
 
-function writeCachedResult(writer: Writer, { key, digest, answer, timeMs }: FirstAnswerImage): void {
+function writeCachedResult(writer: Writer, { key, digest, answer, timeMs }: CachedResultImage): void {
   const bytes = unhex(digest);
   assert(bytes?.length === DIGEST_BYTES, () => `idempotency key ${key} has no digest: ${digest}`);
   writer.text(key).raw(bytes);
@@ -296,7 +298,7 @@ function writeCachedResult(writer: Writer, { key, digest, answer, timeMs }: Firs
   writer.varint(timeMs);
 }
 
-function readCachedResult(reader: Reader): FirstAnswerImage {
+function readCachedResult(reader: Reader): CachedResultImage {
   return {
     key: reader.text(IDEMPOTENCY_KEY_BYTES_MAX),
     digest: hex(reader.raw(DIGEST_BYTES)),

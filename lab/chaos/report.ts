@@ -3,7 +3,7 @@
  * latency), a table of the faults, and any conflicting operations. It supports light and dark mode.
  */
 
-import { HANDS } from '../../agent/faults/describe.ts';
+import { BACKEND_NAMES } from '../../agent/faults/describe.ts';
 import { humanDuration } from '../../core/cli/index.ts';
 import { DRAWING_STYLE, escaped, figure } from '../../sim/index.ts';
 import { reportTimeline } from './report-timeline.ts';
@@ -58,7 +58,7 @@ function faultTable({ eventLog }: Result): string {
   const rows = eventLog.faults.map(({ what, hand, fromMs, toMs, stillMs }, index) => {
     const lasted = toMs === null ? '' : humanDuration(toMs - fromMs);
     const stall = stillMs === null ? '' : humanDuration(stillMs);
-    const by = hand === 'client' ? 'the client itself' : HANDS[hand];
+    const by = hand === 'client' ? 'the client itself' : BACKEND_NAMES[hand];
     return (
       `<tr><td class="number">${index + 1}</td><td class="number">${seconds(fromMs)}</td><td>${escaped(what)}</td>` +
       `<td class="number">${lasted}</td><td>${by}</td><td class="number">${stall}</td></tr>`

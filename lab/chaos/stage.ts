@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
 import type { FaultRequest } from '../../agent/api.ts';
 import { describeStall } from '../../agent/cluster/stall-text.ts';
-import { faultWords } from '../../agent/faults/describe.ts';
+import { describeFault } from '../../agent/faults/describe.ts';
 import { CommandError, EXIT, humanDuration } from '../../core/cli/index.ts';
 import { type Prng, RecordedClient } from '../../sim/index.ts';
 import { type Access, connectTo } from '../clients/access.ts';
@@ -116,7 +116,7 @@ export class Stage {
     signal.throwIfAborted();
     const fromMs = tally.now();
     const { id, hand, node, kind } = await agents.inject(request);
-    const what = faultWords({ ...request, kind });
+    const what = describeFault({ ...request, kind });
     // Log only after the injection, because the agent may refuse the fault.
     emit('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000).replace('.0', '')}`, {
       fault: request,

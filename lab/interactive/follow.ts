@@ -3,7 +3,7 @@
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterView, Happening } from '../../agent/api.ts';
+import type { ClusterView, TimelineEvent } from '../../agent/api.ts';
 
 /** Delay before reconnecting to the agent. */
 const RECONNECT_MS = 500;
@@ -12,7 +12,7 @@ export interface FollowOptions {
   /** The agent's base URL. */
   readonly url: string;
   readonly signal: AbortSignal;
-  readonly onEvent: (event: Happening) => void;
+  readonly onEvent: (event: TimelineEvent) => void;
   readonly onView: (view: ClusterView) => void;
 }
 
@@ -30,8 +30,8 @@ export async function follow({ url, signal, onEvent, onView }: FollowOptions): P
         const data: unknown = JSON.parse(line.slice('data: '.length));
         if (event === 'view') onView(data as ClusterView);
         if (event !== 'happening') continue;
-        last = (data as Happening).id;
-        onEvent(data as Happening);
+        last = (data as TimelineEvent).id;
+        onEvent(data as TimelineEvent);
       }
     } catch (error) {
       // Connection errors are expected while an agent restarts. A parse error is a bug.

@@ -6,8 +6,8 @@
  */
 
 import type { FaultView, StallView } from '../../agent/api.ts';
-import { faultWords } from '../../agent/faults/describe.ts';
-import { folded } from '../../agent/faults/plan/sides.ts';
+import { describeFault } from '../../agent/faults/describe.ts';
+import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 
 export class StallMeter {
   #hasActiveFault = false;
@@ -29,7 +29,7 @@ export class StallMeter {
       this.longestMs = null;
       this.#faults.clear();
     }
-    for (const fault of folded(faults)) this.#faults.set(fault.id, faultWords(fault));
+    for (const fault of mergeSplits(faults)) this.#faults.set(fault.id, describeFault(fault));
   }
 
   /** Records an acknowledged write at `atMs` on a monotonic clock. */

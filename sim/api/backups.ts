@@ -72,7 +72,7 @@ export async function takeBackup(user: User): Promise<Backup | null> {
       entriesDiffer(modelEntries(model, ''), image.entries) ??
       mismatch(
         bound,
-        image.boundKeys.map(({ key }) => key),
+        image.ephemeralKeys.map(({ key }) => key),
       ) ??
       mismatch(
         [...model.logs.keys()].sort(),
@@ -146,7 +146,7 @@ function restoredModel({ image, records }: Backup, restored: MachineImage): Mode
   for (const { key, value } of image.entries) {
     const revision = restored.entries.find((entry) => entry.key === key)?.revision ?? 0;
     const expiry = image.keyExpiries.some((item) => item.key === key) ? { expiresMs: 0 } : {};
-    if (!image.boundKeys.some((bound) => bound.key === key))
+    if (!image.ephemeralKeys.some((bound) => bound.key === key))
       model.keys.set(key, { value, revision, token: 0, ...expiry });
   }
   for (const [at, { name, guard, start }] of image.logs.entries()) {

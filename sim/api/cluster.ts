@@ -8,7 +8,7 @@ import { SILENT_LOGGER } from '../../core/base/ports.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import { createEndpoint } from '../../core/transport/endpoint.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
-import { type AskingRole, clientKeyRing, newClusterKey } from '../../core/wire/keys.ts';
+import { type ClientRole, clientKeyRing, newClusterKey } from '../../core/wire/keys.ts';
 import { DriftingClock } from '../world/clock.ts';
 import { simulatedCrypto } from '../world/crypto.ts';
 import { type Events, Life } from '../world/events.ts';
@@ -136,7 +136,7 @@ export class Cluster {
   }
 
   /** Opens a socket in a client's process. */
-  ports(life: Life, role: AskingRole = 'client'): Ports {
+  ports(life: Life, role: ClientRole = 'client'): Ports {
     const { events, prng, observer } = this.#environment;
     const clock = new DriftingClock(events, life, { rate: 1, origin: 0 });
     const entropy = prng.fork();

@@ -8,7 +8,7 @@ import { BrambleError, LockLostError, RefusedError, UsageError } from '../../cor
 import type { Prng } from '../../core/base/prng.ts';
 import { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
-import type { AskingRole } from '../../core/wire/keys.ts';
+import type { ClientRole } from '../../core/wire/keys.ts';
 import { DriftingClock } from '../world/clock.ts';
 import type { Life } from '../world/events.ts';
 import { abbreviate, type Step } from './history.ts';
@@ -56,7 +56,7 @@ export class User {
     this.client = this.connect();
   }
 
-  connect(role: AskingRole = 'client'): Client {
+  connect(role: ClientRole = 'client'): Client {
     const { cluster, plan, environment } = this.workload;
     const ports = cluster.ports(this.life, role);
     const client = new Client({ ...ports, timeoutMs: plan.timeoutMs, name: this.life.name });

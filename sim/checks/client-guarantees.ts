@@ -188,7 +188,7 @@ export class ClientGuarantees {
     recordReentries(leaderTerm, inside);
     this.#leaderTerms.set(node, leaderTerm);
     leaderTerm.bound = new Map(
-      Array.from(machine.kv.boundTokens(), (token) => [token, leaderTerm.bound.get(token) ?? now]),
+      Array.from(machine.kv.ephemeralKeyTokens(), (token) => [token, leaderTerm.bound.get(token) ?? now]),
     );
     for (const [token, boundSince] of leaderTerm.bound) {
       if (this.#isOverdue(leaderTerm, inside, token, boundSince))

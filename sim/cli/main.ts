@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { findCommit } from '../../core/cli/commands/version.ts';
 import { DURATION_FORM, parseDuration } from '../../core/cli/parsing/durations.ts';
-import { addressOf } from './playground.ts';
+import { playgroundUrl } from './playground.ts';
 import { type SeedReport, Summary, toApiReport, toReport } from './report.ts';
 import { runApiSeed } from './run-api-seed.ts';
 import { runSeed } from './run-seed.ts';
@@ -191,7 +191,7 @@ async function main(): Promise<number> {
 function watchLine({ seed, replay }: SeedReport): string {
   if (/ --(releases|api)$/.test(replay ?? '')) return '';
   const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;
-  const address = addressOf(seed, faults);
+  const address = playgroundUrl(seed, faults);
   return address === null ? '' : `  watch:  ${address}\n`;
 }
 

@@ -13,7 +13,7 @@ const MAIN = join(import.meta.dirname, '..', '..', 'web', 'playground', 'main.ts
 let page: string | null | undefined;
 
 /** `faults` has the format of `--faults`; null selects all. Returns null if the page cannot be built. */
-export function addressOf(seed: number, faults: string | null): string | null {
+export function playgroundUrl(seed: number, faults: string | null): string | null {
   if (page === undefined) {
     const build = spawnSync(process.execPath, [MAIN, '--no-open'], { encoding: 'utf8' });
     page = build.status === 0 ? build.stdout.trim() : null;

@@ -29,7 +29,7 @@ import { STATE_MACHINE } from './state-machine.ts';
 
 export type { Mutation, Mutation as Mistake };
 
-export const MISTAKES: readonly Mutation[] = [
+export const MUTATIONS: readonly Mutation[] = [
   ...DISKS,
   ...ELECTIONS,
   ...REPLICATION,

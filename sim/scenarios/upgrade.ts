@@ -9,7 +9,7 @@
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { Raft } from '../../core/raft/raft.ts';
-import { decodeCommand, versionOf } from '../../core/wire/command-codec.ts';
+import { decodeCommand, requiredClusterVersion } from '../../core/wire/command-codec.ts';
 import type { Events } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
@@ -111,7 +111,7 @@ export class Upgrade {
     raft.propose = (type, data) => {
       const { version } = raft.log.configurationAt(raft.commitIndex);
       const command = type === 'command' ? decodeCommand(data) : null;
-      if (command?.ok === true && versionOf(command.value) > version)
+      if (command?.ok === true && requiredClusterVersion(command.value) > version)
         fail(`${node} writes a command that the committed cluster version ${version} does not support`);
       return propose(type, data);
     };

@@ -20,7 +20,7 @@ import { openStorage } from '../../core/storage/disk-storage.ts';
 import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';
 import { isNoSpace } from '../../core/storage/fs/file-system.ts';
 import { DamageError, type Storage } from '../../core/storage/interface.ts';
-import { BALLAST_NAME } from '../../core/storage/space.ts';
+import { RESERVE_FILE_NAME } from '../../core/storage/space.ts';
 import { createEndpoint } from '../../core/transport/endpoint.ts';
 import type { DatagramSocket, Endpoint } from '../../core/transport/interface.ts';
 import { Shaper } from '../../core/transport/shaper.ts';
@@ -125,7 +125,7 @@ export class ServerProcess {
   /** Whether free space is below the server's minimum: RESERVE_BYTES plus a reserve file of the same size. */
   get isDiskFull(): boolean {
     const { capacityBytes, usedBytes } = this.disk;
-    const reserveFileBytes = this.disk.read(`${DATA}/${BALLAST_NAME}`)?.length ?? 0;
+    const reserveFileBytes = this.disk.read(`${DATA}/${RESERVE_FILE_NAME}`)?.length ?? 0;
     return capacityBytes - usedBytes + reserveFileBytes < 2 * RESERVE_BYTES;
   }
 
@@ -220,7 +220,7 @@ export class ServerProcess {
       crypto: simulatedCrypto,
       snapshotAfterEntries: world.snapshotAfterEntries,
       versionMax: this.versionMax,
-      faultHands,
+      faultInjectors: faultHands,
       replayed,
       onFatal: (error) => {
         if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
@@ -232,7 +232,7 @@ export class ServerProcess {
       },
     });
     this.server = server;
-    storage.takenOver();
+    storage.releaseRecovered();
     this.#options.onServer(server);
     await server.start();
   }

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { connect } from '#core/index.ts';
-import type { ApiError, FaultView, Happening } from '../../agent/api.ts';
+import type { ApiError, FaultView, TimelineEvent } from '../../agent/api.ts';
 import { METRICS } from '../../agent/metrics/table.ts';
 import { startAgent, type TestAgent } from '../support/agents.ts';
 import { childrenOf, isStopped } from '../support/process-table.ts';
@@ -237,11 +237,11 @@ test.serial('agent: streams events, and resends them to a reader that reconnects
     recoveredAfterMs: null,
     operations: { ok: 1, refused: 0, unknown: 0 },
   };
-  const happenings = async (after: number, enough: (found: readonly Happening[]) => boolean) => {
+  const happenings = async (after: number, enough: (found: readonly TimelineEvent[]) => boolean) => {
     const stop = new AbortController();
     const headers = { 'last-event-id': String(after) };
     const response = await fetch(`${agent.url}/api/events`, { signal: stop.signal, headers });
-    const found: Happening[] = [];
+    const found: TimelineEvent[] = [];
     let text = '';
     for await (const part of response.body as unknown as AsyncIterable<Uint8Array>) {
       text += Buffer.from(part).toString('utf8');
@@ -249,7 +249,7 @@ test.serial('agent: streams events, and resends them to a reader that reconnects
       text = events.pop() as string;
       for (const event of events) {
         const data = /^event: happening\nid: \d+\ndata: (.*)$/.exec(event)?.[1];
-        if (data !== undefined) found.push(JSON.parse(data) as Happening);
+        if (data !== undefined) found.push(JSON.parse(data) as TimelineEvent);
       }
       if (enough(found)) break;
     }
@@ -271,7 +271,7 @@ test.serial('agent: streams events, and resends them to a reader that reconnects
     found.filter(({ kind }) => kind === 'standstill'),
     { length: 1, 0: { text: 'writes stalled for 396 ms (n1 killed)', standstill } },
   );
-  const verdict = found.find(({ kind }) => kind === 'verdict') as Happening;
+  const verdict = found.find(({ kind }) => kind === 'verdict') as TimelineEvent;
   t.like((await happenings(verdict.id - 1, (again) => again.length > 0))[0], {
     id: verdict.id,
     text: 'test: fine',

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { CHECK } from '#checker/command.ts';
-import { say } from '../cli/support.ts';
+import { runCli } from '../cli/support.ts';
 import { ENTRY, startProgram } from '../support/processes.ts';
 import { type Line, line } from './history-kit.ts';
 
@@ -20,7 +20,7 @@ async function check(t: ExecutionContext, content: string, ...flags: string[]) {
   const folder = await mkdtemp(join(tmpdir(), 'bramble-check-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
   await writeFile(join(folder, 'history.jsonl'), content);
-  const said = await say(['check', 'history.jsonl', ...flags], { commands: [CHECK], folder });
+  const said = await runCli(['check', 'history.jsonl', ...flags], { commands: [CHECK], folder });
   return { ...said, folder };
 }
 
@@ -104,7 +104,7 @@ test('check: exits with 2 for a file that is not a history, and names the line a
 });
 
 test('check: exits with 2 for a missing file, and for a page that it cannot write', async (t) => {
-  const missing = await say(['check', 'nowhere.jsonl'], { commands: [CHECK], folder: tmpdir() });
+  const missing = await runCli(['check', 'nowhere.jsonl'], { commands: [CHECK], folder: tmpdir() });
   t.is(missing.exit, 2);
   t.regex(missing.stderr, /Cannot read .*nowhere\.jsonl/);
   const { exit, stderr } = await check(t, text(stale), '--html', 'no/such/folder.html');

@@ -7,13 +7,13 @@ import { DOCTOR, runDoctor } from '#core/cli/commands/doctor.ts';
 import { assessCluster } from '#core/cli/doctor/cluster.ts';
 import { assessMedium, assessSpace, assessSyncLatency, checkDisk } from '#core/cli/doctor/disk.ts';
 import type { Finding } from '#core/cli/doctor/finding.ts';
-import { assessBuffers, judgeClock, judgePower } from '#core/cli/doctor/machine.ts';
+import { assessBuffers, assessClock, assessPower } from '#core/cli/doctor/machine.ts';
 import { COMMANDS } from '#core/cli/index.ts';
 import type { Context } from '#core/cli/parsing/command.ts';
 import type { ClusterStatus } from '#core/index.ts';
 import manifest from '../../agent/package.json' with { type: 'json' };
 import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
-import { type CliResult, say } from './support.ts';
+import { type CliResult, runCli } from './support.ts';
 
 /** Runs as on a machine without an installed server, even if this machine has one. */
 function doctor({
@@ -28,7 +28,7 @@ function doctor({
       ? { ...DOCTOR, run: (context: Context) => runDoctor({ ...context, version }, nowhere) }
       : command,
   );
-  return say(['doctor', '--json'], { commands, environment });
+  return runCli(['doctor', '--json'], { commands, environment });
 }
 
 /** The findings, keyed by subject. */
@@ -111,12 +111,12 @@ test('doctor: rates the host’s disk, clock, buffers and power', (t) => {
     states(assessSyncLatency([1, 2, 400]), assessSyncLatency([60, 70, 1]), assessSyncLatency([1, 1, 7_000])),
     ['ok', 'warning', 'warning'],
   );
-  t.deepEqual(states(judgeClock('yes'), judgeClock('no'), judgeClock(null)), ['ok', 'warning', 'ok']);
+  t.deepEqual(states(assessClock('yes'), assessClock('no'), assessClock(null)), ['ok', 'warning', 'ok']);
   t.deepEqual(states(assessBuffers('4194304\n'), assessBuffers('212992\n'), assessBuffers(null)), [
     'ok',
     'warning',
   ]);
-  t.deepEqual(states(judgePower(0), judgePower(0x5_0000), judgePower(null)), ['ok', 'warning']);
+  t.deepEqual(states(assessPower(0), assessPower(0x5_0000), assessPower(null)), ['ok', 'warning']);
 });
 
 test('doctor: reports an unresponsive member, a version mismatch and a missing leader', (t) => {

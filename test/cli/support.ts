@@ -52,7 +52,7 @@ export function memoryOutput(
 }
 
 /** Runs one command line, and returns its exit code and output. */
-export async function say(args: readonly string[], options: CliOptions): Promise<CliResult> {
+export async function runCli(args: readonly string[], options: CliOptions): Promise<CliResult> {
   const environment = options.environment ?? {};
   const { output, stdout, stderr } = memoryOutput(environment, options.isTerminal);
   const folder = options.folder ?? '/';

@@ -14,7 +14,7 @@ test('a sequenced write is executed once, through any client and across a failov
       different: await reasonOf(a.kv.add('n', 2, { ...options, sequence: 20 })),
       foreign: await reasonOf(a.kv.add('n', 1, { ...options, sender: 'other', sequence: 21 })),
       value: (await a.kv.get('n'))?.value,
-      keys: cluster.leader?.server?.inside.machine.counts.firstAnswers,
+      keys: cluster.leader?.server?.inside.machine.counts.cachedResults,
     };
   });
   t.deepEqual(result, {

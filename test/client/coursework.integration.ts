@@ -15,7 +15,7 @@ import {
   RpcConnection,
 } from '#core/rpc.ts';
 import { eventually, startBramble, startServer, type TestServer } from '../support/processes.ts';
-import { FAIR, Relay } from '../support/relay.ts';
+import { NO_FAULTS, Relay } from '../support/relay.ts';
 
 interface Stage {
   readonly server: TestServer;
@@ -129,7 +129,7 @@ test('lost reply: the retransmitted request gets the cached result and is not ex
 
 test('duplicate request: every datagram arrives twice and is executed once', async (t) => {
   const scene = await stage(t);
-  scene.relay.weather = { ...FAIR, duplicate: 1 };
+  scene.relay.weather = { ...NO_FAULTS, duplicate: 1 };
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);
   for (let number = 0; number < 10; number++) {

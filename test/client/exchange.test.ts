@@ -4,7 +4,7 @@ import test from 'ava';
 import { type BrambleError, RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
 import { RECORD_BYTES_MAX, SENT_TIMES_KEPT } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import { adaptivePace } from '#core/client/request/backoff.ts';
+import { adaptiveBackoff } from '#core/client/request/backoff.ts';
 import type { ExchangeOptions } from '#core/client/request/exchange.ts';
 import { Exchange } from '#core/client/request/exchange.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
@@ -248,8 +248,12 @@ test('Exchange: remembers the send times of its newest attempts only', (t) => {
   const clock = new ManualClock();
   const endpoint = new FakeServers(clock);
   const ports = { clock, endpoint, tracker: new LeaderTracker([A]), servedAt: 0 };
-  const pace = adaptivePace(new Prng(1));
-  const options: ExchangeOptions = { body: { type: 'ping' }, pace, timeoutMs: Number.POSITIVE_INFINITY };
+  const pace = adaptiveBackoff(new Prng(1));
+  const options: ExchangeOptions = {
+    body: { type: 'ping' },
+    backoff: pace,
+    timeoutMs: Number.POSITIVE_INFINITY,
+  };
   const exchange = new Exchange(1, ports, options, () => {});
   clock.advance(300_000);
   const { sent } = endpoint;
@@ -493,7 +497,7 @@ test('Exchange: the backoff of a pinned request grows, even after all servers ha
   const options = {
     body: { type: 'status' },
     pinned: A,
-    pace: adaptivePace(new Prng(1)),
+    pace: adaptiveBackoff(new Prng(1)),
     timeoutMs: 1_000,
   } as const;
   new Exchange(1, { clock, endpoint, tracker, servedAt: 0 }, options, () => {});

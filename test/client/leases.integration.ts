@@ -2,7 +2,13 @@
 
 import test from 'ava';
 import { type Client, connect } from '#core/index.ts';
-import { eventually, PATIENCE_MS, sharedServer, startServer, type TestServer } from '../support/processes.ts';
+import {
+  eventually,
+  sharedServer,
+  startServer,
+  type TestServer,
+  WAIT_TIMEOUT_MS,
+} from '../support/processes.ts';
 
 const shared = sharedServer(test);
 
@@ -61,7 +67,7 @@ test('leases.acquire: a wait that is aborted keeps its queue position only if th
   };
   await waitAndAbort();
   await held.release();
-  const next = await one.lock('aborted', { waitMs: PATIENCE_MS, ttlMs: 20_000 });
+  const next = await one.lock('aborted', { waitMs: WAIT_TIMEOUT_MS, ttlMs: 20_000 });
   const lease = '0123456789abcdef'.repeat(2);
   await waitAndAbort(lease);
   await next.release();

@@ -70,7 +70,7 @@ test('no leader: the client starts no handshake with servers that have just resp
 });
 
 test("no leader: the client tries a new member at once, regardless of a removed server's retry-after time", async (t) => {
-  const removed = server({ ...NO_LEADER, comeBackMs: 2_000 } as ResponseBody, [C]);
+  const removed = server({ ...NO_LEADER, retryAfterMs: 2_000 } as ResponseBody, [C]);
   const leader = server({ type: 'kv-value', entry: null, revision: 1 }, [C]);
   const { clock, client } = scene({ [A]: removed, [C]: leader }, { timeoutMs: 1_000 });
   t.is(await settled(clock, client.kv.get('key')), null);

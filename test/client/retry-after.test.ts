@@ -5,7 +5,7 @@ import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { A, B, C, pass, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
 const VALUE = { type: 'kv-value', entry: null, revision: 1 } as const;
-const later = (comeBackMs: number) => ({ ...refused(5, 'no-leader'), comeBackMs });
+const later = (retryAfterMs: number) => ({ ...refused(5, 'no-leader'), retryAfterMs });
 
 /** A client that knows the servers in `says`. A server that says null stays unresponsive. */
 function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60_000) {

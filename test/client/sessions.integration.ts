@@ -3,11 +3,11 @@
 import test from 'ava';
 import { BrambleError, RefusedError, UnreachableError } from '#core/base/errors.ts';
 import {
-  ANSWER_TIMEOUT_MS,
   BUSY_RECORD_BYTES_MAX,
   BUSY_SESSIONS_MAX,
   KEEP_ALIVE_MS,
   RECORD_BYTES_MAX,
+  REQUEST_TIMEOUT_MS,
   SEND_QUEUE_BYTES_PER_REMOTE,
   SESSION_WINDOW,
   VALUE_BYTES_MAX,
@@ -133,21 +133,21 @@ test('Sessions: a request stays queued beyond its timeout, as long as earlier re
   const all = Promise.all(Array.from({ length: many }, () => client.append('log', 'x')));
   const startedAt = clock.now();
   for (let answered = 0; answered < many; answered += 32) {
-    await pass(clock, ANSWER_TIMEOUT_MS / 10, 50);
+    await pass(clock, REQUEST_TIMEOUT_MS / 10, 50);
     for (const release of held.splice(0, 32)) release();
   }
   t.is((await settled(clock, all)).length, many);
-  t.true(clock.now() - startedAt > 1.5 * ANSWER_TIMEOUT_MS);
+  t.true(clock.now() - startedAt > 1.5 * REQUEST_TIMEOUT_MS);
 });
 
 test('Sessions: when responses stop, queued requests fail as soon as those in flight', async (t) => {
   const { clock, client, held } = holdingAppends();
   const appends = Array.from({ length: 300 }, () => client.append('log', 'x'));
   const outcomes = Promise.allSettled(appends);
-  await pass(clock, ANSWER_TIMEOUT_MS / 2, 50);
+  await pass(clock, REQUEST_TIMEOUT_MS / 2, 50);
   const answered = held.splice(0, 32);
   for (const release of answered) release();
-  await pass(clock, ANSWER_TIMEOUT_MS + 50, 50);
+  await pass(clock, REQUEST_TIMEOUT_MS + 50, 50);
   const failed = (await settled(clock, outcomes, 0)).filter(({ status }) => status === 'rejected');
   t.is(failed.length, appends.length - answered.length);
 });

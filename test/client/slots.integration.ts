@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { connect } from '#core/index.ts';
-import { PATIENCE_MS, sharedServer } from '../support/processes.ts';
+import { sharedServer, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
 const server = sharedServer(test);
 
@@ -10,7 +10,7 @@ test('slots: three of four clients hold the lock, and the fourth gets the first 
   const client = await connect({ servers: [server().address], insecure: true });
   t.teardown(() => client.close());
   const slots = 3;
-  const held = await Promise.all([1, 2, 3].map(() => client.lock('pool', { slots, ttlMs: PATIENCE_MS })));
+  const held = await Promise.all([1, 2, 3].map(() => client.lock('pool', { slots, ttlMs: WAIT_TIMEOUT_MS })));
   t.like(await t.throwsAsync(client.lock('pool', { slots, try: true })), { reason: 'lock-is-held' });
   await client.kv.put('pool', 'by the second', { lock: held[1] });
   const [listed] = (await client.locks.list()).filter(({ lock }) => lock === 'pool');
@@ -18,7 +18,7 @@ test('slots: three of four clients hold the lock, and the fourth gets the first 
     listed?.grants.map((grant) => [grant.token, grant.slots]),
     held.map(({ token }) => [token, 3]),
   );
-  const fourth = client.leases.acquire('pool', { slots, ttlMs: PATIENCE_MS });
+  const fourth = client.leases.acquire('pool', { slots, ttlMs: WAIT_TIMEOUT_MS });
   await held[0]?.release();
   const { lease, token } = await fourth;
   t.true((token as number) > (held[2]?.token as number));

@@ -33,7 +33,7 @@ export async function recoversFromCorruption(
   damage(victim);
   const since = performance.now();
   await cluster.launch(victim);
-  await victim.running?.errorLine(/is damaged at offset \d+: .*this server begins anew/);
+  await victim.running?.errorLine(/is damaged at offset \d+: .*this server starts empty/);
   await cluster.until(client, `${victim.id} votes again`, ({ members }) =>
     members.some((one) => one.id === victim.id && one.voter && one.reachable && one.durableIndex > 0),
   );

@@ -12,18 +12,18 @@ import {
   ENTRY,
   eventually,
   freePort,
-  PATIENCE_MS,
   sharedServer,
   startBramble,
   startServer,
   temporaryFolder,
+  WAIT_TIMEOUT_MS,
 } from '../support/processes.ts';
 
 const server = sharedServer(test, { secure: true });
 
 /** Runs a command that must succeed, and returns its output. */
 async function output(t: ExecutionContext, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await server().run([...args, '--timeout', `${PATIENCE_MS}ms`]);
+  const { code, stdout, stderr } = await server().run([...args, '--timeout', `${WAIT_TIMEOUT_MS}ms`]);
   t.is(code, 0, stderr);
   return stdout.toString();
 }
@@ -80,7 +80,7 @@ test.serial('gateway: the library reads a key that was written over HTTP', async
   const gateway = await startGateway(t, [address]);
   t.is((await gateway.ask('/kv/greeting', { method: 'PUT', body: 'hello' })).status, 200);
   t.is(await (await gateway.ask('/kv/greeting')).text(), 'hello');
-  const client = await connect({ servers: [address], insecure: true, timeoutMs: PATIENCE_MS });
+  const client = await connect({ servers: [address], insecure: true, timeoutMs: WAIT_TIMEOUT_MS });
   t.is((await client.kv.get('greeting'))?.value, 'hello');
   await client.close();
 });

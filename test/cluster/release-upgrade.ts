@@ -10,9 +10,9 @@ import {
   bramble,
   eventually,
   freePort,
-  PATIENCE_MS,
   startServer,
   temporaryFolder,
+  WAIT_TIMEOUT_MS,
 } from '../support/processes.ts';
 import { CURRENT, type Program } from '../support/releases.ts';
 import { type Acknowledged, verify, Worker } from './full-workload.ts';
@@ -41,7 +41,7 @@ export class Upgrade {
   /** Bootstraps a cluster with the earlier release, and starts a worker with each library. */
   static async start(t: ExecutionContext, old: Program): Promise<Upgrade> {
     const cluster = await Cluster.start(t, 3, { run: { entry: old.entry }, flags: ['--files', '2'] });
-    const upgrade = new Upgrade(t, old, cluster, await cluster.connect(PATIENCE_MS));
+    const upgrade = new Upgrade(t, old, cluster, await cluster.connect(WAIT_TIMEOUT_MS));
     await cluster.leader(upgrade.#client);
     for (const program of [old, CURRENT]) {
       const client = await upgrade.#connect(program, cluster.addresses);
@@ -54,7 +54,7 @@ export class Upgrade {
   }
 
   async #connect(program: Program, servers: readonly string[]): Promise<Client> {
-    const client = await program.connect({ servers, insecure: true, timeoutMs: PATIENCE_MS });
+    const client = await program.connect({ servers, insecure: true, timeoutMs: WAIT_TIMEOUT_MS });
     // The servers may be gone by then, and nothing needs the session to be closed.
     this.#t.teardown(() => void client.close().catch(() => {}));
     return client;

@@ -33,7 +33,7 @@ export async function upgrade(t: ExecutionContext): Promise<void> {
   await restart(NEW, ['n1', 'n2']);
   const refused = await run('cluster-version', 'raise');
   t.is(refused.code, 4, refused.stderr);
-  t.regex(refused.stderr, /not every member supports a higher one/);
+  t.regex(refused.stderr, /supports no higher version/);
   await restart(OLD, ['n1', 'n2']);
   await restart(NEW, ['n1', 'n2', 'n3']);
   // A busy server may respond late.

@@ -8,12 +8,12 @@ import type { FaultRequest, FaultView } from '../../agent/api.ts';
 import { rulesFile } from '../../dashboards/build.ts';
 import { freePorts } from '../../lab/local/ports.ts';
 import {
+  acquireMutex,
   eventually,
   startBramble,
   startProgram,
   startServer,
   type Teardown,
-  takeTurn,
   temporaryFolder,
 } from '../support/processes.ts';
 import { raspberryPi } from '../support/raspberry-pi.ts';
@@ -85,7 +85,7 @@ export async function startTestbed(
 ): Promise<Testbed> {
   const folder = join(temporaryFolder(t), 'lab');
   // Prometheus and the other monitoring programs get the first free ports, so only one lab may start at a time.
-  const leave = await takeTurn(t, 'monitoring');
+  const leave = await acquireMutex(t, 'monitoring');
   const lab = startBramble(t, ['lab', '--monitoring', '--json', '--dir', folder]);
   const description = JSON.parse(await lab.line(/^\{"servers"/)) as LabJson;
   const { url } = JSON.parse(await lab.line(/"event":"monitoring".*"program":"Prometheus"/)) as {

@@ -3,7 +3,7 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { eventually, startBramble, takeTurn, temporaryFolder } from '../support/processes.ts';
+import { acquireMutex, eventually, startBramble, temporaryFolder } from '../support/processes.ts';
 import { Prometheus } from './prometheus.ts';
 
 interface LabEvent {
@@ -12,7 +12,7 @@ interface LabEvent {
 }
 
 test('lab --monitoring: Prometheus scrapes every agent and node_exporter, and ends with a lab that is killed', async (t) => {
-  await takeTurn(t, 'monitoring');
+  await acquireMutex(t, 'monitoring');
   const lab = startBramble(t, ['lab', '--monitoring', '--no-workload', '--json'], {
     folder: temporaryFolder(t),
   });

@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { parse, stringify } from 'yaml';
-import { judgeClock, judgePower } from '#core/cli/doctor/machine.ts';
+import { assessClock, assessPower } from '#core/cli/doctor/machine.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 
 const ROLES = fileURLToPath(new URL('../../ansible/roles', import.meta.url));
@@ -377,8 +377,8 @@ test('power.yml: passes on what doctor says of a weak supply, and nothing else',
   const printing = (findings: readonly object[]): string =>
     findings.map((finding) => `echo '${JSON.stringify(finding)}'`).join('\n');
   const programs = {
-    weak: `${printing([judgeClock('no'), ...judgePower(0x5_0000)])}\nexit 1`,
-    strong: printing([judgeClock('no'), ...judgePower(0)]),
+    weak: `${printing([assessClock('no'), ...assessPower(0x5_0000)])}\nexit 1`,
+    strong: printing([assessClock('no'), ...assessPower(0)]),
     broken: 'echo "this version is broken"\nexit 1',
   };
   const bin = temporaryFolder(t);
@@ -389,8 +389,8 @@ test('power.yml: passes on what doctor says of a weak supply, and nothing else',
   const apply = { environment: { PATH: `${bin}/{{ inventory_hostname }}:${process.env.PATH}` } };
   const tasks = [{ 'ansible.builtin.include_role': { name: 'raspberrypi', tasks_from: 'power', apply } }];
   const said = await play(t, { nodes: { weak: FOUND, strong: FOUND, broken: FOUND }, tasks });
-  t.regex(said('weak'), /The power was too low since the start: use the board.*power supply/);
-  t.notRegex(said('weak'), /FAILED|time server/);
+  t.regex(said('weak'), /The power supply has had undervoltage since boot: use the board.*power supply/);
+  t.notRegex(said('weak'), /FAILED|not synchronized/);
   t.deepEqual([said('strong'), said('broken')], ['', '']);
 });
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { Cluster } from '../support/cluster.ts';
 import { postsOn, startFeed, type TestSite, Visitor } from '../support/feed.ts';
-import { eventually, PATIENCE_MS } from '../support/processes.ts';
+import { eventually, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
 const PEOPLE = 20;
 const isFull = process.env.BRAMBLE_TEST_SCALE === 'full';
@@ -29,7 +29,7 @@ class Writer {
   async #persist(what: string, action: () => Promise<{ readonly status: number }>): Promise<void> {
     const startedAt = performance.now();
     let hasFailed = false;
-    while (performance.now() - startedAt < PATIENCE_MS) {
+    while (performance.now() - startedAt < WAIT_TIMEOUT_MS) {
       const status = await action().then(
         (page) => page.status,
         (error: Error) => `${error.cause ?? error}`,

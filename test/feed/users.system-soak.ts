@@ -4,11 +4,11 @@ import test from 'ava';
 import type { Browser, Page } from 'playwright-core';
 import { openBrowser } from '../support/browser.ts';
 import { startFeed } from '../support/feed.ts';
-import { isAlive, PATIENCE_MS, temporaryFolder } from '../support/processes.ts';
+import { isAlive, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
 async function visit(browser: Browser, url: string): Promise<Page> {
   const page = await (await browser.newContext()).newPage();
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(WAIT_TIMEOUT_MS);
   await page.goto(url);
   return page;
 }

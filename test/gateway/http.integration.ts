@@ -45,7 +45,7 @@ test('a request that the gateway cannot honour is refused by name and changes no
     [400, /Idempotency-Key/, 'DELETE', '/locks/kept', { 'idempotency-key': 'k' }],
     [400, /one entity tag/, 'PUT', '/kv/kept', { 'if-match': '*', 'idempotency-key': 'k' }, '1'],
     [400, /together/, 'POST', '/kv/kept', { 'bramble-sequence': '1' }],
-    [412, /one of this name/, 'PUT', '/logs/kept', { 'if-none-match': '*' }],
+    [412, /log of this name already exists/, 'PUT', '/logs/kept', { 'if-none-match': '*' }],
     [400, /more than once/, 'POST', '/kv/kept?add=1&add=2'],
     [400, /UTF-8/, 'GET', '/kv?prefix=%ff'],
     [400, /since/, 'GET', '/kv?since=1'],

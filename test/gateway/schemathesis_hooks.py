@@ -9,7 +9,7 @@ PUNCTUATED = ("Bramble-Token", "If-None-Match")
 # The rules that OpenAPI cannot express: between parameters, against the state, and on durations and encodings.
 RELATIONS = re.compile(
     "not both|together|differ|needs as=events|needs the lock|JSON array has an end|one entity tag"
-    "|its next record|lease holds or awaits|it is one of lock|milliseconds, at least|at most 596h|not valid base64|text in UTF-8"
+    "|its next record|lease holds or awaits|the lease belongs to lock|milliseconds, at least|at most 596h|not valid base64|text in UTF-8"
 )
 
 

@@ -19,7 +19,7 @@ const C8 = [
     'dashboards',
     'deploy',
     'examples',
-    'gateway',
+    'gateway', 'http',
     'lab',
     'sim',
     'web',

@@ -4,7 +4,7 @@
 import type { ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { type Client, type ConnectOptions, connect } from '#core/index.ts';
-import { capture, Hose, Hostile } from '../support/hostile.ts';
+import { capture, FloodSocket, Hostile } from '../support/hostile.ts';
 import { diskBytesWritten, megabytes, residentBytes } from '../support/process-counters.ts';
 import { startServer, type TestServer } from '../support/processes.ts';
 
@@ -91,7 +91,7 @@ export async function flood(
   t.teardown(() => watcher.close());
   await watcher.logs.create('open');
   const hostile = new Hostile(await capture(server), new Prng(seed));
-  const hose = await Hose.open(server.address);
+  const hose = await FloodSocket.open(server.address);
   t.teardown(() => hose.close());
   const received = async () => (await metrics(watcher)).get('datagrams_received') ?? 0;
 

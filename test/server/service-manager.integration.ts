@@ -33,7 +33,7 @@ test('server: notifies systemd that it is ready, responsive, and stopping', asyn
   server.running.kill('SIGTERM');
   t.is((await server.running.ended).code, 0);
   await eventually(() => messages().includes('STOPPING=1'), 'the server reports that it is stopping');
-  t.notRegex(server.running.stderr, /check of this process/);
+  t.notRegex(server.running.stderr, /Health check failed/);
 });
 
 test('server, agent: both stop cleanly when their terminal is closed', async (t) => {
@@ -62,5 +62,5 @@ test('serviceManager: does not notify the watchdog while its check fails', async
     'it reports that it is ready, then that it is stopping',
   );
   t.is(works(), 1);
-  t.regex(logged[0] ?? '', /check of this process by itself failed: no answer/);
+  t.regex(logged[0] ?? '', /Health check failed: no answer/);
 });

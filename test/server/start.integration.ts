@@ -35,7 +35,7 @@ test('server, restore: both exit 78 if the directory holds other files', async (
   for (const words of [start(ANY_PORT), ['restore', backup]]) {
     const { code, stderr } = await bramble(t, [...words, '--data', folder]);
     t.is(code, 78, stderr);
-    t.regex(stderr, /holds other things \(thesis\.tex\); give --data an empty directory/);
+    t.regex(stderr, /contains unrelated files \(thesis\.tex\); set --data to an empty directory/);
     t.deepEqual(readdirSync(folder), ['thesis.tex']);
   }
 });

@@ -2,7 +2,7 @@
 // sim/scenarios/lost-release.ts covers leaders that crash in between.
 
 import test, { type ExecutionContext } from 'ava';
-import { EARLY_RELEASE_KEPT_MS } from '#core/base/limits.ts';
+import { DEFERRED_RELEASE_DELAY_MS_MAX } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import { runSeed } from '#sim/cli/run-seed.ts';
 import type { Life } from '#sim/world/events.ts';
@@ -58,7 +58,7 @@ const testRelease = (title: string, check: (t: ExecutionContext, fixture: Fixtur
 testRelease('is acknowledged before it is written, and written within five seconds', (t, fixture) => {
   fixture.cycle();
   const { lastIndex } = fixture;
-  fixture.wait(EARLY_RELEASE_KEPT_MS - 100);
+  fixture.wait(DEFERRED_RELEASE_DELAY_MS_MAX - 100);
   t.deepEqual([fixture.isHeld, fixture.lastIndex], [true, lastIndex]);
   fixture.wait(200);
   t.deepEqual([fixture.isHeld, fixture.lastIndex], [false, lastIndex + 1]);

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import test from 'ava';
-import { MISTAKES } from '../../sim/mutations/index.ts';
+import { MUTATIONS } from '../../sim/mutations/index.ts';
 import { mutationEdits } from '../../sim/mutations/mutation.ts';
 import type { MutantResult } from './mutations/run-mutant.ts';
 
@@ -19,7 +19,7 @@ const QUICK = [
 ];
 
 test('mutation: each pattern occurs exactly once in its file', async (t) => {
-  for (const { title, file, from } of MISTAKES.flatMap((candidate) =>
+  for (const { title, file, from } of MUTATIONS.flatMap((candidate) =>
     mutationEdits(candidate).map((edit) => ({ ...candidate, ...edit })),
   )) {
     const source = await readFile(new URL(`../../${file}`, import.meta.url), 'utf8');
@@ -29,7 +29,7 @@ test('mutation: each pattern occurs exactly once in its file', async (t) => {
 
 for (const title of QUICK) {
   test.serial(`mutation: ${title}`, async (t) => {
-    const number = MISTAKES.findIndex((mutation) => mutation.title === title);
+    const number = MUTATIONS.findIndex((mutation) => mutation.title === title);
     const { stdout } = await run(process.execPath, [RUN_MUTANT, String(number)]);
     const { found } = JSON.parse(stdout) as MutantResult;
     t.truthy(found);

@@ -2,10 +2,10 @@
 // budget.
 
 import test from 'ava';
-import { MISTAKES } from '../../sim/mutations/index.ts';
+import { MUTATIONS } from '../../sim/mutations/index.ts';
 import { search } from './mutations/search.ts';
 
-for (const mutation of MISTAKES) {
+for (const mutation of MUTATIONS) {
   test(`mutation: ${mutation.title}`, async (t) => {
     const found = await search(mutation);
     t.truthy(found, `not found within ${mutation.within} seeds`);

@@ -1,18 +1,18 @@
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import type { BatchWrite } from '#core/state-machine/commands.ts';
+import type { TransactionWrite } from '#core/state-machine/commands.ts';
 import { Driver, refusal } from './kit.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
-const put = (key: string, value: string): BatchWrite => ({ type: 'kv-put', key, value });
-const add = (key: string, by: number): BatchWrite => ({ type: 'kv-add', key, by });
+const put = (key: string, value: string): TransactionWrite => ({ type: 'kv-put', key, value });
+const add = (key: string, by: number): TransactionWrite => ({ type: 'kv-add', key, by });
 
 function setUp(fence: { lock: string; token: number } | null = null) {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, { type: 'create-log', log: 'open', guard: null });
   driver.run(session, { type: 'create-log', log: 'guarded', guard: 'g' });
-  const run = (writes: readonly BatchWrite[], under = fence) =>
+  const run = (writes: readonly TransactionWrite[], under = fence) =>
     driver.run(session, { type: 'batch', fence: under, writes });
   return { driver, session, run };
 }
@@ -46,7 +46,7 @@ test('transaction: if one write fails, nothing changes, and the rejection identi
   const { driver, run } = setUp();
   run([put('text', 'x'), put('large', `${Number.MAX_SAFE_INTEGER}`)]);
   const before = driver.machine.image();
-  const wrong: [BatchWrite, ReturnType<typeof refusal>][] = [
+  const wrong: [TransactionWrite, ReturnType<typeof refusal>][] = [
     [{ type: 'kv-delete', key: 'b' }, refusal(1, 'no-such-key', 3)],
     [{ type: 'append', log: 'none', data: bytes('x') }, refusal(1, 'no-such-log', 3)],
     [{ type: 'kv-cas', key: 'a', expect: null, value: '' }, refusal(6, 'key-exists', 3)],
@@ -75,7 +75,7 @@ test('transaction: if one write fails, nothing changes, and the rejection identi
 
 test('transaction: the fencing token must be valid for every log in it', (t) => {
   const { driver, session, run } = setUp();
-  const append: BatchWrite = { type: 'append', log: 'guarded', data: bytes('x') };
+  const append: TransactionWrite = { type: 'append', log: 'guarded', data: bytes('x') };
   t.deepEqual(run([put('a', '1'), append]), refusal(2, 'token-required'));
   const token = driver.hold(session, 'g');
   const other = driver.hold(session, 'h');
@@ -90,7 +90,7 @@ test('transaction: a random one has the same effect as its writes one by one, or
   const single = setUp();
   let done = 0;
   for (let round = 0; round < 2_000; round++) {
-    const writes = Array.from({ length: prng.between(1, 5) }, (): BatchWrite => {
+    const writes = Array.from({ length: prng.between(1, 5) }, (): TransactionWrite => {
       const key = prng.pick(['a', 'b', 'c']);
       const value = String(prng.between(0, 3));
       return prng.pick([

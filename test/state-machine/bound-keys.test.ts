@@ -1,9 +1,9 @@
 import test from 'ava';
-import type { BatchWrite } from '#core/state-machine/commands.ts';
+import type { TransactionWrite } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { Driver, refusal } from './kit.ts';
 
-const bound = (key: string, value = 'v'): BatchWrite[] => [
+const bound = (key: string, value = 'v'): TransactionWrite[] => [
   { type: 'kv-put', key, value },
   { type: 'kv-bind', key },
 ];
@@ -11,7 +11,7 @@ const bound = (key: string, value = 'v'): BatchWrite[] => [
 function setUp() {
   const driver = new Driver();
   const session = driver.open();
-  const write = (writes: readonly BatchWrite[], token: number | null, lock = 'l') =>
+  const write = (writes: readonly TransactionWrite[], token: number | null, lock = 'l') =>
     driver.run(session, { type: 'batch', fence: token === null ? null : { lock, token }, writes });
   const keys = () => driver.machine.image().entries.map(({ key }) => key);
   return { driver, session, write, keys };

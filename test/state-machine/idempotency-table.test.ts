@@ -69,7 +69,7 @@ test('once: a result is cached for exactly ten minutes of cluster time', (t) => 
   t.is(driver.machine.timeMs, 1_000, 'the time never goes back');
   t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + FIRST_ANSWER_KEPT_MS - 1), done(1));
   t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + FIRST_ANSWER_KEPT_MS), done(3));
-  t.is(driver.machine.counts.firstAnswers, 1);
+  t.is(driver.machine.counts.cachedResults, 1);
 });
 
 test('once: a restored state has the cached results and their times', (t) => {

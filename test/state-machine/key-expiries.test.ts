@@ -1,18 +1,18 @@
 import test from 'ava';
 import { KEYS_EXPIRED_AT_ONCE } from '#core/base/limits.ts';
-import type { BatchWrite } from '#core/state-machine/commands.ts';
+import type { TransactionWrite } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { restoredImage } from '#core/state-machine/restore.ts';
 import { decodeMachine, encodeMachine } from '#core/wire/snapshot-codec.ts';
 import { Driver } from './kit.ts';
 
-const put = (key: string): BatchWrite => ({ type: 'kv-put', key, value: 'v' });
-const ttl = (key: string, ttlMs: number): BatchWrite => ({ type: 'kv-expire', key, ttlMs });
+const put = (key: string): TransactionWrite => ({ type: 'kv-put', key, value: 'v' });
+const ttl = (key: string, ttlMs: number): TransactionWrite => ({ type: 'kv-expire', key, ttlMs });
 
 function keys(check = true) {
   const driver = new Driver({ check });
   const session = driver.open();
-  const write = (...writes: BatchWrite[]) =>
+  const write = (...writes: TransactionWrite[]) =>
     driver.run(session, { type: 'batch', fence: null, writes }, [], 100);
   const expire = (timeMs: number) =>
     driver.apply({ type: 'expire-keys', timeMs }).kvChanges.map(({ key }) => key);

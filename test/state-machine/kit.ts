@@ -3,12 +3,12 @@
 
 import { assert } from '#core/base/assert.ts';
 import type {
-  Answer,
   Command,
   Effects,
   LockMode,
   Operation,
-  SilentWaiter,
+  OperationResult,
+  UnresponsiveWaiter,
 } from '#core/state-machine/commands.ts';
 import { checkMachine } from '#core/state-machine/invariants.ts';
 import { Machine } from '#core/state-machine/machine.ts';
@@ -47,9 +47,9 @@ export class Driver {
   run(
     session: number,
     operation: Operation,
-    silent: readonly SilentWaiter[] = [],
+    silent: readonly UnresponsiveWaiter[] = [],
     timeMs?: number,
-  ): Answer | null {
+  ): OperationResult | null {
     const sequence = this.next(session);
     this.#sequences.set(session, sequence);
     const time = timeMs === undefined ? {} : { timeMs };
@@ -58,7 +58,7 @@ export class Driver {
   }
 
   /** The result that the last command produced for a request, or null. */
-  answerOf(session: number, sequence: number): Answer | null {
+  answerOf(session: number, sequence: number): OperationResult | null {
     const found = this.effects.answers.filter(
       (entry) => entry.session === session && entry.sequence === sequence,
     );
@@ -66,7 +66,7 @@ export class Driver {
     return found[0]?.answer ?? null;
   }
 
-  acquire(session: number, lock: string, options: Partial<Acquire> = {}): Answer | null {
+  acquire(session: number, lock: string, options: Partial<Acquire> = {}): OperationResult | null {
     return this.run(session, acquire(lock, options));
   }
 
@@ -77,16 +77,21 @@ export class Driver {
     return answer.value;
   }
 
-  release(session: number, lock: string, token: number, owner = 1): Answer | null {
+  release(session: number, lock: string, token: number, owner = 1): OperationResult | null {
     return this.run(session, { type: 'release', lock, owner, token });
   }
 
-  append(session: number, log: string, data: string | Uint8Array, fence: Fence = null): Answer | null {
+  append(
+    session: number,
+    log: string,
+    data: string | Uint8Array,
+    fence: Fence = null,
+  ): OperationResult | null {
     const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : data;
     return this.run(session, { type: 'append', log, data: bytes, fence });
   }
 
-  expire(lock: string, token: number, silent: readonly SilentWaiter[] = []): Effects {
+  expire(lock: string, token: number, silent: readonly UnresponsiveWaiter[] = []): Effects {
     return this.apply({ type: 'expire', term: this.term, grants: [{ lock, token }], silent });
   }
 }
@@ -103,10 +108,14 @@ export function nonce(number: number): string {
   return number.toString(16).padStart(32, '0');
 }
 
-export function done(value = 0, ttlMs = 0): Answer {
+export function done(value = 0, ttlMs = 0): OperationResult {
   return { code: 0, reason: 'none', value, ttlMs };
 }
 
-export function refusal(code: Answer['code'], reason: Answer['reason'], value = 0): Answer {
+export function refusal(
+  code: OperationResult['code'],
+  reason: OperationResult['reason'],
+  value = 0,
+): OperationResult {
   return { code, reason, value, ttlMs: 0 };
 }

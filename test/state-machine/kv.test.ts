@@ -7,8 +7,8 @@ import {
   VALUE_BYTES_MAX,
   VALUES_BYTES_MAX,
 } from '#core/base/limits.ts';
-import type { Answer, KeyOperation } from '#core/state-machine/commands.ts';
-import { noEffects } from '#core/state-machine/effects.ts';
+import type { KeyOperation, OperationResult } from '#core/state-machine/commands.ts';
+import { emptyEffects } from '#core/state-machine/effects.ts';
 import { Kv } from '#core/state-machine/kv.ts';
 import { Driver, done, refusal } from './kit.ts';
 
@@ -17,9 +17,10 @@ function client() {
   const session = driver.open();
   return {
     driver,
-    put: (key: string, value: string): Answer | null => driver.run(session, { type: 'kv-put', key, value }),
-    remove: (key: string): Answer | null => driver.run(session, { type: 'kv-delete', key }),
-    cas: (key: string, expect: string | null, value: string): Answer | null =>
+    put: (key: string, value: string): OperationResult | null =>
+      driver.run(session, { type: 'kv-put', key, value }),
+    remove: (key: string): OperationResult | null => driver.run(session, { type: 'kv-delete', key }),
+    cas: (key: string, expect: string | null, value: string): OperationResult | null =>
       driver.run(session, { type: 'kv-cas', key, expect, value }),
   };
 }
@@ -28,7 +29,7 @@ function client() {
 function filled(count: number, value = 'v'): Kv {
   const kv = new Kv();
   for (let number = 0; number < count; number++) {
-    kv.put(`k${String(number).padStart(6, '0')}`, value, noEffects());
+    kv.put(`k${String(number).padStart(6, '0')}`, value, emptyEffects());
   }
   return kv;
 }
@@ -68,7 +69,7 @@ test('Kv.compareAndSet: handles a value that matches, a value that differs, a ke
 test('a fenced write to a key succeeds only with the current exclusive token, from any session', (t) => {
   const driver = new Driver();
   const [holder, other] = [driver.open(), driver.open()];
-  const write = (token: number, operation: KeyOperation): Answer | null =>
+  const write = (token: number, operation: KeyOperation): OperationResult | null =>
     driver.run(other, { type: 'fenced', fence: { lock: 'a', token }, operation });
   const put = { type: 'kv-put', key: 'k', value: 'v' } as const;
   t.deepEqual(write(1, put), refusal(2, 'token-not-current', 0));
@@ -78,11 +79,11 @@ test('a fenced write to a key succeeds only with the current exclusive token, fr
     write(first, { type: 'kv-cas', key: 'k', expect: 'w', value: 'x' }),
     refusal(6, 'value-differs'),
   );
-  t.false(driver.effects.refusedLate);
+  t.false(driver.effects.hasStaleToken);
   driver.release(holder, 'a', first);
   const second = driver.hold(holder, 'a');
   t.deepEqual(write(first, { type: 'kv-delete', key: 'k' }), refusal(2, 'token-not-current', second));
-  t.true(driver.effects.refusedLate);
+  t.true(driver.effects.hasStaleToken);
   t.deepEqual(driver.effects.kvChanges, []);
   driver.release(holder, 'a', second);
   const shared = driver.hold(holder, 'a', { mode: 'shared' });
@@ -111,7 +112,7 @@ test('Kv: values are 0 to 65,536 bytes of UTF-8', (t) => {
 
 test('Kv.put: the total size of the values is limited, and deletions free space', (t) => {
   const kv = new Kv();
-  const draft = noEffects();
+  const draft = emptyEffects();
   const value = 'v'.repeat(VALUE_BYTES_MAX);
   const count = Math.floor(VALUES_BYTES_MAX / VALUE_BYTES_MAX);
   for (let number = 0; number < count; number++) t.is(kv.put(`${number}`, value, draft).code, 0);
@@ -125,7 +126,7 @@ test('Kv.put: the total size of the values is limited, and deletions free space'
 
 test('Kv.changesSince: the change history is limited in bytes, also after a restart', (t) => {
   const kv = new Kv();
-  const draft = noEffects();
+  const draft = emptyEffects();
   const value = 'é'.repeat(VALUE_BYTES_MAX / 2);
   const kept = KV_CHANGES_BYTES_MAX / VALUE_BYTES_MAX;
   for (let number = 0; number < kept + 10; number++) kv.put('k', value, draft);
@@ -204,7 +205,7 @@ test('Kv.load: trimmed changes stay trimmed, and new changes continue in the sam
   const loaded = new Kv();
   loaded.load({ ...image, revision: kv.revision });
   t.is(loaded.changesSince(9, ''), 'trimmed');
-  for (const one of [kv, loaded]) one.put('more', 'v', noEffects());
+  for (const one of [kv, loaded]) one.put('more', 'v', emptyEffects());
   t.is(loaded.changesSince(10, ''), 'trimmed');
   t.deepEqual(loaded.changesSince(11, ''), kv.changesSince(11, ''));
   t.deepEqual(loaded.image(), kv.image());
@@ -228,14 +229,14 @@ test('Kv.changesSince: a long history is paginated without gaps', (t) => {
 
 test('Kv.put: refuses a new key beyond KEYS_MAX with a reason, but still changes existing keys', (t) => {
   const kv = filled(KEYS_MAX);
-  t.deepEqual(kv.put('one-more', 'v', noEffects()), refusal(4, 'too-many-keys'));
-  t.deepEqual(kv.compareAndSet('one-more', null, 'v', noEffects()), refusal(4, 'too-many-keys'));
-  t.is(kv.put('k000005', 'w', noEffects()).code, 0);
-  kv.delete('k000005', noEffects());
-  t.is(kv.put('one-more', 'v', noEffects()).code, 0);
+  t.deepEqual(kv.put('one-more', 'v', emptyEffects()), refusal(4, 'too-many-keys'));
+  t.deepEqual(kv.compareAndSet('one-more', null, 'v', emptyEffects()), refusal(4, 'too-many-keys'));
+  t.is(kv.put('k000005', 'w', emptyEffects()).code, 0);
+  kv.delete('k000005', emptyEffects());
+  t.is(kv.put('one-more', 'v', emptyEffects()).code, 0);
   // Listing a page between changes must cost no more than the page itself.
   for (let round = 0; round < 2_000; round++) {
-    kv.delete(`k${String(10 + round).padStart(6, '0')}`, noEffects());
+    kv.delete(`k${String(10 + round).padStart(6, '0')}`, emptyEffects());
     kv.list('k05', '', 10);
   }
   t.is(kv.size, KEYS_MAX - 2_000);

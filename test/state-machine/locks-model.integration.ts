@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import type { Answer, LockMode } from '#core/state-machine/commands.ts';
+import type { LockMode, OperationResult } from '#core/state-machine/commands.ts';
 import { scale } from '../support/scale.ts';
 import { acquire, Driver, done, refusal } from './kit.ts';
 
@@ -14,7 +14,7 @@ class Model {
   readonly held = new Map<string, Held[]>();
   readonly waiting = new Map<string, Party[]>();
   /** The results of the current step, by "session/sequence". */
-  answers = new Map<string, Answer>();
+  answers = new Map<string, OperationResult>();
 
   grants = (lock: string): Held[] => this.held.get(lock) ?? [];
   queue = (lock: string): Party[] => this.waiting.get(lock) ?? [];
@@ -23,7 +23,7 @@ class Model {
     return this.grants(lock).find(({ mode }) => mode === 'exclusive')?.token ?? 0;
   }
 
-  #answer(party: Party, answer: Answer): void {
+  #answer(party: Party, answer: OperationResult): void {
     this.answers.set(`${party.session}/${party.sequence}`, answer);
   }
 
@@ -142,7 +142,7 @@ class Model {
 }
 
 /** Sorts by request, because the model does not predict the order of one step's results. */
-function sorted(answers: ReadonlyMap<string, Answer>): [string, Answer][] {
+function sorted(answers: ReadonlyMap<string, OperationResult>): [string, OperationResult][] {
   return [...answers].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 

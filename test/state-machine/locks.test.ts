@@ -241,7 +241,7 @@ test('Locks: an unresponsive waiter is skipped only by the entry that hands the 
   t.deepEqual(driver.answerOf(second, silentSequence), refusal(2, 'waiter-not-heard', 0));
   t.is(driver.machine.holderOf('a')?.session, third);
   t.deepEqual(
-    driver.effects.unqueued.map(({ session }) => session),
+    driver.effects.dequeued.map(({ session }) => session),
     [second, third],
   );
   t.deepEqual(driver.machine.requestState(second, silentSequence, 1), {

@@ -54,7 +54,7 @@ test('Logs.append: offsets count records, bytes add up, and the checksum chain c
 test('Logs.append: a guarded log without a fence is code 2 token-required', (t) => {
   const { driver, session } = withLog('g');
   t.deepEqual(driver.append(session, 'l', 'x'), refusal(2, 'token-required', 0));
-  t.false(driver.effects.refusedLate);
+  t.false(driver.effects.hasStaleToken);
   const token = driver.hold(session, 'g');
   t.deepEqual(driver.append(session, 'l', 'x'), refusal(2, 'token-required', token));
   t.deepEqual(driver.effects.files, []);
@@ -90,7 +90,7 @@ test('Logs.append: tokens 0, too old, too new and of another lock are code 2 tok
       driver.append(session, 'l', 'x', { lock: 'g', token }),
       refusal(2, 'token-not-current', current),
     );
-    t.true(driver.effects.refusedLate);
+    t.true(driver.effects.hasStaleToken);
     t.deepEqual(driver.effects.files, []);
   }
   driver.release(session, 'g', current);

@@ -80,7 +80,7 @@ test('coursework: holder pauses past its lease while another waits: its append a
   );
   t.deepEqual(driver.effects.files, []);
   t.deepEqual(driver.effects.changedLogs, []);
-  t.true(driver.effects.refusedLate);
+  t.true(driver.effects.hasStaleToken);
   t.deepEqual(driver.release(first, 'files', token), refusal(2, 'token-not-current', 2));
   t.deepEqual(driver.effects.ended, []);
   t.is(driver.machine.holderOf('files')?.session, second);

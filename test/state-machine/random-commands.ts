@@ -4,12 +4,12 @@
 import { hex } from '#core/base/bytes.ts';
 import type { Prng } from '#core/base/prng.ts';
 import type {
-  BatchWrite,
   Command,
   KeyOperation,
   LockMode,
   Operation,
-  SilentWaiter,
+  TransactionWrite,
+  UnresponsiveWaiter,
   WriteOperation,
 } from '#core/state-machine/commands.ts';
 import type { Machine } from '#core/state-machine/machine.ts';
@@ -139,7 +139,7 @@ export class RandomCommands {
   #batch(machine: Machine): Operation {
     const rng = this.#rng;
     const lock = rng.pick(LOCKS);
-    const writes = Array.from({ length: rng.between(1, 4) }, (): BatchWrite => {
+    const writes = Array.from({ length: rng.between(1, 4) }, (): TransactionWrite => {
       const key = rng.pick(KEYS);
       const revision = machine.kv.get(key)?.revision ?? 0;
       return rng.pick([
@@ -244,7 +244,7 @@ export class RandomCommands {
     return this.#rng.between(0, machine.tokensIssued + 2);
   }
 
-  #silent(machine: Machine): SilentWaiter[] {
+  #silent(machine: Machine): UnresponsiveWaiter[] {
     const rng = this.#rng;
     if (rng.chance(0.8)) return [];
     const waiters = machine.lock(rng.pick(LOCKS))?.waiters ?? [];

@@ -49,20 +49,20 @@ test('restoredImage: every number is above the floor, and survives the codecs up
 });
 
 test('restoredImage: keeps values, the order of their revisions, offsets, retention and idempotency keys', (t) => {
-  const content = ({ entries, boundKeys, logs, keeps, firstAnswers }: MachineImage) => ({
+  const content = ({ entries, ephemeralKeys, logs, keeps, cachedResults }: MachineImage) => ({
     values: entries
-      .filter((entry) => !boundKeys.some(({ key }) => key === entry.key))
+      .filter((entry) => !ephemeralKeys.some(({ key }) => key === entry.key))
       .sort((a, b) => a.revision - b.revision)
       .map(({ key, value }) => [key, value]),
     logs: logs.map((log) => ({ ...log, id: 0 })),
     keeps,
-    firstAnswers,
+    cachedResults,
   });
   for (const seed of SEEDS) {
     const image = run(new Machine(), seed);
     const restored = restoredImage(image, FLOOR);
     t.deepEqual(content(restored), content(image));
-    t.deepEqual([restored.sessions, restored.locks, restored.boundKeys], [[], [], []]);
+    t.deepEqual([restored.sessions, restored.locks, restored.ephemeralKeys], [[], [], []]);
   }
 });
 

@@ -4,14 +4,14 @@ import type { TestFn } from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
 import type { LogInfo } from '#core/state-machine/commands.ts';
 import type { RecordsState, Storage } from '#core/storage/interface.ts';
-import { DurableWatch, entries, entry, LogBook } from '../support/storage-kit.ts';
+import { DurableWatch, entries, entry, LogModel } from '../support/storage-kit.ts';
 
 /** A disk that a test can open again after `close`. */
 export interface StorageUnderTest {
   open(): Promise<Storage>;
 }
 
-function omitGuard(model: LogBook, id: number): RecordsState {
+function omitGuard(model: LogModel, id: number): RecordsState {
   const { guard, ...state } = model.snapshot(1).logs.find((log) => log.id === id) as LogInfo;
   return state;
 }
@@ -44,12 +44,12 @@ export function storageContract(
     const first = await disk.open();
     const watch = new DurableWatch(first);
     await watch.reach(first.write({ entries: entries(1, 4) }));
-    t.true(await first.saveSnapshot({ ...new LogBook().snapshot(2), machine: new Uint8Array(9) }));
+    t.true(await first.saveSnapshot({ ...new LogModel().snapshot(2), machine: new Uint8Array(9) }));
     await first.close();
     const second = await disk.open();
     const { recovered } = second;
     t.deepEqual([recovered.snapshot?.machine.length, recovered.entries.length], [9, 1]);
-    second.takenOver();
+    second.releaseRecovered();
     t.deepEqual([second.recovered.snapshot?.machine.length, second.recovered.entries.length], [0, 0]);
     t.is(second.recovered.storageId, recovered.storageId);
     await second.close();
@@ -127,7 +127,7 @@ export function storageContract(
   test(`${name}: records are read back at once, before and after they are in their files`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([
       model.create(1, 'a'),
       model.append(1, 'x'),
@@ -153,7 +153,7 @@ export function storageContract(
   });
 
   /** Writes one entry, waits until it is durable, and returns the model's snapshot at its index. */
-  async function written(storage: Storage, model: LogBook) {
+  async function written(storage: Storage, model: LogModel) {
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
     return model.snapshot(1);
@@ -162,7 +162,7 @@ export function storageContract(
   test(`${name}: a read of a missing log or record is refused with a descriptive error`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([model.create(1, 'a'), model.append(1, 'x'), model.append(1, 'y'), model.trim(1, 1)]);
     const range = { from: 0, to: 2, bytesMax: 10 };
     await t.throwsAsync(storage.readRecords(1, range), {
@@ -180,7 +180,7 @@ export function storageContract(
     const disk = await make(t);
     const storage = await disk.open();
     const watch = new DurableWatch(storage);
-    const model = new LogBook();
+    const model = new LogModel();
     await watch.reach(
       storage.write({ hardState: { term: 1, votedFor: 'n1', commitIndex: 0 }, entries: entries(1, 6) }),
     );
@@ -205,7 +205,7 @@ export function storageContract(
   test(`${name}: stage stores another server's records early, and applyFiles later skips them`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
     storage.stage([{ type: 'record', id: 1, data: utf8('y') }]);
     t.is(storage.fileState(1)?.count, 2);
@@ -233,7 +233,7 @@ export function storageContract(
   test(`${name}: records applied after the snapshot are gone after a restart and can be applied again`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([
       model.create(1, 'a'),
       model.append(1, 'x'),
@@ -261,7 +261,7 @@ export function storageContract(
   test(`${name}: a log that is deleted while its records are held can be read until they are released`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
     await storage.filesWritten();
     const release = storage.holdRecords();
@@ -279,7 +279,7 @@ export function storageContract(
   test(`${name}: records that are trimmed while they are held can be read until they are released`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([model.create(1, 'a'), ...[...'abcd'].map((text) => model.append(1, text))]);
     storage.applyFiles([model.trim(1, 1)]);
     await storage.filesWritten();
@@ -310,7 +310,7 @@ export function storageContract(
   test(`${name}: a snapshot that the log does not reach replaces the log`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: entries(1, 4) }));
     const saved = storage.saveSnapshot(model.snapshot(100, 7));
@@ -328,7 +328,7 @@ export function storageContract(
   test(`${name}: a snapshot with another term than the log's entry replaces the log`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const model = new LogBook();
+    const model = new LogModel();
     const before = new DurableWatch(storage);
     storage.write({ entries: entries(1, 9) });
     t.true(await storage.saveSnapshot(model.snapshot(4, 2)));

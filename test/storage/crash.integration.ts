@@ -2,11 +2,11 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
-import type { Keep } from '#core/state-machine/commands.ts';
+import type { Retention } from '#core/state-machine/commands.ts';
 import type { Snapshot, Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, type CrashState, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
-import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../support/storage-kit.ts';
+import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
 import { assertRecords, openAt, TINY } from './record-kit.ts';
 import { modelAfter, type Progress, recover, run, type Step, TRIMS, toEffect, toEntry } from './steps.ts';
 
@@ -21,7 +21,7 @@ const CHECKED = { few: 100, none: 0 } as const;
 interface Setting {
   readonly logsCheckedMax: number;
   /** The cluster version, and the retention of every log. */
-  readonly cluster?: { readonly version: number; readonly keep?: Keep };
+  readonly cluster?: { readonly version: number; readonly keep?: Retention };
   /** True if the disk always counts as low on space. */
   readonly isShort?: boolean;
 }
@@ -187,7 +187,7 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
 }
 
 test('saveSnapshot: survives a power cut at every call while a snapshot replaces the log', async (t) => {
-  const received = (model: LogBook): Snapshot => model.snapshot(50, 9);
+  const received = (model: LogModel): Snapshot => model.snapshot(50, 9);
   const script = async (fileSystem: FaultyFileSystem, progress: { index: number; voted: boolean }) => {
     const storage = await openTest(DIRECTORY, { clock, fileSystem });
     const watch = new DurableWatch(storage);
@@ -197,7 +197,7 @@ test('saveSnapshot: survives a power cut at every call while a snapshot replaces
     progress.index = 2;
     await watch.reach(storage.write({ hardState: { term: 9, votedFor: null, commitIndex: 0 } }));
     progress.index = 3;
-    const saved = storage.saveSnapshot(received(new LogBook()));
+    const saved = storage.saveSnapshot(received(new LogModel()));
     await watch.reach(storage.write({ hardState: { term: 9, votedFor: 'b', commitIndex: 0 } }));
     progress.voted = true;
     await watch.reach(storage.write({ entries: [entry(51, 'behind', 9)] }));
@@ -235,7 +235,7 @@ test('saveSnapshot: keeps the files that a snapshot needs, even if their log is 
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { clock, fileSystem });
   const watch = new DurableWatch(storage);
-  const model = new LogBook();
+  const model = new LogModel();
   for (const [at, step] of WORKLOAD.slice(0, 3).entries()) {
     await watch.reach(storage.write({ entries: [toEntry(at + 1, step)] }));
     storage.applyFiles([toEffect(model, step)]);
@@ -264,7 +264,7 @@ test('saveSnapshot: writes no snapshot file until the entries that it covers are
   });
   fileSystem.intercept = ({ path }) => (path.includes('/wal/') ? held : undefined);
   storage.write({ entries: [entry(1)] });
-  const saved = storage.saveSnapshot(new LogBook().snapshot(1));
+  const saved = storage.saveSnapshot(new LogModel().snapshot(1));
   for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
   t.false([...fileSystem.contents().keys()].some((path) => path.includes('/snapshots/')));
   release();
@@ -276,7 +276,7 @@ test('saveSnapshot: once a snapshot that conflicts with the log survives a power
   const script = async (fileSystem: FaultyFileSystem) => {
     const storage = await openTest(DIRECTORY, { clock, fileSystem });
     storage.write({ entries: [entry(1), entry(2), entry(3)] });
-    await storage.saveSnapshot(new LogBook().snapshot(2, 9));
+    await storage.saveSnapshot(new LogModel().snapshot(2, 9));
     await storage.close();
   };
   const whole = new FaultyFileSystem();
@@ -301,7 +301,7 @@ test('saveSnapshot: a vote does not wait for a snapshot that replaces the log, b
   const machine = new Promise<Uint8Array>((resolve) => {
     encoded = resolve;
   });
-  const saved = storage.saveSnapshot({ ...new LogBook().snapshot(50, 9), machine });
+  const saved = storage.saveSnapshot({ ...new LogModel().snapshot(50, 9), machine });
   const vote = { term: 10, votedFor: 'b', commitIndex: 0 };
   await watch.reach(storage.write({ hardState: vote }));
   t.deepEqual(watch.last, { write: 2, index: 2, term: 1 });

@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { OtherThingsError } from '#core/storage/directory/ownership.ts';
+import { ForeignFilesError } from '#core/storage/directory/ownership.ts';
 import { DamageError } from '#core/storage/interface.ts';
 import { openTest, temporaryDirectory } from '../support/storage-kit.ts';
 
@@ -27,7 +27,7 @@ test('openStorage: refuses a folder that holds foreign files, and leaves it unch
     const before = await readdir(folder, { recursive: true });
     // The storage quarantines its own corrupt files, but never foreign files.
     const opened = openTest(folder, { setsDamageAside: true });
-    const error = await t.throwsAsync(opened, { instanceOf: OtherThingsError }, paths.join());
+    const error = await t.throwsAsync(opened, { instanceOf: ForeignFilesError }, paths.join());
     t.regex(error?.message ?? '', /contains unrelated files \(.*\)$/);
     t.deepEqual(await readdir(folder, { recursive: true }), before);
   }

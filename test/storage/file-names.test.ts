@@ -5,7 +5,7 @@ import { utf8Text } from '#core/base/bytes.ts';
 import type { FileSystem } from '#core/storage/fs/file-system.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
-import { DurableWatch, entry, LogBook, openTest, TestLogger } from '../support/storage-kit.ts';
+import { DurableWatch, entry, LogModel, openTest, TestLogger } from '../support/storage-kit.ts';
 
 const DIRECTORY = '/data';
 
@@ -33,7 +33,7 @@ function caseInsensitive(disk: FaultyFileSystem, shown: readonly string[] = []):
   };
 }
 
-async function save(storage: Storage, model: LogBook, index: number): Promise<void> {
+async function save(storage: Storage, model: LogModel, index: number): Promise<void> {
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(index)] }));
   if (!(await storage.saveSnapshot(model.snapshot(index)))) throw new Error('no snapshot');
@@ -47,7 +47,7 @@ function plainFiles(disk: FaultyFileSystem): Record<string, string | null> {
 
 test('openStorage: logs whose names differ only in case get a file each, even if the file system ignores case', async (t) => {
   const disk = new FaultyFileSystem();
-  const model = new LogBook();
+  const model = new LogModel();
   const logger = new TestLogger();
   const first = await openTest(DIRECTORY, { fileSystem: caseInsensitive(disk), logger });
   for (const [at, name] of ['log', 'Log', 'LOG', 'file_7'].entries()) {
@@ -68,7 +68,7 @@ test('openStorage: logs whose names differ only in case get a file each, even if
 
 test('openStorage: renames the files of a directory that was written as if case mattered', async (t) => {
   const disk = new FaultyFileSystem();
-  const model = new LogBook();
+  const model = new LogModel();
   const first = await openTest(DIRECTORY, { fileSystem: disk });
   first.applyFiles([
     model.create(1, 'Log'),

@@ -1,7 +1,7 @@
 // A whole server whose disk fills up, by injected ENOSPC. On a real file system: test/storage/full-disk.system.ts.
 
 import test, { type ExecutionContext } from 'ava';
-import { RUNWAY_BYTES } from '#core/base/limits.ts';
+import { PREALLOCATE_BYTES } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { MemoryNetwork } from '../support/memory-network.ts';
@@ -10,7 +10,7 @@ import { testClock } from '../support/storage-kit.ts';
 import { connectWhole, startWholeServer, visibleState, type WholeServer } from '../support/whole-server.ts';
 
 /** A restart frees the WAL's preallocated zeros. That alone must not count as enough free space. */
-const RESERVE_BYTES = 2 * RUNWAY_BYTES;
+const RESERVE_BYTES = 2 * PREALLOCATE_BYTES;
 const ROOM_BYTES = 8 * 1_048_576;
 
 interface Setting {
@@ -50,7 +50,7 @@ test('server: on a full disk it refuses new data until there is room, but serves
   const setting = await start(t, 1);
   const { disk, server, client } = setting;
   // Deleting this many keys needs more log space than is already allocated.
-  const keys = RUNWAY_BYTES / 64;
+  const keys = PREALLOCATE_BYTES / 64;
   await Promise.all(Array.from({ length: keys }, (_, key) => client.kv.put(`key-${key}`, 'x')));
   const held = await client.lock('held');
   // Wait until the request is queued. On a busy machine it could arrive when the disk is full, and be refused.

@@ -9,7 +9,7 @@ import type { LogInfo } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
-import { entry, LogBook } from '../support/storage-kit.ts';
+import { entry, LogModel } from '../support/storage-kit.ts';
 import { openAt, TINY } from './record-kit.ts';
 
 const STEPS = 150;
@@ -35,7 +35,7 @@ async function readSome(storage: Storage, logs: readonly LogInfo[], records: Rec
 }
 
 async function live(storage: Storage, prng: Prng): Promise<void> {
-  const model = new LogBook();
+  const model = new LogModel();
   const records = new Map<number, Uint8Array[]>();
   const infos = () => Array.from(model.logs.values(), ({ info }) => info);
   const holders: { readonly release: () => void; readonly logs: readonly LogInfo[] }[] = [];

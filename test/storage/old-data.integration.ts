@@ -19,7 +19,7 @@ async function boundKeysOf(backup: string): Promise<Set<string>> {
   const file = await BackupReader.open(backup);
   const image = decodeMachine(readPayload(await file.block()).machine);
   await file.close();
-  return new Set(image.ok ? image.value.boundKeys.map(({ key }) => key) : []);
+  return new Set(image.ok ? image.value.ephemeralKeys.map(({ key }) => key) : []);
 }
 
 for (const version of VERSIONS) {

@@ -8,7 +8,13 @@ import type { Clock } from '#core/base/ports.ts';
 import { DamageError } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import { abandonedClock, LogBook, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
+import {
+  abandonedClock,
+  LogModel,
+  openTest,
+  TestLogger,
+  temporaryDirectory,
+} from '../support/storage-kit.ts';
 import { DIRECTORY, dataFiles, makeLog, open, openAt, save, TINY } from './record-kit.ts';
 
 test('openStorage: a bit flipped in any file below the manifest is corruption, reported with file and offset', async (t) => {
@@ -143,7 +149,7 @@ test('openStorage: a log whose file is replaced before the scrub reaches it is n
 test('openStorage: keeps foreign files in files/, and moves one aside with a warning if a log needs its name', async (t) => {
   const directory = await temporaryDirectory(t);
   const first = await openTest(directory);
-  const model = new LogBook();
+  const model = new LogModel();
   first.applyFiles([model.create(1, 'a'), model.append(1, 'x'), model.create(2, 'b'), model.append(2, 'y')]);
   await save(first, model, 1);
   await first.close();
@@ -171,7 +177,7 @@ test('openStorage: keeps foreign files in files/, and moves one aside with a war
 test('openStorage: restores the hard links in a directory that was copied without them, so each log is stored once', async (t) => {
   const directory = await temporaryDirectory(t);
   const first = await openTest(directory);
-  const model = new LogBook();
+  const model = new LogModel();
   first.applyFiles([model.create(1, 'a'), model.append(1, 'abc'), model.create(2, 'b')]);
   await save(first, model, 1);
   await first.close();
@@ -206,7 +212,7 @@ test('applyFiles: a file is not split at a damaged record, and the server contin
 test('openStorage: a segment that is missing, truncated or modified is corruption', async (t) => {
   const disk = new FaultyFileSystem();
   const storage = await openAt(disk, { keep: { ageMs: 1_000 } }, TINY);
-  const model = new LogBook();
+  const model = new LogModel();
   storage.applyFiles([model.create(1, 'a'), ...[...'abcdefghijkl'].map((text) => model.append(1, text))]);
   storage.applyFiles([model.trim(1, 3)]);
   await save(storage, model, 1);
@@ -227,7 +233,7 @@ test('openStorage: a segment that is missing, truncated or modified is corruptio
 test("readRecords: detects that another program wrote into a log's file", async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const model = new LogBook();
+  const model = new LogModel();
   storage.applyFiles([model.create(1, 'a'), model.append(1, 'abc'), model.append(1, 'def')]);
   await save(storage, model, 1);
   await writeFile(`${directory}/files/a`, 'abcdxf', { flag: 'r+' });
@@ -256,7 +262,7 @@ for (const logsCheckedMax of [100, 0]) {
   test(`openStorage: keeps a foreign folder in store/ when a start checks ${logsCheckedMax} logs`, async (t) => {
     const directory = await temporaryDirectory(t);
     const storage = await openTest(directory);
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([model.create(1, 'a'), model.append(1, 'alpha')]);
     await save(storage, model, 1);
     await storage.close();
@@ -285,7 +291,7 @@ test('openStorage: damage that is found while the server runs is quarantined by 
   const logger = new TestLogger();
   const options = { logger, logsCheckedMax: 0, setsDamageAside: true };
   const first = await openTest(directory, options);
-  const model = new LogBook();
+  const model = new LogModel();
   first.applyFiles([model.create(1, 'a'), model.append(1, 'alpha')]);
   await save(first, model, 1);
   await first.close();

@@ -5,35 +5,35 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { crc32c } from '#core/base/crc32c.ts';
 import { Prng } from '#core/base/prng.ts';
-import type { Keep, LogInfo } from '#core/state-machine/commands.ts';
+import type { LogInfo, Retention } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { scale } from '../support/scale.ts';
-import { entry, LogBook, TestLogger } from '../support/storage-kit.ts';
+import { entry, LogModel, TestLogger } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, dataFiles, openAt } from './record-kit.ts';
 
 const SEEDS = scale(10) < 10 ? 20 : 1_000;
 const STEPS = 250;
-const RETENTIONS: readonly Keep[] = [{}, { bytes: 1_000 }, { bytes: 30_000 }, { ageMs: 1 }];
+const RETENTIONS: readonly Retention[] = [{}, { bytes: 1_000 }, { bytes: 30_000 }, { ageMs: 1 }];
 
-function copyOf(model: LogBook): LogBook {
-  const copy = new LogBook();
+function copyOf(model: LogModel): LogModel {
+  const copy = new LogModel();
   for (const [id, { info, records }] of model.logs) copy.logs.set(id, { info, records: [...records] });
   return copy;
 }
 
 class Run {
   readonly #prng: Prng;
-  readonly #cluster: { version: number; keep: Keep };
+  readonly #cluster: { version: number; keep: Retention };
   readonly #logger = new TestLogger();
   /** The logs as of each snapshot, by its index. */
-  readonly #books = new Map([[0, new LogBook()]]);
+  readonly #books = new Map([[0, new LogModel()]]);
   readonly #failures: unknown[] = [];
   #disk = new FaultyFileSystem();
   #clock = new ManualClock();
   #storage!: Storage;
-  #model = new LogBook();
+  #model = new LogModel();
   #holds: (() => void)[] = [];
   #isSaving = false;
   #index = 0;
@@ -74,7 +74,7 @@ class Run {
     this.#storage = await openAt(this.#disk, this.#cluster, options);
     this.#storage.onFatal((error) => this.#failures.push(error));
     const { snapshot, entries } = this.#storage.recovered;
-    this.#model = copyOf(this.#books.get(snapshot?.index ?? 0) as LogBook);
+    this.#model = copyOf(this.#books.get(snapshot?.index ?? 0) as LogModel);
     this.#index = entries.at(-1)?.index ?? snapshot?.index ?? 0;
     [this.#isSaving, this.#holds] = [false, []];
     await assertRecords(this.#storage, this.#model);
@@ -153,8 +153,8 @@ class Run {
 }
 
 /** A model with one log, so that its read starts immediately. */
-function singleLogModel([id, log]: [number, { info: LogInfo; records: Uint8Array[] }]): LogBook {
-  const model = new LogBook();
+function singleLogModel([id, log]: [number, { info: LogInfo; records: Uint8Array[] }]): LogModel {
+  const model = new LogModel();
   model.logs.set(id, log);
   return model;
 }

@@ -1,15 +1,15 @@
 // Helpers for the tests of the logs' record files.
 
-import type { Keep } from '#core/state-machine/commands.ts';
+import type { Retention } from '#core/state-machine/commands.ts';
 import type { StorageOptions } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
-import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../support/storage-kit.ts';
+import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
 
 export const DIRECTORY = '/data';
 
 /** Makes a snapshot of the model at `index`, so that everything is in the files. */
-export async function save(storage: Storage, model: LogBook, index: number): Promise<void> {
+export async function save(storage: Storage, model: LogModel, index: number): Promise<void> {
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(index)] }));
   if (!(await storage.saveSnapshot(model.snapshot(index)))) throw new Error('no snapshot');
@@ -19,10 +19,10 @@ export async function save(storage: Storage, model: LogBook, index: number): Pro
 export async function makeLog(
   texts: readonly string[],
   trim = 0,
-): Promise<{ disk: FaultyFileSystem; model: LogBook }> {
+): Promise<{ disk: FaultyFileSystem; model: LogModel }> {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
-  const model = new LogBook();
+  const model = new LogModel();
   storage.applyFiles([model.create(1, 'a'), ...texts.map((text) => model.append(1, text))]);
   if (trim > 0) storage.applyFiles([model.trim(1, trim)]);
   await save(storage, model, 1);
@@ -36,7 +36,7 @@ export const TINY = { segmentBytes: 32 * 256 } as const;
 /** Opens a storage at cluster version 5, unless `cluster` says otherwise. All its logs have the retention `keep`. */
 export async function openAt(
   disk: FaultyFileSystem,
-  cluster: { readonly version?: number; readonly keep?: Keep },
+  cluster: { readonly version?: number; readonly keep?: Retention },
   options: Partial<StorageOptions> = {},
 ): Promise<Storage> {
   const storage = await openTest(DIRECTORY, { fileSystem: disk, clock: abandonedClock, ...options });
@@ -51,7 +51,7 @@ export function dataFiles(disk: FaultyFileSystem): Record<string, number> {
 }
 
 /** Throws unless the storage returns exactly the records that the model retains. */
-export async function assertRecords(storage: Storage, model: LogBook): Promise<void> {
+export async function assertRecords(storage: Storage, model: LogModel): Promise<void> {
   for (const [id, { info, records }] of model.logs) {
     const range = { from: info.start, to: info.count, bytesMax: Number.MAX_SAFE_INTEGER };
     const found = await storage.readRecords(id, range);

@@ -9,7 +9,7 @@ import {
   abandonedClock,
   DurableWatch,
   entry,
-  LogBook,
+  LogModel,
   openTest,
   TestLogger,
 } from '../support/storage-kit.ts';
@@ -34,7 +34,7 @@ test('applyFiles: opens the files of many new logs once each, also when it appli
   const disk = new FaultyFileSystem();
   const counts = counting(disk);
   const logs = 2 * OPEN_FILES_MAX;
-  const model = new LogBook();
+  const model = new LogModel();
   const effects = Array.from({ length: logs }, (_, id) => model.create(id + 1, `log-${id}`));
   for (let id = 1; id <= logs; id++) effects.push(model.append(id, 'record'));
   for (const round of ['new', 'applied again']) {
@@ -51,7 +51,7 @@ test('applyFiles: opens the files of many new logs once each, also when it appli
 test('HandleCache: with 100 logs the open files stay within their limit', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
-  const model = new LogBook();
+  const model = new LogModel();
   for (let id = 1; id <= 100; id++) storage.applyFiles([model.create(id, `file_${id}`)]);
   for (let round = 0; round < 3; round++) {
     for (let id = 1; id <= 100; id++) storage.applyFiles([model.append(id, `${id}:${round} `)]);
@@ -77,7 +77,7 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   const ids = Array.from({ length: logs }, (_, at) => at + 1);
   const disk = new FaultyFileSystem();
   const first = await openTest(DIRECTORY, { fileSystem: disk });
-  const model = new LogBook();
+  const model = new LogModel();
   first.applyFiles(ids.flatMap((id) => [model.create(id, `log-${id}`), model.append(id, 'gone')]));
   first.applyFiles(ids.flatMap((id) => [model.append(id, 'kept'), model.trim(id, 1)]));
   await save(first, model, 1);

@@ -6,12 +6,12 @@ import type { FileEffect } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import { LogBook } from '../support/storage-kit.ts';
+import { LogModel } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, dataFiles, openAt, save } from './record-kit.ts';
 
 const RECORD_BYTES = 10_000;
 
-function appends(model: LogBook, count: number, id = 1): FileEffect[] {
+function appends(model: LogModel, count: number, id = 1): FileEffect[] {
   const next = () => new Uint8Array(RECORD_BYTES).fill(model.logs.get(id)?.info.count ?? 0);
   return Array.from({ length: count }, () => model.append(id, next()));
 }
@@ -22,7 +22,7 @@ function storedBytes(disk: FaultyFileSystem): number {
 
 /** A storage with a log of 1 MB that a snapshot covers. */
 async function withLog(cluster: Parameters<typeof openAt>[1]) {
-  const [disk, clock, model] = [new FaultyFileSystem(), new ManualClock(), new LogBook()];
+  const [disk, clock, model] = [new FaultyFileSystem(), new ManualClock(), new LogModel()];
   const storage = await openAt(disk, cluster, { clock, reserveBytes: RESERVE_BYTES_MIN });
   storage.applyFiles([model.create(1, 'a'), ...appends(model, 100)]);
   await save(storage, model, 1);
@@ -86,7 +86,7 @@ test('a trim writes nothing, and frees segments at once unless the snapshot need
 
 test('a replay of the write-ahead log does not write the records that it trims', async (t) => {
   const storage = await openAt(new FaultyFileSystem(), { keep: { ageMs: 1_000 } });
-  const model = new LogBook();
+  const model = new LogModel();
   const effects = [model.create(1, 'a')];
   for (let round = 0; round < 20; round++) effects.push(...appends(model, 5), model.trim(1, 5 * round));
   t.true((await writtenBy(storage, effects)) < 6 * RECORD_BYTES);

@@ -11,7 +11,7 @@ import { scale } from '../support/scale.ts';
 import {
   DurableWatch,
   entry,
-  LogBook,
+  LogModel,
   openTest,
   TestLogger,
   temporaryDirectory,
@@ -21,7 +21,7 @@ import { assertRecords, DIRECTORY, makeLog, open, openAt, save, TINY } from './r
 test('readRecords: reads any range of 10,000 small records', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const model = new LogBook();
+  const model = new LogModel();
   const texts = Array.from({ length: 10_000 }, (_, at) => `record ${at}\n`);
   storage.applyFiles([model.create(1, 'many'), ...texts.map((text) => model.append(1, text))]);
   const read = async (from: number, to: number, bytesMax = 1_000_000) =>
@@ -46,7 +46,7 @@ test('readRecords: reads any range of 10,000 small records', async (t) => {
 test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const model = new LogBook();
+  const model = new LogModel();
   const random = new Prng(3);
   const large = random.bytes(1_048_576);
   const records = [large, random.bytes(1), random.bytes(1_048_575), large, random.bytes(7)];
@@ -71,7 +71,7 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
 test('readRecords: a trimmed log keeps its record numbers, and below cluster version 5 its file', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const model = new LogBook();
+  const model = new LogModel();
   const texts = Array.from({ length: 100 }, (_, at) => `<${at}>`);
   storage.applyFiles([model.create(1, 'a'), ...texts.map((text) => model.append(1, text))]);
   storage.applyFiles([model.trim(1, 40), model.append(1, '<100>'), model.trim(1, 60)]);
@@ -125,7 +125,7 @@ test('close: a snapshot that is still syncing the files of many logs is aborted,
   const storage = await openTest(DIRECTORY, { fileSystem });
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
-  const model = new LogBook();
+  const model = new LogModel();
   const logs = 50;
   for (let id = 1; id <= logs; id++)
     storage.applyFiles([model.create(id, `log-${id}`), model.append(id, 'x')]);
@@ -155,7 +155,7 @@ for (const [what, at] of [
     storage.onFatal((error) => t.fail(error.message));
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
-    const model = new LogBook();
+    const model = new LogModel();
     storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
     let closed: Promise<void> | null = null;
     fileSystem.intercept = ({ operation, path }) => {
@@ -176,7 +176,7 @@ test('close: a stop on a slow disk leaves the record files unfinished, and the n
   const clock = new ManualClock();
   const logger = new TestLogger();
   const storage = await openTest(DIRECTORY, { fileSystem, clock, logger });
-  const model = new LogBook();
+  const model = new LogModel();
   const effects = Array.from({ length: 20 }, (_, id) => model.create(id + 1, `log-${id}`));
   fileSystem.intercept = ({ path }) => {
     // Creating one log uses up all the time that a stop allows.
@@ -194,7 +194,7 @@ test('close: a stop on a slow disk leaves the record files unfinished, and the n
 test('applyFiles: records do not pile up for the snapshot to sync at once', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
-  const model = new LogBook();
+  const model = new LogModel();
   let waiting = 0;
   let most = 0;
   fileSystem.intercept = ({ operation, path, bytes }) => {
@@ -216,7 +216,7 @@ test('applyFiles: keeps the records of logs that are created and written during 
   storage.onFatal((error) => t.fail(error.message));
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
-  const model = new LogBook();
+  const model = new LogModel();
   storage.applyFiles([model.create(1, 'a')]);
   for (let count = 0; count < 8; count++) storage.applyFiles([model.append(1, `${count}`.repeat(600_000))]);
   const saved = storage.saveSnapshot(model.snapshot(1));
@@ -234,7 +234,7 @@ test('applyFiles: keeps the records of logs that are created and written during 
 
 test('Storage.stage: a log that is staged, deleted and created again keeps its new files when the old ones are removed', async (t) => {
   const storage = await openTest(DIRECTORY, { fileSystem: new FaultyFileSystem() });
-  const model = new LogBook();
+  const model = new LogModel();
   const release = storage.holdRecords();
   storage.stage([
     { type: 'begin', id: 1, name: 'a', start: 0, bytes: 0, chain: 0 },
@@ -264,7 +264,7 @@ async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 1
   let disk = new FaultyFileSystem();
   const cluster = { version: 4, keep: random.pick([{}, { bytes: 2_000 }]) };
   let storage = await openAt(disk, cluster, { ...TINY, logsCheckedMax });
-  let model = new LogBook();
+  let model = new LogModel();
   let nextId = 1;
   let index = 0;
   for (let round = 0; round < 12; round++) {
@@ -292,7 +292,7 @@ async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 1
     if (!random.chance(0.4)) continue;
     index += 1;
     await save(storage, model, index);
-    const copy = new LogBook();
+    const copy = new LogModel();
     for (const [id, log] of model.logs) copy.logs.set(id, { info: log.info, records: [...log.records] });
     model = copy;
     if (random.chance(0.3)) await storage.close();

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
-import { RUNWAY_BYTES } from '#core/base/limits.ts';
+import { PREALLOCATE_BYTES } from '#core/base/limits.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { type Call, FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
 import { same } from '../support/same.ts';
@@ -10,7 +10,7 @@ import {
   abandonedClock,
   DurableWatch,
   entry,
-  LogBook,
+  LogModel,
   openTest,
   TestLogger,
 } from '../support/storage-kit.ts';
@@ -90,17 +90,17 @@ test('Space: when the reserve is used up too, writes wait, lose nothing, and res
 });
 
 // A small batch overwrites preallocated zeros, so it is the preallocation that fails on the full disk.
-for (const [what, sizeBytes] of Object.entries({ small: 10, large: RUNWAY_BYTES })) {
+for (const [what, sizeBytes] of Object.entries({ small: 10, large: PREALLOCATE_BYTES })) {
   test(`Space: a ${what} batch that hits a full disk at any byte is later written whole, with no stray bytes after it`, async (t) => {
     const written = entry(2, 'y'.repeat(sizeBytes));
-    for (let room = 0; room < RUNWAY_BYTES; room += 8_192) {
+    for (let room = 0; room < PREALLOCATE_BYTES; room += 8_192) {
       const fileSystem = new FaultyFileSystem();
       const storage = await openTest(DIRECTORY, { fileSystem, reserveBytes: RESERVE });
       const watch = new DurableWatch(storage);
       await leaveFree(fileSystem, room);
       for (const one of [entry(1), written]) await watch.reach(storage.write({ entries: [one] }));
       // The log continues in a new segment, so the previous segment must end with its last batch.
-      t.true(await storage.saveSnapshot(new LogBook().snapshot(1)));
+      t.true(await storage.saveSnapshot(new LogModel().snapshot(1)));
       await storage.close();
       const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
       same(t, again.recovered.entries, [written], `room ${room}`);
@@ -145,7 +145,7 @@ test('saveSnapshot: gives up when the disk has no room, and loses nothing', asyn
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
-  const model = new LogBook();
+  const model = new LogModel();
   storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
   t.true(await storage.saveSnapshot(model.snapshot(1)));
   await leaveFree(fileSystem, 0);
@@ -170,7 +170,7 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
-  const model = new LogBook();
+  const model = new LogModel();
   storage.applyFiles([model.create(1, 'a')]);
   await leaveFree(fileSystem, 0);
   const records = Array.from({ length: 6 }, (_, at) => `${at}`.repeat(100_000));
@@ -192,7 +192,7 @@ test('saveSnapshot: a snapshot that is refused because its records wait for room
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
-  const model = new LogBook();
+  const model = new LogModel();
   await watch.reach(storage.write({ entries: [entry(1)] }));
   await leaveFree(fileSystem, 0);
   storage.applyFiles([model.create(1, 'a'), model.append(1, 'x'.repeat(2 * RESERVE))]);
@@ -233,7 +233,7 @@ for (const what of ['state', 'records']) {
     storage.onFatal((error) => failures.push(error));
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
-    const model = new LogBook();
+    const model = new LogModel();
     const large = 'x'.repeat(2 * RESERVE);
     model.create(1, 'a');
     storage.stage([{ type: 'begin', id: 1, name: 'a', start: 0, bytes: 0, chain: 0 }]);
@@ -263,7 +263,7 @@ test('saveSnapshot: a directory that cannot be synced for lack of space is fatal
     const fileSystem = new FaultyFileSystem();
     const storage = await openTest(DIRECTORY, { fileSystem, reserveBytes: 0 });
     const watch = new DurableWatch(storage);
-    const model = new LogBook();
+    const model = new LogModel();
     await watch.reach(storage.write({ entries: [entry(1)] }));
     fileSystem.intercept = ({ operation, path }) => {
       if (operation === 'syncDirectory' && path.endsWith(folder)) throw fileError('ENOSPC', operation, path);
@@ -297,7 +297,7 @@ for (const operation of FAILURES) {
     await until('the failure is reported', () => errors.length > 0);
     fileSystem.intercept = () => {};
     storage.write({ entries: [entry(3)] });
-    await t.throwsAsync(storage.saveSnapshot(new LogBook().snapshot(1)), { message: /failed/ });
+    await t.throwsAsync(storage.saveSnapshot(new LogModel().snapshot(1)), { message: /failed/ });
     await storage.close();
     t.is(failures, 1);
     t.is(errors.length, 1);
@@ -314,7 +314,7 @@ test('applyFiles: a failing write into a record file is fatal once', async (t) =
   const storage = await open(fileSystem);
   const errors: Error[] = [];
   storage.onFatal((error) => errors.push(error));
-  const model = new LogBook();
+  const model = new LogModel();
   fileSystem.intercept = (call) => {
     if (call.path.endsWith('.data') && call.operation === 'write') throw fileError('EIO', 'write', call.path);
   };

@@ -9,16 +9,16 @@ import type { Clock } from '#core/base/ports.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
-import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../support/storage-kit.ts';
+import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
 
 const DIRECTORY = '/data';
 const clock = abandonedClock;
 
-function appendAll(model: LogBook, id: number, texts: readonly string[]) {
+function appendAll(model: LogModel, id: number, texts: readonly string[]) {
   return texts.map((text) => model.append(id, text));
 }
 
-function begin(model: LogBook) {
+function begin(model: LogModel) {
   return [
     ...[model.create(1, 'a'), model.create(2, 'b'), model.create(3, 'c')],
     ...[
@@ -30,8 +30,8 @@ function begin(model: LogBook) {
 }
 
 /** The leader's logs: a has grown, b is a new log of that name, c is trimmed past our end, d is new, e is empty. */
-function leaderLogs(): LogBook {
-  const model = new LogBook();
+function leaderLogs(): LogModel {
+  const model = new LogModel();
   begin(model);
   appendAll(model, 1, ['a3', 'a4']);
   model.trim(1, 1);
@@ -70,7 +70,7 @@ async function receive(storage: Storage): Promise<void> {
 async function live(disk: FaultyFileSystem, progress: { snapshot: number }): Promise<void> {
   const storage = await openTest(DIRECTORY, { clock, fileSystem: disk });
   const watch = new DurableWatch(storage);
-  const model = new LogBook();
+  const model = new LogModel();
   storage.applyFiles(begin(model));
   await watch.reach(storage.write({ entries: [entry(1)] }));
   await storage.saveSnapshot(model.snapshot(1));
@@ -81,7 +81,7 @@ async function live(disk: FaultyFileSystem, progress: { snapshot: number }): Pro
 }
 
 interface Expected {
-  readonly model: LogBook;
+  readonly model: LogModel;
   readonly about: string;
   /** With many logs, a start keeps the leftovers of a crash until the next snapshot. */
   readonly mayHaveMore?: boolean;
@@ -146,7 +146,7 @@ async function checkEveryCrash(t: ExecutionContext, logsCheckedMax: number): Pro
       t.true(index >= progress.snapshot, about);
       const found = { storage, disk: after };
       if (index === 1) {
-        const model = new LogBook();
+        const model = new LogModel();
         begin(model);
         await compare(t, found, { model, about, mayHaveMore: logsCheckedMax === 0 });
         await receive(storage);
@@ -171,7 +171,7 @@ test('stage: a new log takes over the name of an older log, and files/ keeps no 
 test('stage: a link points to the newest log that has it, whichever of them is created, trimmed or deleted', async (t) => {
   const disk = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { clock, fileSystem: disk });
-  const model = new LogBook();
+  const model = new LogModel();
   const leadsTo = async (records: string) => {
     await storage.filesWritten();
     t.is(disk.get(`${DIRECTORY}/files/a`).toString(), records);

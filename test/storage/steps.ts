@@ -4,7 +4,7 @@ import { utf8, utf8Text } from '#core/base/bytes.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import type { FileEffect } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { DurableWatch, entry, LogBook } from '../support/storage-kit.ts';
+import { DurableWatch, entry, LogModel } from '../support/storage-kit.ts';
 
 /** A tiny state machine: each entry names a step, and the model holds the result of the steps so far. */
 export type Step =
@@ -17,7 +17,7 @@ export function toEntry(index: number, step: Step): LogEntry {
   return entry(index, JSON.stringify(step));
 }
 
-export function toEffect(model: LogBook, step: Step): FileEffect {
+export function toEffect(model: LogModel, step: Step): FileEffect {
   if (step.type === 'create') return model.create(step.id, step.name);
   if (step.type === 'append') return model.append(step.id, step.text);
   if (step.type === 'trim') return model.trim(step.id, step.before);
@@ -25,8 +25,8 @@ export function toEffect(model: LogBook, step: Step): FileEffect {
 }
 
 /** The model after the first `count` steps. */
-export function modelAfter(steps: readonly Step[], count: number): LogBook {
-  const model = new LogBook();
+export function modelAfter(steps: readonly Step[], count: number): LogModel {
+  const model = new LogModel();
   for (const step of steps.slice(0, count)) toEffect(model, step);
   return model;
 }
@@ -67,9 +67,9 @@ export async function run(
 }
 
 /** Does what a server does at the start: loads the snapshot's logs, then applies every later entry. */
-export function recover(storage: Storage): { model: LogBook; count: number } {
+export function recover(storage: Storage): { model: LogModel; count: number } {
   const { snapshot, entries } = storage.recovered;
-  const model = new LogBook();
+  const model = new LogModel();
   for (const info of snapshot?.logs ?? []) {
     model.logs.set(info.id, { info, records: [] });
   }

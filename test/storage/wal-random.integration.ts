@@ -5,7 +5,7 @@ import { Prng } from '#core/base/prng.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
-import { abandonedClock, entries, LogBook, openTest } from '../support/storage-kit.ts';
+import { abandonedClock, entries, LogModel, openTest } from '../support/storage-kit.ts';
 
 const RUNS = 5;
 const STEPS = 40;
@@ -27,7 +27,7 @@ test('recoverLog: recovers the entries after the snapshot, whichever entries rep
         if (dice === 0) committed = prng.between(committed, log.length + 1);
         else if (dice === 1 && committed > saved) {
           saved = committed;
-          t.true(await storage.saveSnapshot(new LogBook().snapshot(saved, log[saved - 1]?.term)));
+          t.true(await storage.saveSnapshot(new LogModel().snapshot(saved, log[saved - 1]?.term)));
         } else {
           // Only what is not committed can be replaced.
           const from = prng.chance(0.3) ? prng.between(committed, log.length + 1) : log.length;

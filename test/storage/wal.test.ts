@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { concatBytes, utf8, Writer } from '#core/base/bytes.ts';
-import { RUNWAY_BYTES } from '#core/base/limits.ts';
+import { PREALLOCATE_BYTES } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import { DamageError, type Storage } from '#core/storage/interface.ts';
@@ -8,7 +8,7 @@ import { decodeSegmentHeader, stampRecord, writeRecord } from '#core/storage/wal
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { recordOffsets, recordsOf } from '../support/segment.ts';
-import { abandonedClock, DurableWatch, entries, entry, LogBook, openTest } from '../support/storage-kit.ts';
+import { abandonedClock, DurableWatch, entries, entry, LogModel, openTest } from '../support/storage-kit.ts';
 
 const DIRECTORY = '/data';
 const FIRST = `${DIRECTORY}/wal/0000000000000001.wal`;
@@ -247,7 +247,7 @@ test('recoverLog: a missing segment after the snapshot is corruption, even if ol
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
   const first = Uint8Array.from(fileSystem.get(FIRST));
-  t.true(await storage.saveSnapshot(new LogBook().snapshot(2)));
+  t.true(await storage.saveSnapshot(new LogModel().snapshot(2)));
   await watch.reach(storage.write({ entries: [entry(3)] }));
   const disk = withFile(fileSystem, FIRST, recordsOf(first));
   disk.drop(SECOND);
@@ -299,7 +299,7 @@ test('recoverLog: data that look like a record of the log are not mistaken for o
 
 test('Wal: small batches overwrite preallocated zeros, which never remain after a seal or in a full segment', async (t) => {
   const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem, 3 * RUNWAY_BYTES);
+  const storage = await open(fileSystem, 3 * PREALLOCATE_BYTES);
   const watch = new DurableWatch(storage);
   const sizes = new Set<number>();
   let index = 0;
@@ -309,9 +309,9 @@ test('Wal: small batches overwrite preallocated zeros, which never remain after 
   }
   t.is(sizes.size, 1, [...sizes].join(' '));
   const grown = fileSystem.get(FIRST).length;
-  await watch.reach(storage.write({ entries: [entry(++index, 'y'.repeat(RUNWAY_BYTES))] }));
-  t.true(fileSystem.get(FIRST).length < grown + RUNWAY_BYTES, 'a large batch preallocates nothing');
-  const beforeCrash = await open(fileSystem.reboot(), 3 * RUNWAY_BYTES);
+  await watch.reach(storage.write({ entries: [entry(++index, 'y'.repeat(PREALLOCATE_BYTES))] }));
+  t.true(fileSystem.get(FIRST).length < grown + PREALLOCATE_BYTES, 'a large batch preallocates nothing');
+  const beforeCrash = await open(fileSystem.reboot(), 3 * PREALLOCATE_BYTES);
   t.is(beforeCrash.recovered.entries.length, index);
   t.is(beforeCrash.recovered.cutBytes, 0, 'zeros are not a torn batch');
   while (!fileSystem.contents().has(SECOND)) {
@@ -319,7 +319,7 @@ test('Wal: small batches overwrite preallocated zeros, which never remain after 
   }
   await storage.close();
   for (const path of [FIRST, SECOND]) t.deepEqual(fileSystem.get(path), recordsOf(fileSystem.get(path)));
-  const again = await open(fileSystem.reboot(), 3 * RUNWAY_BYTES);
+  const again = await open(fileSystem.reboot(), 3 * PREALLOCATE_BYTES);
   t.true(again.recovered.sealed);
   t.is(again.recovered.entries.length, index);
 });
@@ -403,7 +403,7 @@ test('recoverLog: an entry may replace the end of a segment that a snapshot has 
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
-  const model = new LogBook();
+  const model = new LogModel();
   await watch.reach(storage.write({ entries: entries(1, 4) }));
   t.true(await storage.saveSnapshot(model.snapshot(1)));
   await watch.reach(storage.write({ entries: [entry(3, 'of the next leader', 2)] }));
@@ -417,7 +417,7 @@ test('recoverLog: a later entry may replace even more of a segment that a snapsh
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
-  const model = new LogBook();
+  const model = new LogModel();
   await watch.reach(storage.write({ entries: entries(1, 5) }));
   t.true(await storage.saveSnapshot(model.snapshot(1)));
   await watch.reach(storage.write({ entries: [entry(4, 'of the next leader', 2)] }));

@@ -6,12 +6,12 @@ import { FAULT_DIRECTIONS, SERVER_FAULT_KINDS, type ServerFault } from '#core/ba
 import { COUNTER_MAX } from '#core/base/limits.ts';
 import type { Prng } from '#core/base/prng.ts';
 import type {
-  Answer,
-  BatchWrite,
   ClusterChange,
   KeyOperation,
   LockMode,
   Operation,
+  OperationResult,
+  TransactionWrite,
   WriteOperation,
 } from '#core/state-machine/commands.ts';
 import type {
@@ -175,7 +175,7 @@ const keep = (prng: Prng) => ({
 
 const signed = (prng: Prng): number => (prng.chance(0.3) ? -1 - counter(prng) / 2 : counter(prng));
 
-function batchWrite(prng: Prng): BatchWrite {
+function batchWrite(prng: Prng): TransactionWrite {
   switch (prng.between(0, 6)) {
     case 4:
       return { type: 'kv-expire', key: text(prng), ttlMs: counter(prng) };
@@ -199,7 +199,7 @@ function change(prng: Prng, type: ClusterChange['type']): ClusterChange {
   return type === 'member-add' ? { type, node: text(prng), address: text(prng) } : { type, node: text(prng) };
 }
 
-export function answer(prng: Prng): Answer {
+export function answer(prng: Prng): OperationResult {
   return {
     code: prng.pick(CODE_TABLE).code,
     reason: prng.pick(REASONS),

@@ -4,7 +4,7 @@ import { accessSync, constants, mkdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { PATIENCE_MS, type Teardown } from './processes.ts';
+import { type Teardown, WAIT_TIMEOUT_MS } from './processes.ts';
 
 const CHROMIUM = ['chromium', 'chromium-browser', 'google-chrome'];
 
@@ -45,7 +45,7 @@ interface Evaluating {
  * console's Content Security Policy forbids.
  */
 export async function holds(page: Evaluating, expression: string): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + WAIT_TIMEOUT_MS;
   while (!(await page.evaluate(expression))) {
     if (performance.now() > deadline) throw new Error(`timed out waiting in the page for: ${expression}`);
     await sleep(50);

@@ -6,18 +6,19 @@ import type { Code, Reason } from '#core/base/codes.ts';
 import { DATAGRAM_BYTES_MAX } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { Client, type ClientOptions } from '#core/client/client.ts';
-import type { Answer, Operation } from '#core/state-machine/commands.ts';
+import type { Operation, OperationResult } from '#core/state-machine/commands.ts';
 import { zeroCounters } from '#core/transport/counters.ts';
 import type {
   Address,
   Endpoint,
   EndpointCounters,
+  LinkCounters,
   OnFound,
-  OnOver,
+  OnSettled,
+  PathInfo,
   Remote,
-  Way,
 } from '#core/transport/interface.ts';
-import { type LinkCounters, Links } from '#core/transport/links.ts';
+import { Links } from '#core/transport/links.ts';
 import { decodeRequest, encodeResponse } from '#core/wire/client-codec.ts';
 import type { ClientRequest, RequestBody, ResponseBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -56,7 +57,7 @@ export class FakeServers implements Endpoint {
     this.clock = clock;
   }
 
-  send(to: Address, message: Uint8Array, onOver?: OnOver): boolean {
+  send(to: Address, message: Uint8Array, onOver?: OnSettled): boolean {
     const decoded = decodeRequest(message);
     if (!decoded.ok) throw new Error(`the client sent a malformed message: ${decoded.problem}`);
     const sent = { at: this.clock.now(), to, request: decoded.value };
@@ -90,11 +91,11 @@ export class FakeServers implements Endpoint {
   /** When the last fragment of a large response arrived; null if none is arriving. */
   progressAt: number | null = null;
 
-  complaint(): null {
+  diagnose(): null {
     return null;
   }
 
-  way(to: Address): Way | null {
+  pathInfo(to: Address): PathInfo | null {
     if (!this.#heard.has(to) && this.progressAt === null) return null;
     return { datagramBytes: DATAGRAM_BYTES_MAX, lostBytes: 0, progressAt: this.progressAt };
   }
@@ -113,7 +114,7 @@ export class FakeServers implements Endpoint {
     this.#handler = handler;
   }
 
-  onBegun(): void {}
+  onFirstFragment(): void {}
 
   onFound(handler: OnFound): void {
     this.found = handler;
@@ -135,7 +136,7 @@ function typeOf(body: RequestBody): RequestBody['type'] | Operation['type'] {
 
 export const answer = (value = 0, ttlMs = 0, grantAttempt = 1): ResponseBody => ({
   type: 'answer',
-  answer: { code: 0, reason: 'none', value, ttlMs } satisfies Answer,
+  answer: { code: 0, reason: 'none', value, ttlMs } satisfies OperationResult,
   grantAttempt,
 });
 

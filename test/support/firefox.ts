@@ -3,14 +3,14 @@
 
 import { type Browser, launch, type Page } from 'puppeteer-core';
 import { findBrowser } from './browser.ts';
-import { PATIENCE_MS, type Teardown } from './processes.ts';
+import { type Teardown, WAIT_TIMEOUT_MS } from './processes.ts';
 
 export async function openFirefox(t: Teardown): Promise<Browser> {
   const browser = await launch({
     browser: 'firefox',
     executablePath: findBrowser(['firefox-esr', 'firefox']),
-    timeout: PATIENCE_MS,
-    protocolTimeout: 3 * PATIENCE_MS,
+    timeout: WAIT_TIMEOUT_MS,
+    protocolTimeout: 3 * WAIT_TIMEOUT_MS,
   });
   t.teardown(() => browser.close());
   return browser;
@@ -31,7 +31,7 @@ export async function openInFirefox(
   const page = await browser.newPage();
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error)));
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(WAIT_TIMEOUT_MS);
   await page.setViewport({ width, height });
   await page.goto(address);
   return { page, errors };

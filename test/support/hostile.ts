@@ -261,7 +261,7 @@ export class Hostile {
 }
 
 /** A socket that sends the flood to the server, no faster than the server takes it. */
-export class Hose {
+export class FloodSocket {
   readonly #socket: UdpSocket;
   readonly #to: string;
   sent = 0;
@@ -273,8 +273,8 @@ export class Hose {
     socket.onDatagram(() => {});
   }
 
-  static async open(to: string): Promise<Hose> {
-    return new Hose(await openUdpSocket({ host: '127.0.0.1', port: 0 }), to);
+  static async open(to: string): Promise<FloodSocket> {
+    return new FloodSocket(await openUdpSocket({ host: '127.0.0.1', port: 0 }), to);
   }
 
   /** `received` returns how many datagrams the server has received so far. */

@@ -7,7 +7,7 @@ import { Prng } from '#core/base/prng.ts';
 import type { HardState, LogEntry } from '#core/raft/types.ts';
 import type { FileEffect } from '#core/state-machine/commands.ts';
 import type {
-  DiskRoom,
+  DiskSpace,
   Durable,
   NewSnapshot,
   RecordsState,
@@ -117,7 +117,7 @@ export class MemoryStorage implements Storage {
 
   setRetentionSource(): void {}
 
-  room: DiskRoom = {
+  room: DiskSpace = {
     bytes: 2 ** 40,
     reserveBytes: 8 * 1_048_576,
     isShort: false,
@@ -127,7 +127,7 @@ export class MemoryStorage implements Storage {
 
   expectSnapshot(): void {}
 
-  needRoom(): void {}
+  requestSpace(): void {}
 
   readonly spool: Spool = {
     length: 0,
@@ -136,7 +136,7 @@ export class MemoryStorage implements Storage {
     clear: async () => {},
   };
 
-  takenOver(): void {
+  releaseRecovered(): void {
     this.recovered = withoutContent(this.recovered);
   }
 
@@ -239,7 +239,7 @@ export class MemoryStorage implements Storage {
     return records;
   }
 
-  readonly isBehind = false;
+  readonly isRepairDeferred = false;
   async filesWritten(): Promise<void> {}
 
   fileStates(): readonly RecordsState[] {

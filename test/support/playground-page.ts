@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import type { ServerView } from '../../web/playground/world/view.ts';
 import { MOVES, type Press, resolvePress } from './playground-moves.ts';
-import { PATIENCE_MS } from './processes.ts';
+import { WAIT_TIMEOUT_MS } from './processes.ts';
 
 const MAIN = fileURLToPath(new URL('../../web/playground/main.ts', import.meta.url));
 /** More events than any task needs. */
@@ -23,7 +23,7 @@ export class Visitor {
 
   private constructor(page: Page) {
     this.page = page;
-    page.setDefaultTimeout(PATIENCE_MS);
+    page.setDefaultTimeout(WAIT_TIMEOUT_MS);
     page.on('pageerror', (error) => this.errors.push(error.message));
     page.on('console', (message) => {
       if (message.type() === 'error') this.errors.push(message.text());
@@ -54,7 +54,7 @@ export class Visitor {
 
   /** Polls until an expression is true in the page, whose Content Security Policy forbids eval. */
   async until(expression: string): Promise<void> {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + WAIT_TIMEOUT_MS;
     while (!(await this.page.evaluate(expression))) {
       if (performance.now() > deadline) throw new Error(`timed out waiting in the page for: ${expression}`);
       await this.page.waitForTimeout(20);

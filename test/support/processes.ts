@@ -18,7 +18,7 @@ export interface Teardown {
 export const ENTRY = fileURLToPath(new URL('../../bin/main.js', import.meta.url));
 
 /** How long a test waits for a condition by default. It is generous, since the machine may be busy. */
-export const PATIENCE_MS = 60_000 * Number(process.env.BRAMBLE_TEST_PATIENCE ?? 1);
+export const WAIT_TIMEOUT_MS = 60_000 * Number(process.env.BRAMBLE_TEST_PATIENCE ?? 1);
 
 /** A temporary folder that is removed when the test ends. */
 export function temporaryFolder(t: Teardown): string {
@@ -119,7 +119,7 @@ export class Running {
   }
 
   async #find(pattern: RegExp, text: () => string): Promise<string> {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + WAIT_TIMEOUT_MS;
     for (;;) {
       const line = text()
         .split('\n')
@@ -171,7 +171,7 @@ export function startProgram(
 }
 
 /** Acquires a mutex shared by all test processes. It is held until the test ends or calls the returned function. */
-export async function takeTurn(t: Teardown, name: string): Promise<() => Promise<void>> {
+export async function acquireMutex(t: Teardown, name: string): Promise<() => Promise<void>> {
   const lock = join(tmpdir(), `bramble-test-${name}.lock`);
   const holder = startProgram(t, 'flock', ['--no-fork', lock, 'sh', '-c', 'echo; exec cat'], {
     keepStdin: true,
@@ -331,7 +331,7 @@ export function isRunning(pid: number): boolean {
 export async function eventually(
   condition: () => boolean | Promise<boolean>,
   what: string,
-  patienceMs = PATIENCE_MS,
+  patienceMs = WAIT_TIMEOUT_MS,
 ): Promise<void> {
   const deadline = performance.now() + patienceMs;
   while (!(await condition())) {

@@ -3,9 +3,9 @@
 
 import type { Role } from '#core/raft/interface.ts';
 import type { RaftBody } from '#core/raft/messages.ts';
-import { Notebook } from '#core/server/replica/trace-buffer.ts';
+import { TraceBuffer } from '#core/server/replica/trace-buffer.ts';
 import type { Recording } from '../../agent/api.ts';
-import { Tape } from '../../agent/collectors/trace-ring.ts';
+import { TraceRing } from '../../agent/collectors/trace-ring.ts';
 import { faultView } from './cluster-view.ts';
 
 export const SERVERS = ['n1', 'n2', 'n3', 'n4', 'n5'];
@@ -31,7 +31,7 @@ export class Script {
         leader: 'n2',
         votedFor: 'n2/disk',
       };
-      return [node, { state, notebook: new Notebook(state, 0), tape: new Tape() }];
+      return [node, { state, notebook: new TraceBuffer(state, 0), tape: new TraceRing() }];
     }),
   );
 
@@ -39,7 +39,7 @@ export class Script {
     const { state, notebook } = this.#servers.get(node)!;
     const run = (): void => {
       Object.assign(state, change);
-      notebook.look(atMs);
+      notebook.observeState(atMs);
     };
     this.#due.push({ atMs, run });
   }
@@ -54,16 +54,16 @@ export class Script {
   ): void {
     const [node, to] = way.split('>') as [string, string];
     const message = { from: { node, storageId: 'disk' }, to, term, body };
-    this.#due.push({ atMs, run: () => this.#servers.get(node)!.notebook.note('sent', message, atMs) });
+    this.#due.push({ atMs, run: () => this.#servers.get(node)!.notebook.record('sent', message, atMs) });
     if (takesMs === null) return;
     const thereMs = atMs + takesMs;
     this.#due.push({
       atMs: thereMs,
-      run: () => this.#servers.get(to)!.notebook.note('received', message, thereMs),
+      run: () => this.#servers.get(to)!.notebook.record('received', message, thereMs),
     });
   }
 
-  tape(node: string): Tape {
+  tape(node: string): TraceRing {
     return this.#servers.get(node)!.tape;
   }
 
@@ -77,8 +77,8 @@ export class Script {
           page.notes.filter(({ atMs }) => atMs <= heardMs),
           0,
         );
-      tape.heard(heardMs);
-      if (node in lastHeardMs) tape.missed();
+      tape.markComplete(heardMs);
+      if (node in lastHeardMs) tape.markOutage();
       return tape.read(node, TIMES.frozenMs);
     });
     return { servers };

@@ -17,7 +17,7 @@ export interface NetworkFaults {
   readonly delayMs: number;
 }
 
-export const FAIR: NetworkFaults = { loss: 0, duplicate: 0, delayed: 0, delayMs: 0 };
+export const NO_FAULTS: NetworkFaults = { loss: 0, duplicate: 0, delayed: 0, delayMs: 0 };
 
 interface Passing {
   readonly direction: Direction;
@@ -29,7 +29,7 @@ interface Passing {
 
 export class Relay {
   readonly address: string;
-  weather: NetworkFaults = FAIR;
+  weather: NetworkFaults = NO_FAULTS;
   readonly passed = { up: 0, down: 0 };
   readonly dropped = { up: 0, down: 0 };
   readonly #outside: Socket;

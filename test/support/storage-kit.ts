@@ -106,7 +106,7 @@ export class DurableWatch {
 }
 
 /** A model of the state machine's logs, which produces file effects and the matching manifest. */
-export class LogBook {
+export class LogModel {
   readonly logs = new Map<number, { info: LogInfo; records: Uint8Array[] }>();
 
   create(id: number, name: string): FileEffect {

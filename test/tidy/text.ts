@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 import { lineAt, type Source, type Violation } from './source.ts';
 
 const GENERATED =
-  /^package-lock\.json$|^web\/console\/bundle\.json$|^agent\/gateway\/bramble\.py$|^dashboards\/(?:grafana\/dashboards|prometheus\/rules)\/|^bench\/results\/|^test\/fixtures\//;
+  /^package-lock\.json$|^ansible\/roles\/monitoring\/files\/(?:grafana|prometheus)\/|^agent\/gateway\/bramble\.py$|^dashboards\/(?:grafana\/dashboards|prometheus\/rules)\/|^bench\/results\/|^test\/fixtures\//;
 
 export function isHandWritten(path: string): boolean {
   return !GENERATED.test(path);

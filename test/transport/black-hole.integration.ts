@@ -47,7 +47,7 @@ function start(options: Parameters<typeof pair>[0]) {
     path,
     echo,
     narrow,
-    way: () => client.endpoint.way(server.address),
+    way: () => client.endpoint.pathInfo(server.address),
   };
 }
 

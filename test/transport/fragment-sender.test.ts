@@ -11,11 +11,11 @@ import {
   RESEND_MIN_MS,
   RESEND_START_MS,
   SHRINK_AFTER_TIMEOUTS,
-  TRANSFER_SILENT_MS,
+  TRANSFER_STALL_MS,
 } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { FragmentSender, type Outgoing } from '#core/transport/fragment-sender.ts';
-import { wholeAcknowledgement } from '#core/wire/fragment.ts';
+import { fullAcknowledgement } from '#core/wire/fragment.ts';
 import type { Fragment } from '#core/wire/frame.ts';
 
 const PART = 1_000;
@@ -36,7 +36,7 @@ function drain(from: FragmentSender, nowMs: number): Fragment[] {
 }
 
 /** An acknowledgement of exactly the fragments below `base`. */
-const below = (id: number, base: number) => wholeAcknowledgement(id, base);
+const below = (id: number, base: number) => fullAcknowledgement(id, base);
 
 test('FragmentSender: the window doubles with each round trip until the first loss, and then grows by one', (t) => {
   const subject = sender();
@@ -162,9 +162,9 @@ test('FragmentSender: a transfer times out after TRANSFER_SILENT_MS, although ot
   subject.add(outgoing(1_000), 0);
   let base = 0;
   let given: readonly Outgoing[] = [];
-  for (let nowMs = 0; nowMs <= TRANSFER_SILENT_MS; nowMs += 100) {
+  for (let nowMs = 0; nowMs <= TRANSFER_STALL_MS; nowMs += 100) {
     for (const { id, index } of drain(subject, nowMs)) if (id === 2) base = Math.max(base, index + 1);
-    if (nowMs < TRANSFER_SILENT_MS) subject.acknowledge(below(2, Math.min(base, nowMs / 100)), nowMs);
+    if (nowMs < TRANSFER_STALL_MS) subject.acknowledge(below(2, Math.min(base, nowMs / 100)), nowMs);
     if (subject.deadline !== null && subject.deadline <= nowMs) given = [...given, ...subject.expire(nowMs)];
   }
   t.is(given.length, 1);
@@ -233,14 +233,14 @@ test('FragmentSender: when a remote is dead, the waiting transfers time out toge
   const subject = sender();
   for (let count = 0; count < 60; count++) subject.add(outgoing(40), 0);
   drain(subject, 0);
-  subject.add(outgoing(1), TRANSFER_SILENT_MS - 1);
-  t.is(subject.expire(TRANSFER_SILENT_MS).length, 60);
+  subject.add(outgoing(1), TRANSFER_STALL_MS - 1);
+  t.is(subject.expire(TRANSFER_STALL_MS).length, 60);
   t.is(subject.queuedBytes, PART, 'the newest may still arrive');
   const slow = sender();
   for (let count = 0; count < 60; count++) slow.add(outgoing(40), 0);
   drain(slow, 0);
   slow.acknowledge(below(1, 1), 1);
-  t.is(slow.expire(TRANSFER_SILENT_MS).length, 7, 'a slow remote keeps its waiting transfers');
+  t.is(slow.expire(TRANSFER_STALL_MS).length, 7, 'a slow remote keeps its waiting transfers');
 });
 
 test('FragmentSender: the transfers in flight stay within the limits of a receiver', (t) => {

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { equalBytes } from '#core/base/bytes.ts';
-import { REASSEMBLY_IDLE_MS, RESEND_MIN_MS, TRANSFER_SILENT_MS } from '#core/base/limits.ts';
+import { REASSEMBLY_IDLE_MS, RESEND_MIN_MS, TRANSFER_STALL_MS } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { pair } from '../support/endpoints.ts';
 import { scale } from '../support/scale.ts';
@@ -72,7 +72,7 @@ test('Endpoint.send: a transfer without any acknowledgement times out after TRAN
   network.filter = () => false;
   const told: boolean[] = [];
   client.endpoint.send(server.address, new Uint8Array(50_000), (isDelivered) => told.push(isDelivered));
-  clock.advance(TRANSFER_SILENT_MS - 1);
+  clock.advance(TRANSFER_STALL_MS - 1);
   t.is(client.endpoint.counters.dropped.unreachable, 0);
   clock.advance(1_000);
   t.is(client.endpoint.counters.dropped.unreachable, 1);
@@ -138,10 +138,10 @@ test('Endpoint: late duplicates of a finished message are acknowledged and not d
   t.is(server.received.length, 2);
 });
 
-test('Endpoint.onBegun: if the receiver declines a message, the sender stops after about one window and counts it as delivered', (t) => {
+test('Endpoint.onFirstFragment: if the receiver declines a message, the sender stops after about one window and counts it as delivered', (t) => {
   const { clock, client, server } = pair({ seed: 12, delayMs: [1, 1] });
   const begun: number[] = [];
-  server.endpoint.onBegun((from, _id, start) => {
+  server.endpoint.onFirstFragment((from, _id, start) => {
     t.is(from.boot, client.endpoint.boot);
     return begun.push(start[0] as number) > 1;
   });

@@ -16,7 +16,7 @@ function narrow(options: { seed: number; carriesBytes: number; packetBytesMax?: 
     else path.largest = Math.max(path.largest, datagram.length);
     return datagram.length <= path.carriesBytes;
   };
-  const way = () => client.endpoint.way(server.address);
+  const way = () => client.endpoint.pathInfo(server.address);
   /** Sends a message, and waits for its arrival. */
   const send = (size: number): void => {
     const { length } = server.received;

@@ -2,7 +2,7 @@ import test from 'ava';
 import { COMMAND_LIST_MAX, MESSAGE_BYTES_MAX, NAME_BYTES_MAX } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Command } from '#core/state-machine/commands.ts';
-import { decodeCommand, encodeCommand, versionOf } from '#core/wire/command-codec.ts';
+import { decodeCommand, encodeCommand, requiredClusterVersion } from '#core/wire/command-codec.ts';
 import { scale } from '../support/scale.ts';
 
 const silent = [
@@ -77,12 +77,12 @@ test('decodeCommand: any bytes give a command that encodes to the same bytes, or
   t.true(decodedCount > 0);
 });
 
-test('versionOf: only the commands that were added later need more than the first cluster version', (t) => {
+test('requiredClusterVersion: only the commands that were added later need more than the first cluster version', (t) => {
   const fence = { lock: 'a', token: 1 };
   const operation = { type: 'fenced', fence, operation: { type: 'kv-delete', key: 'k' } } as const;
   const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, silent: [] } as const;
-  t.is(versionOf({ ...request, operation: operation.operation }), 1);
-  t.is(versionOf({ ...request, operation }), 2);
-  t.is(versionOf({ type: 'expire', term: 1, grants: [], silent }), 1);
-  t.is(versionOf({ type: 'pass-over', silent }), 2);
+  t.is(requiredClusterVersion({ ...request, operation: operation.operation }), 1);
+  t.is(requiredClusterVersion({ ...request, operation }), 2);
+  t.is(requiredClusterVersion({ type: 'expire', term: 1, grants: [], silent }), 1);
+  t.is(requiredClusterVersion({ type: 'pass-over', silent }), 2);
 });

@@ -7,9 +7,9 @@ import {
   Assembly,
   acknowledges,
   claimedGeometry,
+  fragmentPayload,
+  fullAcknowledgement,
   geometry,
-  partOf,
-  wholeAcknowledgement,
 } from '#core/wire/fragment.ts';
 import { same } from '../support/same.ts';
 
@@ -27,7 +27,7 @@ test('geometry: consecutive parts cover a message of any size, and claimedGeomet
     );
     for (const index of indexes) {
       t.is(assembly.message, null);
-      const part = partOf(message, shape, index);
+      const part = fragmentPayload(message, shape, index);
       t.true(part.length <= partBytesMax);
       const fragment = { id: 1, index, count: shape.count, size, part };
       t.deepEqual(claimedGeometry(fragment), shape);
@@ -86,7 +86,7 @@ test('acknowledges: covers exactly the received fragments within the bitmap’s 
       if (prng.chance(0.2) && index !== 0) continue;
       have.add(index);
       assembly.add(
-        { id: 7, index, count: shape.count, size: shape.size, part: partOf(message, shape, index) },
+        { id: 7, index, count: shape.count, size: shape.size, part: fragmentPayload(message, shape, index) },
         shape,
       );
     }
@@ -99,8 +99,8 @@ test('acknowledges: covers exactly the received fragments within the bitmap’s 
   }
 });
 
-test('wholeAcknowledgement: covers every fragment', (t) => {
-  const ack = wholeAcknowledgement(3, 5);
+test('fullAcknowledgement: covers every fragment', (t) => {
+  const ack = fullAcknowledgement(3, 5);
   for (let index = 0; index < 5; index++) t.true(acknowledges(ack, index));
   t.false(acknowledges(ack, 5));
 });

@@ -11,7 +11,7 @@ import {
   RECORD_BYTES_MAX,
 } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import type { Answer, Operation } from '#core/state-machine/commands.ts';
+import type { Operation, OperationResult } from '#core/state-machine/commands.ts';
 import { decodeOperation, encodeOperation } from '#core/wire/operation-codec.ts';
 import { decodeResult, encodeResult } from '#core/wire/result-codec.ts';
 import { answer, OPERATION_TYPES, operation } from '../support/arbitrary.ts';
@@ -25,7 +25,7 @@ function bytesOf(one: Operation): Uint8Array {
   return writer.finish();
 }
 
-function bytesOfAnswer(one: Answer): Uint8Array {
+function bytesOfAnswer(one: OperationResult): Uint8Array {
   const writer = new Writer();
   encodeResult(writer, one);
   return writer.finish();
@@ -98,7 +98,7 @@ test('decodeOperation: an unknown tag, an unknown mode and a trailing byte are r
 test('decodeResult: every code and reason round-trips with a canonical encoding', (t) => {
   for (const { code } of CODE_TABLE) {
     for (const reason of REASONS) {
-      const one: Answer = { code, reason, value: COUNTER_MAX, ttlMs: COUNTER_MAX };
+      const one: OperationResult = { code, reason, value: COUNTER_MAX, ttlMs: COUNTER_MAX };
       const bytes = bytesOfAnswer(one);
       t.true(bytes.length <= ANSWER_BYTES_MAX);
       same(t, decode(bytes, decodeResult), { ok: true, value: one });

@@ -12,9 +12,9 @@ const encoded = (body: Refusal): Uint8Array => encodeResponse({ request: 1, atte
 const NO_LEADER: Refusal = { type: 'refused', code: 5, reason: 'no-leader', leader: '' };
 
 test('a refusal carries a retry delay, and keeps the layout that earlier clients read', (t) => {
-  const bytes = encoded({ ...NO_LEADER, comeBackMs: 250 });
+  const bytes = encoded({ ...NO_LEADER, retryAfterMs: 250 });
   const decoded = decodeResponse(bytes);
-  t.deepEqual(decoded.ok && decoded.value.body, { ...NO_LEADER, comeBackMs: 250 });
+  t.deepEqual(decoded.ok && decoded.value.body, { ...NO_LEADER, retryAfterMs: 250 });
   const reader = new Reader(bytes);
   // Family, request, attempt, tag and code, one byte each.
   for (let count = 0; count < 5; count++) reader.u8();
@@ -29,7 +29,7 @@ test('a refusal carries no retry delay if it names a leader or makes earlier cli
     { ...NO_LEADER, reason: 'not-leader' } as const,
     NO_LEADER,
   ]) {
-    const decoded = decodeResponse(encoded({ ...body, comeBackMs: body === NO_LEADER ? 0 : 250 }));
+    const decoded = decodeResponse(encoded({ ...body, retryAfterMs: body === NO_LEADER ? 0 : 250 }));
     t.deepEqual(decoded.ok && decoded.value.body, body);
   }
 });

@@ -175,7 +175,7 @@ function large(): MachineImage {
     const value = at < 5_000 ? 'x' : 'ä€'.repeat(at + 4_000);
     return { key: `key-${String(at).padStart(4, '0')}`, value, revision: at + 1 };
   });
-  return { ...busy().image(), revision: entries.length, entries, changes: [], boundKeys: [] };
+  return { ...busy().image(), revision: entries.length, entries, changes: [], ephemeralKeys: [] };
 }
 
 function countPauses<T>(steps: Steps<T>): { readonly value: T; readonly pauses: number } {

@@ -1,8 +1,8 @@
 // Lists the active faults with their effect and remaining time, and offers buttons to heal one or all of them.
 
 import type { FaultView } from '../../agent/api.ts';
-import { faultWords, HANDS, idleWords } from '../../agent/faults/describe.ts';
-import { folded } from '../../agent/faults/plan/sides.ts';
+import { BACKEND_NAMES, describeFault, describeIdle } from '../../agent/faults/describe.ts';
+import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
 import { countdown, formatCoarseDuration, formatCount, protectUnits } from './format.ts';
 import type { Frame } from './frame.ts';
@@ -24,7 +24,7 @@ export function createActiveFaultList(onHeal: (fault: FaultView | null) => void)
     (fault) => {
       const heal = html('button', { type: 'button' }, 'Heal');
       heal.addEventListener('click', () => onHeal(fault));
-      setAttributes(heal, { 'aria-label': `Heal: ${faultWords(fault)}` });
+      setAttributes(heal, { 'aria-label': `Heal: ${describeFault(fault)}` });
       return html(
         'li',
         {},
@@ -38,13 +38,13 @@ export function createActiveFaultList(onHeal: (fault: FaultView | null) => void)
     (element, fault) => {
       const [effectCell, remainingCell, , injectorCell, bar] = element.children as unknown as HTMLElement[];
       const remainingMs = fault.expiresInMs - elapsedMs;
-      setText(effectCell!, protectUnits(faultWords(fault)));
+      setText(effectCell!, protectUnits(describeFault(fault)));
       setText(
         remainingCell!,
         remainingMs < -1_000 ? `${formatCoarseDuration(-remainingMs)} overdue` : countdown(remainingMs),
       );
       const affected = fault.packets === null ? '' : ` · ${formatCount(fault.packets)} datagrams affected`;
-      setText(injectorCell!, `via ${HANDS[fault.hand]}${affected}${idleWords(fault)}`);
+      setText(injectorCell!, `via ${BACKEND_NAMES[fault.hand]}${affected}${describeIdle(fault)}`);
       const totalMs = totalsMs.get(element) ?? Math.max(1, remainingMs);
       totalsMs.set(element, totalMs);
       setAttributes(bar!, {
@@ -56,7 +56,7 @@ export function createActiveFaultList(onHeal: (fault: FaultView | null) => void)
   );
   return (frame) => {
     elapsedMs = frame.elapsedMs;
-    const faults = folded(frame.view.faults);
+    const faults = mergeSplits(frame.view.faults);
     const focused = document.activeElement;
     const hadFocus = focused === healAll || list.contains(focused);
     const focusedIndex = [...list.children].findIndex((row) => row.contains(focused));

@@ -2,8 +2,8 @@
 // complete fault.
 
 import type { ClusterView, FaultKind, FaultView } from '../../agent/api.ts';
-import { insteadWords } from '../../agent/faults/describe.ts';
-import { folded } from '../../agent/faults/plan/sides.ts';
+import { describeSubstitution } from '../../agent/faults/describe.ts';
+import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 import { byId, html, setAttributes, setText } from '../shared/dom.ts';
 import { type Option, radioGroup, sideSelector } from './chips.ts';
 import { type ApiResult, injectFault, storeToken } from './connection.ts';
@@ -116,7 +116,7 @@ export class FaultForm {
 
   /** Updates the form with the current servers and faults. */
   update({ nodes, faults, leader }: ClusterView): void {
-    this.#trackFaults(folded(faults));
+    this.#trackFaults(mergeSplits(faults));
     const ids = nodes.map(({ id }) => id);
     this.#draft.ids = ids;
     const links = allPairs(nodes).map((pair): FaultTarget => ({ type: 'link', ...pair }));
@@ -292,7 +292,7 @@ export class FaultForm {
       return;
     }
     const substitutionNote =
-      injected === null ? null : insteadWords(action.kind ?? injected.kind, injected.kind);
+      injected === null ? null : describeSubstitution(action.kind ?? injected.kind, injected.kind);
     setText(
       this.#message,
       result.type === 'done'

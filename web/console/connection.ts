@@ -1,8 +1,15 @@
 // The console's connection to its agent: receives the event stream and sends fault requests. It also reconnects where
 // EventSource does not: after a response that is not a stream, and when the stream stalls.
 
-import type { ApiError, FaultRequest, FaultView, Happening, Recording, ToldView } from '../../agent/api.ts';
-import { askForChange } from '../../agent/http/proof.ts';
+import type {
+  ApiError,
+  FaultRequest,
+  FaultView,
+  Recording,
+  TimedView,
+  TimelineEvent,
+} from '../../agent/api.ts';
+import { fetchAuthenticated } from '../../agent/http/proof.ts';
 import { hmacOfPage } from './hmac.ts';
 
 /** The agent sends a view every second. The page reconnects after this long without one. */
@@ -16,8 +23,8 @@ const HIDDEN_TIMEOUT_MS = 60_000;
 
 export interface Listener {
   /** `isFresh`: this is the first view on a new connection, so it was not delayed in a buffer. */
-  onView(view: ToldView, isFresh: boolean): void;
-  onEvent(event: Happening): void;
+  onView(view: TimedView, isFresh: boolean): void;
+  onEvent(event: TimelineEvent): void;
   /** The agent belongs to a lab that `command` restarts. */
   onLab(command: string): void;
   /** The agent's address does not accept connections. */
@@ -116,7 +123,7 @@ async function sendRequest(
   let response: Response;
   try {
     const secret = { token, mayBeSent: false };
-    response = await askForChange(new URL(path, location.href), init, secret, hmacOfPage);
+    response = await fetchAuthenticated(new URL(path, location.href), init, secret, hmacOfPage);
   } catch {
     return {
       type: 'refused',

@@ -1,10 +1,10 @@
 // Groups events into display rows. Repeated events collapse into one row with a count, so a client in a retry loop does
 // not evict leader changes, faults and verdicts. The functions are pure.
 
-import type { Happening, HappeningKind } from '../../agent/api.ts';
+import type { TimelineEvent, TimelineEventKind } from '../../agent/api.ts';
 
 /** Event kinds that a loop can repeat. Every other event gets its own row. */
-const REPEATED: readonly HappeningKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
+const REPEATED: readonly TimelineEventKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
 
 /** Enough for several hours with one fault per minute. */
 const DISTINCT_ROWS_MAX = 2_000;
@@ -22,7 +22,7 @@ export interface Row {
   /** Events in the same group share a row. */
   readonly group: string;
   /** The newest of the events. */
-  readonly event: Happening;
+  readonly event: TimelineEvent;
   readonly firstMs: number;
   readonly lastMs: number;
   readonly times: number;
@@ -42,23 +42,23 @@ export interface Rows {
 
 export const NO_ROWS: Rows = { rows: [], seen: [] };
 
-export const isRepeated = ({ kind }: Pick<Happening, 'kind'>): boolean => REPEATED.includes(kind);
+export const isRepeated = ({ kind }: Pick<TimelineEvent, 'kind'>): boolean => REPEATED.includes(kind);
 
 /** The agent reports the number of occurrences since its last poll, either as a text suffix or in `late`. */
 const COUNT = / \((\d+) times\)$/;
 
-function occurrenceCount({ text, late }: Happening): number {
+function occurrenceCount({ text, late }: TimelineEvent): number {
   return late?.times ?? Number(COUNT.exec(text)?.[1] ?? 1);
 }
 
 /** Ignores fencing tokens, which differ for each event. */
-function groupKey({ kind, node, text, late }: Happening): string {
+function groupKey({ kind, node, text, late }: TimelineEvent): string {
   if (late === undefined) return JSON.stringify([kind, node, text.replace(COUNT, '')]);
   return JSON.stringify([kind, late.lock, late.client ?? null]);
 }
 
 /** Adds an event. Returns null for a duplicate, which the agent may resend after a reconnect. */
-export function addEvent({ rows, seen }: Rows, event: Happening, atMs: number): Rows | null {
+export function addEvent({ rows, seen }: Rows, event: TimelineEvent, atMs: number): Rows | null {
   const { id, text } = event;
   const isSame = (item: SeenEvent): boolean =>
     item.id === id && item.text === text && Math.abs(item.atMs - atMs) < DUPLICATE_WINDOW_MS;
@@ -69,7 +69,7 @@ export function addEvent({ rows, seen }: Rows, event: Happening, atMs: number): 
 }
 
 /** Adds the event to a recent row of the same group. Returns null if there is none. */
-function mergeIntoRow(rows: readonly Row[], event: Happening, atMs: number): readonly Row[] | null {
+function mergeIntoRow(rows: readonly Row[], event: TimelineEvent, atMs: number): readonly Row[] | null {
   const group = groupKey(event);
   const index = rows.findIndex((row) => row.group === group && Math.abs(atMs - row.lastMs) < MERGE_WINDOW_MS);
   const row = rows[index];
@@ -86,7 +86,7 @@ function mergeIntoRow(rows: readonly Row[], event: Happening, atMs: number): rea
   return keepsPosition ? rows.with(index, next) : [next, ...rows.toSpliced(index, 1)];
 }
 
-function insertRow(rows: readonly Row[], event: Happening, atMs: number): readonly Row[] {
+function insertRow(rows: readonly Row[], event: TimelineEvent, atMs: number): readonly Row[] {
   const key = `${event.id} ${Math.round(atMs)}`;
   const times = occurrenceCount(event);
   const row = { key, group: groupKey(event), event, firstMs: atMs, lastMs: atMs, times };

@@ -1,7 +1,7 @@
 // The current values of the fault form, and the request and button label derived from them.
 
 import type { FaultRequest } from '../../agent/api.ts';
-import { faultWords } from '../../agent/faults/describe.ts';
+import { describeFault } from '../../agent/faults/describe.ts';
 import { type FaultOption, injectLabel, LINK_FAULTS } from './fault-kinds.ts';
 import { protectUnits } from './format.ts';
 import type { FaultTarget } from './frame.ts';
@@ -70,5 +70,5 @@ function durationLabel(seconds: number | undefined): string {
 export function confirmationMessage(request: FaultRequest): string {
   const { sides, node = '' } = request;
   const split = sides === undefined ? {} : { split: { id: '', sides } };
-  return `${protectUnits(faultWords({ ...request, node, ...split }))}, for ${durationLabel(request.ttlSeconds)}.`;
+  return `${protectUnits(describeFault({ ...request, node, ...split }))}, for ${durationLabel(request.ttlSeconds)}.`;
 }

@@ -1,7 +1,7 @@
 // The faults that the console can inject: their names, settings and labels.
 
 import type { FaultKind, FaultRequest, FaultView } from '../../agent/api.ts';
-import { faultWords } from '../../agent/faults/describe.ts';
+import { describeFault } from '../../agent/faults/describe.ts';
 import { type Amount, FAULT_KINDS, type KindRow, kindsWhere } from '../../core/base/fault-kinds.ts';
 import { withUnit } from './format.ts';
 
@@ -71,7 +71,7 @@ export function injectLabel(request: FaultRequest): string {
 
 /** Replaces fault ids in an agent's message with descriptions, because the page does not show ids. */
 export function replaceFaultIds(message: string, faults: readonly FaultView[]): string {
-  return faults.reduce((text, fault) => text.replaceAll(fault.id, faultWords(fault)), message);
+  return faults.reduce((text, fault) => text.replaceAll(fault.id, describeFault(fault)), message);
 }
 
 /**

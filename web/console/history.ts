@@ -1,9 +1,9 @@
 // The console's history: the event list, and the last minutes of leader changes, faults, fenced writes and commit rate
 // for the timeline. Times are milliseconds on the page clock. The functions are pure.
 
-import type { ClusterView, FaultView, Happening } from '../../agent/api.ts';
-import { faultWords } from '../../agent/faults/describe.ts';
-import { folded } from '../../agent/faults/plan/sides.ts';
+import type { ClusterView, FaultView, TimelineEvent } from '../../agent/api.ts';
+import { describeFault } from '../../agent/faults/describe.ts';
+import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 import { addEvent, NO_ROWS, type Rows } from './event-rows.ts';
 
 export const RETENTION_MS = 5 * 60_000;
@@ -75,14 +75,14 @@ function withChange(
 }
 
 function updateFaults(history: History, view: ClusterView, nowMs: number): readonly FaultSpan[] {
-  const active = folded(view.faults);
+  const active = mergeSplits(view.faults);
   const activeIds = new Set(active.map(({ id }) => id));
   const existing = new Set(history.faults.map(({ id }) => id));
   const started = active
     .filter(({ id }) => !existing.has(id))
     .map((fault) => ({
       id: fault.id,
-      text: faultWords(fault),
+      text: describeFault(fault),
       fromMs: nowMs,
       toMs: null,
       expiresAtMs: nowMs + fault.expiresInMs,
@@ -106,7 +106,7 @@ function withFaultEvent(
   const { fault, atMs, isOver } = report;
   const { id } = fault;
   // A fault that no view included has already ended, and its end event follows.
-  const placeholder = { id, text: faultWords(fault), fromMs: atMs, toMs: atMs, expiresAtMs: atMs };
+  const placeholder = { id, text: describeFault(fault), fromMs: atMs, toMs: atMs, expiresAtMs: atMs };
   const existing = faults.find((item) => item.id === id) ?? placeholder;
   const span = isOver
     ? { ...existing, toMs: atMs }
@@ -173,7 +173,7 @@ function withRefusal(refusals: readonly Refusals[], atMs: number, nowMs: number)
 }
 
 /** Adds an event. Ignores duplicates, which the agent may resend after a reconnect. */
-export function applyEvent(history: History, event: Happening, nowMs: number): History {
+export function applyEvent(history: History, event: TimelineEvent, nowMs: number): History {
   const atMs = nowMs - event.msAgo;
   const events = addEvent(history.events, event, atMs);
   if (events === null) return history;

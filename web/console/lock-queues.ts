@@ -1,7 +1,7 @@
 // Shows each lock as a queue of clients: the holders with their fencing tokens, then the waiters. The most recent
 // fenced write appears below the queue.
 
-import type { Happening, LateView, LockView } from '../../agent/api.ts';
+import type { LockView, StaleHolderView, TimelineEvent } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
 import type { Row } from './event-rows.ts';
 import { describeFencedWrite } from './event-text.ts';
@@ -77,8 +77,9 @@ export function queueEntries({ holders, queue = [], waiters }: LockView, elapsed
 }
 
 /** Each lock's most recent fenced write, if it is recent enough to show. */
-function recentRejections(rows: readonly Row[], nowMs: number): ReadonlyMap<string, LateView> {
-  const isRefusal = ({ kind, late }: Happening): boolean => kind === 'append-refused' && late !== undefined;
+function recentRejections(rows: readonly Row[], nowMs: number): ReadonlyMap<string, StaleHolderView> {
+  const isRefusal = ({ kind, late }: TimelineEvent): boolean =>
+    kind === 'append-refused' && late !== undefined;
   const found = rows.filter((row) => nowMs - row.lastMs < REFUSAL_MS && isRefusal(row.event));
   return new Map(found.toReversed().map(({ event }) => [event.late!.lock, event.late!]));
 }
@@ -107,7 +108,7 @@ const PAUSE_WITHIN_MS = 5_000;
 /** Picks the most interesting lock, for a view with room for only one. */
 function mostInteresting(
   locks: readonly LockView[],
-  refusals: ReadonlyMap<string, LateView>,
+  refusals: ReadonlyMap<string, StaleHolderView>,
 ): readonly LockView[] {
   const isPaused = ({ holders }: LockView): boolean => holders.some(({ paused }) => paused);
   const item = locks.find(isPaused) ?? locks.find(({ name }) => refusals.has(name)) ?? locks[0];
@@ -129,7 +130,7 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
   const recent = new RecentLocks();
   const lines = new WeakMap<Element, QueueRow>();
   let lastFrame: Frame | null = null;
-  let refusals: ReadonlyMap<string, LateView> = new Map();
+  let refusals: ReadonlyMap<string, StaleHolderView> = new Map();
   const create = ({ name }: LockView): HTMLLIElement => {
     const pause = html('button', { type: 'button' });
     const entries = html('ol', {

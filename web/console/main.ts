@@ -1,7 +1,7 @@
 // The console's entry point: stores the agent's views and events, and renders them.
 
 import type { ClusterView } from '../../agent/api.ts';
-import { faultWords } from '../../agent/faults/describe.ts';
+import { describeFault } from '../../agent/faults/describe.ts';
 import { byId, setText } from '../shared/dom.ts';
 import { createActiveFaultList } from './active-faults.ts';
 import { createClusterDiagram } from './cluster-diagram.ts';
@@ -54,7 +54,7 @@ const drawActiveFaults = createActiveFaultList((fault) => {
       ? { act: healAll, successMessage: 'All faults healed.' }
       : {
           act: (agentToken) => healFault(fault.id, agentToken),
-          successMessage: `Healed: ${faultWords(fault)}.`,
+          successMessage: `Healed: ${describeFault(fault)}.`,
         },
   );
 });

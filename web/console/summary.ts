@@ -1,7 +1,7 @@
 // Summarizes the cluster's health as a headline and a detail line.
 
 import type { ClusterView, FaultView, NodeView } from '../../agent/api.ts';
-import { folded } from '../../agent/faults/plan/sides.ts';
+import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 import { affectsLink, describeEffect } from './fault-kinds.ts';
 import { formatCoarseDuration, formatCount, pluralize, truncate } from './format.ts';
 
@@ -32,7 +32,7 @@ function describeAllUp({ nodes, faults }: ClusterView): string {
   const verb = nodes.length === 1 ? 'is' : 'are';
   return faults.length === 0
     ? `${verb} healthy`
-    : `${verb} up · ${pluralize(folded(faults).length, 'active fault')}`;
+    : `${verb} up · ${pluralize(mergeSplits(faults).length, 'active fault')}`;
 }
 
 /** The pause or kill fault on a server, if any. Such a server is unresponsive immediately. */

@@ -40,7 +40,7 @@ export function cutsOf(split: Split, ttlSeconds: number): (FaultRequest & { read
 }
 
 /** Merges the cuts of each split into one fault with the split's id. */
-export function folded(faults: readonly FaultView[]): readonly FaultView[] {
+export function mergeSplits(faults: readonly FaultView[]): readonly FaultView[] {
   const merged = new Map<string, FaultView>();
   for (const fault of faults) {
     const id = fault.split?.id ?? fault.id;

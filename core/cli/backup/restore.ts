@@ -15,7 +15,7 @@ import type { LogInfo } from '../../state-machine/commands.ts';
 import { highestIssued, restoredImage } from '../../state-machine/restore.ts';
 import { isName } from '../../state-machine/validate.ts';
 import { DirectoryInUseError } from '../../storage/directory/directory-lock.ts';
-import { OtherThingsError } from '../../storage/directory/ownership.ts';
+import { ForeignFilesError } from '../../storage/directory/ownership.ts';
 import { openStorage } from '../../storage/disk-storage.ts';
 import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import type { NewSnapshot, Storage } from '../../storage/interface.ts';
@@ -134,7 +134,7 @@ async function openForRestore(options: Parameters<typeof openStorage>[0]): Promi
       throw badConfiguration(`A server is running on ${directory}; set --data to an empty directory`);
     }
     const { code, message } = error as NodeJS.ErrnoException;
-    if (error instanceof DamageError || error instanceof OtherThingsError || code !== undefined) {
+    if (error instanceof DamageError || error instanceof ForeignFilesError || code !== undefined) {
       throw badConfiguration(
         `Cannot restore into ${directory}: ${message}; set --data to an empty directory`,
       );

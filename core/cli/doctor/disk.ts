@@ -4,7 +4,7 @@ import { open, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { nodeClock } from '../../node/clock.ts';
-import { OtherThingsError, refuseOtherThings } from '../../storage/directory/ownership.ts';
+import { assertNoForeignFiles, ForeignFilesError } from '../../storage/directory/ownership.ts';
 import { rootedFileSystem } from '../../storage/fs/file-system.ts';
 import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
@@ -45,11 +45,11 @@ export async function checkDisk(dataDir: string): Promise<readonly Finding[]> {
 async function checkOwner(dataDir: string): Promise<readonly Finding[]> {
   const fileSystem = rootedFileSystem(realFileSystem, dataDir, () => {});
   try {
-    await refuseOtherThings(fileSystem, dataDir);
+    await assertNoForeignFiles(fileSystem, dataDir);
     return [];
   } catch (error) {
     // The probe reports a directory that cannot be read.
-    if (!(error instanceof OtherThingsError)) return [];
+    if (!(error instanceof ForeignFilesError)) return [];
     return [
       wrong('data', `${error.message}, so a server cannot start there`, 'set --data to an empty directory'),
     ];

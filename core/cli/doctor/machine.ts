@@ -18,13 +18,13 @@ export async function checkMachine(): Promise<readonly Finding[]> {
     );
   });
   return [
-    judgeClock(synchronized),
+    assessClock(synchronized),
     ...assessBuffers(await readFile(BUFFER_LIMIT, 'utf8').catch(() => null)),
-    ...judgePower(await readThrottled()),
+    ...assessPower(await readThrottled()),
   ];
 }
 
-export function judgeClock(synchronized: string | null): Finding {
+export function assessClock(synchronized: string | null): Finding {
   if (synchronized === 'yes') return ok('clock', 'synchronized with a time server');
   if (synchronized === null) return ok('clock', 'synchronization status unknown');
   return warning(
@@ -49,7 +49,7 @@ export function assessBuffers(text: string | null): readonly Finding[] {
 }
 
 /** `throttled` has the firmware's bits (firmware.ts); null if this machine is not a Raspberry Pi. */
-export function judgePower(throttled: number | null): readonly Finding[] {
+export function assessPower(throttled: number | null): readonly Finding[] {
   if (throttled === null) return [];
   if ((throttled & UNDER_VOLTAGE) === 0) return [ok('power', 'supply has had no undervoltage since boot')];
   return [

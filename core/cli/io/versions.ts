@@ -1,6 +1,6 @@
 /** Reports the active cluster version, the version that each server supports, and whether the version can be raised. */
 
-import { BROUGHT_BY } from '../../base/cluster-version.ts';
+import { VERSION_FEATURES } from '../../base/cluster-version.ts';
 import type { ClusterStatus } from '../../index.ts';
 
 export interface Versions {
@@ -25,7 +25,7 @@ export function describeAvailableRaise(status: ClusterStatus): string | null {
   const { version, supported } = clusterVersions(status);
   const highest = Math.min(...Object.values(supported).map((max) => max ?? 0));
   if (version === null || !Number.isFinite(highest) || highest <= version) return null;
-  const features = Object.entries(BROUGHT_BY).filter(
+  const features = Object.entries(VERSION_FEATURES).filter(
     ([introducedIn]) => Number(introducedIn) > version && Number(introducedIn) <= highest,
   );
   const summary =

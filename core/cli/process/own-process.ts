@@ -48,7 +48,7 @@ export function isService(environment: NodeJS.ProcessEnv, pid: number, parent: n
 const SUPERVISED =
   process.env[PARENT_PIPE_VARIABLE] === '1' || isService(process.env, process.pid, process.ppid);
 
-export function ownProcessNumbers(): readonly (readonly [string, number])[] {
+export function processMetrics(): readonly (readonly [string, number])[] {
   const optional = (name: string, value: number | null) => (value === null ? [] : [[name, value] as const]);
   return [
     ['pid', process.pid],

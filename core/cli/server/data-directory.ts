@@ -16,8 +16,8 @@ import { nodeEntropy } from '../../node/crypto.ts';
 import { peerList } from '../../server/replica/discovery.ts';
 import { storedConfiguration } from '../../server/replica/initial-state.ts';
 import { DirectoryInUseError } from '../../storage/directory/directory-lock.ts';
-import { OtherThingsError } from '../../storage/directory/ownership.ts';
-import { isSetAside } from '../../storage/directory/quarantine.ts';
+import { ForeignFilesError } from '../../storage/directory/ownership.ts';
+import { isQuarantineDirectory } from '../../storage/directory/quarantine.ts';
 import { openStorage } from '../../storage/disk-storage.ts';
 import type { FaultyDisk } from '../../storage/fs/faulty-disk.ts';
 import { realFileSystem } from '../../storage/fs/real-file-system.ts';
@@ -45,7 +45,9 @@ export function isSingleServer(config: ServerConfig): boolean {
 
 /** The folders in which this server has quarantined corrupt data. */
 export async function quarantinedFolders(config: ServerConfig): Promise<string[]> {
-  return (await readdir(config.dataDir)).filter(isSetAside).map((name) => join(config.dataDir, name));
+  return (await readdir(config.dataDir))
+    .filter(isQuarantineDirectory)
+    .map((name) => join(config.dataDir, name));
 }
 
 /**
@@ -82,7 +84,7 @@ export async function openDataDirectory(
     return storage;
   } catch (error) {
     if (error instanceof DirectoryInUseError) throw new CommandError(error.message, EXIT.no);
-    if (error instanceof OtherThingsError) {
+    if (error instanceof ForeignFilesError) {
       throw badConfiguration(
         `Cannot start server ${config.node}: ${error.message}; set --data to an empty directory`,
       );

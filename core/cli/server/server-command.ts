@@ -39,7 +39,7 @@ import { openUdpSocket, type UdpSocket } from '../../transport/udp.ts';
 import { type KeyRing, serverKeyRing } from '../../wire/keys.ts';
 import type { Context } from '../parsing/command.ts';
 import { badConfiguration, cannotListen, EXIT } from '../process/exit.ts';
-import { ownProcessNumbers } from '../process/own-process.ts';
+import { processMetrics } from '../process/own-process.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
 import { writePidFile } from '../process/pid-file.ts';
 import { serviceManager } from '../process/service-manager.ts';
@@ -97,13 +97,13 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   });
   const replayed = await replayBacklog(storage, nodeClock);
   const server = assemble({ ...dependencies, ...cluster, replayed, onFatal: (error) => failed(error) });
-  storage.takenOver();
+  storage.releaseRecovered();
   const serving = server.start().then(() => null);
   isServing = true;
   if (isSingle && (await Promise.race([serving, failure, shutdownRequested])) === null) {
     // Write the log files first, so that a program can open them as soon as it reads "listening". Skip this if the
     // backlog is large.
-    if (!storage.isBehind) await Promise.race([storage.filesWritten(), failure, shutdownRequested]);
+    if (!storage.isRepairDeferred) await Promise.race([storage.filesWritten(), failure, shutdownRequested]);
     await announce();
   }
   const watch =
@@ -307,15 +307,15 @@ function assemble(parts: ServerParts): Server {
     clusterId,
     founding,
     contacts: peerAddresses(config),
-    home: (node) => resolvedPeerAddress(parts, socket, node),
+    resolveHost: (node) => resolvedPeerAddress(parts, socket, node),
     files: config.files,
     versionMax: VERSION_MAX,
     insecure: config.insecure,
     storage,
     replayed: parts.replayed,
     endpoint: openEndpoint(parts, shaper ?? socket, clusterId),
-    processNumbers: () => processNumbers(socket),
-    faultHands: shaper === null || disk === null ? null : { shaper, disk },
+    processMetrics: () => processNumbers(socket),
+    faultInjectors: shaper === null || disk === null ? null : { shaper, disk },
     clock: nodeClock,
     entropy: nodeEntropy,
     crypto: nodeCrypto,
@@ -326,7 +326,7 @@ function assemble(parts: ServerParts): Server {
 
 function processNumbers({ buffers, errors }: UdpSocket): readonly (readonly [string, number])[] {
   return [
-    ...ownProcessNumbers(),
+    ...processMetrics(),
     ['memory_bytes', process.memoryUsage.rss()],
     ['socket_buffer_in', buffers.receiveBytes],
     ['socket_buffer_out', buffers.sendBytes],

@@ -12,7 +12,7 @@ import {
 } from '../../base/faults.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 import { checkOffset } from '../options/arguments.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { failure, readFailure } from '../request/outcome.ts';
 
@@ -63,9 +63,8 @@ export class ServerFaults {
   async #request(body: FaultBody, action: string): Promise<readonly StandingFault[]> {
     const { entropy, tracker } = this.#channel;
     const timeoutMs = this.#timeoutMs;
-    const backoff = adaptivePace(entropy);
-    const outcome = await this.#channel.start({ body, pinned: tracker.first, pace: backoff, timeoutMs })
-      .outcome;
+    const backoff = adaptiveBackoff(entropy);
+    const outcome = await this.#channel.start({ body, pinned: tracker.first, backoff, timeoutMs }).outcome;
     // The server may have been starting, and may have executed the last attempt. So the outcome of a change is unknown.
     if (outcome.type !== 'response' && outcome.type !== 'refused' && body.type !== 'fault-list')
       throw failure({ action }, outcome, timeoutMs);

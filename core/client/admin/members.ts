@@ -12,9 +12,9 @@ import {
 import type { ClusterChange } from '../../state-machine/commands.ts';
 import { isNumeric } from '../../transport/address.ts';
 import type { Address } from '../../transport/interface.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
-import { type CallOutcome, keepingDoubt } from '../request/indefinite-errors.ts';
+import { type CallOutcome, preservingIndefinite } from '../request/indefinite-errors.ts';
 import { failure, type RequestContext, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { findLeader } from './status.ts';
@@ -81,7 +81,7 @@ export class Members {
     const action = `Cannot transfer leadership${node === '' ? '' : ` to ${node}`}`;
     if (node !== '') checkNode(node, action);
     else if (!(await this.#isSequenced({ action })))
-      return keepingDoubt((callOutcome) => this.#transferFromLeader({ action }, callOutcome));
+      return preservingIndefinite((callOutcome) => this.#transferFromLeader({ action }, callOutcome));
     return this.#change({ type: 'transfer-leader', node }, { action });
   }
 
@@ -130,7 +130,7 @@ export class Members {
   }
 
   #change(body: ClusterChange, about: RequestContext): Promise<void> {
-    return keepingDoubt((callOutcome) => this.#retry(body, about, callOutcome));
+    return preservingIndefinite((callOutcome) => this.#retry(body, about, callOutcome));
   }
 
   /**
@@ -184,7 +184,7 @@ export class Members {
       return this.#requestUnsequenced(change, about, callOutcome, target);
     const { code, reason } = await this.#sessions.perform(about, { type: 'administer', change });
     // A previous leader started this change, and the current one does not know its outcome.
-    callOutcome.isRaised ||= code === CODES.inProgress;
+    callOutcome.isIndefinite ||= code === CODES.inProgress;
     // The old leader had started the transfer, so it has stepped down.
     const isDone = code === CODES.inProgress && change.type === 'transfer-leader' && change.node === '';
     if (code !== CODES.done && !isDone) throw refusal(about, code, reason);
@@ -196,11 +196,11 @@ export class Members {
     callOutcome: CallOutcome,
     target: Target,
   ): Promise<void> {
-    const backoff = adaptivePace(this.#channel.entropy);
+    const backoff = adaptiveBackoff(this.#channel.entropy);
     const { timeoutMs = this.#timeoutMs } = target;
-    const outcome = await this.#channel.start({ body, pace: backoff, ...target, timeoutMs }).outcome;
+    const outcome = await this.#channel.start({ body, backoff, ...target, timeoutMs }).outcome;
     if (outcome.type === 'response') return;
-    callOutcome.isRaised ||= outcome.isIndefinite;
+    callOutcome.isIndefinite ||= outcome.isIndefinite;
     // A refusal keeps its reason, which decides whether the caller retries.
     if (outcome.type === 'refused') throw refusal(about, outcome.code, outcome.reason);
     throw failure(about, outcome, timeoutMs);

@@ -2,7 +2,7 @@
 import { assert } from '../../base/assert.ts';
 import type { RaftNotes } from '../../wire/raft-trace.ts';
 import { checkOffset } from '../options/arguments.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { readFailure } from '../request/outcome.ts';
 
@@ -11,8 +11,12 @@ export async function fetchRaftTrace(channel: Channel, timeoutMs: number, since:
   checkOffset(since, 'since', action);
   const { entropy, tracker } = channel;
   const body = { type: 'raft-notes', since } as const;
-  const outcome = await channel.start({ body, pinned: tracker.first, pace: adaptivePace(entropy), timeoutMs })
-    .outcome;
+  const outcome = await channel.start({
+    body,
+    pinned: tracker.first,
+    backoff: adaptiveBackoff(entropy),
+    timeoutMs,
+  }).outcome;
   if (outcome.type !== 'response') throw readFailure({ action }, outcome, timeoutMs);
   assert(outcome.body.type === 'raft-notes', 'the response type does not match the request');
   return outcome.body.page;

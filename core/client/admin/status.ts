@@ -7,7 +7,7 @@ import type { Address } from '../../transport/interface.ts';
 import type { MemberStatus, RequestBody, ResponseBody, ServerStatus } from '../../wire/client-messages.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
 import type { StatusOptions } from '../options/types.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import { connectivityHint, describeReason, type RequestContext, readFailure } from '../request/outcome.ts';
@@ -106,7 +106,7 @@ async function queryEach(
 ): Promise<readonly QueryResult[]> {
   const { clock, entropy } = channel;
   const exchanges = servers.map((addresses) =>
-    addresses.map((pinned) => channel.start({ body, pinned, pace: adaptivePace(entropy), timeoutMs })),
+    addresses.map((pinned) => channel.start({ body, pinned, backoff: adaptiveBackoff(entropy), timeoutMs })),
   );
   const results: QueryResult[] = [];
   let grace: Timer | null = null;
@@ -145,7 +145,7 @@ function explainFailures(
   for (const { address, problem } of results) {
     const hasTimedOut = problem === null || problem === timeoutMessage(timeoutMs);
     const reason =
-      (hasTimedOut ? channel.endpoint.complaint(address) : null) ?? problem ?? timeoutMessage(timeoutMs);
+      (hasTimedOut ? channel.endpoint.diagnose(address) : null) ?? problem ?? timeoutMessage(timeoutMs);
     reasons.set(reason, [...(reasons.get(reason) ?? []), address]);
   }
   const [[reason] = ['']] = reasons;

@@ -9,7 +9,7 @@ import {
   PARK_MS_DEFAULT,
   READ_RECORDS_DEFAULT,
 } from '../../base/limits.ts';
-import type { Keep, LogInfo } from '../../state-machine/commands.ts';
+import type { LogInfo, Retention } from '../../state-machine/commands.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
 import {
   checkFunction,
@@ -254,7 +254,7 @@ export class AppendLogs {
   }
 }
 
-function parseRetention(keep: KeepOptions, action: string): Keep {
+function parseRetention(keep: KeepOptions, action: string): Retention {
   CHECK_OPTIONS.keep(keep, action);
   const { bytes, ageMs } = keep;
   for (const [label, limit] of Object.entries({ bytes, ageMs })) {

@@ -5,7 +5,7 @@
 
 import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { Answer, Fence, WriteOperation } from '../../state-machine/commands.ts';
+import type { Fence, OperationResult, WriteOperation } from '../../state-machine/commands.ts';
 import { HeldLock } from '../lock/lock.ts';
 import { checkName, checkOffset } from '../options/arguments.ts';
 import type { FenceOptions, WriteOptions } from '../options/types.ts';
@@ -35,8 +35,8 @@ export async function performFenced(
   { action, ...object }: RequestContext,
   options: WriteOptions,
   build: (fence: Fence | null) => WriteOperation,
-  describeFailure: (result: Answer) => string | null = () => null,
-): Promise<Answer> {
+  describeFailure: (result: OperationResult) => string | null = () => null,
+): Promise<OperationResult> {
   const { lock: handle = null } = options;
   if (handle !== null && !(handle instanceof HeldLock)) {
     throw new UsageError(`${action}: lock is not a handle returned by lock()`);

@@ -1,7 +1,7 @@
 /** The key-value API: get, put, add, delete, compare-and-swap, list and watch. */
 
 import { UsageError } from '../../base/errors.ts';
-import type { Answer, KvChange } from '../../state-machine/commands.ts';
+import type { KvChange, OperationResult } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
 import { checkFunction, checkKey, checkOffset, checkSignal } from '../options/arguments.ts';
@@ -120,7 +120,7 @@ export class KeyValues {
     change: KeyChange,
     options: WriteOptions & PutOptions,
     check: OptionsCheck,
-  ): Promise<Answer> {
+  ): Promise<OperationResult> {
     const about = { action, key: validateChange(change, action).key };
     checkWriteOptions(options, check, action);
     const steps = keySteps(change, options, { fenceOptions: options, action });

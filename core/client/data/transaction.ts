@@ -4,7 +4,7 @@ import { utf8Bytes } from '../../base/bytes.ts';
 import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
 import { BATCH_WRITES_MAX, COUNTER_MAX, KEY_TTL_MAX_MS, RECORD_BYTES_MAX } from '../../base/limits.ts';
-import type { Answer, BatchWrite } from '../../state-machine/commands.ts';
+import type { OperationResult, TransactionWrite } from '../../state-machine/commands.ts';
 import { CHECK_OPTIONS, CHECK_WRITE, VERBS } from '../option-names.ts';
 import {
   checkKey,
@@ -21,7 +21,7 @@ import type { Sessions } from '../session/sessions.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 
 /** The step that changes a key. */
-export type KeyChange = Extract<BatchWrite, { type: 'kv-put' | 'kv-delete' | 'kv-cas' | 'kv-add' }>;
+export type KeyChange = Extract<TransactionWrite, { type: 'kv-put' | 'kv-delete' | 'kv-cas' | 'kv-add' }>;
 
 const FORMS = '{ put, value }, { delete }, { cas, expect, value }, { add } or { append, data }';
 
@@ -32,9 +32,9 @@ export function keySteps(
   change: KeyChange,
   { ifRevision, bound, ttlMs }: PutOptions,
   { fenceOptions, action }: { readonly fenceOptions: WriteOptions; readonly action: string },
-): BatchWrite[] {
+): TransactionWrite[] {
   const { key } = change;
-  const steps: BatchWrite[] = [change];
+  const steps: TransactionWrite[] = [change];
   if (ifRevision !== undefined) {
     checkOffset(ifRevision, 'ifRevision', action);
     steps.unshift({ type: 'kv-check', key, revision: ifRevision });
@@ -55,7 +55,7 @@ export function keySteps(
 }
 
 /** Checks a write, and returns the step that has its result. */
-function parseWrite(write: Write, action: string): KeyChange | Extract<BatchWrite, { type: 'append' }> {
+function parseWrite(write: Write, action: string): KeyChange | Extract<TransactionWrite, { type: 'append' }> {
   if (typeof write !== 'object' || write === null)
     throw new UsageError(`${action}: ${formatValue(write)} is not one of ${FORMS}`);
   const verb = VERBS.find((each) => each in write);
@@ -89,7 +89,7 @@ export function validateChange(change: KeyChange, action: string): KeyChange {
   return change;
 }
 
-const sizeOf = (write: BatchWrite): number =>
+const sizeOf = (write: TransactionWrite): number =>
   'data' in write
     ? write.data.length
     : [write.key, 'value' in write ? write.value : '', 'expect' in write ? (write.expect ?? '') : ''].reduce(
@@ -101,10 +101,10 @@ const sizeOf = (write: BatchWrite): number =>
 export function performTransaction(
   sessions: Sessions,
   about: RequestContext,
-  steps: readonly BatchWrite[],
+  steps: readonly TransactionWrite[],
   options: WriteOptions,
   failedAt?: (position: number) => string,
-): Promise<Answer> {
+): Promise<OperationResult> {
   return performFenced(
     sessions,
     about,
@@ -126,7 +126,7 @@ export async function commitTransaction(
   const action = 'Cannot commit the transaction';
   if (!Array.isArray(writes)) throw new UsageError(`${action}: writes is not an array`);
   checkWriteOptions(options, CHECK_OPTIONS.write, action);
-  const steps: BatchWrite[] = [];
+  const steps: TransactionWrite[] = [];
   /** For each write, the position of the step with its result, and where its steps end. */
   const positions: { readonly result: number; readonly end: number }[] = [];
   for (const [at, write] of writes.entries()) {

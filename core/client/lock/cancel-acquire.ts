@@ -6,8 +6,8 @@
  */
 
 import { CODES } from '../../base/codes.ts';
-import type { Answer, Operation } from '../../state-machine/commands.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import type { Operation, OperationResult } from '../../state-machine/commands.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { BeginOptions, Session, StartedRequest } from '../session/session.ts';
 
 export type Acquire = Extract<Operation, { type: 'acquire' }>;
@@ -16,7 +16,7 @@ export interface Cancellation {
   /** Sends the cancellation as soon as that is safe. Call it again whenever a server acknowledges the acquire. */
   send(): void;
   /** Waits without a deadline for the result of the acquire; null if the session has ended. */
-  result(): Promise<Answer | null>;
+  result(): Promise<OperationResult | null>;
 }
 
 export function cancellationFor(session: Session, acquire: StartedRequest, operation: Acquire): Cancellation {
@@ -44,12 +44,12 @@ class TableCancellation implements Cancellation {
     if (this.#request !== null || this.#session.ended) return;
     const { lock, owner } = this.#operation;
     const { sequence, slot = 0 } = this.#acquire;
-    const backoff = adaptivePace(this.#session.entropy);
+    const backoff = adaptiveBackoff(this.#session.entropy);
     const cancel = { type: 'take-back', lock, owner, slot, sequence } as const;
     this.#request = this.#session.begin(cancel, { backoff, timeoutMs: Number.POSITIVE_INFINITY });
   }
 
-  async result(): Promise<Answer | null> {
+  async result(): Promise<OperationResult | null> {
     this.send();
     const outcome = await this.#request?.exchange.outcome;
     return outcome?.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
@@ -74,7 +74,7 @@ class WindowCancellation implements Cancellation {
   }
 
   get #noDeadline(): BeginOptions {
-    return { backoff: adaptivePace(this.#session.entropy), timeoutMs: Number.POSITIVE_INFINITY };
+    return { backoff: adaptiveBackoff(this.#session.entropy), timeoutMs: Number.POSITIVE_INFINITY };
   }
 
   send(): void {
@@ -97,7 +97,7 @@ class WindowCancellation implements Cancellation {
     });
   }
 
-  async result(): Promise<Answer | null> {
+  async result(): Promise<OperationResult | null> {
     const options = { ...this.#noDeadline, onAck: () => this.#cancel() };
     const outcome = await this.#session.resend(this.#acquire, this.#operation, options).outcome;
     return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;

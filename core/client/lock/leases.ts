@@ -28,7 +28,7 @@ import {
   parseSlots,
 } from '../options/arguments.ts';
 import type { LeaseOptions, RenewOptions } from '../options/types.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
@@ -210,8 +210,8 @@ export class Leases {
   }
 
   #start(body: RequestBody, answeredBelow = (): number => 1): Exchange {
-    const backoff = adaptivePace(this.#channel.entropy);
-    return this.#channel.start({ body, answeredBelow, pace: backoff, timeoutMs: this.#timeoutMs });
+    const backoff = adaptiveBackoff(this.#channel.entropy);
+    return this.#channel.start({ body, answeredBelow, backoff, timeoutMs: this.#timeoutMs });
   }
 
   /** Requests the state of a lease, which renews it. */
@@ -293,7 +293,7 @@ export class Leases {
       body: { type: 'operation', operation, slot },
       session,
       sequence,
-      pace: adaptivePace(entropy, isWaiting ? operation.resendMs : null),
+      backoff: adaptiveBackoff(entropy, isWaiting ? operation.resendMs : null),
       timeoutMs: this.#timeoutMs,
       blocking: isWaiting,
       ...(onAck === undefined ? {} : { onAck }),

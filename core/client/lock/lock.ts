@@ -27,7 +27,7 @@ import {
 } from '../../base/errors.ts';
 import { CLOCK_DRIFT_MAX, NO_LEADER_PAUSE_MS, RENEW_FRACTION } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
-import type { Answer, LockMode } from '../../state-machine/commands.ts';
+import type { LockMode, OperationResult } from '../../state-machine/commands.ts';
 import { observedAbortController, runCallback } from '../callbacks.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
 import { checkFunction, checkMode } from '../options/arguments.ts';
@@ -308,7 +308,10 @@ export class HeldLock implements LockHandle {
     return { action: `Cannot release lock "${this.name}"`, lock: this.name, token: this.token };
   }
 
-  #sendRelease(token = this.token, extra: Pick<PerformOptions, 'onLate' | 'mayDefer'> = {}): Promise<Answer> {
+  #sendRelease(
+    token = this.token,
+    extra: Pick<PerformOptions, 'onLate' | 'mayDefer'> = {},
+  ): Promise<OperationResult> {
     const { owner, sessions } = this.#options;
     const operation = { type: 'release', lock: this.name, owner, token } as const;
     const options: PerformOptions = { session: this.session, kind: 'ending', ...extra };
@@ -326,8 +329,8 @@ export class HeldLock implements LockHandle {
    * A release that times out is retried until a server responds. Otherwise other clients would have to wait for the
    * lease to expire, which may take an hour.
    */
-  async #sendLast(mayDefer = false): Promise<Answer> {
-    const onLate = (result: Answer | null): void => {
+  async #sendLast(mayDefer = false): Promise<OperationResult> {
+    const onLate = (result: OperationResult | null): void => {
       if (result?.code === CODES.done && result.value > 0) void this.#releaseInBackground();
       else this.#removeOwner();
     };
@@ -364,7 +367,7 @@ export class HeldLock implements LockHandle {
     const { ttlMs, name: lock } = this;
     const resendMs = Math.round(ttlMs * RENEW_FRACTION);
     const operation = { type: 'acquire', lock, owner, mode, ttlMs, resendMs, wait: false } as const;
-    const onLate = (late: Answer | null): void => this.#onReentered(late);
+    const onLate = (late: OperationResult | null): void => this.#onReentered(late);
     this.#isReentered = true;
     const entering: PerformOptions = { session: this.session, kind: 're-enter', onLate };
     const result = await sessions.perform(about, operation, entering);
@@ -384,7 +387,7 @@ export class HeldLock implements LockHandle {
    * If the lock was free when the reentrant acquire arrived, the server granted it under a new token. The caller would
    * never release that grant, so the client does.
    */
-  #onReentered(entry: Answer | null): void {
+  #onReentered(entry: OperationResult | null): void {
     if (entry?.code === CODES.done && entry.value !== this.token)
       this.#sendRelease(entry.value, { onLate: () => {} }).catch(() => {});
     else if (this.#isOwnerRemoved) this.session.removeOwner(this.#options.owner);

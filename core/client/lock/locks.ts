@@ -16,7 +16,7 @@ import { CODES } from '../../base/codes.ts';
 import { UnknownOutcomeError, UsageError } from '../../base/errors.ts';
 import { FAILOVER_BOUND_MS, RENEW_FRACTION, TTL_DEFAULT_MS, TTL_MIN_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
-import type { Answer } from '../../state-machine/commands.ts';
+import type { OperationResult } from '../../state-machine/commands.ts';
 import { runCallback, whenAborted } from '../callbacks.ts';
 import { CHECK_OPTIONS } from '../option-names.ts';
 import {
@@ -29,7 +29,7 @@ import {
   parseSlots,
 } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
 import { failure, type RequestContext, refusal } from '../request/outcome.ts';
@@ -219,12 +219,12 @@ export class Locks {
       }
       if (stop.reason !== null) sent?.cancellation.send();
     };
-    const admission: Admission = { need: 'acquire', large: 0, session: null, about, timeoutMs };
+    const admission: Admission = { kind: 'acquire', largeUnits: 0, session: null, about, timeoutMs };
     const start = (session: Session): SentAcquire => {
       this.#throwIfStopped(stop, about, options);
       onSent();
       const started = session.begin(operation, {
-        backoff: adaptivePace(entropy, operation.wait ? operation.resendMs : null),
+        backoff: adaptiveBackoff(entropy, operation.wait ? operation.resendMs : null),
         timeoutMs,
         blocking: operation.wait,
         onAck,
@@ -252,12 +252,12 @@ export class Locks {
           }
         };
       });
-      sent = await Promise.race([this.#sessions.place(admission, start), stopped]);
+      sent = await Promise.race([this.#sessions.admit(admission, start), stopped]);
     }
     const { exchange, cancellation } = sent;
     stop.wake = () => {
       if (exchange.settled) return;
-      exchange.expedite(adaptivePace(entropy));
+      exchange.expedite(adaptiveBackoff(entropy));
       cancellation.send();
     };
     if (stop.reason !== null) stop.wake();
@@ -265,7 +265,7 @@ export class Locks {
   }
 
   #createHandle(
-    result: Answer,
+    result: OperationResult,
     operation: Acquire,
     options: { session: Session; autoRenew: boolean },
   ): HeldLock {

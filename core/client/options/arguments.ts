@@ -15,7 +15,7 @@ import {
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
 } from '../../base/limits.ts';
-import type { LockMode, Sharing } from '../../state-machine/commands.ts';
+import type { LockMode, SharingMode } from '../../state-machine/commands.ts';
 
 /** Checks the name of a log or a lock. */
 export function checkName(name: string, action: string): void {
@@ -75,7 +75,7 @@ export function parseSlots(
     readonly mode?: LockMode | undefined;
   },
   action: string,
-): Partial<Sharing> {
+): Partial<SharingMode> {
   if (slots === undefined) return {};
   if (shared !== undefined || mode !== undefined)
     throw new UsageError(`${action}: slots cannot be combined with mode or shared`, 'bad-slots');

@@ -35,7 +35,7 @@ export interface Backoff {
  *
  * `ackDelayMs` is the delay after an ACK; null means four retransmission timeouts.
  */
-export function adaptivePace(entropy: Entropy, ackDelayMs: number | null = null): Backoff {
+export function adaptiveBackoff(entropy: Entropy, ackDelayMs: number | null = null): Backoff {
   return new AdaptiveBackoff(entropy, ackDelayMs);
 }
 

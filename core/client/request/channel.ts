@@ -9,7 +9,7 @@ import type { Address, Endpoint, Remote } from '../../transport/interface.ts';
 import { decodeResponse } from '../../wire/client-codec.ts';
 import { responseHead } from '../../wire/message-head.ts';
 import { guardLogger } from '../callbacks.ts';
-import { adaptivePace } from './backoff.ts';
+import { adaptiveBackoff } from './backoff.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 
@@ -69,7 +69,7 @@ export class Channel {
     this.#discoversMembers = options.discoversMembers ?? false;
     this.tracker.onUnknownServer = (address) => this.#requestMembers(address);
     this.endpoint.onMessage((from, message) => this.#onMessage(from, message));
-    this.endpoint.onBegun((from, id, start) => {
+    this.endpoint.onFirstFragment((from, id, start) => {
       const head = responseHead(start);
       const exchange = head === null ? undefined : this.#pending.get(head.request);
       return exchange?.onFirstFragment(head?.attempt ?? 0, `${from.boot} ${id}`) ?? false;
@@ -119,11 +119,11 @@ export class Channel {
     const now = this.clock.now();
     if (!this.#discoversMembers || now - this.#membersRequestedAt < MEMBERS_INTERVAL_MS) return;
     this.#membersRequestedAt = now;
-    const backoff = adaptivePace(this.entropy);
+    const backoff = adaptiveBackoff(this.entropy);
     const { outcome } = this.start({
       body: { type: 'status' },
       pinned,
-      pace: backoff,
+      backoff,
       timeoutMs: MEMBERS_INTERVAL_MS,
     });
     void outcome.then((answer) => {

@@ -18,7 +18,7 @@ import type { ClientResponse } from '../../wire/client-messages.ts';
 import type { Backoff } from './backoff.ts';
 import type { Outcome } from './outcome.ts';
 import { PartialResponse } from './partial-response.ts';
-import { ANSWER_OF, needsLeader, respondsImmediately } from './response-types.ts';
+import { needsLeader, RESPONSE_TYPES, respondsImmediately } from './response-types.ts';
 import { type Decision, type RetryOptions, RetryPolicy, type RetryPorts } from './retry-policy.ts';
 import { type Transmission, Transmissions } from './transmissions.ts';
 
@@ -144,7 +144,7 @@ export class Exchange {
     if (this.#settled || attempt < 1 || attempt > this.#attempts.count) return false;
     const isDeferred = body.type === 'released-early' && this.#options.onDeferred !== undefined;
     const isControl = body.type === 'ack' || body.type === 'refused' || isDeferred;
-    if (!isControl && body.type !== ANSWER_OF[this.#options.body.type]) return false;
+    if (!isControl && body.type !== RESPONSE_TYPES[this.#options.body.type]) return false;
     if (isControl || respondsImmediately(this.#options.body)) this.#sampleRoundTrip(attempt);
     this.#policy.onResponse(attempt, body);
     if (body.type === 'ack') {
@@ -214,7 +214,7 @@ export class Exchange {
       to,
       isSmall,
       isFirstContact: tracker.estimate(to).smoothedMs === null,
-      isImmediate: isSmall && endpoint.way(to) !== null,
+      isImmediate: isSmall && endpoint.pathInfo(to) !== null,
       isDelivered: isSmall,
       isRefused: false,
     };

@@ -26,16 +26,16 @@ export function afterDoubt(error: unknown): unknown {
 
 /** Records whether any request of one call may have taken effect. */
 export interface CallOutcome {
-  isRaised: boolean;
+  isIndefinite: boolean;
 }
 
 /** Runs a call that may send several requests. Once it sets `isIndefinite`, it cannot fail with a definite error. */
-export async function keepingDoubt<T>(call: (callOutcome: CallOutcome) => Promise<T>): Promise<T> {
-  const callOutcome: CallOutcome = { isRaised: false };
+export async function preservingIndefinite<T>(call: (callOutcome: CallOutcome) => Promise<T>): Promise<T> {
+  const callOutcome: CallOutcome = { isIndefinite: false };
   try {
     return await call(callOutcome);
   } catch (error) {
-    throw callOutcome.isRaised ? afterDoubt(error) : error;
+    throw callOutcome.isIndefinite ? afterDoubt(error) : error;
   }
 }
 

@@ -163,7 +163,7 @@ export function refusal(about: RequestContext, code: Code, reason: Reason): Refu
 export function connectivityHint(endpoint: Endpoint, servers: readonly Address[]): string {
   const addresses = new Map<string, Address[]>();
   for (const address of servers) {
-    const networkError = endpoint.complaint(address);
+    const networkError = endpoint.diagnose(address);
     if (networkError !== null) addresses.set(networkError, [...(addresses.get(networkError) ?? []), address]);
   }
   if (addresses.size > 0) {
@@ -171,7 +171,7 @@ export function connectivityHint(endpoint: Endpoint, servers: readonly Address[]
       '',
     );
   }
-  const reachable = servers.find((address) => endpoint.way(address) !== null);
+  const reachable = servers.find((address) => endpoint.pathInfo(address) !== null);
   if (reachable === undefined) return '. Is a server running there, and does it use this key?';
   return `. The server at ${reachable} accepts this key, but did not respond in time; its log may say why`;
 }

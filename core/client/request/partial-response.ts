@@ -23,7 +23,7 @@ export class PartialResponse {
   /** The deadline for the next fragment; null if no response is arriving. */
   get nextFragmentBy(): number | null {
     const progressAt =
-      this.#from === null ? null : (this.#ports.endpoint.way(this.#from)?.progressAt ?? null);
+      this.#from === null ? null : (this.#ports.endpoint.pathInfo(this.#from)?.progressAt ?? null);
     const nextFragmentBy = (progressAt ?? Number.NEGATIVE_INFINITY) + RESPONSE_STALL_MS;
     return nextFragmentBy > this.#ports.clock.now() ? nextFragmentBy : null;
   }

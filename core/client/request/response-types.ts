@@ -2,7 +2,7 @@
 
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 
-export const ANSWER_OF: Readonly<Record<RequestBody['type'], ResponseBody['type']>> = {
+export const RESPONSE_TYPES: Readonly<Record<RequestBody['type'], ResponseBody['type']>> = {
   ping: 'pong',
   status: 'status',
   'raft-notes': 'raft-notes',
@@ -40,6 +40,6 @@ export function needsLeader(body: RequestBody): boolean {
 /** True if the server responds without waiting for an event, so that the response is a valid round-trip sample. */
 export function respondsImmediately(body: RequestBody): boolean {
   if (body.type === 'operation') return body.operation.type !== 'acquire';
-  if (ANSWER_OF[body.type] === 'changed') return false;
+  if (RESPONSE_TYPES[body.type] === 'changed') return false;
   return !('waitMs' in body) || body.waitMs === 0;
 }

@@ -51,7 +51,7 @@ import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import type { Backoff } from './backoff.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import { connectivityHint, type Outcome } from './outcome.ts';
-import { ANSWER_OF, needsLeader } from './response-types.ts';
+import { needsLeader, RESPONSE_TYPES } from './response-types.ts';
 import type { Turn } from './retry-queue.ts';
 import type { Transmission, Transmissions } from './transmissions.ts';
 
@@ -100,7 +100,7 @@ const IGNORE: Decision = { type: 'ignore' };
 export interface RetryOptions {
   readonly body: RequestBody;
   readonly sequence?: number;
-  readonly pace: Backoff;
+  readonly backoff: Backoff;
   /** The time until the exchange gives up. With Infinity, only `triesMax` limits it. */
   readonly timeoutMs: number;
   /** True for an acquire that may wait in a lock's queue. An ACK removes its deadline, until `expedite` sets one. */
@@ -138,7 +138,7 @@ export class RetryPolicy {
     this.#ports = ports;
     this.#options = options;
     this.#attempts = attempts;
-    this.#backoff = options.pace;
+    this.#backoff = options.backoff;
     this.#server = this.nextServer;
     this.#deadline = ports.clock.now() + options.timeoutMs;
   }
@@ -347,7 +347,7 @@ export class RetryPolicy {
       (NO_LEADER_REASONS.includes(reason)
         ? pinned === undefined
         : (sequence > 0 && this.isIndefinite) || BUSY_REASONS.includes(reason));
-    const isWrite = sequence > 0 || ANSWER_OF[body.type] === 'changed';
+    const isWrite = sequence > 0 || RESPONSE_TYPES[body.type] === 'changed';
     if (!isRetriable)
       return fail({ type: 'refused', code, reason, isIndefinite: isWrite && this.isIndefinite });
     // The refusal of an older attempt says nothing about the current server. It matters only after an outage.
@@ -360,7 +360,7 @@ export class RetryPolicy {
    * so the client backs off instead of following it. It still sends n1 one probe, because n1 may be alive.
    */
   #redirectOrBackOff(
-    { reason, leader, comeBackMs = 0 }: Refusal,
+    { reason, leader, retryAfterMs = 0 }: Refusal,
     refused: Transmission | undefined,
   ): Decision {
     const { clock, tracker } = this.#ports;
@@ -375,13 +375,13 @@ export class RetryPolicy {
     this.#refusals++;
     const from = refused?.to ?? this.#server;
     const lateMs = refused?.isImmediate === true ? tracker.lateMs(clock.now() - refused.at) : 0;
-    tracker.setRetryAfter(from, Math.max(comeBackMs, overloadDelayMs(lateMs)), clock.now());
+    tracker.setRetryAfter(from, Math.max(retryAfterMs, overloadDelayMs(lateMs)), clock.now());
     if (reason === 'no-leader') tracker.onNoLeader(from, clock.now(), lateMs);
     if (hasHint) {
       if (!isHintStale) tracker.follow(leader);
     } else if (NO_LEADER_REASONS.includes(reason)) tracker.onUnavailable(this.#server, clock.now());
     if (this.#backoff.triesMax !== null || !NO_LEADER_REASONS.includes(reason))
-      return wait(Math.max(comeBackMs, this.#backoff.afterRefusal(this.#refusals)));
+      return wait(Math.max(retryAfterMs, this.#backoff.afterRefusal(this.#refusals)));
     const delayMs = (probes: number): number =>
       Math.max(tracker.retryAfterMs(clock.now()), this.#backoff.afterRefusal(probes));
     const probe = isHintStale && this.#attempts.latest.isSmall ? leader : null;

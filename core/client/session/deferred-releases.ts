@@ -9,7 +9,7 @@
 
 import { ChurnMap } from '../../base/churn.ts';
 import type { Operation } from '../../state-machine/commands.ts';
-import { NOTHING_SAID, onlyInTerm } from '../../wire/deferred-release.ts';
+import { NO_HINT, onlyInTerm } from '../../wire/deferred-release.ts';
 import { lockOf } from '../../wire/lock-of.ts';
 import type { Exchange } from '../request/exchange.ts';
 
@@ -53,7 +53,7 @@ export class DeferredReleases {
       const releases = this.#pending.get(lock) ?? [];
       // The retry may reach a new leader, so send the releases ahead of it.
       if (attempt > 1) for (const { exchange } of releases) exchange.retransmit();
-      return releases.length === 0 ? NOTHING_SAID : onlyInTerm(Math.min(...releases.map(({ term }) => term)));
+      return releases.length === 0 ? NO_HINT : onlyInTerm(Math.min(...releases.map(({ term }) => term)));
     };
   }
 }

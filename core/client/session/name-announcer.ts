@@ -7,10 +7,10 @@
 
 import { toClientName } from '../../base/client-name.ts';
 import { UsageError } from '../../base/errors.ts';
-import { ANSWER_TIMEOUT_MS, NAMES_PER_MESSAGE_MAX } from '../../base/limits.ts';
+import { NAMES_PER_MESSAGE_MAX, REQUEST_TIMEOUT_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { ClientName } from '../../wire/client-messages.ts';
-import { adaptivePace } from '../request/backoff.ts';
+import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 
 /** A new leader is busy, so clients spread their announcements over this period. */
@@ -99,12 +99,12 @@ export class NameAnnouncer {
 
   #announce(session: number, names: readonly ClientName[]): void {
     if (names.length === 0 || this.#isUnsupported || this.#channel.closed) return;
-    const backoff = adaptivePace(this.#channel.entropy);
+    const backoff = adaptiveBackoff(this.#channel.entropy);
     const exchange = this.#channel.start({
       body: { type: 'introduce', names },
       session,
-      pace: backoff,
-      timeoutMs: ANSWER_TIMEOUT_MS,
+      backoff,
+      timeoutMs: REQUEST_TIMEOUT_MS,
     });
     void exchange.outcome.then((outcome) => {
       if (outcome.type === 'refused' && outcome.reason === 'malformed') this.#isUnsupported = true;

@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import { ChurnMap } from '../../base/churn.ts';
 import { REQUESTS_IN_FLIGHT_MAX } from '../../base/limits.ts';
-import type { Answer, Operation } from '../../state-machine/commands.ts';
+import type { Operation, OperationResult } from '../../state-machine/commands.ts';
 
 /**
  * The kind of capacity that a request needs. An 'ending' request, such as a release, must not wait for other requests,
@@ -37,7 +37,7 @@ export interface RequestNumbers {
    * Frees a request's number. `result` is null if the client has abandoned the request; `isIndefinite` is true if a
    * server may still have it.
    */
-  finish(sequence: number, result: Answer | null, isIndefinite: boolean): void;
+  finish(sequence: number, result: OperationResult | null, isIndefinite: boolean): void;
   /** This owner will send no further requests for its lock. */
   removeOwner(owner: number): void;
 }
@@ -86,7 +86,7 @@ export class TableNumbers implements RequestNumbers {
     this.#inFlight--;
   }
 
-  finish(sequence: number, _answer: Answer | null, isIndefinite: boolean): void {
+  finish(sequence: number, _answer: OperationResult | null, isIndefinite: boolean): void {
     const request = this.#open.get(sequence);
     assert(request !== undefined, () => `request ${sequence} finished twice`);
     this.#open.delete(sequence);

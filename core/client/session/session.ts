@@ -13,11 +13,11 @@ import { assert } from '../../base/assert.ts';
 import { CODES } from '../../base/codes.ts';
 import { KEEP_ALIVE_MS, MEMBER_DISCOVERY_DELAY_MS } from '../../base/limits.ts';
 import type { Entropy, Timer } from '../../base/ports.ts';
-import type { Answer, Operation } from '../../state-machine/commands.ts';
+import type { Operation, OperationResult } from '../../state-machine/commands.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
-import { WILL_REPEAT } from '../../wire/deferred-release.ts';
+import { WILL_RETRY } from '../../wire/deferred-release.ts';
 import { afterOrResume } from '../lock/suspend-aware-timers.ts';
-import { adaptivePace, type Backoff } from '../request/backoff.ts';
+import { adaptiveBackoff, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
 import { DeferredReleases } from './deferred-releases.ts';
@@ -160,9 +160,9 @@ export class Session {
   }
 
   /** Retries an unfinished request without a deadline. Returns null if a server refused it or the session has ended. */
-  async retryUntilResult(request: RequestNumber, operation: Operation): Promise<Answer | null> {
+  async retryUntilResult(request: RequestNumber, operation: Operation): Promise<OperationResult | null> {
     const options: BeginOptions = {
-      backoff: adaptivePace(this.entropy),
+      backoff: adaptiveBackoff(this.entropy),
       timeoutMs: Number.POSITIVE_INFINITY,
     };
     const result = extractResult(await this.resend(request, operation, options).outcome);
@@ -174,7 +174,7 @@ export class Session {
    * Frees a request's sequence number. `result` is null if the client has abandoned the request; `isIndefinite` is true
    * if a server may still have it.
    */
-  finish(sequence: number, result: Answer | null, isIndefinite = false): void {
+  finish(sequence: number, result: OperationResult | null, isIndefinite = false): void {
     this.#numbers.finish(sequence, result, isIndefinite);
     this.#options.onCapacity();
   }
@@ -187,7 +187,7 @@ export class Session {
 
   /** Sends a request without a sequence number, such as a renewal or a keep-alive. */
   send(body: RequestBody, timeoutMs: number): Exchange {
-    return this.#start(body, 0, { backoff: adaptivePace(this.entropy), timeoutMs });
+    return this.#start(body, 0, { backoff: adaptiveBackoff(this.entropy), timeoutMs });
   }
 
   readonly #answeredBelow = (): number => this.#numbers.answeredBelow;
@@ -216,7 +216,7 @@ export class Session {
       session: this.id,
       sequence,
       answeredBelow,
-      pace: options.backoff,
+      backoff: options.backoff,
       timeoutMs: options.timeoutMs,
       blocking: options.blocking ?? false,
       onSettled,
@@ -280,8 +280,8 @@ export class Session {
   }
 }
 
-const willRepeat = (): number => WILL_REPEAT;
+const willRepeat = (): number => WILL_RETRY;
 
-function extractResult(outcome: Outcome): Answer | null {
+function extractResult(outcome: Outcome): OperationResult | null {
   return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
 }

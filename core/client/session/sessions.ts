@@ -23,8 +23,8 @@ import {
   SESSION_WINDOW,
 } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
-import type { Answer, Operation, SessionProfile } from '../../state-machine/commands.ts';
-import { adaptivePace, type Backoff } from '../request/backoff.ts';
+import type { Operation, OperationResult, SessionProfile } from '../../state-machine/commands.ts';
+import { adaptiveBackoff, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
 import { afterDoubt, keyedRetry, UNCACHED_REASONS } from '../request/indefinite-errors.ts';
@@ -52,11 +52,11 @@ export interface SessionsOptions {
 
 /** A request that needs capacity in `session`, or in any session if that is null. */
 export interface Admission {
-  readonly need: RequestKind;
+  readonly kind: RequestKind;
   /**
    * The request's share of the budget for large records and values, in units of LARGE_SHARE_BYTES; 0 if it is small.
    */
-  readonly large: number;
+  readonly largeUnits: number;
   readonly session: Session | null;
   readonly about: RequestContext;
   /**
@@ -82,13 +82,13 @@ export interface PerformOptions {
    * If set, a request that times out is retried in the background with the same sequence number. Called with its late
    * result, or with null if it was refused or its session has ended.
    */
-  readonly onLate?: (result: Answer | null) => void;
+  readonly onLate?: (result: OperationResult | null) => void;
   /** For a release with `onLate`: the leader may defer it, and its acknowledgement then counts as the result. */
   readonly mayDefer?: boolean;
 }
 
 /** The result of a deferred release. Callers compare it by identity. */
-export const RELEASE_DEFERRED: Answer = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
+export const RELEASE_DEFERRED: OperationResult = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
 
 const isDeferred = (outcome: Outcome): boolean =>
   outcome.type === 'response' && outcome.body.type === 'released-early';
@@ -114,7 +114,7 @@ export class Sessions {
   constructor(channel: Channel, options: SessionsOptions) {
     this.#channel = channel;
     this.#options = options;
-    this.#backoff = options.backoff ?? adaptivePace(channel.entropy);
+    this.#backoff = options.backoff ?? adaptiveBackoff(channel.entropy);
     this.#inFlight = new InFlightRequests(channel);
     this.#demand = new SessionDemand(channel.clock, this.#sessions, (session) => this.#close(session));
     this.#opener = new SessionOpener(channel, { ...options, backoff: this.#backoff }, (session) => ({
@@ -130,12 +130,12 @@ export class Sessions {
 
   /** Opens a session if there is none. */
   async open(about: RequestContext): Promise<void> {
-    await this.place({ need: 'ordinary', large: 0, session: null, about }, () => {});
+    await this.admit({ kind: 'ordinary', largeUnits: 0, session: null, about }, () => {});
   }
 
   /** True if the servers use slot tables, as they do from cluster version 3. Opens a session if there is none. */
   hasTable(about: RequestContext): Promise<boolean> {
-    return this.place({ need: 'ordinary', large: 0, session: null, about }, ({ hasTable }) => hasTable);
+    return this.admit({ kind: 'ordinary', largeUnits: 0, session: null, about }, ({ hasTable }) => hasTable);
   }
 
   /**
@@ -146,7 +146,11 @@ export class Sessions {
    * @throws UnknownOutcomeError if the request may have been executed, but no response arrived
    * @throws RefusedError if a server refused to start it
    */
-  perform(about: RequestContext, operation: Operation, options: PerformOptions = {}): Promise<Answer> {
+  perform(
+    about: RequestContext,
+    operation: Operation,
+    options: PerformOptions = {},
+  ): Promise<OperationResult> {
     const bytes = contentBytes(operation);
     return this.#inFlight.track(bytes, async () => {
       const since = this.#channel.clock.now();
@@ -190,7 +194,7 @@ export class Sessions {
     const { kind = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
     // Limit the large requests in flight: more would only wait for the servers' disks.
     const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
-    const job: Admission = { need: kind, session, about, large: largeUnits };
+    const job: Admission = { kind, session, about, largeUnits };
     const start = (target: Session): StartedRequest => {
       onStart?.();
       this.#largeUnitsInFlight += largeUnits;
@@ -202,7 +206,7 @@ export class Sessions {
         mayDefer,
       });
     };
-    const started = this.admitNow(job, start) ?? (await this.place(job, start));
+    const started = this.admitNow(job, start) ?? (await this.admit(job, start));
     const outcome = await started.exchange.outcome;
     if (largeUnits > 0) {
       this.#largeUnitsInFlight -= largeUnits;
@@ -231,7 +235,7 @@ export class Sessions {
   }
 
   /** Calls `start` as soon as a session has capacity. If `job` names a session, only that one is used. */
-  place<T>(job: Admission, start: (session: Session) => T): Promise<T> {
+  admit<T>(job: Admission, start: (session: Session) => T): Promise<T> {
     const { clock } = this.#channel;
     const { timeoutMs = this.#options.timeoutMs } = job;
     return new Promise((resolve, reject) => {
@@ -256,7 +260,7 @@ export class Sessions {
           remainingMs > 0 &&
           job.timeoutMs === undefined &&
           job.session === null &&
-          this.#willHaveCapacity(job.need)
+          this.#willHaveCapacity(job.kind)
         ) {
           queued.timer = clock.after(remainingMs, timedOut);
           return;
@@ -316,7 +320,7 @@ export class Sessions {
       const session = job.session as Session;
       if (session.ended) {
         job.fail(failure(job.about, { type: 'withdrawn', isIndefinite: false }, this.#options.timeoutMs));
-      } else if (session.hasCapacity(job.need)) job.start(session);
+      } else if (session.hasCapacity(job.kind)) job.start(session);
     }
     let mustOpen = false;
     let isSlowedDown = false;
@@ -324,16 +328,16 @@ export class Sessions {
     // queued requests, so the sessions are searched only once for each kind.
     const full = new Set<RequestKind>();
     for (const job of this.#jobs) {
-      if (job.large > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW) continue;
-      const session = full.has(job.need) ? null : this.#sessionWithCapacity(job.need);
+      if (job.largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW) continue;
+      const session = full.has(job.kind) ? null : this.#sessionWithCapacity(job.kind);
       if (session !== null) {
         job.start(session);
         continue;
       }
-      isSlowedDown ||= job.large === 0;
-      if (full.has(job.need)) continue;
-      full.add(job.need);
-      mustOpen ||= !this.#willHaveCapacity(job.need);
+      isSlowedDown ||= job.largeUnits === 0;
+      if (full.has(job.kind)) continue;
+      full.add(job.kind);
+      mustOpen ||= !this.#willHaveCapacity(job.kind);
       // If not even an ordinary request fits, no later request can start either.
       if (this.#sessionWithCapacity('ordinary') === null) break;
     }
@@ -342,7 +346,7 @@ export class Sessions {
   }
 
   /** The session in which the request can begin now without overtaking an earlier one, or null. */
-  #availableSession({ need: kind, session, large: largeUnits }: Admission): Session | null {
+  #availableSession({ kind, session, largeUnits }: Admission): Session | null {
     if (this.#closed || (largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW)) return null;
     if (session === null) return this.#jobs.size === 0 ? this.#sessionWithCapacity(kind) : null;
     return this.#boundJobs.size === 0 && session.hasCapacity(kind) ? session : null;
@@ -366,7 +370,7 @@ export class Sessions {
       const { failed } = opened;
       for (const job of [...this.#jobs]) {
         const hasFailed = failed.type === 'refused' || job.since <= since;
-        if (hasFailed && !this.#willHaveCapacity(job.need))
+        if (hasFailed && !this.#willHaveCapacity(job.kind))
           job.fail(readFailure(job.about, failed, this.#options.timeoutMs));
       }
       this.#demand.onOpenFailed();

@@ -9,7 +9,7 @@
 
 import { ChurnMap } from '../../base/churn.ts';
 import { SESSION_WINDOW } from '../../base/limits.ts';
-import type { Answer, Operation } from '../../state-machine/commands.ts';
+import type { Operation, OperationResult } from '../../state-machine/commands.ts';
 import { SequenceWindow } from '../../transport/request-window.ts';
 import type { RequestKind, RequestNumber, RequestNumbers } from './request-numbers.ts';
 
@@ -73,7 +73,7 @@ export class WindowNumbers implements RequestNumbers {
 
   queued(): void {}
 
-  finish(sequence: number, result: Answer | null): void {
+  finish(sequence: number, result: OperationResult | null): void {
     this.#window.finish(sequence);
     const acquire = this.#acquires.get(sequence);
     if (acquire === undefined) return;

@@ -111,7 +111,7 @@ export class DiskAdmission {
     const { raft, clock, self } = this.#options;
     const cost = costOf(dataBytes);
     if (this.#ownBytes() < cost) {
-      this.#options.storage.needRoom(cost);
+      this.#options.storage.requestSpace(cost);
       return false;
     }
     const since = clock.now() - REPORT_TTL_MS;

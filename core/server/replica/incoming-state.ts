@@ -63,9 +63,9 @@ export function withoutTables(machine: Machine): Machine {
     sessions: [],
     locks: [],
     entries: [],
-    boundKeys: [],
+    ephemeralKeys: [],
     keyExpiries: [],
-    firstAnswers: [],
+    cachedResults: [],
     clientIds: [],
   };
   return Machine.fromImage({ ...machine.view(), ...none });

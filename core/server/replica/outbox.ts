@@ -9,7 +9,7 @@ import type { Ready } from '../../raft/interface.ts';
 import type { RaftMessage } from '../../raft/messages.ts';
 import type { Storage, WriteNumber } from '../../storage/interface.ts';
 import type { Peers } from './peers.ts';
-import type { Notebook } from './trace-buffer.ts';
+import type { TraceBuffer } from './trace-buffer.ts';
 
 interface Held {
   readonly message: RaftMessage;
@@ -19,7 +19,7 @@ interface Held {
 export interface OutboxOptions {
   readonly storage: Pick<Storage, 'write'>;
   readonly peers: Pick<Peers, 'sendRaft'>;
-  readonly trace: Pick<Notebook, 'note'>;
+  readonly trace: Pick<TraceBuffer, 'record'>;
   readonly clock: Pick<Clock, 'now'>;
 }
 
@@ -37,7 +37,7 @@ export class Outbox {
 
   #send(message: RaftMessage): void {
     const { peers, trace, clock } = this.#options;
-    trace.note('sent', message, clock.now());
+    trace.record('sent', message, clock.now());
     peers.sendRaft(message);
   }
 

@@ -22,7 +22,7 @@ import type { DiskAdmission } from './disk-admission.ts';
 import type { Peers } from './peers.ts';
 import { type Policy, withMember } from './policy.ts';
 import type { Snapshots } from './snapshots.ts';
-import type { Notebook } from './trace-buffer.ts';
+import type { TraceBuffer } from './trace-buffer.ts';
 
 /** The interval between join requests. */
 const JOIN_EVERY_MS = 1_000;
@@ -45,7 +45,7 @@ export interface PeerServiceOptions {
   readonly policy: Policy;
   readonly room: DiskAdmission;
   readonly snapshots: Snapshots;
-  readonly trace: Notebook;
+  readonly trace: TraceBuffer;
   readonly endpoint: Endpoint;
   readonly clock: Clock;
   readonly pauseAwareClock: PauseAwareClock;
@@ -86,12 +86,12 @@ export class PeerService {
     // Without a leader, this server must be able to reply to a member whose address has changed.
     if (this.#isLeaderless) this.#checkAddress(from, remote);
     const now = clock.now();
-    trace.note('received', decoded.value, now);
+    trace.record('received', decoded.value, now);
     // No entry may be appended while a snapshot replaces the state. The leader will send these entries again.
     if (body.type === 'append' && snapshots.installing) return;
     const accepted = body.type === 'append' ? this.#options.room.accepted(body) : body;
     raft.step(accepted === body ? decoded.value : { ...decoded.value, body: accepted }, now);
-    trace.look(now);
+    trace.observeState(now);
   }
 
   #receivePeer(remote: Remote, message: Uint8Array): void {

@@ -22,11 +22,11 @@ import { type Configuration, findMember, type Member, votersOf } from '../../raf
 import type { RaftMessage } from '../../raft/messages.ts';
 import { majority } from '../../raft/quorum.ts';
 import type { ServerId } from '../../raft/types.ts';
-import type { Endpoint, OnOver, Remote, Way } from '../../transport/interface.ts';
+import type { Endpoint, OnSettled, PathInfo, Remote } from '../../transport/interface.ts';
 import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import { encodeRaftMessage } from '../../wire/raft-codec.ts';
 import type { Counters } from '../counters.ts';
-import type { NamedNumber } from '../telemetry.ts';
+import type { MetricSample } from '../telemetry.ts';
 import { EntriesInFlight } from './entries-in-flight.ts';
 
 const SUSPECT_AFTER_MS = 400;
@@ -245,11 +245,11 @@ export class Peers {
   }
 
   /** Link metrics for each member. */
-  numbers(): NamedNumber[] {
+  numbers(): MetricSample[] {
     const { endpoint, clock } = this.#options;
-    return this.#others().flatMap(({ node, address }): NamedNumber[] => {
+    return this.#others().flatMap(({ node, address }): MetricSample[] => {
       const link = endpoint.watch(address);
-      const way = endpoint.way(address);
+      const way = endpoint.pathInfo(address);
       const heardAt = this.#heardAt.get(node);
       const roundTripMs = this.#probes.get(node)?.roundTripMs ?? null;
       return [
@@ -282,7 +282,7 @@ export class Peers {
    * Sends a message to a node, or drops it if it cannot be sent. The callback runs as for `Endpoint.send`, and also
    * after a drop.
    */
-  send(node: string, message: Uint8Array, onOver?: OnOver): void {
+  send(node: string, message: Uint8Array, onOver?: OnSettled): void {
     const { endpoint, counters } = this.#options;
     const address = this.addressOf(node);
     const remote = this.#remotes.get(node);
@@ -309,7 +309,7 @@ export class Peers {
   }
 }
 
-function pathMetrics(node: string, { datagramBytes, lostBytes }: Way): readonly NamedNumber[] {
+function pathMetrics(node: string, { datagramBytes, lostBytes }: PathInfo): readonly MetricSample[] {
   return [
     [`peer_datagram_bytes.${node}`, datagramBytes],
     [`peer_datagram_lost_bytes.${node}`, lostBytes],

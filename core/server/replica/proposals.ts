@@ -4,7 +4,7 @@ import { critical } from '../../base/assert.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Command } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
-import { encodeCommand, versionOf } from '../../wire/command-codec.ts';
+import { encodeCommand, requiredClusterVersion } from '../../wire/command-codec.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { admit } from './admission.ts';
 import type { DiskAdmission } from './disk-admission.ts';
@@ -36,7 +36,7 @@ export class Proposals implements Proposer {
 
   propose(command: Command, growing: boolean): Proposed {
     const { raft, policy, room, storage, telemetry, loop, replica } = this.#options;
-    if (versionOf(command) > this.version) return { refused: 'version-too-low' };
+    if (requiredClusterVersion(command) > this.version) return { refused: 'version-too-low' };
     const space = !growing || policy.majorityHasRoom() ? 'ok' : 'low';
     const { unpersistedBytes } = storage;
     let refused = admit(growing, { space, unpersistedBytes, stopping: replica.isStopping });

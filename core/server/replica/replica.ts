@@ -47,7 +47,7 @@ import { Proposals } from './proposals.ts';
 import { transferBeforeShutdown } from './shutdown-transfer.ts';
 import { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
-import { Notebook } from './trace-buffer.ts';
+import { TraceBuffer } from './trace-buffer.ts';
 
 export interface ReplicaOptions {
   readonly server: ServerOptions;
@@ -63,7 +63,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
   readonly membership: Membership;
   readonly snapshots: Snapshots;
   readonly policy: Policy;
-  readonly trace: Notebook;
+  readonly trace: TraceBuffer;
   readonly room: DiskAdmission;
   readonly proposals: Proposals;
   readonly #options: ReplicaOptions;
@@ -106,14 +106,14 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       now: clock.now(),
     });
     this.raft = raft;
-    this.trace = new Notebook(raft, clock.now());
+    this.trace = new TraceBuffer(raft, clock.now());
     this.peers = new Peers({
       self,
       endpoint,
       clock: pauseAwareClock,
       counters,
       configuration: () => raft.configuration,
-      home: server.home ?? (() => null),
+      home: server.resolveHost ?? (() => null),
     });
     const { stallLimitMs } = server;
     const onLeaving = (): void => this.#listener?.onLeaving();
@@ -262,7 +262,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     for (;;) {
       const now = server.clock.now();
       const ready = this.raft.ready(now);
-      this.trace.look(now);
+      this.trace.observeState(now);
       this.#outbox.put(ready);
       for (const entry of ready.committed) if (!this.#hasEnded) this.#apply(entry);
       this.#confirmations.settle(ready);

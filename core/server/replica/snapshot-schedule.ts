@@ -6,7 +6,7 @@
 import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { Machine } from '../../state-machine/machine.ts';
-import type { DiskRoom, Storage } from '../../storage/interface.ts';
+import type { DiskSpace, Storage } from '../../storage/interface.ts';
 import { costOf } from './disk-admission.ts';
 
 /** Writing a state up to this size costs less than a few syncs. */
@@ -24,7 +24,7 @@ const TIGHT_BYTES = costOf(MESSAGE_BYTES_MAX);
 const FULL_PAUSE_MS = 1_000;
 const NO_ROOM_PAUSE_MS = 10_000;
 
-const isTight = ({ isShort, bytes }: DiskRoom): boolean => isShort || bytes < TIGHT_BYTES;
+const isTight = ({ isShort, bytes }: DiskSpace): boolean => isShort || bytes < TIGHT_BYTES;
 
 /** The inputs for estimating a state's size. */
 export interface Extent {
@@ -34,8 +34,8 @@ export interface Extent {
 }
 
 export function extentOf({ index, counts, kv }: Machine): Extent {
-  const { sessions, grants, waiters, logs, keys, firstAnswers } = counts;
-  const items = sessions + grants + waiters + logs + keys + firstAnswers;
+  const { sessions, grants, waiters, logs, keys, cachedResults } = counts;
+  const items = sessions + grants + waiters + logs + keys + cachedResults;
   return { index, items, valueBytes: kv.bytes + kv.changesBytes };
 }
 

@@ -286,7 +286,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     this.#savedBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
     const { least, most } = missingBytes(storage, logs);
     const fits = most + addedBytes <= room.followerBytes;
-    storage.needRoom(fits ? 0 : most + addedBytes);
+    storage.requestSpace(fits ? 0 : most + addedBytes);
     if (fits) return true;
     // Only a local snapshot frees the trimmed records, and none can be taken once the fetch has changed the files.
     if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
@@ -331,7 +331,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
       const machine = await this.#load(state);
       this.#schedule.measured(extentOf(machine), (await source).length);
       if (replica.hasEnded) return false;
-      storage.needRoom(0);
+      storage.requestSpace(0);
       replica.replace({ index, term, configuration: configuration.value, machine });
       return true;
     } catch (error) {

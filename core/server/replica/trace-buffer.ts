@@ -12,17 +12,17 @@
 import type { RaftBody, RaftMessage } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import {
-  briefOf,
-  type MessageNote,
+  type MessageTraceEvent,
   type RaftNote,
   type RaftNotes,
-  type StateNote,
+  type StateTraceEvent,
+  summarizeMessage,
 } from '../../wire/raft-trace.ts';
 
 /** Shorter than the heartbeat interval of an idle cluster, so that all of its heartbeats are recorded. */
 export const SAMPLE_GAP_MS = 40;
 /** A busy leader of nine servers records 800 events per second, so this lets the agent lag by a few seconds. */
-export const NOTES_MAX = 4_096;
+export const TRACE_EVENTS_MAX = 4_096;
 const PAGE_EVENTS_MAX = 512;
 /** Bounds the sampling state across membership changes. Beyond this many peers, it is cleared. */
 const PEERS_MAX = 64;
@@ -40,11 +40,11 @@ const SAMPLED_COUNT = Object.keys(SAMPLED).length;
 
 type RaftState = Pick<Raft, 'role' | 'term' | 'leader' | 'votedFor'>;
 
-export class Notebook {
+export class TraceBuffer {
   readonly #raft: RaftState;
   readonly #startedAtMs: number;
   /** A ring buffer: event n is at n % TRACE_EVENTS_MAX. */
-  readonly #notes: RaftNote[] = [];
+  readonly #events: RaftNote[] = [];
   #next = 0;
   /** When each gap ends, by peer: those of sent messages, then those of received ones. */
   readonly #gaps = new Map<string, Float64Array>();
@@ -58,7 +58,7 @@ export class Notebook {
   }
 
   /** Call this when Raft may have changed its state. */
-  look(now: number): void {
+  observeState(now: number): void {
     const raft = this.#raft;
     const { role, term, leader, votedFor } = this.#state;
     if (raft.term === term && raft.leader === leader && raft.votedFor === votedFor && raft.role === role)
@@ -70,7 +70,7 @@ export class Notebook {
   #recordState(atMs: number): RaftState {
     const { role, term, leader, votedFor } = this.#raft;
     // `votedFor` also contains the storage id, which the trace omits.
-    const note: StateNote = {
+    const note: StateTraceEvent = {
       type: 'state',
       atMs,
       term,
@@ -83,7 +83,7 @@ export class Notebook {
     return { role, term, leader, votedFor };
   }
 
-  note(type: MessageNote['type'], message: RaftMessage, now: number): void {
+  record(type: MessageTraceEvent['type'], message: RaftMessage, now: number): void {
     const peer = type === 'sent' ? message.to : message.from.node;
     const sampled = SAMPLED[message.body.type];
     if (sampled !== undefined) {
@@ -92,8 +92,8 @@ export class Notebook {
       if (now < (gaps[position] as number)) return;
       gaps[position] = now + SAMPLE_GAP_MS;
     }
-    if (this.#next - this.#stateNumber >= NOTES_MAX / 4) this.#state = this.#recordState(now);
-    this.#add({ type, atMs: now, peer, ...briefOf(message) });
+    if (this.#next - this.#stateNumber >= TRACE_EVENTS_MAX / 4) this.#state = this.#recordState(now);
+    this.#add({ type, atMs: now, peer, ...summarizeMessage(message) });
   }
 
   #newGaps(peer: string): Float64Array {
@@ -104,17 +104,17 @@ export class Notebook {
   }
 
   #add(note: RaftNote): void {
-    this.#notes[this.#next % NOTES_MAX] = note;
+    this.#events[this.#next % TRACE_EVENTS_MAX] = note;
     this.#next += 1;
   }
 
   /** Returns a page of events starting at the zero-based number `since`. */
   page(since: number, now: number): RaftNotes {
-    const from = Math.min(this.#next, Math.max(since, this.#next - NOTES_MAX));
+    const from = Math.min(this.#next, Math.max(since, this.#next - TRACE_EVENTS_MAX));
     const next = Math.min(this.#next, from + PAGE_EVENTS_MAX);
     const notes = Array.from(
       { length: next - from },
-      (_, at) => this.#notes[(from + at) % NOTES_MAX] as RaftNote,
+      (_, at) => this.#events[(from + at) % TRACE_EVENTS_MAX] as RaftNote,
     );
     return {
       startedAtMs: this.#startedAtMs,

@@ -9,7 +9,7 @@
 
 import { critical } from '../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
-import type { Answer, ClusterChange } from '../../state-machine/commands.ts';
+import type { ClusterChange, OperationResult } from '../../state-machine/commands.ts';
 import type { Membership } from '../replica/membership.ts';
 import type { Caller } from './caller.ts';
 import type { DeferredReleases } from './deferred-releases.ts';
@@ -24,7 +24,7 @@ export interface AdministrationOptions {
 interface Change {
   caller: Caller;
   /** Null while the change is in progress. */
-  answer: Answer | null;
+  answer: OperationResult | null;
 }
 
 /** How many outcomes the leader caches, in case a response is lost. */

@@ -39,7 +39,7 @@ export class ClientNames {
   }
 
   /** Removes the names of clients that no longer hold or wait for a lock. */
-  applied({ ended, unqueued, granted, endedSessions }: Effects): void {
+  applied({ ended, dequeued: unqueued, granted, endedSessions }: Effects): void {
     if (this.#size === 0) return;
     for (const holder of ended) this.#forget(holder);
     const dequeued = unqueued.filter(

@@ -59,8 +59,10 @@ function digestOf({ key, operation }: Once, { crypto, replica }: CompletionConte
   const unfenced = digest('fence' in operation ? { ...operation, fence: null } : operation);
   if (operation.type !== 'batch' || !operation.writes.some(({ type }) => type === 'kv-bind')) return unfenced;
   // During an upgrade, a leader of an earlier release may have executed this very write under the digest without token.
-  const isRetry = typeof key === 'string' && replica.machine.firstAnswers.digestOf(key) === unfenced;
-  return isRetry && replica.machine.kv.hasBound(operation.fence?.token ?? 0) ? unfenced : digest(operation);
+  const isRetry = typeof key === 'string' && replica.machine.cachedResults.digestOf(key) === unfenced;
+  return isRetry && replica.machine.kv.hasEphemeralKeys(operation.fence?.token ?? 0)
+    ? unfenced
+    : digest(operation);
 }
 
 /** Whether the effect of an operation depends on the cluster's time. */

@@ -12,7 +12,7 @@
 
 import { ChurnMap, ChurnSet } from '../../base/churn.ts';
 import type { Reason } from '../../base/codes.ts';
-import { EARLY_RELEASE_KEPT_MS, EARLY_RELEASES_MAX, HOLDERS_MAX } from '../../base/limits.ts';
+import { DEFERRED_RELEASE_DELAY_MS_MAX, DEFERRED_RELEASES_MAX, HOLDERS_MAX } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Command, Operation } from '../../state-machine/commands.ts';
 import { lockOf } from '../../wire/lock-of.ts';
@@ -71,7 +71,7 @@ export class DeferredReleases implements Proposer {
     const machine = this.#options.replica.machine;
     const grant = machine.grant(token);
     if (grant?.session !== session || grant.owner !== owner || grant.lock !== lock) return false;
-    if (grant.depth > 1 || machine.kv.hasBound(token)) return false;
+    if (grant.depth > 1 || machine.kv.hasEphemeralKeys(token)) return false;
     if (this.#pendingLockIndexes.has(lock)) return false;
     const [waiter] = machine.waiters(lock);
     if (waiter !== undefined) return false;
@@ -79,14 +79,14 @@ export class DeferredReleases implements Proposer {
     if (!this.#options.policy.hasRecentQuorum()) return false;
     // At HOLDERS_MAX, the released grant would still count and cause the next acquire to be refused.
     const { grants, waiters } = machine.counts;
-    return grants + waiters < HOLDERS_MAX && this.#buffered.size < EARLY_RELEASES_MAX;
+    return grants + waiters < HOLDERS_MAX && this.#buffered.size < DEFERRED_RELEASES_MAX;
   }
 
   defer(token: number, command: Request): void {
     if (this.#buffered.size === 0) this.#bufferedSince = this.#options.clock.now();
     this.#buffered.set(token, command);
     this.#acknowledged.add(token);
-    if (this.#timer === null) this.#scheduleFlush(EARLY_RELEASE_KEPT_MS);
+    if (this.#timer === null) this.#scheduleFlush(DEFERRED_RELEASE_DELAY_MS_MAX);
   }
 
   /** Whether this exact request is buffered and not yet in the log. */
@@ -127,7 +127,7 @@ export class DeferredReleases implements Proposer {
     this.#timer = clock.after(delayMs, () => {
       this.#timer = null;
       if (this.#buffered.size === 0) return;
-      const leftMs = this.#bufferedSince + EARLY_RELEASE_KEPT_MS - clock.now();
+      const leftMs = this.#bufferedSince + DEFERRED_RELEASE_DELAY_MS_MAX - clock.now();
       if (leftMs >= 1) this.#scheduleFlush(leftMs);
       else if (this.flush() !== null) this.#scheduleFlush(RETRY_MS);
     });

@@ -3,7 +3,7 @@
 import { CODES } from '../../base/codes.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { RequestBody, ServerStatus } from '../../wire/client-messages.ts';
-import type { Notebook } from '../replica/trace-buffer.ts';
+import type { TraceBuffer } from '../replica/trace-buffer.ts';
 import type { Caller } from './caller.ts';
 import type { FaultRequest, Faults } from './faults.ts';
 import type { Incidents } from './incidents.ts';
@@ -22,7 +22,7 @@ export type DiagnosticRequest = Extract<
 export interface DiagnosticsOptions {
   readonly node: string;
   readonly statusSource: StatusSource;
-  readonly trace: Notebook;
+  readonly trace: TraceBuffer;
   readonly incidents: Incidents;
   readonly faults: Faults;
   readonly responder: Responder;

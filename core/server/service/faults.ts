@@ -21,7 +21,7 @@ import type { FaultyDisk } from '../../storage/fs/faulty-disk.ts';
 import type { Shaper, ShaperRule } from '../../transport/shaper.ts';
 
 /** The components that faults act on. */
-export interface FaultHands {
+export interface FaultInjectors {
   readonly shaper: Shaper;
   readonly disk: FaultyDisk;
 }
@@ -39,7 +39,7 @@ interface ActiveFault extends ShaperRule {
 }
 
 export class Faults {
-  readonly #injectors: FaultHands | null;
+  readonly #injectors: FaultInjectors | null;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #self: string;
@@ -48,7 +48,7 @@ export class Faults {
   #timer: Timer | null = null;
 
   constructor(options: {
-    readonly injectors: FaultHands | null;
+    readonly injectors: FaultInjectors | null;
     readonly clock: Clock;
     readonly logger: Logger;
     readonly self: string;

@@ -73,7 +73,7 @@ export class Incidents {
   }
 
   /** Call this before `ClientNames.applied`, which removes the names of former holders. */
-  applied(command: Command, { ended, refusedLate }: Effects): void {
+  applied(command: Command, { ended, hasStaleToken: refusedLate }: Effects): void {
     for (const { session, owner, token, lock, cause } of ended) {
       if (cause === 'released') continue;
       const late = this.#clientInfo({ session, owner, token });

@@ -15,11 +15,11 @@ import type {
   Effects,
   Grant,
   Holder,
-  Sharing,
-  SilentWaiter,
+  SharingMode,
+  UnresponsiveWaiter,
   Waiter,
 } from '../../state-machine/commands.ts';
-import { fitsWith } from '../../state-machine/lock-records.ts';
+import { isCompatibleWith } from '../../state-machine/lock-records.ts';
 import { isLease } from '../../state-machine/sessions.ts';
 import { CLIENT_RETRY_MS_MAX, type PauseAwareClock } from '../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../replica/interface.ts';
@@ -115,7 +115,7 @@ export class LeaseKeeper {
   applied(effects: Effects): void {
     if (!this.#serving) return;
     for (const waiter of effects.queued) this.#countWaiter(waiter.lock, 1);
-    for (const waiter of effects.unqueued) this.#countWaiter(waiter.lock, -1);
+    for (const waiter of effects.dequeued) this.#countWaiter(waiter.lock, -1);
     for (const { token } of effects.ended) {
       this.leases.end(token);
       this.#ending.delete(token);
@@ -207,9 +207,9 @@ export class LeaseKeeper {
    * @param listed - waiters that the preceding entries already list, and locks whose waiters are all listed; this call
    * adds to it
    */
-  silentWaiters(locks: Iterable<string>, listed = new Set<string | Waiter>()): SilentWaiter[] {
+  silentWaiters(locks: Iterable<string>, listed = new Set<string | Waiter>()): UnresponsiveWaiter[] {
     const { pauseAwareClock } = this.#options;
-    const silent: SilentWaiter[] = [];
+    const silent: UnresponsiveWaiter[] = [];
     for (const lock of locks) {
       if (listed.has(lock)) continue;
       for (const waiter of this.#options.replica.machine.waiters(lock)) {
@@ -230,7 +230,7 @@ export class LeaseKeeper {
    * Whether a non-blocking acquire may succeed shortly: the lock has no live waiter, and every conflicting lease has
    * expired. If so, schedules an expiry check. The check is not immediate, because renewals may still be unread.
    */
-  mayBecomeFree({ lock, ...requester }: Holder & Sharing & { readonly lock: string }): boolean {
+  mayBecomeFree({ lock, ...requester }: Holder & SharingMode & { readonly lock: string }): boolean {
     const { replica, pauseAwareClock } = this.#options;
     const now = pauseAwareClock.now();
     const grants = [...replica.machine.grants(lock)];
@@ -241,9 +241,9 @@ export class LeaseKeeper {
       (this.leases.get(token)?.expiresAt ?? Number.POSITIVE_INFINITY) <= now && !this.#ending.has(token);
     // If the request is compatible with the current holders, only silent waiters can block it.
     if (
-      fitsWith(grants, requester)
+      isCompatibleWith(grants, requester)
         ? replica.version < 2 || !this.#waiting.has(lock)
-        : !fitsWith(
+        : !isCompatibleWith(
             grants.filter((grant) => !isExpired(grant)),
             requester,
           )
@@ -341,7 +341,7 @@ export class LeaseKeeper {
     const machine = this.#options.replica.machine;
     const expiredTokens = new Set(expired.map(({ token }) => token));
     let next = Number.POSITIVE_INFINITY;
-    for (const token of machine.kv.boundTokens()) {
+    for (const token of machine.kv.ephemeralKeyTokens()) {
       const { expiresAt = now } = this.leases.get(token) ?? {};
       const grant = machine.grant(token);
       if (grant === null || expiredTokens.has(token)) continue;

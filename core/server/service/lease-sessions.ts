@@ -8,7 +8,7 @@
  */
 
 import type { Reason } from '../../base/codes.ts';
-import type { Grant, Sharing, Waiter } from '../../state-machine/commands.ts';
+import type { Grant, SharingMode, Waiter } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import { isLease } from '../../state-machine/sessions.ts';
 
@@ -29,7 +29,7 @@ export function isSpentLease(machine: Machine, session: number): boolean {
 export function leaseConflict(
   machine: Machine,
   session: number,
-  request: Sharing & { readonly lock: string },
+  request: SharingMode & { readonly lock: string },
 ): Reason | null {
   const claim = claimOf(machine, session);
   if (claim === null) return null;

@@ -7,7 +7,7 @@
 
 import { CODES } from '../../base/codes.ts';
 import type { Clock } from '../../base/ports.ts';
-import { sharingOf } from '../../state-machine/lock-records.ts';
+import { toSharingMode } from '../../state-machine/lock-records.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 import type { ReplicatedState } from '../replica/interface.ts';
 import type { Caller } from './caller.ts';
@@ -70,7 +70,7 @@ export class NamedLeases {
       return;
     if (grant !== null && action !== 'end') leaseKeeper.leases.renew(grant.token, clock.now());
     const { lock, ttlMs } = claim;
-    const sharing = action === undefined ? {} : { sharing: sharingOf(claim) };
+    const sharing = action === undefined ? {} : { sharing: toSharingMode(claim) };
     const token = grant?.token ?? 0;
     responder.respond(caller, {
       type: 'leased',

@@ -15,7 +15,7 @@ import type { Clock } from '../../base/ports.ts';
 import type { Command, Effects, Operation } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import type { ClientRequest, RequestBody } from '../../wire/client-messages.ts';
-import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/deferred-release.ts';
+import { mayStartInTerm, NO_HINT, WILL_RETRY } from '../../wire/deferred-release.ts';
 import type { Crypto } from '../../wire/seal.ts';
 import type { Counters } from '../counters.ts';
 import { isGrowing } from '../replica/admission.ts';
@@ -145,7 +145,7 @@ export class Operations {
       return this.#acknowledge(caller, request, operation);
     }
     // A previous leader acknowledged a deferred release of this client. The client must resend that release first.
-    if (slot !== undefined && !mayBeginIn(this.#options.replica.term, answeredBelow))
+    if (slot !== undefined && !mayStartInTerm(this.#options.replica.term, answeredBelow))
       return this.#options.responder.refuse(caller, CODES.unavailable, 'release-pending');
     // An entry that ends the session is in the log, so later requests would not execute. The retry gets the reason.
     if (memory.isEnding(session))
@@ -177,7 +177,7 @@ export class Operations {
   #acknowledge(caller: Caller, request: ClientRequest, operation: Operation): void {
     const { deferredReleases, replica } = this.#options;
     if (operation.type === 'release' && deferredReleases.isBuffered(operation, request)) {
-      if (request.answeredBelow === WILL_REPEAT)
+      if (request.answeredBelow === WILL_RETRY)
         return this.#options.responder.respond(caller, { type: 'released-early', term: replica.term });
       if (deferredReleases.flush() !== null) return;
     }
@@ -194,7 +194,7 @@ export class Operations {
       type: 'request',
       session,
       sequence,
-      answeredBelow: slot === undefined ? answeredBelow : NOTHING_SAID,
+      answeredBelow: slot === undefined ? answeredBelow : NO_HINT,
       operation: completeOperation(operation, session, this.#options),
       silent,
       ...(slot === undefined ? {} : { slot }),
@@ -202,7 +202,7 @@ export class Operations {
     };
     // Record this attempt first: it must precede the entry that may grant the lock.
     this.#recordAttempt(caller, request, slot);
-    const willResend = slot !== undefined && answeredBelow === WILL_REPEAT;
+    const willResend = slot !== undefined && answeredBelow === WILL_RETRY;
     const mayBeDeferred = willResend && operation.type === 'release' && leaseKeeper.isSecure(operation.token);
     if (mayBeDeferred && deferredReleases.mayDefer(session, operation)) {
       return critical(() => {
@@ -289,7 +289,7 @@ export class Operations {
     }
     if (command.type === 'request' && command.operation.type === 'release')
       leaseKeeper.markReleased(command.operation.token);
-    if (effects.refusedLate) counters.add('append.refused');
+    if (effects.hasStaleToken) counters.add('append.refused');
     for (const { cause } of effects.ended) counters.addKind('grant', cause);
     counters.add('grant.given', effects.granted.length);
     // The session may have expired or been closed since the proposal. A queued acquire stays pending.

@@ -10,7 +10,7 @@ import {
 } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { Operation } from '../../state-machine/commands.ts';
-import { sizeFor } from '../../state-machine/idempotency-table.ts';
+import { estimateResultBytes } from '../../state-machine/idempotency-table.ts';
 import type { ReplicatedState } from '../replica/interface.ts';
 import { FairShares } from './fair-shares.ts';
 
@@ -57,13 +57,13 @@ export class Quotas {
       };
     }
     if (operation.type !== 'once' || typeof operation.key !== 'string') return null;
-    const { firstAnswers } = this.#replica.machine;
-    if (firstAnswers.digestOf(operation.key) !== null) return null;
+    const { cachedResults } = this.#replica.machine;
+    if (cachedResults.digestOf(operation.key) !== null) return null;
     return {
       shares: this.#keys,
       sender: operation.digest === '' ? `session ${session}` : operation.digest,
-      used: firstAnswers.bytes,
-      amount: sizeFor(operation.key, operation.operation),
+      used: cachedResults.bytes,
+      amount: estimateResultBytes(operation.key, operation.operation),
       reason: 'too-many-idempotency-keys',
     };
   }

@@ -11,7 +11,7 @@ import { NO_LEADER_PAUSE_MS, RESEND_CEILING_MS } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { Remote } from '../../transport/interface.ts';
 import { encodeResponse } from '../../wire/client-codec.ts';
-import { headForLeader } from '../../wire/request-head.ts';
+import { peekLeaderRequest } from '../../wire/request-head.ts';
 import type { Counters } from '../counters.ts';
 import type { ReplicatedState } from '../replica/interface.ts';
 import type { ResponseSender } from './large-responses.ts';
@@ -44,18 +44,18 @@ export class NotServingResponder {
     const { serving, leader, reason } = this.#options.serving.leadership;
     // Observers may not send these requests at all; ClientService refuses them with that reason.
     if (serving || remote.keyClass === 'observer') return false;
-    const head = headForLeader(message);
+    const head = peekLeaderRequest(message);
     if (head === null) return false;
     const { request, attempt, type } = head;
     counters.addKind('request', type);
     counters.addKind('refused', reason);
-    const comeBackMs = reason === 'no-leader' ? this.#comeBackMs() : 0;
-    const body = { type: 'refused', code: CODES.unavailable, reason, leader, comeBackMs } as const;
+    const retryAfterMs = reason === 'no-leader' ? this.#retryAfterMs() : 0;
+    const body = { type: 'refused', code: CODES.unavailable, reason, leader, retryAfterMs } as const;
     sender.reply(remote, encodeResponse({ request, attempt, body }));
     return true;
   }
 
-  #comeBackMs(): number {
+  #retryAfterMs(): number {
     const { clock, replica } = this.#options;
     const now = clock.now();
     const nextAt = Math.max(now, this.#nextAt + SPACING_MS + SPACING_LAG_FRACTION * replica.lagMs);

@@ -104,7 +104,7 @@ export class Service implements ReplicaListener {
     this.#guard = new RequestGuard({ sender, counters, logger, clock });
     this.#notServing = new NotServingResponder({ serving, replica, sender, clock, counters });
     this.#incidents = new Incidents({ replica, names, clock: pauseAwareClock });
-    const injectors = server.faultHands ?? null;
+    const injectors = server.faultInjectors ?? null;
     this.#faults = new Faults({ injectors, clock, logger, self, configuration: () => raft.configuration });
     this.reads = new Reads({
       replica,

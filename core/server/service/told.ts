@@ -4,10 +4,10 @@
  */
 
 import { CODES } from '../../base/codes.ts';
-import type { Answer } from '../../state-machine/commands.ts';
+import type { OperationResult } from '../../state-machine/commands.ts';
 
 /** `slot` is undefined in a session with a request window, whose client may not know newer reasons. */
-export function toClientResult(answer: Answer, slot: number | undefined): Answer {
+export function toClientResult(answer: OperationResult, slot: number | undefined): OperationResult {
   switch (answer.reason) {
     // Clients get code 2, as for any append without the guard's token. The state keeps code 4, as older releases do.
     case 'not-guarded-by-this-lock':

@@ -9,9 +9,9 @@
  * the time periodically. Otherwise frequent leader changes could keep an idle log's records forever.
  */
 
-import { LOG_MARKS_PER_AGE, TIME_TOLD_EVERY_MS } from '../../base/limits.ts';
+import { LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
-import type { Command, Keep, LogInfo } from '../../state-machine/commands.ts';
+import type { Command, LogInfo, Retention } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { Proposer, ReplicatedState } from '../replica/interface.ts';
 import type { ClusterTime } from './leader-time.ts';
@@ -32,7 +32,7 @@ export interface TrimmerOptions {
   readonly time: ClusterTime;
 }
 
-function isSame(a: Keep, b: Keep): boolean {
+function isSame(a: Retention, b: Retention): boolean {
   return a.bytes === b.bytes && a.ageMs === b.ageMs;
 }
 
@@ -107,7 +107,7 @@ export class Trimmer {
       if (before > log.start) this.#propose({ type: 'trim', log: log.id, before });
       const { ageMs } = keep;
       if (ageMs !== undefined)
-        isTimeDue ||= unrecordedMs >= Math.min(ageMs / LOG_MARKS_PER_AGE, TIME_TOLD_EVERY_MS);
+        isTimeDue ||= unrecordedMs >= Math.min(ageMs / LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS);
     }
     if (isTimeDue) this.#propose(time.toCommand());
   }
@@ -120,7 +120,7 @@ export class Trimmer {
   /** Returns 0 if the log is within its size limit, else the offset that trims it to half the limit. */
   async #sizeTrimOffset(
     log: LogInfo,
-    { bytes: keptBytes }: Keep,
+    { bytes: keptBytes }: Retention,
     cached: Trimmed | undefined,
   ): Promise<number> {
     if (keptBytes === undefined) return 0;

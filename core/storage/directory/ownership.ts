@@ -30,7 +30,7 @@ const LEFTOVERS =
   /^(lock|locked|lock-[0-9]+|identity\.new|reserve|restoring|bramble\.pid|damaged-[0-9]+|doctor-[0-9]+\.tmp|lost\+found)$/;
 const LISTED_NAMES_MAX = 3;
 
-export class OtherThingsError extends Error {
+export class ForeignFilesError extends Error {
   override readonly name = 'OtherThingsError';
   constructor(directory: string, names: readonly string[]) {
     const named = names.slice(0, LISTED_NAMES_MAX).join(', ');
@@ -40,14 +40,14 @@ export class OtherThingsError extends Error {
 }
 
 /** Throws a ForeignFilesError if the directory is not empty and is not a server's. Read-only. */
-export async function refuseOtherThings(fileSystem: FileSystem, directory: string): Promise<void> {
+export async function assertNoForeignFiles(fileSystem: FileSystem, directory: string): Promise<void> {
   if ((await fileSystem.status('.')) === null || (await isDataDirectory(fileSystem))) return;
   const foreignNames: string[] = [];
   for (const name of await fileSystem.list('.')) {
     const isEmptyFolder = FOLDERS.includes(name) && (await namesIn(fileSystem, name))?.length === 0;
     if (!isEmptyFolder && !LEFTOVERS.test(name)) foreignNames.push(name);
   }
-  if (foreignNames.length > 0) throw new OtherThingsError(directory, foreignNames);
+  if (foreignNames.length > 0) throw new ForeignFilesError(directory, foreignNames);
 }
 
 async function isDataDirectory(fileSystem: FileSystem): Promise<boolean> {

@@ -19,7 +19,7 @@ const FOLDER_PATTERN = /^damaged-[1-9][0-9]*$/;
 /** The server removes these directories once it can vote again. A disk that accumulates this many is failing. */
 const FOLDERS_MAX = 5;
 
-export function isSetAside(name: string): boolean {
+export function isQuarantineDirectory(name: string): boolean {
   return FOLDER_PATTERN.test(name);
 }
 
@@ -28,7 +28,7 @@ export function isSetAside(name: string): boolean {
  * there are already too many.
  */
 export async function quarantine(fileSystem: FileSystem): Promise<string | null> {
-  const existing = (await fileSystem.list('.')).filter(isSetAside);
+  const existing = (await fileSystem.list('.')).filter(isQuarantineDirectory);
   if (existing.length >= FOLDERS_MAX) return null;
   const numbers = existing.map((name) => Number(name.slice('damaged-'.length)));
   const folder = `damaged-${Math.max(0, ...numbers) + 1}`;

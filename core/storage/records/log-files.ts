@@ -9,7 +9,7 @@
  * - No leftover of an earlier process survives the sync for a manifest: recovery might mistake it for a segment.
  */
 
-import { FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../../base/limits.ts';
+import { CONCURRENT_LOG_WRITES_MAX, FILES_AT_ONCE } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { StorageCounters } from '../interface.ts';
@@ -261,7 +261,7 @@ export class LogFiles {
     for (const log of logs) {
       for (const segment of log.segments.slice(segmentAt(log, log.syncFrom))) pins.set(segment, log.syncFrom);
     }
-    await forEachConcurrently(pins.keys(), WRITTEN_AT_ONCE, async (segment) => {
+    await forEachConcurrently(pins.keys(), CONCURRENT_LOG_WRITES_MAX, async (segment) => {
       if (!isClosing()) await syncSegment(this.#parts.handles, segment);
     });
     if (isClosing()) return false;

@@ -6,7 +6,7 @@
  */
 
 import { Writer } from '../../base/bytes.ts';
-import { FILE_CHUNK_BYTES, FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../../base/limits.ts';
+import { CONCURRENT_LOG_WRITES_MAX, FILE_CHUNK_BYTES, FILES_AT_ONCE } from '../../base/limits.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import {
@@ -55,7 +55,7 @@ export class RecordWriter {
     const fresh = [...this.dirty].filter((log) => !lastSegment(log).exists);
     const others = [...this.dirty].filter((log) => lastSegment(log).exists);
     await forEachConcurrently(fresh, FILES_AT_ONCE, write);
-    await forEachConcurrently(others, WRITTEN_AT_ONCE, write);
+    await forEachConcurrently(others, CONCURRENT_LOG_WRITES_MAX, write);
     return hasMore;
   }
 

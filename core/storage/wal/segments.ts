@@ -13,7 +13,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { Writer } from '../../base/bytes.ts';
-import { RUNWAY_BYTES, RUNWAY_RECORD_BYTES_MAX } from '../../base/limits.ts';
+import { PREALLOCATE_BYTES, PREALLOCATE_RECORD_BYTES_MAX } from '../../base/limits.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
 import type { HardState, LogEntry } from '../../raft/types.ts';
 import { type FileSystem, isNoSpace, type OpenFile, writeAtomically } from '../fs/file-system.ts';
@@ -176,8 +176,8 @@ export class WalSegments {
    * if a single write creates many pages, Linux counts all of them as rewritten whenever any part changes.
    */
   async #preallocate(file: OpenFile, recordBytes: number): Promise<void> {
-    if (!this.#preallocates || recordBytes > RUNWAY_RECORD_BYTES_MAX) return;
-    const target = this.size + RUNWAY_BYTES;
+    if (!this.#preallocates || recordBytes > PREALLOCATE_RECORD_BYTES_MAX) return;
+    const target = this.size + PREALLOCATE_BYTES;
     const end = target - (target % PAGE_BYTES);
     try {
       await this.#timed(async () => {

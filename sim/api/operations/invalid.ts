@@ -5,15 +5,15 @@
 
 import { CODES, type Reason } from '../../../core/base/codes.ts';
 import {
-  ANSWER_TIMEOUT_MS,
   BATCH_WRITES_MAX,
   RECORD_BYTES_MAX,
+  REQUEST_TIMEOUT_MS,
   SLOTS_MAX,
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
 } from '../../../core/base/limits.ts';
 import type { Client } from '../../../core/client/client.ts';
-import { adaptivePace } from '../../../core/client/request/backoff.ts';
+import { adaptiveBackoff } from '../../../core/client/request/backoff.ts';
 import { Channel } from '../../../core/client/request/channel.ts';
 import { LeaderTracker } from '../../../core/client/request/leader-tracker.ts';
 
@@ -114,9 +114,10 @@ async function request(
   sequence: number,
 ): Promise<void> {
   const numbers = body.type === 'operation' ? { session, sequence } : {};
-  const pace = adaptivePace(channel.entropy);
-  const outcome = await channel.start({ body, ...numbers, pace, timeoutMs: ANSWER_TIMEOUT_MS }).outcome;
-  if (outcome.type !== 'response') throw failure(ABOUT, outcome, ANSWER_TIMEOUT_MS);
+  const pace = adaptiveBackoff(channel.entropy);
+  const outcome = await channel.start({ body, ...numbers, backoff: pace, timeoutMs: REQUEST_TIMEOUT_MS })
+    .outcome;
+  if (outcome.type !== 'response') throw failure(ABOUT, outcome, REQUEST_TIMEOUT_MS);
 }
 
 export function sendInvalidRequest(user: User): Promise<void> {
@@ -132,7 +133,7 @@ export async function misuseSession(user: User): Promise<void> {
   const reason = prng.pick(['not-this-owner', 'already-waiting', 'above-window'] as const);
   const acquire = { ...ACQUIRE, lock: workload.text(0), mode: 'exclusive' } as const;
   await expectRefusal(user, reason, reason, async (channel) => {
-    const sessions = new Sessions(channel, { timeoutMs: ANSWER_TIMEOUT_MS, profile: 'default' });
+    const sessions = new Sessions(channel, { timeoutMs: REQUEST_TIMEOUT_MS, profile: 'default' });
     const perform = async (operation: Operation): Promise<number> => {
       const answer = await sessions.perform(ABOUT, operation);
       if (answer.code !== CODES.done) throw refusal(ABOUT, answer.code, answer.reason);
@@ -145,8 +146,8 @@ export async function misuseSession(user: User): Promise<void> {
       else if (reason === 'already-waiting')
         await Promise.race([2, 2].map((owner) => perform({ ...acquire, owner, wait: true })));
       else {
-        const session = await sessions.place(
-          { need: 'ordinary', large: 0, session: null, about: ABOUT },
+        const session = await sessions.admit(
+          { kind: 'ordinary', largeUnits: 0, session: null, about: ABOUT },
           ({ id }) => id,
         );
         await request(channel, numbered(PUT), session, 1_000_000);

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { RefusedError } from 'bramble';
-import { NOTES_MAX, Notebook } from '#core/server/replica/trace-buffer.ts';
+import { TRACE_EVENTS_MAX, TraceBuffer } from '#core/server/replica/trace-buffer.ts';
 import { Recorder } from '../../../agent/collectors/recorder.ts';
 import { RECORDED_MS } from '../../../agent/collectors/trace-ring.ts';
 import { faultView } from '../../support/cluster-view.ts';
@@ -11,7 +11,7 @@ import { heartbeat } from '../../support/recorded-election.ts';
 function bench(serverAheadMs = 0) {
   const world = { nowMs: 0, asked: 0, error: null as Error | null, status: { uptimeMs: 5 } };
   const start = (term: number) =>
-    new Notebook({ role: 'follower', term, leader: 'n2', votedFor: null }, world.nowMs + serverAheadMs);
+    new TraceBuffer({ role: 'follower', term, leader: 'n2', votedFor: null }, world.nowMs + serverAheadMs);
   let notebook = start(1);
   const raftNotes = async (since = 0) => {
     world.asked += 1;
@@ -29,7 +29,7 @@ function bench(serverAheadMs = 0) {
       for (let round = 0; round < times; round++) {
         world.nowMs += 50;
         const message = { from: { node: 'n2', storageId: 'a' }, to: 'n1', term: 1, body: heartbeat(round) };
-        notebook.note('received', message, world.nowMs + serverAheadMs);
+        notebook.record('received', message, world.nowMs + serverAheadMs);
       }
     },
   };
@@ -78,8 +78,8 @@ test('Recorder: after it has missed trace events, its recording begins after the
   const { recorder, beat } = bench();
   beat(1);
   await recorder.fetch();
-  beat(NOTES_MAX + 10);
-  t.false((await recorder.read()).series[0]?.notes.includes(-50 * (NOTES_MAX + 10)));
+  beat(TRACE_EVENTS_MAX + 10);
+  t.false((await recorder.read()).series[0]?.notes.includes(-50 * (TRACE_EVENTS_MAX + 10)));
 });
 
 test('Recorder: queries a server of an earlier release once, and again only after that server restarts', async (t) => {

@@ -4,15 +4,15 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { RefusedError, UnknownOutcomeError } from 'bramble';
-import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
+import { processMetrics } from '#core/cli/process/own-process.ts';
 import type { FaultView } from '../../../agent/api.ts';
 import type { LocalServer } from '../../../agent/collectors/local-server.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';
-import { faultWords } from '../../../agent/faults/describe.ts';
+import { describeFault } from '../../../agent/faults/describe.ts';
 import type { GuardedFault } from '../../../agent/faults/guard-protocol.ts';
 import type { GuardedInjector } from '../../../agent/faults/guarded-injector.ts';
 import { NodeFaults } from '../../../agent/faults/node-faults.ts';
-import { folded } from '../../../agent/faults/plan/sides.ts';
+import { mergeSplits } from '../../../agent/faults/plan/sides.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { devicesTo, PEERS } from './plan-kit.ts';
 
@@ -225,7 +225,7 @@ test('NodeFaults: refuses to pause or kill if the server reports an invalid proc
 
 test('NodeFaults: refuses to kill a server on another machine, or one that nothing would restart', async (t) => {
   const whyNot = async (address: string, supervised: number): Promise<string | undefined> => {
-    const metrics = [['supervised', supervised] as const, ...ownProcessNumbers()]
+    const metrics = [['supervised', supervised] as const, ...processMetrics()]
       .filter(([name], index) => name !== 'supervised' || index === 0)
       .map(([name, value]) => ({ name, value }));
     const server = {
@@ -305,8 +305,8 @@ test('NodeFaults: a split cuts every link between its sides at once, and ends by
       ['n1', 'n3', fault.id],
     ],
   );
-  t.is(folded(active).length, 1);
-  t.is(faultWords(folded(active)[0]!), 'n1 cut off from n2, n3');
+  t.is(mergeSplits(active).length, 1);
+  t.is(describeFault(mergeSplits(active)[0]!), 'n1 cut off from n2, n3');
   await nodeFaults.clear(fault.id);
   t.deepEqual([active, asked], [[], []]);
   await t.throwsAsync(nodeFaults.clear(fault.id), { message: `There is no fault ${fault.id}` });

@@ -2,7 +2,7 @@
 
 import process from 'node:process';
 import test from 'ava';
-import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
+import { processMetrics } from '#core/cli/process/own-process.ts';
 import { StatusMetrics } from '../../../agent/collectors/status-metrics.ts';
 import { isSameProcess, serverProcess } from '../../../agent/faults/server-process.ts';
 
@@ -11,7 +11,7 @@ const onLinux = process.platform === 'linux' ? test : test.skip;
 
 /** The metrics of a server that is this process, with the overrides in `other`. */
 function numbers(other: Readonly<Record<string, number | null>> = {}): StatusMetrics {
-  const all = { ...Object.fromEntries(ownProcessNumbers()), ...other };
+  const all = { ...Object.fromEntries(processMetrics()), ...other };
   return new StatusMetrics({
     metrics: Object.entries(all).flatMap(([name, value]) => (value === null ? [] : [{ name, value }])),
   });

@@ -5,7 +5,7 @@ import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { startAgent, type TestAgent, TOKEN } from '../../support/agents.ts';
 import { mutated } from '../../support/arbitrary.ts';
-import { PATIENCE_MS } from '../../support/processes.ts';
+import { WAIT_TIMEOUT_MS } from '../../support/processes.ts';
 import { scale } from '../../support/scale.ts';
 
 /** No server listens at this address. The agent must cope with that too. */
@@ -19,7 +19,7 @@ function open(agent: TestAgent): Socket {
 }
 
 /** Sends `bytes` and returns the response. Stops when the connection closes or is idle for `silenceMs`. */
-function sendRaw(agent: TestAgent, bytes: string | Uint8Array, silenceMs = PATIENCE_MS): Promise<string> {
+function sendRaw(agent: TestAgent, bytes: string | Uint8Array, silenceMs = WAIT_TIMEOUT_MS): Promise<string> {
   return new Promise((resolve) => {
     const socket = open(agent);
     let answer = '';

@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
-import { askForChange, LegacyAgentError } from '../../../agent/http/proof.ts';
+import { fetchAuthenticated, LegacyAgentError } from '../../../agent/http/proof.ts';
 import { hmac } from '../../../agent/token.ts';
 import { hmacOfPage } from '../../../web/console/hmac.ts';
 
@@ -22,14 +22,14 @@ async function sentTo(t: ExecutionContext, ways: string, allowClearText: boolean
   t.teardown(() => void server.close());
   const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/api/faults?here=1`);
   const change = { method: 'DELETE', signal: AbortSignal.timeout(60_000) };
-  await askForChange(url, change, { token: TOKEN, allowClearText }, hmac).catch((error: unknown) => {
+  await fetchAuthenticated(url, change, { token: TOKEN, allowClearText }, hmac).catch((error: unknown) => {
     if (!(error instanceof LegacyAgentError)) throw error;
     sent.push('refused');
   });
   return sent;
 }
 
-test('askForChange: shows a proof, and never the token, to an agent that takes one', async (t) => {
+test('fetchAuthenticated: shows a proof, and never the token, to an agent that takes one', async (t) => {
   const proof = hmac(TOKEN, 'bramble-agent-1\nonce\nDELETE\n/api/faults?here=1\n');
   for (const allowClearText of [false, true]) {
     const sent = await sentTo(t, 'Bearer, Bramble nonce="once"', allowClearText);
@@ -37,7 +37,7 @@ test('askForChange: shows a proof, and never the token, to an agent that takes o
   }
 });
 
-test('askForChange: an agent of an earlier release gets the token only if that is allowed', async (t) => {
+test('fetchAuthenticated: an agent of an earlier release gets the token only if that is allowed', async (t) => {
   t.deepEqual(await sentTo(t, 'Bearer', false), ['nothing', 'refused']);
   t.deepEqual(await sentTo(t, 'Bearer', true), ['nothing', `Bearer ${TOKEN}`]);
 });

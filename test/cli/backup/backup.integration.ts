@@ -24,11 +24,11 @@ import {
   bramble,
   eventually,
   freePort,
-  PATIENCE_MS,
   startBramble,
   startProgram,
   startServer,
   temporaryFolder,
+  WAIT_TIMEOUT_MS,
 } from '../../support/processes.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -102,7 +102,7 @@ test('bramble backup --data: when two of three servers are lost, the third oneâ€
     ),
   );
   if (last === undefined) return t.fail();
-  const client = await connect({ servers: addresses, insecure: true, timeoutMs: PATIENCE_MS });
+  const client = await connect({ servers: addresses, insecure: true, timeoutMs: WAIT_TIMEOUT_MS });
   t.teardown(() => client.close());
   await client.kv.put('colour', 'red');
   await client.logs.create('kept');
@@ -315,6 +315,6 @@ test('ansible/README.md: the crontab line makes a backup in cronâ€™s environment
   await server.kill();
   const failed = await run();
   t.is(failed.code, 5);
-  t.regex(failed.stderr, /no answer/);
+  t.regex(failed.stderr, /no response/);
   t.deepEqual(readFileSync(join(home, copies[0] as string)), copy);
 });

@@ -13,7 +13,7 @@ import { BACKUP, RESTORE } from '#core/cli/commands/backup.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
-import { say } from '../support.ts';
+import { runCli } from '../support.ts';
 
 const trimmed = () => new RefusedError('Cannot read "queue"', 8, 'trimmed-away');
 
@@ -52,7 +52,7 @@ test('restore: a log whose name is a path writes nothing outside of the data dir
       await block(data);
     });
     const words = ['restore', 'crafted', '--data', 'data', '--listen', '127.0.0.1:7700'];
-    const { exit, stderr } = await say(words, { commands: [RESTORE], folder });
+    const { exit, stderr } = await runCli(words, { commands: [RESTORE], folder });
     t.is(exit, 4);
     t.regex(stderr, /Cannot restore .*: .* is not a valid log name/);
     t.deepEqual(await readdir(folder), ['crafted', 'data']);
@@ -72,7 +72,7 @@ test('restore: shows progress on a terminal, but not in a pipe', async (t) => {
   });
   for (const isTerminal of [true, false]) {
     const words = ['restore', 'copy', '--data', `${isTerminal}`, '--listen', '127.0.0.1:7700'];
-    const { exit, stderr } = await say(words, { commands: [RESTORE], folder, isTerminal });
+    const { exit, stderr } = await runCli(words, { commands: [RESTORE], folder, isTerminal });
     t.is(exit, 0, stderr);
     if (isTerminal) t.regex(stderr, /^Restored 1 MiB\r.*Restored 2 MiB\r/);
     else t.is(stderr, '');
@@ -80,7 +80,7 @@ test('restore: shows progress on a terminal, but not in a pipe', async (t) => {
 });
 
 test('backup: refuses - as the target, because a pipe would silently receive nothing', async (t) => {
-  const { exit, stderr } = await say(['backup', '-', '--insecure'], { commands: [BACKUP] });
+  const { exit, stderr } = await runCli(['backup', '-', '--insecure'], { commands: [BACKUP] });
   t.is(exit, 2);
   t.regex(stderr, /pass a file name/);
 });

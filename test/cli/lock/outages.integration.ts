@@ -20,7 +20,7 @@ test('an outage longer than --timeout: a client keeps waiting for a lock if it i
   for (const each of queued) await each.errorLine(/which an enclosing bramble lock holds/);
   await first.kill();
   const late = first.start(['lock', 'outage', '--wait', '10m', ...brief, ...job]);
-  await late.errorLine(/nothing was begun\. .*retrying$/i);
+  await late.errorLine(/the request was not executed\. .*retrying$/i);
   // When the last of these ends, the queued clients have waited for longer than their --timeout.
   for (const bound of [['--try'], ['--wait', '500ms'], ['--timeout', '4s']]) {
     t.is((await first.run(['lock', 'outage', ...brief, ...bound, ...job])).code, 5);

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { closestMatch, findCommand } from '#core/cli/parsing/arguments.ts';
 import type { Flag } from '#core/cli/parsing/command.ts';
-import { probe, say } from '../support.ts';
+import { probe, runCli } from '../support.ts';
 
 const FLAGS: readonly Flag[] = [
   { name: 'limit', type: 'integer', placeholder: 'N', help: 'how many' },
@@ -14,7 +14,9 @@ const FLAGS: readonly Flag[] = [
 
 test('main: accepts flags before and after arguments, with a space or an equals sign', async (t) => {
   const command = probe({ flags: FLAGS });
-  const result = await say(['probe', '--limit', '3', 'x', '--json', '--wait=250ms'], { commands: [command] });
+  const result = await runCli(['probe', '--limit', '3', 'x', '--json', '--wait=250ms'], {
+    commands: [command],
+  });
   t.is(result.exit, 0);
   t.deepEqual(command.seen.context?.positionals, ['x']);
   t.is(command.seen.context?.settings.number('limit'), 3);
@@ -28,17 +30,17 @@ test('main: accepts flags before and within a command’s name', async (t) => {
     ['kv', '--name=kv', '--json', 'get', 'x'],
   ]) {
     const get = probe({ words: ['kv', 'get'], flags: FLAGS });
-    t.is((await say(words, { commands: [get] })).exit, 0);
+    t.is((await runCli(words, { commands: [get] })).exit, 0);
     t.deepEqual(get.seen.context?.positionals, ['x']);
     t.is(get.seen.context?.settings.text('name'), 'kv');
     t.true(get.seen.context?.settings.switch('json'));
   }
   const lock = probe({ words: ['lock'], flags: FLAGS });
   const commands = [lock, probe({ words: ['lock', 'list'] }), probe({ words: ['kv', 'get'], flags: FLAGS })];
-  await say(['lock', '--json', 'list'], { commands });
+  await runCli(['lock', '--json', 'list'], { commands });
   t.deepEqual(lock.seen.context?.positionals, ['list']);
-  t.regex((await say(['--json'], { commands })).stderr, /unknown command "--json"/);
-  t.regex((await say(['kv', '--json'], { commands })).stderr, /missing subcommand; expected one of get/);
+  t.regex((await runCli(['--json'], { commands })).stderr, /unknown command "--json"/);
+  t.regex((await runCli(['kv', '--json'], { commands })).stderr, /missing subcommand; expected one of get/);
 });
 
 const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
@@ -72,7 +74,7 @@ const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
 ];
 for (const [what, words, message] of wrong) {
   test(`main: ${what} is a usage error that names the problem`, async (t) => {
-    const result = await say(words, { commands: [probe({ flags: FLAGS })] });
+    const result = await runCli(words, { commands: [probe({ flags: FLAGS })] });
     t.is(result.exit, 2);
     t.is(result.stdout, '');
     t.regex(result.stderr, message);
@@ -82,21 +84,21 @@ for (const [what, words, message] of wrong) {
 test('main: a dash before anything but a letter begins a value, not a flag', async (t) => {
   for (const value of ['-', '-5', '-5.2--3', '- milk -- and eggs']) {
     const command = probe({ flags: FLAGS });
-    t.is((await say(['probe', value, '--json'], { commands: [command] })).exit, 0);
+    t.is((await runCli(['probe', value, '--json'], { commands: [command] })).exit, 0);
     t.deepEqual(command.seen.context?.positionals, [value]);
     t.true(command.seen.context?.settings.switch('json'));
-    await say(['probe', '--name', value], { commands: [command] });
+    await runCli(['probe', '--name', value], { commands: [command] });
     t.is(command.seen.context?.settings.text('name'), value);
   }
   const wrapper = probe({ child: 'required' });
-  await say(['probe', '--', 'nice', '-5', 'ls'], { commands: [wrapper] });
+  await runCli(['probe', '--', 'nice', '-5', 'ls'], { commands: [wrapper] });
   t.deepEqual(wrapper.seen.context?.child, ['nice', '-5', 'ls']);
 });
 
 test('main: if an argument and CMD may both be left out, the first -- belongs to the argument', async (t) => {
   const command = probe({ child: 'optional' });
   const given = async (...words: string[]) => {
-    await say(['probe', ...words], { commands: [command] });
+    await runCli(['probe', ...words], { commands: [command] });
     return [command.seen.context?.positionals, command.seen.context?.child];
   };
   t.deepEqual(await given('--', 'app/'), [['app/'], null]);
@@ -105,21 +107,21 @@ test('main: if an argument and CMD may both be left out, the first -- belongs to
 });
 
 test('main: a missing argument is named', async (t) => {
-  const result = await say(['probe'], { commands: [probe({ positionals: [{ name: 'LOG' }] })] });
+  const result = await runCli(['probe'], { commands: [probe({ positionals: [{ name: 'LOG' }] })] });
   t.is(result.exit, 2);
   t.regex(result.stderr, /LOG is missing; usage: bramble probe LOG/);
 });
 
 test('main: if a command takes no CMD, everything after -- is an argument', async (t) => {
   const command = probe({ flags: FLAGS });
-  await say(['probe', '--', '--limit'], { commands: [command] });
+  await runCli(['probe', '--', '--limit'], { commands: [command] });
   t.deepEqual(command.seen.context?.positionals, ['--limit']);
   t.is(command.seen.context?.child, null);
 });
 
 test('main: if a command takes a CMD, everything after -- is that CMD, unchanged', async (t) => {
   const command = probe({ flags: FLAGS, child: 'optional' });
-  await say(['probe', 'x', '--', 'ls', '--json', '--', '-h'], { commands: [command] });
+  await runCli(['probe', 'x', '--', 'ls', '--json', '--', '-h'], { commands: [command] });
   t.deepEqual(command.seen.context?.positionals, ['x']);
   t.deepEqual(command.seen.context?.child, ['ls', '--json', '--', '-h']);
   t.false(command.seen.context?.settings.switch('json'));
@@ -128,7 +130,7 @@ test('main: if a command takes a CMD, everything after -- is that CMD, unchanged
 test('main: a name that begins with a dash needs its own --, before the -- of CMD', async (t) => {
   const read = async (...words: string[]) => {
     const command = probe({ positionals: [{ name: 'NAME' }], child: 'optional', flags: FLAGS });
-    const { exit } = await say(['probe', ...words], { commands: [command] });
+    const { exit } = await runCli(['probe', ...words], { commands: [command] });
     return exit === 0 ? [command.seen.context?.positionals, command.seen.context?.child] : exit;
   };
   t.deepEqual(await read('--json', '--', '-x', '--', 'sh', '--', '-c'), [['-x'], ['sh', '--', '-c']]);
@@ -141,9 +143,9 @@ test('main: a name that begins with a dash needs its own --, before the -- of CM
 
 test('main: CMD without --, nothing after --, and a required CMD left out are usage errors', async (t) => {
   const optional = probe({ child: 'optional' });
-  t.regex((await say(['probe', 'x', 'ls'], { commands: [optional] })).stderr, /put -- before the command/);
-  t.regex((await say(['probe', 'x', '--'], { commands: [optional] })).stderr, /nothing follows --/);
-  const required = await say(['probe', 'x'], { commands: [probe({ child: 'required' })] });
+  t.regex((await runCli(['probe', 'x', 'ls'], { commands: [optional] })).stderr, /put -- before the command/);
+  t.regex((await runCli(['probe', 'x', '--'], { commands: [optional] })).stderr, /nothing follows --/);
+  const required = await runCli(['probe', 'x'], { commands: [probe({ child: 'required' })] });
   t.is(required.exit, 2);
   t.regex(required.stderr, /the command to run is missing/);
 });
@@ -160,12 +162,12 @@ test('findCommand: the longest match wins, and a CMD goes to the command that ta
 
 test('main: a command that needs a subcommand lists its subcommands', async (t) => {
   const commands = [probe({ words: ['kv', 'get'] }), probe({ words: ['kv', 'put'] })];
-  t.regex((await say(['kv'], { commands })).stderr, /missing subcommand; expected one of get, put/);
+  t.regex((await runCli(['kv'], { commands })).stderr, /missing subcommand; expected one of get, put/);
   t.regex(
-    (await say(['kv', 'set'], { commands })).stderr,
+    (await runCli(['kv', 'set'], { commands })).stderr,
     /unknown subcommand "set"; expected one of get, put/,
   );
-  t.regex((await say(['get', 'x'], { commands })).stderr, /unknown command "get"; did you mean kv get\?/);
+  t.regex((await runCli(['get', 'x'], { commands })).stderr, /unknown command "get"; did you mean kv get\?/);
 });
 
 test('nearest: a swap of neighbouring letters counts as one edit, and very different words are not suggested', (t) => {

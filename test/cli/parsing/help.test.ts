@@ -3,14 +3,14 @@
 import test from 'ava';
 import { CHECK } from '#checker/command.ts';
 import { COMMANDS as CORE_COMMANDS } from '#core/cli/table.ts';
-import { say } from '../support.ts';
+import { runCli } from '../support.ts';
 
 const COMMANDS = [...CORE_COMMANDS, CHECK];
 
 for (const command of COMMANDS.filter((each) => each.hidden !== true)) {
   const words = command.words.join(' ');
   test(`help: ${words} has usage, every flag, exit codes and an example`, async (t) => {
-    const page = await say([...command.words, '--help'], { commands: COMMANDS });
+    const page = await runCli([...command.words, '--help'], { commands: COMMANDS });
     t.is(page.exit, 0);
     t.true(page.stdout.startsWith(`Usage: bramble ${words}`));
     for (const flag of command.flags) t.true(page.stdout.includes(`  --${flag.name}`), flag.name);
@@ -18,7 +18,7 @@ for (const command of COMMANDS.filter((each) => each.hidden !== true)) {
     t.true(command.examples.length > 0);
     for (const example of command.examples) t.true(example.includes(`bramble ${words}`), example);
     t.true(
-      (await say(['help', ...command.words], { commands: COMMANDS })).stdout.startsWith(
+      (await runCli(['help', ...command.words], { commands: COMMANDS })).stdout.startsWith(
         page.stdout.trimEnd(),
       ),
     );
@@ -26,17 +26,17 @@ for (const command of COMMANDS.filter((each) => each.hidden !== true)) {
 }
 
 test('help: lock fits one screen, and the page that it points to explains the other flags', async (t) => {
-  const lines = (await say(['lock', '--help'], { commands: COMMANDS })).stdout.trimEnd().split('\n');
+  const lines = (await runCli(['lock', '--help'], { commands: COMMANDS })).stdout.trimEnd().split('\n');
   t.true(lines.length <= 30, `${lines.length} lines`);
   t.true(lines.every((line) => line.length <= 80));
   t.regex(
-    (await say(['status', '--help'], { commands: COMMANDS })).stdout,
+    (await runCli(['status', '--help'], { commands: COMMANDS })).stdout,
     /--key-file FILE +the client’s encryption key/,
   );
 });
 
 test('help: a command’s own meaning of an exit code replaces the general one', async (t) => {
-  const { stdout } = await say(['check', '--help'], { commands: COMMANDS });
+  const { stdout } = await runCli(['check', '--help'], { commands: COMMANDS });
   t.regex(stdout, /\n {2}1 +not linearizable\n {2}2 +not a history\n {2}3 +\S.*\n {2}78 /);
 });
 
@@ -52,7 +52,7 @@ test('help: each command that a person or a script calls takes --json', (t) => {
 
 test('help: bramble alone, help and --help list every command but the hidden ones', async (t) => {
   for (const words of [[], ['help'], ['--help'], ['-h']]) {
-    const overview = await say(words, { commands: COMMANDS });
+    const overview = await runCli(words, { commands: COMMANDS });
     t.is(overview.exit, 0);
     t.deepEqual(
       overview.stdout.split('\n').filter((line) => line.length > 80),
@@ -67,14 +67,14 @@ test('help: bramble alone, help and --help list every command but the hidden one
 });
 
 test('help: lists the commands that begin with a given word, and treats an unknown word as a usage error', async (t) => {
-  t.regex((await say(['help', 'kv'], { commands: COMMANDS })).stdout, /kv get KEY[\s\S]*kv watch/);
-  t.regex((await say(['kv', '--help'], { commands: COMMANDS })).stdout, /kv get KEY/);
-  t.is((await say(['help', 'kvv'], { commands: COMMANDS })).exit, 2);
+  t.regex((await runCli(['help', 'kv'], { commands: COMMANDS })).stdout, /kv get KEY[\s\S]*kv watch/);
+  t.regex((await runCli(['kv', '--help'], { commands: COMMANDS })).stdout, /kv get KEY/);
+  t.is((await runCli(['help', 'kvv'], { commands: COMMANDS })).exit, 2);
 });
 
 test('version: --version and -v are short for it', async (t) => {
   const setting = { commands: COMMANDS };
-  const result = await say(['version'], setting);
+  const result = await runCli(['version'], setting);
   t.regex(result.stdout, /^bramble 0\.0\.0, commit /);
-  for (const short of ['--version', '-v']) t.deepEqual(await say([short], setting), result);
+  for (const short of ['--version', '-v']) t.deepEqual(await runCli([short], setting), result);
 });

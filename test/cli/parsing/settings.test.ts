@@ -6,7 +6,7 @@ import test from 'ava';
 import type { Flag } from '#core/cli/parsing/command.ts';
 import { COMMANDS } from '#core/cli/table.ts';
 import { temporaryFolder } from '../../support/processes.ts';
-import { probe, say } from '../support.ts';
+import { probe, runCli } from '../support.ts';
 
 const FLAGS: readonly Flag[] = [
   { name: 'wait-time', type: 'duration', help: '', default: '1s' },
@@ -23,7 +23,7 @@ test('readSettings: a flag overrides the environment, which overrides the file, 
   writeFileSync(join(folder, 'c.json'), JSON.stringify({ waitTime: '2s' }));
   const command = probe({ flags: FLAGS });
   const waitTime = async (words: string[], environment: Record<string, string>) => {
-    const result = await say(['probe', ...words], { commands: [command], environment, folder });
+    const result = await runCli(['probe', ...words], { commands: [command], environment, folder });
     t.is(result.exit, 0, result.stderr);
     return command.seen.context?.settings.number('wait-time');
   };
@@ -48,7 +48,7 @@ test('readSettings: a flag has the same type in all commands of a family, so the
 test('Settings.outranks: a flag outranks an environment variable, but not another flag', async (t) => {
   const command = probe({ flags: FLAGS });
   const outranks = async (words: string[], environment: Record<string, string>) => {
-    await say(['probe', ...words], { commands: [command], environment });
+    await runCli(['probe', ...words], { commands: [command], environment });
     return command.seen.context?.settings.outranks('count', 'from');
   };
   t.true(await outranks(['--count', '1'], { BRAMBLE_FROM: '3' }));
@@ -63,11 +63,11 @@ test('readSettings: a list is a JSON list or text with commas, and switches may 
     JSON.stringify({ servers: ['a:1', 'b:2'], insecure: false, count: 7 }),
   );
   const command = probe({ flags: FLAGS });
-  await say(['probe', '--config', 'c.json'], { commands: [command], folder });
+  await runCli(['probe', '--config', 'c.json'], { commands: [command], folder });
   t.deepEqual(command.seen.context?.settings.list('servers'), ['a:1', 'b:2']);
   t.false(command.seen.context?.settings.switch('insecure'));
   t.is(command.seen.context?.settings.number('count'), 7);
-  await say(['probe', '--servers', 'a:1, b:2'], { commands: [command] });
+  await runCli(['probe', '--servers', 'a:1, b:2'], { commands: [command] });
   t.deepEqual(command.seen.context?.settings.list('servers'), ['a:1', 'b:2']);
 });
 
@@ -75,7 +75,7 @@ test('readSettings: a configuration may begin with a byte order mark', async (t)
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'c.json'), '\ufeff{"count":7}');
   const command = probe({ flags: FLAGS });
-  await say(['probe', '--config', 'c.json'], { commands: [command], folder });
+  await runCli(['probe', '--config', 'c.json'], { commands: [command], folder });
   t.is(command.seen.context?.settings.number('count'), 7);
 });
 
@@ -87,8 +87,8 @@ test('readSettings: a file may hold keys of other commands of the same family on
   const sibling = probe({ words: ['sibling'], flags: [other] });
   const stranger = probe({ words: ['stranger'], flags: [other], family: 'server' });
   const words = ['probe', '--config', 'c.json'];
-  t.is((await say(words, { commands: [command, sibling], folder })).exit, 0);
-  t.is((await say(words, { commands: [command, stranger], folder })).exit, 78);
+  t.is((await runCli(words, { commands: [command, sibling], folder })).exit, 0);
+  t.is((await runCli(words, { commands: [command, stranger], folder })).exit, 78);
 });
 
 const badFiles: readonly (readonly [string, string, RegExp])[] = [
@@ -111,7 +111,7 @@ for (const [what, text, message] of badFiles) {
   test(`readSettings: a configuration with ${what} exits with 78 and names the problem`, async (t) => {
     const folder = temporaryFolder(t);
     writeFileSync(join(folder, 'c.json'), text);
-    const result = await say(['probe', '--config', 'c.json'], {
+    const result = await runCli(['probe', '--config', 'c.json'], {
       commands: [probe({ flags: FLAGS })],
       folder,
     });
@@ -121,7 +121,7 @@ for (const [what, text, message] of badFiles) {
 }
 
 test('readSettings: a missing configuration file exits with 78', async (t) => {
-  const result = await say(['probe', '--config', 'none.json'], {
+  const result = await runCli(['probe', '--config', 'none.json'], {
     commands: [probe({ flags: FLAGS })],
     folder: temporaryFolder(t),
   });
@@ -136,7 +136,7 @@ for (const [name, value] of [
   ['BRAMBLE_SERVERS', 'a,,b'],
 ] as const) {
   test(`readSettings: ${name}=${value} exits with 78 and names the variable`, async (t) => {
-    const result = await say(['probe'], {
+    const result = await runCli(['probe'], {
       commands: [probe({ flags: FLAGS })],
       environment: { [name]: value },
     });

@@ -3,7 +3,7 @@
 import test from 'ava';
 import type { Context } from '#core/cli/parsing/command.ts';
 import { readServerConfig, SERVER_FLAGS, type ServerConfig } from '#core/cli/server/server-config.ts';
-import { probe, say } from '../support.ts';
+import { probe, runCli } from '../support.ts';
 
 async function read(
   flags: readonly string[],
@@ -20,7 +20,7 @@ async function read(
       return 0;
     },
   });
-  const result = await say(['server', ...flags], { commands: [command], environment });
+  const result = await runCli(['server', ...flags], { commands: [command], environment });
   return { ...result, config };
 }
 

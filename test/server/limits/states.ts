@@ -69,10 +69,10 @@ function logs(): Pick<MachineImage, 'logs'> {
   return { logs: times(LOGS_MAX - SPARE, (at) => ({ id: at + 1_000, name: nameOf(at), ...empty })) };
 }
 
-function firstAnswers(): Pick<MachineImage, 'firstAnswers'> {
+function cachedResults(): Pick<MachineImage, 'cachedResults'> {
   const count = Math.floor(FIRST_ANSWERS_BYTES_MAX / (FIRST_ANSWER_BYTES + 36)) - SPARE;
   return {
-    firstAnswers: times(count, (at) => ({
+    cachedResults: times(count, (at) => ({
       key: idOf(at, 36),
       digest: idOf(at, 32),
       answer: done(at),
@@ -87,13 +87,13 @@ export const STATES = {
   sessions: () => sessions(SESSIONS_MAX - SPARE, 32),
   grants: () => ({ ...sessions(HOLDERS_MAX / GRANTS_PER_SESSION_MAX, 32), ...locks() }),
   logs,
-  'idempotency keys': firstAnswers,
+  'idempotency keys': cachedResults,
   'all limits': () => ({
     ...entries(KEYS_MAX - SPARE, 2_030),
     ...sessions(SESSIONS_MAX - SPARE, 32),
     ...locks(),
     ...logs(),
-    ...firstAnswers(),
+    ...cachedResults(),
   }),
 } as const satisfies Record<string, () => Partial<MachineImage>>;
 

@@ -17,7 +17,7 @@ function outbox(): { box: Outbox; sent: RaftMessage[] } {
   const box = new Outbox({
     storage: { write: () => ++writes },
     peers: { sendRaft: (message) => sent.push(message) },
-    trace: { note: () => {} },
+    trace: { record: () => {} },
     clock: { now: () => 0 },
   });
   return { box, sent };

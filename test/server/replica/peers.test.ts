@@ -4,8 +4,7 @@ import type { RaftMessage } from '#core/raft/messages.ts';
 import type { ServerId } from '#core/raft/types.ts';
 import { Counters } from '#core/server/counters.ts';
 import { Peers } from '#core/server/replica/peers.ts';
-import type { Endpoint, OnOver, Remote } from '#core/transport/interface.ts';
-import type { LinkCounters } from '#core/transport/links.ts';
+import type { Endpoint, LinkCounters, OnSettled, Remote } from '#core/transport/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const member = { node: 'n1', storageId: 'disk', address: '10.0.0.1:7700', voter: true };
@@ -56,7 +55,7 @@ test('Peers: the server suspects even a responsive member, as long as the endpoi
 });
 
 test('Peers.sendRaft: does not resend entries while their fragments are still in flight', (t) => {
-  const sent: OnOver[] = [];
+  const sent: OnSettled[] = [];
   const peers = peersWith({ send: (_to, _message, onOver) => sent.push(onOver ?? (() => {})) > 0 });
   const append = (previousIndex: number, count: number, term = 1): RaftMessage => {
     const entries = Array.from({ length: count }, (_, at) => ({
@@ -177,7 +176,10 @@ test('Peers: a member has not moved just because an earlier version spelled its 
 test('Peers: late replies to old probes from a returning member do not inflate its round-trip time', (t) => {
   const clock = new ManualClock();
   const link = { datagramsSent: 0 } as LinkCounters;
-  const peers = peersWith({ suspect: () => {}, send: () => true, watch: () => link, way: () => null }, clock);
+  const peers = peersWith(
+    { suspect: () => {}, send: () => true, watch: () => link, pathInfo: () => null },
+    clock,
+  );
   let probes = 0;
   const roundTrip = () => peers.numbers().find(([name]) => name === 'peer_round_trip_ms.n1')?.[1];
   const answer = (...numbers: number[]): void => {

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { SnapshotSender, type SnapshotSenderOptions } from '#core/server/replica/snapshot-sender.ts';
-import type { OnOver } from '#core/transport/interface.ts';
+import type { OnSettled } from '#core/transport/interface.ts';
 import { decodePeerMessage } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
@@ -9,7 +9,7 @@ const FROM = { node: 'b', storageId: '2'.repeat(32) };
 
 /** A leader that has offered b its snapshot at index 10. `sent` collects what it sends afterwards. */
 async function offered(storage: object = {}) {
-  const sent: { readonly type: string; readonly over: OnOver }[] = [];
+  const sent: { readonly type: string; readonly over: OnSettled }[] = [];
   const taken: number[] = [];
   const finished: (number | null)[] = [];
   const clock = new ManualClock();
@@ -34,7 +34,7 @@ async function offered(storage: object = {}) {
       },
     },
     peers: {
-      send: (_node: string, message: Uint8Array, over: OnOver = () => {}) => {
+      send: (_node: string, message: Uint8Array, over: OnSettled = () => {}) => {
         const decoded = decodePeerMessage(message);
         if (decoded.ok) sent.push({ type: decoded.value.type, over });
       },

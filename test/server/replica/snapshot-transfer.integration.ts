@@ -13,7 +13,7 @@ import type { PeerMessage } from '#core/wire/peer-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryDisk, MemoryStorage } from '../../support/memory-storage.ts';
 import { scale } from '../../support/scale.ts';
-import { LogBook } from '../../support/storage-kit.ts';
+import { LogModel } from '../../support/storage-kit.ts';
 
 const FOLLOWER = { node: 'f', storageId: '2'.repeat(32) };
 const STEPS = 60;
@@ -28,7 +28,7 @@ interface History {
 }
 
 function makeHistory(prng: Prng): History {
-  const book = new LogBook();
+  const book = new LogModel();
   const effects = [book.create(1, 'log-1')];
   const infos = () => Array.from(book.logs.values(), ({ info }) => info);
   const manifests = [[], infos()];

@@ -3,7 +3,7 @@
 import test from 'ava';
 import type { Role } from '#core/raft/interface.ts';
 import type { RaftBody, RaftMessage } from '#core/raft/messages.ts';
-import { NOTES_MAX, Notebook, SAMPLE_GAP_MS } from '#core/server/replica/trace-buffer.ts';
+import { SAMPLE_GAP_MS, TRACE_EVENTS_MAX, TraceBuffer } from '#core/server/replica/trace-buffer.ts';
 import type { RaftNote } from '#core/wire/raft-trace.ts';
 
 function trace() {
@@ -13,7 +13,7 @@ function trace() {
     leader: 'n2' as string | null,
     votedFor: null as string | null,
   };
-  const book = new Notebook(raft, 0);
+  const book = new TraceBuffer(raft, 0);
   const all = (): RaftNote[] => {
     const notes: RaftNote[] = [];
     for (let page = book.page(0, 0); ; page = book.page(page.next, 0)) {
@@ -34,10 +34,10 @@ const reply = (durableIndex: number): RaftBody => ({ type: 'append-reply', durab
 
 test('Notebook: records each vote and each change of state, and nothing if the state stays', (t) => {
   const { raft, book, all } = trace();
-  book.look(1);
-  for (const now of [2, 3]) book.note('received', from('n3', { type: 'vote-reply', granted: true }), now);
+  book.observeState(1);
+  for (const now of [2, 3]) book.record('received', from('n3', { type: 'vote-reply', granted: true }), now);
   Object.assign(raft, { term: 2, leader: null, votedFor: 'n3/disk' });
-  book.look(4);
+  book.observeState(4);
   const vote = { type: 'received', peer: 'n3', message: 'vote-reply', term: 1, first: 1, last: 1 } as const;
   t.deepEqual(all(), [
     { type: 'state', atMs: 0, term: 1, role: 'follower', leader: 'n2', votedFor: '' },
@@ -50,19 +50,20 @@ test('Notebook: records each vote and each change of state, and nothing if the s
 test('Notebook: in a flood of messages it records one per peer and interval, and the first after a change of state', (t) => {
   const { raft, book, all } = trace();
   for (let now = 0; now < 2 * SAMPLE_GAP_MS; now += 0.25)
-    for (const peer of ['n2', 'n3']) book.note('received', from(peer, reply(now * 4)), now);
+    for (const peer of ['n2', 'n3']) book.record('received', from(peer, reply(now * 4)), now);
   raft.term = 2;
-  book.look(2 * SAMPLE_GAP_MS - 0.1);
-  book.note('received', from('n2', reply(999)), 2 * SAMPLE_GAP_MS - 0.1);
+  book.observeState(2 * SAMPLE_GAP_MS - 0.1);
+  book.record('received', from('n2', reply(999)), 2 * SAMPLE_GAP_MS - 0.1);
   const noted = all().flatMap((note) => (note.type === 'state' ? [] : [`${note.peer} ${note.first}`]));
   t.deepEqual(noted, ['n2 0', 'n3 0', 'n2 160', 'n3 160', 'n2 999']);
 });
 
 test('Notebook: stays within its limit, reports skipped events to a slow reader, and keeps a state event', (t) => {
   const { book, all } = trace();
-  for (let now = 0; now < 3 * NOTES_MAX; now++) book.note('received', from(`n${now}`, reply(1)), now);
-  t.is(all().length, NOTES_MAX);
+  for (let now = 0; now < 3 * TRACE_EVENTS_MAX; now++)
+    book.record('received', from(`n${now}`, reply(1)), now);
+  t.is(all().length, TRACE_EVENTS_MAX);
   t.true(book.page(0, 0).skipped);
   t.true(all().some(({ type }) => type === 'state'));
-  t.like(book.page(10 * NOTES_MAX, 7), { notes: [], more: false, nowMs: 7, startedAtMs: 0 });
+  t.like(book.page(10 * TRACE_EVENTS_MAX, 7), { notes: [], more: false, nowMs: 7, startedAtMs: 0 });
 });

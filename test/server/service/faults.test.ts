@@ -3,7 +3,7 @@
 import test from 'ava';
 import type { ServerFault } from '#core/base/faults.ts';
 import { FAULTS_MAX } from '#core/base/faults.ts';
-import { type FaultHands, Faults } from '#core/server/service/faults.ts';
+import { type FaultInjectors, Faults } from '#core/server/service/faults.ts';
 import type { DiskCondition } from '#core/storage/fs/faulty-disk.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
@@ -24,7 +24,7 @@ function bench(allowed = true, clock = new ManualClock()) {
   const injectors = {
     shaper: { shape: (rules: readonly { fault: ServerFault }[]) => void (state.rules = rules) },
     disk: { set: (condition: DiskCondition) => void (state.disk = condition), hits: () => 3 },
-  } as unknown as FaultHands;
+  } as unknown as FaultInjectors;
   const logged: string[] = [];
   const logger = { log: (_level: string, message: string) => void logged.push(message) };
   const faults = new Faults({

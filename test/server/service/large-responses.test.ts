@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Counters } from '#core/server/counters.ts';
 import { ResponseSender } from '#core/server/service/large-responses.ts';
-import type { Endpoint, OnOver, Remote } from '#core/transport/interface.ts';
+import type { Endpoint, OnSettled, Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest, encodeResponse } from '#core/wire/client-codec.ts';
 
 const from: Remote = { boot: 'boot', keyClass: 'client', address: '10.0.0.9:1' };
@@ -16,11 +16,11 @@ const answer = (request: number, size: number): Uint8Array =>
   });
 
 test('ResponseSender: while a fragmented response is in flight, the server only acknowledges retries of that request', (t) => {
-  const over: (OnOver | undefined)[] = [];
+  const over: (OnSettled | undefined)[] = [];
   const sent: Uint8Array[] = [];
   const counters = new Counters();
   let isFull = false;
-  const reply = (_to: Remote, message: Uint8Array, onOver?: OnOver): boolean => {
+  const reply = (_to: Remote, message: Uint8Array, onOver?: OnSettled): boolean => {
     sent.push(message);
     over.push(onOver);
     return !isFull;

@@ -10,7 +10,7 @@ import {
   Listings,
   RETAINED_BYTES_MAX,
 } from '#core/server/service/listings.ts';
-import { noEffects } from '#core/state-machine/effects.ts';
+import { emptyEffects } from '#core/state-machine/effects.ts';
 import { Kv } from '#core/state-machine/kv.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -19,7 +19,7 @@ function bed(keys: number, value = 'first') {
   const clock = new ManualClock();
   const listings = new Listings(clock, new Counters());
   const kv = new Kv();
-  const put = (key: number, text = 'later') => kv.put(`k${1_000 + key}`, text, noEffects());
+  const put = (key: number, text = 'later') => kv.put(`k${1_000 + key}`, text, emptyEffects());
   for (let key = 0; key < keys; key++) put(key, value);
   const page = (client: string, after = '', listing = 1) => {
     const body = { type: 'kv-list', prefix: 'k', after, limit: 2, stale: false, listing } as const;
@@ -37,7 +37,7 @@ test('Listings: all pages of keys, also retransmitted ones, show the revision of
     const first = page('a', after);
     for (let count = 0; count < 5; count++) {
       if (prng.chance(0.5)) put(prng.between(0, 50));
-      else kv.delete(`k${1_000 + prng.between(0, 50)}`, noEffects());
+      else kv.delete(`k${1_000 + prng.between(0, 50)}`, emptyEffects());
     }
     t.deepEqual(page('a', after), first);
     t.is(first.revision, 40);

@@ -31,7 +31,7 @@ function server(leadership: Partial<ServingState>, lagMs = 0) {
       encodeRequest({ request: 1, attempt: 1, session: 1, sequence: 0, answeredBelow: 1, body }),
     );
   const pauses = (): number[] =>
-    responses.map((answer) => (answer.type === 'refused' ? (answer.comeBackMs ?? 0) : -1));
+    responses.map((answer) => (answer.type === 'refused' ? (answer.retryAfterMs ?? 0) : -1));
   return { clock, responses, send, pauses };
 }
 

@@ -5,7 +5,7 @@ import { inCluster, reasonOf } from '../../support/simulated.ts';
 
 /** Makes the leader see its table of idempotency keys as full but for 10 kB. */
 function crowd(cluster: Cluster): void {
-  const table = cluster.leader?.server?.inside.machine.firstAnswers ?? {};
+  const table = cluster.leader?.server?.inside.machine.cachedResults ?? {};
   const real = () => Reflect.get(Object.getPrototypeOf(table), 'bytes', table);
   Object.defineProperty(table, 'bytes', { get: () => real() + FIRST_ANSWERS_BYTES_MAX - 10_000 });
 }
@@ -26,7 +26,7 @@ for (const version of [4, 5]) {
         await reasonOf(b.kv.put('a', 'b', { idempotencyKey: 'another client' })),
       ];
       await pause(1.2 * FIRST_ANSWER_KEPT_MS);
-      const left = cluster.leader?.server?.inside.machine.counts.firstAnswers;
+      const left = cluster.leader?.server?.inside.machine.counts.cachedResults;
       return { during, left, later: await put('one more', 'importer') };
     }, version);
     t.deepEqual(result, {

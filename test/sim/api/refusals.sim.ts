@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { REASONS, type Reason } from '#core/base/codes.ts';
-import { ANSWER_OF } from '#core/client/request/response-types.ts';
+import { RESPONSE_TYPES } from '#core/client/request/response-types.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
 import { Coverage } from './reach.ts';
 
@@ -41,7 +41,7 @@ const OPERATIONS: Readonly<Record<Operation['type'], true>> = {
 
 test('api simulation: seeds reach every request, every operation and every reason for a refusal', async (t) => {
   const wanted = [
-    ...Object.keys(ANSWER_OF).map((type) => `request ${type}`),
+    ...Object.keys(RESPONSE_TYPES).map((type) => `request ${type}`),
     ...Object.keys(OPERATIONS).map((type) => `operation ${type}`),
     ...REASONS.filter((reason) => !(reason in UNREACHED)).map((reason) => `reason ${reason}`),
   ];

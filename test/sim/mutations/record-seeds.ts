@@ -6,11 +6,11 @@
 
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { MISTAKES } from '../../../sim/mutations/index.ts';
+import { MUTATIONS } from '../../../sim/mutations/index.ts';
 import { search } from './search.ts';
 
 const seeds = await Promise.all(
-  MISTAKES.map(async (mutation) => {
+  MUTATIONS.map(async (mutation) => {
     const { title, within } = mutation;
     const found = await search(mutation);
     const outcome = found === null ? `none of ${within} seeds finds it` : `seed ${found.seed}`;

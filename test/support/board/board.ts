@@ -11,15 +11,15 @@ import { type Answer, answerOf, asRoot, sshOptions } from '../nodes/answer.ts';
 import {
   cleanEnvironment,
   eventually,
-  PATIENCE_MS,
   Running,
   type Teardown,
   temporaryFolder,
+  WAIT_TIMEOUT_MS,
 } from '../processes.ts';
 
 /** An emulated processor takes minutes for what a real one does in seconds. */
-const BOOT_PATIENCE_MS = 45 * PATIENCE_MS;
-const COMMAND_PATIENCE_MS = 15 * PATIENCE_MS;
+const BOOT_PATIENCE_MS = 45 * WAIT_TIMEOUT_MS;
+const COMMAND_PATIENCE_MS = 15 * WAIT_TIMEOUT_MS;
 
 /** Kernel modules for what QEMU's board lacks. Most of them would wait for answers of the firmware. */
 const MISSING_HARDWARE = [

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { PATIENCE_MS } from '../processes.ts';
+import { WAIT_TIMEOUT_MS } from '../processes.ts';
 
 export interface Answer {
   readonly code: number;
@@ -14,7 +14,7 @@ export interface Answer {
 export async function answerOf(
   program: string,
   args: readonly string[],
-  patienceMs = 2 * PATIENCE_MS,
+  patienceMs = 2 * WAIT_TIMEOUT_MS,
 ): Promise<Answer> {
   try {
     const { stdout, stderr } = await promisify(execFile)(program, [...args], {

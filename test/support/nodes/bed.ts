@@ -9,10 +9,10 @@ import { fileURLToPath } from 'node:url';
 import {
   cleanEnvironment,
   eventually,
-  PATIENCE_MS,
   Running,
   type Teardown,
   temporaryFolder,
+  WAIT_TIMEOUT_MS,
 } from '../processes.ts';
 import { type Answer, answerOf, asRoot, sshOptions } from './answer.ts';
 import { nodeImage } from './image.ts';
@@ -102,7 +102,7 @@ export class Bed {
       },
       `${node.name} answers ssh`,
       // Three kernels of their own take 25 to 90 s on a quiet machine.
-      10 * PATIENCE_MS,
+      10 * WAIT_TIMEOUT_MS,
     );
   }
 

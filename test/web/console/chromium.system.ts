@@ -2,12 +2,12 @@
 
 import test from 'ava';
 import { openBrowser } from '../../support/browser.ts';
-import { PATIENCE_MS } from '../../support/processes.ts';
+import { WAIT_TIMEOUT_MS } from '../../support/processes.ts';
 import { testTasks } from './tasks.ts';
 
 testTasks(test, 'chromium', async (t) => {
   const page = await (await openBrowser(t)).newPage();
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(WAIT_TIMEOUT_MS);
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(error.message));
   return {

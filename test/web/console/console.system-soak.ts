@@ -3,7 +3,7 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Browser, Page, Request } from 'playwright-core';
 import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
-import { PATIENCE_MS, type Running, startBramble, temporaryFolder } from '../../support/processes.ts';
+import { type Running, startBramble, temporaryFolder, WAIT_TIMEOUT_MS } from '../../support/processes.ts';
 
 const undos: (() => Promise<void> | void)[] = [];
 const forAll = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
@@ -36,7 +36,7 @@ async function openConsole(t: ExecutionContext, look: Look = {}): Promise<Page> 
   const { url = address, width = 1280, colorScheme = 'light' } = look;
   const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme });
   const page = await context.newPage();
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(WAIT_TIMEOUT_MS);
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(error.message));
   page.on('console', (message) => {
@@ -53,7 +53,7 @@ async function openConsole(t: ExecutionContext, look: Look = {}): Promise<Page> 
 /** Waits until the page shows a leader that `accept` accepts. */
 async function leader(page: Page, accept: (id: string) => boolean = () => true): Promise<string> {
   const headline = page.locator('.headline');
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + WAIT_TIMEOUT_MS;
   for (;;) {
     const id = /^(n\d) leads$/.exec((await headline.textContent()) ?? '')?.[1];
     if (id !== undefined && accept(id)) return id;
@@ -74,7 +74,7 @@ const PROGRESS_MESSAGE = 'Waiting for the agent.';
  */
 async function injectFault(page: Page, button: string): Promise<void> {
   const answer = page.locator('#answer');
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + WAIT_TIMEOUT_MS;
   await page.getByRole('button', { name: button }).waitFor();
   for (;;) {
     await page.locator('#composer button').press('Enter');
@@ -90,7 +90,7 @@ async function injectFault(page: Page, button: string): Promise<void> {
 /** Goes step by step through the newest election. */
 async function replayElection(page: Page): Promise<void> {
   // On a busy machine an agent may time out, and its server's trace is then missing.
-  for (const deadline = performance.now() + PATIENCE_MS; ; await page.keyboard.press('Escape')) {
+  for (const deadline = performance.now() + WAIT_TIMEOUT_MS; ; await page.keyboard.press('Escape')) {
     await page.getByRole('button', { name: 'Freeze and replay' }).click();
     const notice = page.locator('#replay-notice');
     await notice.filter({ hasNotText: 'Fetching' }).waitFor({ state: 'attached' });
@@ -189,11 +189,11 @@ test.serial('console: shows a progress message while the agent is slow to respon
     await route.continue();
   });
   await link(page, 'n1', 'n2').click();
-  await page.getByText('Double', { exact: true }).click();
+  await page.getByText('Duplicate', { exact: true }).click();
   await page.getByText('10 s', { exact: true }).click();
-  await injectFault(page, 'Double 20 % on n1 ↔ n2 for 10 s');
-  await page.getByRole('button', { name: 'Heal: n1 ↔ n2 doubles 20 %' }).click();
-  await answer.filter({ hasText: 'Healed: n1 ↔ n2 doubles 20 %.' }).waitFor();
+  await injectFault(page, 'Duplicate 20 % on n1 ↔ n2 for 10 s');
+  await page.getByRole('button', { name: 'Heal: n1 ↔ n2 duplicates 20 %' }).click();
+  await answer.filter({ hasText: 'Healed: n1 ↔ n2 duplicates 20 %.' }).waitFor();
   t.pass();
 });
 
@@ -206,10 +206,10 @@ test.serial('console: healing a fault that another user has just healed still re
     await route.continue();
   });
   await link(page, 'n1', 'n2').click();
-  await page.getByText('Double', { exact: true }).click();
+  await page.getByText('Duplicate', { exact: true }).click();
   await page.getByText('1 min', { exact: true }).click();
-  await injectFault(page, 'Double 20 % on n1 ↔ n2 for 1 min');
-  await page.getByRole('button', { name: 'Heal: n1 ↔ n2 doubles 20 %' }).click();
+  await injectFault(page, 'Duplicate 20 % on n1 ↔ n2 for 1 min');
+  await page.getByRole('button', { name: 'Heal: n1 ↔ n2 duplicates 20 %' }).click();
   const answer = page.locator('#answer');
   await answer.filter({ hasText: /\S/, hasNotText: /, for |Waiting for/ }).waitFor();
   t.regex((await answer.textContent())!, /^Healed: /);

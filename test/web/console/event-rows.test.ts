@@ -1,7 +1,7 @@
 // The event list collapses repeated events into one row and retains the important ones.
 
 import test from 'ava';
-import type { Happening } from '../../../agent/api.ts';
+import type { TimelineEvent } from '../../../agent/api.ts';
 import { addEvent, NO_ROWS, type Rows } from '../../../web/console/event-rows.ts';
 import { describeEvent } from '../../../web/console/event-text.ts';
 import { visibleSlice } from '../../../web/console/slice.ts';
@@ -11,11 +11,11 @@ const SECOND = 1_000;
 
 interface Timed {
   readonly atMs: number;
-  readonly happening: Happening;
+  readonly happening: TimelineEvent;
 }
 
 let ids = 0;
-const at = (seconds: number, changes: Partial<Happening>): Timed => ({
+const at = (seconds: number, changes: Partial<TimelineEvent>): Timed => ({
   atMs: seconds * SECOND,
   happening: { id: ++ids, kind: 'leader', node: null, text: '', msAgo: 0, ...changes },
 });
@@ -99,7 +99,7 @@ test('describeEvent: names the client of a fenced write, its token, and the curr
 });
 
 test('describeEvent: formats faults, leader loss, unresponsive nodes and verdicts as sentences', (t) => {
-  const words = (kind: Happening['kind'], text: string, changes: Partial<Happening> = {}): string =>
+  const words = (kind: TimelineEvent['kind'], text: string, changes: Partial<TimelineEvent> = {}): string =>
     describeEvent({ id: 1, kind, node: null, text, msAgo: 0, ...changes });
   t.is(words('healed', 'over: n1 killed', { fault: faultView({ kind: 'kill' }) }), 'Ended: n1 killed');
   t.is(words('fault', 'the holder of a lock is paused'), 'The holder of a lock is paused');

@@ -1,7 +1,7 @@
 // The history behind the console's timeline.
 
 import test from 'ava';
-import type { Happening } from '../../../agent/api.ts';
+import type { TimelineEvent } from '../../../agent/api.ts';
 import {
   applyEvent,
   applyView,
@@ -15,7 +15,7 @@ import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts'
 const led = (leader: string | null) => clusterView({ leader });
 const committed = (commitIndex: number) => clusterView({ nodes: [nodeView('n1', { commitIndex })] });
 
-function happening(changes: Partial<Happening>): Happening {
+function happening(changes: Partial<TimelineEvent>): TimelineEvent {
   return { id: 1, kind: 'leader', node: 'n2', text: 'n2 leads', msAgo: 0, ...changes };
 }
 

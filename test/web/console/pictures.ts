@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import type { FaultRequest } from '../../../agent/api.ts';
 import { openBrowser, webpOf } from '../../support/browser.ts';
-import { PATIENCE_MS, startBramble, temporaryFolder } from '../../support/processes.ts';
+import { startBramble, temporaryFolder, WAIT_TIMEOUT_MS } from '../../support/processes.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'web', 'console', 'screenshots');
 /** Gives the timeline some data from before the fault. */
@@ -84,7 +84,7 @@ async function takeAll(): Promise<void> {
   const { console: address, tokenFile } = JSON.parse(await lab.line(/^\{"servers"/));
   const open = async (width: number, colorScheme: 'light' | 'dark'): Promise<Page> => {
     const page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme });
-    page.setDefaultTimeout(PATIENCE_MS);
+    page.setDefaultTimeout(WAIT_TIMEOUT_MS);
     await page.goto(address);
     return page;
   };

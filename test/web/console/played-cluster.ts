@@ -1,6 +1,6 @@
 // Five servers, their lock and their events, as a fake agent reports them to the console.
 
-import type { ClusterView, FaultRequest, FaultView, Happening, LockView } from '../../../agent/api.ts';
+import type { ClusterView, FaultRequest, FaultView, LockView, TimelineEvent } from '../../../agent/api.ts';
 import { cutsOf } from '../../../agent/faults/plan/sides.ts';
 import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
 import type { FakeAgent, FakeAgentOptions } from './stand.ts';
@@ -39,11 +39,11 @@ export function fiveServers(changes: Partial<ClusterView> = {}): ClusterView {
 }
 
 let lastId = 0;
-export function happening(changes: Partial<Happening>): Happening {
+export function happening(changes: Partial<TimelineEvent>): TimelineEvent {
   return { id: ++lastId, kind: 'leader', node: 'n1', text: 'n1 leads, term 3', msAgo: 0, ...changes };
 }
 
-export const refusal = (msAgo: number, token: number): Happening =>
+export const refusal = (msAgo: number, token: number): TimelineEvent =>
   happening({
     kind: 'append-refused',
     text: `token ${token}`,

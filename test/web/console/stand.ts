@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { ClusterView, Happening, Recording } from '../../../agent/api.ts';
+import type { ClusterView, Recording, TimelineEvent } from '../../../agent/api.ts';
 import { consolePage } from '../../../agent/pages/pages.ts';
 import type { Teardown } from '../../support/processes.ts';
 
@@ -12,7 +12,7 @@ export interface FakeAgent {
   /** The page's mutating requests, as `POST /api/faults {…}`. */
   readonly requests: readonly string[];
   show(view: ClusterView): void;
-  emit(...happenings: readonly Happening[]): void;
+  emit(...happenings: readonly TimelineEvent[]): void;
   /** Stops listening at the address. */
   stop(): void;
   /** Resumes listening at the same address. */
@@ -21,7 +21,7 @@ export interface FakeAgent {
 
 export interface FakeAgentOptions {
   readonly view: ClusterView;
-  readonly happenings?: readonly Happening[];
+  readonly happenings?: readonly TimelineEvent[];
   readonly recording?: Recording;
   /** The command that restarts the lab. */
   readonly lab?: string;
@@ -42,7 +42,7 @@ export async function startFakeAgent(t: Teardown, options: FakeAgentOptions): Pr
     const clockMs = Math.round(performance.now() - began);
     return `event: view\ndata: ${JSON.stringify({ clockMs, ...view })}\n\n`;
   };
-  const happeningEvent = (one: Happening): string =>
+  const happeningEvent = (one: TimelineEvent): string =>
     `event: happening\nid: ${one.id}\ndata: ${JSON.stringify(one)}\n\n`;
   const follow = (response: ServerResponse): void => {
     response.writeHead(200, { 'content-type': 'text/event-stream' });

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import type { FaultKind } from '../../../agent/api.ts';
-import { faultWords } from '../../../agent/faults/describe.ts';
+import { describeFault } from '../../../agent/faults/describe.ts';
 import { conflict } from '../../../agent/faults/plan/combine.ts';
 import { describeTarget } from '../../../web/console/details.ts';
 import {
@@ -53,7 +53,7 @@ test('countdown: shows 0 only when the time is over', (t) => {
   );
 });
 
-test('faultWords, injectLabel: every kind of fault has a distinct label', (t) => {
+test('describeFault, injectLabel: every kind of fault has a distinct label', (t) => {
   const faults = [
     ...LINK_FAULTS.map(({ kind, amount }) =>
       faultView({ kind, ...(amount && { [amount.field]: amount.preset }) }),
@@ -62,12 +62,12 @@ test('faultWords, injectLabel: every kind of fault has a distinct label', (t) =>
       faultView({ kind, peer: null, ...(amount && { [amount.field]: amount.preset }) }),
     ),
   ];
-  t.is(new Set(faults.map(faultWords)).size, faults.length);
+  t.is(new Set(faults.map(describeFault)).size, faults.length);
   t.is(new Set(faults.map(injectLabel)).size, faults.length);
   t.is(injectLabel(faultView({ direction: 'out' })), 'Cut n1 → n2');
   t.is(injectLabel(faultView({ peer: null })), 'Cut n1 off');
   t.is(injectLabel(faultView({ peer: null, direction: 'in' })), 'Cut all → n1');
-  t.is(plain(injectLabel(faultView({ kind: 'loss', percent: 20, direction: 'in' }))), 'Lose 20 % on n2 → n1');
+  t.is(plain(injectLabel(faultView({ kind: 'loss', percent: 20, direction: 'in' }))), 'Drop 20 % on n2 → n1');
 });
 
 test('affectsLink: a fault’s direction is relative to its node, and a fault without a peer affects all its links', (t) => {
@@ -156,7 +156,7 @@ test('replaceFaultIds: an error describes the conflicting fault instead of givin
   t.true(refusal.includes(cut.id));
   t.is(
     replaceFaultIds(refusal, [faultView({ id: 'n2-00000', node: 'n2', peer: null }), cut]),
-    refusal.replace(cut.id, faultWords(cut)),
+    refusal.replace(cut.id, describeFault(cut)),
   );
 });
 

@@ -2,7 +2,7 @@
 // Playwright and Puppeteer have different locator APIs, so the lookup runs inside the page.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PATIENCE_MS } from '../../support/processes.ts';
+import { WAIT_TIMEOUT_MS } from '../../support/processes.ts';
 
 /** What the pages of Playwright and Puppeteer have in common. */
 export interface AnyPage {
@@ -69,7 +69,11 @@ export class User {
 
   /** Polls until an expression is truthy, and resolves to its value. */
   async until<Value>(expression: string, what = expression): Promise<Value> {
-    for (const deadline = performance.now() + PATIENCE_MS; performance.now() < deadline; await sleep(25)) {
+    for (
+      const deadline = performance.now() + WAIT_TIMEOUT_MS;
+      performance.now() < deadline;
+      await sleep(25)
+    ) {
       const value = await this.read<Value>(expression);
       if (value) return value;
     }

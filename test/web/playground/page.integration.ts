@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { addressOf } from '#sim/cli/playground.ts';
+import { playgroundUrl } from '#sim/cli/playground.ts';
 import { startAgent } from '../../support/agents.ts';
 import { startServer } from '../../support/processes.ts';
 
@@ -20,8 +20,8 @@ test('playground: every agent serves the page, which runs nothing but its own sc
   t.regex(policy, /worker-src blob:/);
 });
 
-test('addressOf: the address for a failing seed leads to a page that exists', (t) => {
-  const address = new URL(addressOf(7, '2,5') ?? 'nothing:');
+test('playgroundUrl: the address for a failing seed leads to a page that exists', (t) => {
+  const address = new URL(playgroundUrl(7, '2,5') ?? 'nothing:');
   t.is(address.hash, '#seed=7&faults=2.5');
   address.hash = '';
   t.regex(readFileSync(fileURLToPath(address), 'utf8'), /^<!doctype html>/);

@@ -1,7 +1,7 @@
 // Describes the state changes in the servers' traces, and finds the elections.
 
 import type { RecordedState } from '../../../agent/api.ts';
-import { faultWords } from '../../../agent/faults/describe.ts';
+import { describeFault } from '../../../agent/faults/describe.ts';
 import type { Flight } from '../../shared/raft-view.ts';
 import type { Track } from './tracks.ts';
 
@@ -56,9 +56,9 @@ function faultEvents(tracks: readonly Track[]): ReplayEvent[] {
   for (const { fault, fromMs, untilMs } of spans) {
     const id = fault.split?.id ?? fault.id;
     if (!eventsById.has(id))
-      eventsById.set(id, { atMs: fromMs, kind: 'fault', text: `${faultWords(fault)}.` });
+      eventsById.set(id, { atMs: fromMs, kind: 'fault', text: `${describeFault(fault)}.` });
     if (untilMs !== null)
-      eventsById.set(`${id} over`, { atMs: untilMs, kind: 'calm', text: `Ended: ${faultWords(fault)}.` });
+      eventsById.set(`${id} over`, { atMs: untilMs, kind: 'calm', text: `Ended: ${describeFault(fault)}.` });
   }
   return [...eventsById.values()];
 }

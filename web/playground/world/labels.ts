@@ -9,7 +9,7 @@ import { decodeCommand } from '#core/wire/command-codec.ts';
 import { decodeFrames, decodeHeader, HEADER_BYTES } from '#core/wire/frame.ts';
 import { decodePeerMessage } from '#core/wire/peer-codec.ts';
 import { decodeRaftMessage } from '#core/wire/raft-codec.ts';
-import { briefOf } from '#core/wire/raft-trace.ts';
+import { summarizeMessage } from '#core/wire/raft-trace.ts';
 import { TAG_BYTES } from '#core/wire/seal.ts';
 import { describeRaftMessage } from '../../shared/raft-labels.ts';
 import type { MessageKind } from './view.ts';
@@ -138,7 +138,7 @@ function describeMessage(message: Uint8Array): MessageLabel | null {
   switch (message[0]) {
     case MESSAGE_FAMILIES.raft: {
       const decoded = decodeRaftMessage(message);
-      return decoded.ok ? describeRaftMessage(briefOf(decoded.value)) : null;
+      return decoded.ok ? describeRaftMessage(summarizeMessage(decoded.value)) : null;
     }
     case MESSAGE_FAMILIES.clientRequest: {
       const decoded = decodeRequest(message);

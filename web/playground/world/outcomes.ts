@@ -26,7 +26,11 @@ export class Outcomes {
       this.#terms.push(term);
       const decoded = type === 'command' ? decodeCommand(data) : null;
       if (decoded?.ok !== true) continue;
-      const { refusedLate, answers } = this.#machine.apply({ index, term, command: decoded.value });
+      const { hasStaleToken: refusedLate, answers } = this.#machine.apply({
+        index,
+        term,
+        command: decoded.value,
+      });
       if (refusedLate || answers.some(({ answer }) => answer.code !== 0)) refused.push(index);
     }
     return refused;
