@@ -6,7 +6,7 @@ import type { Storage } from '../storage/interface.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { Crypto } from '../wire/seal.ts';
 import type { Replayed } from './replica/initial-state.ts';
-import type { FaultInjectors } from './service/faults.ts';
+import type { FaultInjectors } from './service/admin/faults.ts';
 import type { MetricSample } from './telemetry.ts';
 
 export interface ServerOptions {

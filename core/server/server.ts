@@ -15,7 +15,7 @@ import { PauseAwareClock } from './pause-aware-clock.ts';
 import type { EventLoop } from './replica/interface.ts';
 import { Replica } from './replica/replica.ts';
 import type { ServerOptions } from './server-options.ts';
-import type { StatusSource } from './service/diagnostics.ts';
+import type { StatusSource } from './service/admin/diagnostics.ts';
 import { Service } from './service/service.ts';
 import { buildStatus } from './status.ts';
 import { Telemetry } from './telemetry.ts';

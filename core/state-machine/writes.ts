@@ -1,7 +1,6 @@
 /** Checks the fencing tokens of writes to keys and logs, and executes the writes. */
 
 import { CODES } from '../base/codes.ts';
-import { Transaction } from './batch.ts';
 import type { Fence, OperationResult, TransactionWrite, WriteOperation } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { KeyExpiries } from './key-expiries.ts';
@@ -9,6 +8,7 @@ import type { Kv } from './kv.ts';
 import type { Locks } from './locks.ts';
 import type { Logs } from './logs.ts';
 import { refused } from './results.ts';
+import { Transaction } from './transaction.ts';
 
 type Append = Extract<WriteOperation, { type: 'append' }>;
 

@@ -31,10 +31,7 @@ const FALLBACKS: Readonly<Partial<Record<Reason, Reason>>> = {
   'lease-of-another-mode': 'lease-of-another-lock',
 };
 
-export function encodeRefusal(
-  writer: Writer,
-  { code, reason, leader, retryAfterMs = 0 }: Refusal,
-): void {
+export function encodeRefusal(writer: Writer, { code, reason, leader, retryAfterMs = 0 }: Refusal): void {
   const fallback = FALLBACKS[reason];
   if (fallback !== undefined) {
     writer.u8(code === CODES.internalError ? CODES.badRequest : code);

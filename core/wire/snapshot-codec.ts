@@ -62,6 +62,7 @@ import type {
   RetentionImage,
   SessionImage,
 } from '../state-machine/image.ts';
+import { readClientId, readKeyExpiry, writeClientId, writeKeyExpiry } from './client-id-and-expiry-codec.ts';
 import { decodeProfile, encodeProfile } from './command-codec.ts';
 import {
   decodeLockMode,
@@ -72,7 +73,6 @@ import {
   encodeRetention,
 } from './operation-codec.ts';
 import { decodeResult, encodeResult } from './result-codec.ts';
-import { readClientId, readKeyExpiry, writeClientId, writeKeyExpiry } from './version-5-codec.ts';
 
 const VERSIONS = { first: 1, withSections: 2 } as const;
 const SECTIONS = {

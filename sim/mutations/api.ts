@@ -12,7 +12,7 @@ const API_MUTATIONS: readonly Mutation[] = [
   },
   {
     title: 'a full disk blocks the session of a client that wants to delete data',
-    file: 'core/server/service/session-opens.ts',
+    file: 'core/server/service/sessions/session-opens.ts',
     from: 'propose({ ...open, hasTable: true }, false)',
     to: 'propose({ ...open, hasTable: true }, true)',
     within: 500,
@@ -26,7 +26,7 @@ const API_MUTATIONS: readonly Mutation[] = [
   },
   {
     title: 'a follower with a full disk waits for a snapshot of a deleted log',
-    file: 'core/server/replica/snapshots.ts',
+    file: 'core/server/replica/snapshots/snapshots.ts',
     from: 'if (bytes <= roomBytes) return true;',
     to: 'return true;',
     within: 1_000,
@@ -40,7 +40,7 @@ const API_MUTATIONS: readonly Mutation[] = [
   },
   {
     title: 'an exclusive acquire returns the shared grant of its lease',
-    file: 'core/server/service/lease-sessions.ts',
+    file: 'core/server/service/leases/lease-sessions.ts',
     from: "return claim.mode === asked.mode && claim.slots === asked.slots ? null : 'lease-of-another-mode';",
     to: 'return null;',
     also: [
@@ -54,19 +54,19 @@ const API_MUTATIONS: readonly Mutation[] = [
   },
   {
     title: 'a lease cannot reacquire a lock that it lost',
-    file: 'core/server/service/lease-sessions.ts',
+    file: 'core/server/service/leases/lease-sessions.ts',
     from: 'return (machine.session(session)?.requests.length ?? 0) > 0;',
     to: 'return false;',
     within: 200,
   },
   {
     title: 'leases exhaust the session table',
-    file: 'core/server/service/session-opens.ts',
+    file: 'core/server/service/sessions/session-opens.ts',
     from: "version() >= 5 ? 'named-lease' : 'lease';",
     to: "'lease';",
     also: [
       {
-        file: 'core/server/service/session-opens.ts',
+        file: 'core/server/service/sessions/session-opens.ts',
         from: 'SESSIONS_MAX - SESSIONS_RESERVED',
         to: 'Infinity',
       },

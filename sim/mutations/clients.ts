@@ -58,7 +58,7 @@ export const CLIENTS: readonly Mutation[] = [
   },
   {
     title: 'a reader continues in a recreated log',
-    file: 'core/server/service/reads.ts',
+    file: 'core/server/service/reads/reads.ts',
     from: " && body.identity !== '' && body.identity !== identity",
     to: ' && false',
     within: 40,
@@ -91,7 +91,7 @@ export const CLIENTS: readonly Mutation[] = [
   },
   {
     title: 'a client does not renew immediately after a suspension',
-    file: 'core/client/lock/suspend-aware-timers.ts',
+    file: 'core/client/session/suspend-aware-timers.ts',
     from: '- before > SLEPT_MS_MIN;',
     to: '- before > Number.POSITIVE_INFINITY;',
     within: 20,
@@ -123,7 +123,7 @@ export const CLIENTS: readonly Mutation[] = [
   },
   {
     title: 'an entry overtakes a deferred release',
-    file: 'core/server/service/deferred-releases.ts',
+    file: 'core/server/service/writes/deferred-releases.ts',
     from: 'const refused = this.write();\n    if (refused !== null) return { refused };',
     to: '',
     within: 40,

@@ -104,7 +104,7 @@ export const DISKS: readonly Mutation[] = [
   },
   {
     title: 'a snapshot contains an uncommitted configuration',
-    file: 'core/server/replica/snapshots.ts',
+    file: 'core/server/replica/snapshots/snapshots.ts',
     from: 'encodeConfiguration(raft.log.configurationAt(index))',
     to: 'encodeConfiguration(raft.log.configuration)',
     within: 1_000,

@@ -27,7 +27,7 @@ import type { Mutation } from './mutation.ts';
 import { REPLICATION } from './replication.ts';
 import { STATE_MACHINE } from './state-machine.ts';
 
-export type { Mutation, Mutation as Mistake };
+export type { Mutation };
 
 export const MUTATIONS: readonly Mutation[] = [
   ...DISKS,

@@ -6,14 +6,14 @@ import { LONG, UPGRADE, WATCHER } from './scenario-seeds.ts';
 export const LEASES: readonly Mutation[] = [
   {
     title: 'only the leader serves stale reads',
-    file: 'core/server/service/client-service.ts',
+    file: 'core/server/service/requests/client-service.ts',
     from: 'if (!leadership.serving && !stale)',
     to: 'if (!leadership.serving)',
     within: 100,
   },
   {
     title: 'a rejected request is still reported as in progress',
-    file: 'core/server/service/operations.ts',
+    file: 'core/server/service/writes/operations.ts',
     from: 'if (refused !== null) memory.withdraw(session, sequence);',
     to: '',
     within: 1_000,
@@ -45,7 +45,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a renewal is not confirmed by a quorum',
-    file: 'core/server/service/client-service.ts',
+    file: 'core/server/service/requests/client-service.ts',
     from: 'this.#confirmed(caller, () => {\n      const grant',
     to: '((_: Caller, run: () => void) => run())(caller, () => {\n      const grant',
     within: 1_000,
@@ -53,14 +53,14 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a renewal succeeds although the log ends its grant',
-    file: 'core/server/service/client-service.ts',
+    file: 'core/server/service/requests/client-service.ts',
     from: 'if (keeper.endsInLog(grant.token) >= grant.depth) return;',
     to: '',
     within: 100,
   },
   {
     title: 'a new leader gives leases half their TTL',
-    file: 'core/server/service/leases.ts',
+    file: 'core/server/service/leases/lease-table.ts',
     from: 'this.#inherited.since + grant.ttlMs',
     to: 'this.#inherited.since + grant.ttlMs / 2',
     within: 1_000,
@@ -96,7 +96,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a long lease expires after the default TTL',
-    file: 'core/server/service/leases.ts',
+    file: 'core/server/service/leases/lease-table.ts',
     from: 'set(token, now + ttlMs)',
     to: 'set(token, now + Math.min(ttlMs, 2_000))',
     within: 100,
@@ -104,7 +104,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a renewal does not extend the lease',
-    file: 'core/server/service/leases.ts',
+    file: 'core/server/service/leases/lease-table.ts',
     from: 'Math.max(lease.expiresAt, now + grant.ttlMs)',
     to: 'lease.expiresAt',
     within: 100,
@@ -112,7 +112,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a lock is granted to an unresponsive waiter',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: 'if (this.isSilent(waiter, patience.now()))',
     to: 'if (false)',
     within: 100,
@@ -120,7 +120,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a shared acquire is blocked by a crashed exclusive waiter',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: 'else joinable.push(lock);',
     to: '',
     within: 100,
@@ -137,7 +137,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a waiter times out between two retransmissions',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: 'return Math.max(heardAt + WAITER_SILENT_INTERVALS * waiter.resendMs, listensSince + BACK_WITHIN_MS);',
     to: 'return heardAt + 0.5 * waiter.resendMs;',
     within: 100,
@@ -169,7 +169,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a lock is revoked on behalf of an unresponsive waiter',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: 'else if (isWanted() && expired.length',
     to: 'else if (expired.length',
     within: 100,
@@ -177,7 +177,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a lock is stuck because its expiry never reached the log',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: '    this.#ending.clear();\n',
     to: '',
     within: 100,
@@ -185,7 +185,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a try-lock is rejected although the holder has crashed',
-    file: 'core/server/service/operations.ts',
+    file: 'core/server/service/writes/operations.ts',
     from: "if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn",
     to: "if (operation.type === 'acquire' && operation.wait && keeper.mayPassOn",
     within: 100,
@@ -193,7 +193,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a session expires before its lease',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: 'if (this.leases.runsFor(session, now)) return false;',
     to: '',
     within: 100,
@@ -201,7 +201,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a session never expires',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: 'this.endSession(session, named);',
     to: '',
     within: 100,
@@ -217,7 +217,7 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a key watcher is not notified',
-    file: 'core/server/service/reads.ts',
+    file: 'core/server/service/reads/reads.ts',
     from: 'if (effects.kvChanges.length > 0) this.#wake(KEYS_TOPIC);',
     to: '',
     within: 1_000,

@@ -27,7 +27,7 @@ export const LOGS: readonly Mutation[] = [
   },
   {
     title: 'installing a snapshot leaves the length of a log unchanged',
-    file: 'core/server/replica/snapshot-files.ts',
+    file: 'core/server/replica/snapshots/snapshot-files.ts',
     from: "else if (start < log.start) storage.applyFiles([{ type: 'trim', id, before: log.start }]);",
     to: '',
     within: 1_000,
@@ -35,7 +35,7 @@ export const LOGS: readonly Mutation[] = [
   },
   {
     title: 'a backup includes records from after its index',
-    file: 'core/server/service/backups.ts',
+    file: 'core/server/service/admin/backups.ts',
     from: 'Math.min(log.count, from + PAGE_RECORDS_MAX)',
     to: 'from + PAGE_RECORDS_MAX',
     within: 100,

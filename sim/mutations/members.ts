@@ -69,7 +69,7 @@ export const MEMBERS: readonly Mutation[] = [
   },
   {
     title: 'the cluster version is raised above what an unresponsive member supports',
-    file: 'core/server/replica/membership.ts',
+    file: 'core/server/replica/peers/membership.ts',
     from: 'reports(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,',
     to: '(raft.progress(node)?.versionMax ?? 0),',
     within: 1_000,
@@ -77,7 +77,7 @@ export const MEMBERS: readonly Mutation[] = [
   },
   {
     title: 'a retried membership change is executed again',
-    file: 'core/server/service/operations.ts',
+    file: 'core/server/service/writes/operations.ts',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
     from: 'this.#options.administration.repeated(`${session}/${sequence}`, caller)',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
@@ -96,7 +96,7 @@ export const MEMBERS: readonly Mutation[] = [
   },
   {
     title: 'a membership change is acknowledged before it is committed',
-    file: 'core/server/replica/membership.ts',
+    file: 'core/server/replica/peers/membership.ts',
     from: 'const ready = this.#waiting.filter((one) => one.index <= raft.commitIndex);',
     to: 'const ready = this.#waiting.filter((one) => one.index <= raft.log.lastIndex);',
     within: 1_000,

@@ -50,7 +50,7 @@ export const REPLICATION: readonly Mutation[] = [
   },
   {
     title: 'a snapshot rolls back the records of entries that arrived during its transfer',
-    file: 'core/server/replica/snapshot-receiver.ts',
+    file: 'core/server/replica/snapshots/snapshot-receiver.ts',
     from: 'if (this.#isPast(fetching.index)) {',
     to: 'if (false) {',
     within: 100,
@@ -59,7 +59,7 @@ export const REPLICATION: readonly Mutation[] = [
   },
   {
     title: 'a follower rejects a snapshot without reporting its commit index',
-    file: 'core/server/replica/snapshot-receiver.ts',
+    file: 'core/server/replica/snapshots/snapshot-receiver.ts',
     from: '        this.#tellCommitted(fetching.from);\n',
     to: '',
     within: 100,

@@ -57,7 +57,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
   },
   {
     title: 'a deposed leader rejects a request from stale state',
-    file: 'core/server/service/operations.ts',
+    file: 'core/server/service/writes/operations.ts',
     from: 'if (isConfirmed) this.#options.refuse(caller, code, reason);',
     to: "if (isConfirmed || reason !== 'none') this.#options.refuse(caller, code, reason);",
     within: 40,
@@ -130,7 +130,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
   },
   {
     title: 'the cluster time runs ahead of real time',
-    file: 'core/server/service/leader-time.ts',
+    file: 'core/server/service/retention/cluster-time.ts',
     from: 'this.#since = this.#clock.now();',
     to: '',
     within: 100,
@@ -145,14 +145,14 @@ export const STATE_MACHINE: readonly Mutation[] = [
   },
   {
     title: 'a failed transaction is partially applied',
-    file: 'core/state-machine/batch.ts',
+    file: 'core/state-machine/transaction.ts',
     from: 'if (refusal !== null) return refused',
     to: 'if (refusal !== null) for (const step of this.#steps) this.#take(step, draft);\n      if (refusal !== null) return refused',
     within: 100,
   },
   {
     title: 'a conditional write ignores the revision of its key',
-    file: 'core/state-machine/batch.ts',
+    file: 'core/state-machine/transaction.ts',
     from: 'if (revision !== write.revision)',
     to: 'if (revision === 0 && write.revision > 0)',
     within: 100,
@@ -166,14 +166,14 @@ export const STATE_MACHINE: readonly Mutation[] = [
   },
   {
     title: 'the ephemeral keys of a crashed holder remain while no client waits',
-    file: 'core/server/service/lease-keeper.ts',
+    file: 'core/server/service/leases/lease-keeper.ts',
     from: 'next = Math.min(next, this.#judgeBound(now, expired));',
     to: '',
     within: 100,
   },
   {
     title: 'a named lease expires although a client renews it',
-    file: 'core/server/service/named-leases.ts',
+    file: 'core/server/service/leases/named-leases.ts',
     from: "if (grant !== null && action !== 'end') keeper.leases.renew(grant.token, clock.now());",
     to: '',
     within: 100,
@@ -195,7 +195,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
   },
   {
     title: 'retention deletes the last record of an oversized log',
-    file: 'core/server/service/trimmer.ts',
+    file: 'core/server/service/retention/trimmer.ts',
     from: 'let high = count - 1;',
     to: 'let high = count;',
     within: 40,

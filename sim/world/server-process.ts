@@ -8,13 +8,13 @@ import { CLUSTER_VERSION, ClusterVersionError } from '../../core/base/cluster-ve
 import type { Logger } from '../../core/base/ports.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { LogEntry } from '../../core/raft/types.ts';
-import { type Discovered, Discovery, type Peer } from '../../core/server/replica/discovery.ts';
 import {
   FOUNDING_STATE,
   foundingEntry,
   replayBacklog,
   storedConfiguration,
 } from '../../core/server/replica/initial-state.ts';
+import { type Discovered, Discovery, type Peer } from '../../core/server/replica/peers/discovery.ts';
 import { Server } from '../../core/server/server.ts';
 import { openStorage } from '../../core/storage/disk-storage.ts';
 import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';

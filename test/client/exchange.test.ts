@@ -497,7 +497,7 @@ test('Exchange: the backoff of a pinned request grows, even after all servers ha
   const options = {
     body: { type: 'status' },
     pinned: A,
-    pace: adaptiveBackoff(new Prng(1)),
+    backoff: adaptiveBackoff(new Prng(1)),
     timeoutMs: 1_000,
   } as const;
   new Exchange(1, { clock, endpoint, tracker, servedAt: 0 }, options, () => {});

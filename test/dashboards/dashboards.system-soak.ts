@@ -9,10 +9,10 @@ import type { FaultKind, FaultRequest } from '../../agent/api.ts';
 import { ALERTS } from '../../dashboards/alerts.ts';
 import type { PanelJson } from '../../dashboards/json.ts';
 import { bramble, eventually } from '../support/processes.ts';
-import { PI, startTestbed, type Testbed } from './bed.ts';
 import { committedDashboard, DASHBOARD_NAMES, drawn, screenshots } from './pictures.ts';
 import { annotationRegions, type TimeWindow, type Variables } from './prometheus.ts';
 import { needsPi, shapeProblems } from './shape.ts';
+import { PI, startTestbed, type Testbed } from './testbed.ts';
 
 const KINDS: readonly FaultKind[] = [
   'delay',

@@ -1,7 +1,7 @@
 // The button presses that solve each playground scene, for both Node and browser tests.
 
 import { currentLeader } from '../../web/playground/scenes/scene.ts';
-import type { ClusterState } from '../../web/playground/world/record.ts';
+import type { ClusterState } from '../../web/playground/world/recording.ts';
 
 /**
  * A button label, and the target to select first: a server, a client, a link as `n1 A`, or '' for the whole cluster.

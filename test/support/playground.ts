@@ -8,8 +8,8 @@ import { Player, type WorkerPort } from '../../web/playground/page/player.ts';
 import type { FromWorker, ToWorker } from '../../web/playground/protocol.ts';
 import { Runner } from '../../web/playground/runner.ts';
 import type { Scene } from '../../web/playground/scenes/scene.ts';
-import { type Choice, panelContent } from '../../web/playground/world/offers.ts';
-import type { ClusterState } from '../../web/playground/world/record.ts';
+import { type Choice, panelContent } from '../../web/playground/world/actions.ts';
+import type { ClusterState } from '../../web/playground/world/recording.ts';
 import { MOVES, type Press, resolvePress } from './playground-moves.ts';
 
 /** Simulated time within which a task must be done. */

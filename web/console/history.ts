@@ -4,7 +4,7 @@
 import type { ClusterView, FaultView, TimelineEvent } from '../../agent/api.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { mergeSplits } from '../../agent/faults/plan/sides.ts';
-import { addEvent, NO_ROWS, type Rows } from './event-rows.ts';
+import { addEvent, NO_ROWS, type Rows } from './events/event-rows.ts';
 
 export const RETENTION_MS = 5 * 60_000;
 const SAMPLE_EVERY_MS = 900;

@@ -2,7 +2,7 @@
 // enables it, so that a link can open it.
 
 import { byId, isShortcut, setAttributes, setText } from '../shared/dom.ts';
-import type { Viewport } from './cluster-diagram.ts';
+import type { Viewport } from './diagram/cluster-diagram.ts';
 
 const URL_PARAMETER = 'lecture';
 const KEY = 'l';

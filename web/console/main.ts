@@ -3,23 +3,23 @@
 import type { ClusterView } from '../../agent/api.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { byId, setText } from '../shared/dom.ts';
-import { createActiveFaultList } from './active-faults.ts';
-import { createClusterDiagram } from './cluster-diagram.ts';
-import { FaultForm } from './composer.ts';
 import { healAll, healFault, listen, pauseHolder, takeTokenFromUrl } from './connection.ts';
-import { describeTarget } from './details.ts';
-import { createEventList } from './event-list.ts';
+import { createClusterDiagram } from './diagram/cluster-diagram.ts';
+import { describeTarget } from './diagram/details.ts';
+import { createEventList } from './events/event-list.ts';
+import { createActiveFaultList } from './faults/active-faults.ts';
+import { FaultForm } from './faults/fault-form.ts';
+import { createSheet } from './faults/sheet.ts';
 import type { FaultTarget, Frame } from './frame.ts';
-import { createHeadline, STALE_AFTER_MS } from './headline.ts';
 import { applyEvent, applyView, NO_HISTORY } from './history.ts';
 import { createLecture } from './lecture.ts';
-import { createLocks } from './lock-queues.ts';
 import { PageClock } from './page-clock.ts';
+import { createHeadline, STALE_AFTER_MS } from './panels/headline.ts';
+import { createLocks } from './panels/lock-queues.ts';
+import { createStrips } from './panels/log-strips.ts';
+import { createScenario } from './panels/scenario.ts';
+import { createTimeline } from './panels/timeline.ts';
 import { Replay } from './replay/replay.ts';
-import { createScenario } from './scenario.ts';
-import { createSheet } from './sheet.ts';
-import { createStrips } from './strips.ts';
-import { createTimeline } from './timeline.ts';
 
 /** The refresh interval of countdowns. */
 const DRAW_EVERY_MS = 250;

@@ -1,7 +1,7 @@
 /** Executes the page's commands on one run and reports the results. The caller drives it one step at a time. */
 
 import type { FromWorker, SeekTarget, ToWorker } from './protocol.ts';
-import { type Driver, SceneDriver, SeedDriver } from './world/play.ts';
+import { type Driver, SceneDriver, SeedDriver } from './world/driver.ts';
 
 export class Runner {
   /** True until the target time is reached. */

@@ -3,8 +3,15 @@
  * messages in flight. Its styles are in raft-diagram.css.
  */
 
+import {
+  areDisjoint,
+  type Box,
+  boundingBox,
+  type Point,
+  pointOn,
+  type TextBlock,
+} from '../console/diagram/ring.ts';
 import { shortName } from '../console/format.ts';
-import { areDisjoint, type Box, boundingBox, type Point, pointOn, type TextBlock } from '../console/ring.ts';
 import { html, setAttributes, setText, svg } from './dom.ts';
 import {
   type DiagramClient,

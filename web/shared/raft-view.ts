@@ -1,7 +1,7 @@
 // The input of raft-diagram.ts. The playground derives it from the simulator, and the console from the traces of real
 // servers. Times are milliseconds on one clock.
 
-import type { Point } from '../console/ring.ts';
+import type { Point } from '../console/diagram/ring.ts';
 
 export type MessageKind = 'heartbeat' | 'hello' | 'vote' | 'entries' | 'client' | 'snapshot';
 

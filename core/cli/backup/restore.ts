@@ -29,7 +29,7 @@ import { readIdentity } from '../server/server-config.ts';
 import { progressCounter, readPayload } from './backup.ts';
 import { BackupReader } from './backup-file.ts';
 import { chooseFloor, type FloorInput, isoTime } from './restore-floor.ts';
-import { startCommand } from './start-line.ts';
+import { startCommand } from './start-command.ts';
 
 interface RestoreSummary {
   readonly data: string;

@@ -11,7 +11,7 @@ import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } f
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { parseLongDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { isUtf8Argument } from '../parsing/given-bytes.ts';
+import { isUtf8Argument } from '../parsing/raw-arguments.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
 const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];

@@ -4,13 +4,13 @@ import process from 'node:process';
 import { TTL_MAX_MS } from '../../base/limits.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
+import type { HoldOptions } from '../lock/acquire.ts';
 import { CLIENT_NAME } from '../lock/holder-name.ts';
 import { lockRows } from '../lock/lock-rows.ts';
-import type { HoldOptions } from '../lock/obtain.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { isUtf8Argument } from '../parsing/given-bytes.ts';
+import { isUtf8Argument } from '../parsing/raw-arguments.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 import { needsWsl } from '../process/windows.ts';
 

@@ -17,7 +17,7 @@ import {
 import { retryThroughOutages } from '../outages.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { rawArgumentBytes } from '../parsing/given-bytes.ts';
+import { rawArgumentBytes } from '../parsing/raw-arguments.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const APPEND: Command = {

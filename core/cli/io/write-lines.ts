@@ -2,7 +2,7 @@
 
 import { parseJson } from '../../base/json.ts';
 import { RECORD_BYTES_MAX } from '../../base/limits.ts';
-import { VERBS, WRITE_FIELDS } from '../../client/option-names.ts';
+import { VERBS, WRITE_FIELDS } from '../../client/options/schemas.ts';
 import type { Write } from '../../index.ts';
 import { wrongUsage } from '../process/exit.ts';
 import { decodeText } from './text.ts';

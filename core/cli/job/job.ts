@@ -12,7 +12,7 @@ import { Socket } from 'node:net';
 import { basename } from 'node:path';
 import process from 'node:process';
 import { unreachable } from '../../base/assert.ts';
-import type { LockUser } from '../lock/obtain.ts';
+import type { LockUser } from '../lock/acquire.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import type { Signals } from '../process/signals.ts';
 import { removeJobGroup } from './job-cgroup.ts';

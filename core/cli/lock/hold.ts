@@ -19,8 +19,8 @@ import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
 import { Signals } from '../process/signals.ts';
+import { acquireLock, type HoldOptions } from './acquire.ts';
 import { holderName } from './holder-name.ts';
-import { acquireLock, type HoldOptions } from './obtain.ts';
 
 /**
  * How long a release may continue after a further signal. With responsive servers, two quick signals then behave like

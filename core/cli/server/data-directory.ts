@@ -13,8 +13,8 @@ import { CLUSTER_VERSION, ClusterVersionError } from '../../base/cluster-version
 import type { Logger } from '../../base/ports.ts';
 import { nodeClock } from '../../node/clock.ts';
 import { nodeEntropy } from '../../node/crypto.ts';
-import { peerList } from '../../server/replica/discovery.ts';
 import { storedConfiguration } from '../../server/replica/initial-state.ts';
+import { peerList } from '../../server/replica/peers/discovery.ts';
 import { DirectoryInUseError } from '../../storage/directory/directory-lock.ts';
 import { ForeignFilesError } from '../../storage/directory/ownership.ts';
 import { isQuarantineDirectory } from '../../storage/directory/quarantine.ts';

@@ -19,7 +19,6 @@ import { packetBytesMax } from '../../node/packet-size.ts';
 import { resolveAddress } from '../../node/resolve.ts';
 import { type Member, votersOf } from '../../raft/configuration.ts';
 import type { LogEntry } from '../../raft/types.ts';
-import { Discovery } from '../../server/replica/discovery.ts';
 import {
   FOUNDING_STATE,
   foundingEntry,
@@ -27,6 +26,7 @@ import {
   replayBacklog,
   storedConfiguration,
 } from '../../server/replica/initial-state.ts';
+import { Discovery } from '../../server/replica/peers/discovery.ts';
 import { Server } from '../../server/server.ts';
 import { FaultyDisk } from '../../storage/fs/faulty-disk.ts';
 import { realFileSystem } from '../../storage/fs/real-file-system.ts';

@@ -5,7 +5,7 @@ import { STATUS_GRACE_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Address } from '../../transport/interface.ts';
 import type { MemberStatus, RequestBody, ResponseBody, ServerStatus } from '../../wire/client-messages.ts';
-import { CHECK_OPTIONS } from '../option-names.ts';
+import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { StatusOptions } from '../options/types.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';

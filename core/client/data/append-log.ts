@@ -10,7 +10,6 @@ import {
   READ_RECORDS_DEFAULT,
 } from '../../base/limits.ts';
 import type { LogInfo, Retention } from '../../state-machine/commands.ts';
-import { CHECK_OPTIONS } from '../option-names.ts';
 import {
   checkFunction,
   checkName,
@@ -19,6 +18,7 @@ import {
   encodeRecord,
   formatValue,
 } from '../options/arguments.ts';
+import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type {
   CreateLogOptions,
   KeepOptions,

@@ -3,8 +3,8 @@
 import { UsageError } from '../../base/errors.ts';
 import type { KvChange, OperationResult } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import { CHECK_OPTIONS } from '../option-names.ts';
 import { checkFunction, checkKey, checkOffset, checkSignal } from '../options/arguments.ts';
+import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type {
   PutOptions,
   RevisionOptions,

@@ -5,7 +5,6 @@ import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
 import { BATCH_WRITES_MAX, COUNTER_MAX, KEY_TTL_MAX_MS, RECORD_BYTES_MAX } from '../../base/limits.ts';
 import type { OperationResult, TransactionWrite } from '../../state-machine/commands.ts';
-import { CHECK_OPTIONS, CHECK_WRITE, VERBS } from '../option-names.ts';
 import {
   checkKey,
   checkName,
@@ -15,6 +14,7 @@ import {
   encodeRecord,
   formatValue,
 } from '../options/arguments.ts';
+import { CHECK_OPTIONS, CHECK_WRITE, VERBS } from '../options/schemas.ts';
 import type { PutOptions, Write, WriteOptions } from '../options/types.ts';
 import type { RequestContext } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';

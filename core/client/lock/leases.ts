@@ -18,7 +18,6 @@ import {
 } from '../../base/limits.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
-import { CHECK_OPTIONS } from '../option-names.ts';
 import {
   checkName,
   checkOffset,
@@ -27,6 +26,7 @@ import {
   checkWait,
   parseSlots,
 } from '../options/arguments.ts';
+import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { LeaseOptions, RenewOptions } from '../options/types.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';

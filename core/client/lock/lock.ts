@@ -29,16 +29,16 @@ import { CLOCK_DRIFT_MAX, NO_LEADER_PAUSE_MS, RENEW_FRACTION } from '../../base/
 import type { Timer } from '../../base/ports.ts';
 import type { LockMode, OperationResult } from '../../state-machine/commands.ts';
 import { observedAbortController, runCallback } from '../callbacks.ts';
-import { CHECK_OPTIONS } from '../option-names.ts';
 import { checkFunction, checkMode } from '../options/arguments.ts';
+import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange } from '../request/exchange.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
 import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Session } from '../session/session.ts';
 import { type PerformOptions, RELEASE_DEFERRED, type Sessions } from '../session/sessions.ts';
+import { afterOrResume, hasSleptSince } from '../session/suspend-aware-timers.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
-import { afterOrResume, hasSleptSince } from './suspend-aware-timers.ts';
 
 export type { LockHandle };
 

@@ -18,7 +18,6 @@ import { FAILOVER_BOUND_MS, RENEW_FRACTION, TTL_DEFAULT_MS, TTL_MIN_MS } from '.
 import type { Timer } from '../../base/ports.ts';
 import type { OperationResult } from '../../state-machine/commands.ts';
 import { runCallback, whenAborted } from '../callbacks.ts';
-import { CHECK_OPTIONS } from '../option-names.ts';
 import {
   checkFunction,
   checkMode,
@@ -28,6 +27,7 @@ import {
   checkWait,
   parseSlots,
 } from '../options/arguments.ts';
+import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { LockOptions } from '../options/types.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';

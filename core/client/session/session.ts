@@ -16,7 +16,6 @@ import type { Entropy, Timer } from '../../base/ports.ts';
 import type { Operation, OperationResult } from '../../state-machine/commands.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 import { WILL_RETRY } from '../../wire/deferred-release.ts';
-import { afterOrResume } from '../lock/suspend-aware-timers.ts';
 import { adaptiveBackoff, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
@@ -27,6 +26,7 @@ import {
   type RequestNumbers,
   TableNumbers,
 } from './request-numbers.ts';
+import { afterOrResume } from './suspend-aware-timers.ts';
 import { WindowNumbers } from './window-numbers.ts';
 
 export interface StartedRequest extends RequestNumber {

@@ -18,7 +18,7 @@ import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { isGrowing } from './admission.ts';
 import type { ReplicatedState } from './interface.ts';
-import type { Peers } from './peers.ts';
+import type { Peers } from './peers/peers.ts';
 
 /** More than all queues together can hold. With this much free space, in-flight entries are not counted. */
 const AMPLE_SPACE_BYTES = 256 * 1_048_576;
@@ -34,7 +34,7 @@ type Append = Extract<RaftBody, { type: 'append' }>;
 export interface DiskAdmissionOptions {
   readonly self: ServerId;
   readonly raft: Raft;
-  readonly storage: Pick<Storage, 'room' | 'needRoom'>;
+  readonly storage: Pick<Storage, 'room' | 'requestSpace'>;
   readonly clock: Clock;
   readonly replica: Pick<ReplicatedState, 'appliedIndex'>;
   readonly peers: Pick<Peers, 'send'>;

@@ -7,11 +7,11 @@ import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { DiskAdmission } from './disk-admission.ts';
 import type { ReadyProcessor } from './interface.ts';
-import type { Membership } from './membership.ts';
-import type { PeerService } from './peer-service.ts';
-import type { Peers } from './peers.ts';
+import type { Membership } from './peers/membership.ts';
+import type { PeerService } from './peers/peer-service.ts';
+import type { Peers } from './peers/peers.ts';
 import type { Policy } from './policy.ts';
-import type { Snapshots } from './snapshots.ts';
+import type { Snapshots } from './snapshots/snapshots.ts';
 import type { Ticker } from './ticker.ts';
 import { timingFor } from './timing.ts';
 

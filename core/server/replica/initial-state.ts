@@ -16,7 +16,7 @@ import { Machine } from '../../state-machine/machine.ts';
 import type { Backlog, Recovered, Storage } from '../../storage/interface.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
 import { decodeMachine, readMachine } from '../../wire/snapshot-codec.ts';
-import { nextTurn } from './capture.ts';
+import { nextTurn } from './snapshots/capture.ts';
 import { timingFor } from './timing.ts';
 
 /** The newest configuration in a data directory, or null if the directory is new. */

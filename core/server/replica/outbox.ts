@@ -8,7 +8,7 @@ import type { Clock } from '../../base/ports.ts';
 import type { Ready } from '../../raft/interface.ts';
 import type { RaftMessage } from '../../raft/messages.ts';
 import type { Storage, WriteNumber } from '../../storage/interface.ts';
-import type { Peers } from './peers.ts';
+import type { Peers } from './peers/peers.ts';
 import type { TraceBuffer } from './trace-buffer.ts';
 
 interface Held {

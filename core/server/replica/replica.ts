@@ -28,7 +28,6 @@ import { Alarm } from './alarm.ts';
 import { Confirmations, type Confirmed } from './confirmations.ts';
 import { DiskAdmission } from './disk-admission.ts';
 import { Housekeeping } from './housekeeping.ts';
-import { withoutTables } from './incoming-state.ts';
 import { recoveredRaft, snapshotMachine } from './initial-state.ts';
 import type {
   EventLoop,
@@ -38,14 +37,15 @@ import type {
   ReplicatedState,
   SnapshotHost,
 } from './interface.ts';
-import { Membership } from './membership.ts';
 import { Outbox } from './outbox.ts';
-import { PeerService } from './peer-service.ts';
-import { Peers } from './peers.ts';
+import { Membership } from './peers/membership.ts';
+import { PeerService } from './peers/peer-service.ts';
+import { Peers } from './peers/peers.ts';
 import { Policy } from './policy.ts';
 import { Proposals } from './proposals.ts';
 import { transferBeforeShutdown } from './shutdown-transfer.ts';
-import { Snapshots } from './snapshots.ts';
+import { withoutTables } from './snapshots/incoming-state.ts';
+import { Snapshots } from './snapshots/snapshots.ts';
 import { Ticker } from './ticker.ts';
 import { TraceBuffer } from './trace-buffer.ts';
 

@@ -7,10 +7,10 @@ import type { Reason } from '../../base/codes.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ReplicatedState } from '../replica/interface.ts';
-import type { Peers } from '../replica/peers.ts';
+import type { Peers } from '../replica/peers/peers.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { LeaseKeeper } from './lease-keeper.ts';
-import type { SessionMemory } from './session-memory.ts';
+import type { LeaseKeeper } from './leases/lease-keeper.ts';
+import type { SessionMemory } from './sessions/session-memory.ts';
 
 /** Whether this server may serve clients now. If not, `leader` is the address to redirect to ('' if unknown). */
 export interface ServingState {

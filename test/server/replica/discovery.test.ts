@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Discovery } from '#core/server/replica/discovery.ts';
+import { Discovery } from '#core/server/replica/peers/discovery.ts';
 import type { Endpoint, Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import { encodePeerMessage } from '#core/wire/peer-codec.ts';

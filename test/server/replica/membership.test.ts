@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from '#core/base/ports.ts';
 import type { Configuration } from '#core/raft/configuration.ts';
 import type { Raft } from '#core/raft/raft.ts';
 import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
-import { Membership } from '#core/server/replica/membership.ts';
+import { Membership } from '#core/server/replica/peers/membership.ts';
 import type { Policy } from '#core/server/replica/policy.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 

@@ -3,7 +3,7 @@ import { PROBE_EVERY_MS } from '#core/base/limits.ts';
 import type { RaftMessage } from '#core/raft/messages.ts';
 import type { ServerId } from '#core/raft/types.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Peers } from '#core/server/replica/peers.ts';
+import { Peers } from '#core/server/replica/peers/peers.ts';
 import type { Endpoint, LinkCounters, OnSettled, Remote } from '#core/transport/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 

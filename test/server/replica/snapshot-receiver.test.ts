@@ -4,8 +4,11 @@ import {
   SnapshotReceiver,
   type SnapshotReceiverOptions,
   type SnapshotTarget,
-} from '#core/server/replica/snapshot-receiver.ts';
-import { SnapshotSender, type SnapshotSenderOptions } from '#core/server/replica/snapshot-sender.ts';
+} from '#core/server/replica/snapshots/snapshot-receiver.ts';
+import {
+  SnapshotSender,
+  type SnapshotSenderOptions,
+} from '#core/server/replica/snapshots/snapshot-sender.ts';
 import { decodePeerMessage, encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 

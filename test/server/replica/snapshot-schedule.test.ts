@@ -1,5 +1,5 @@
 import test from 'ava';
-import { SnapshotSchedule } from '#core/server/replica/snapshot-schedule.ts';
+import { SnapshotSchedule } from '#core/server/replica/snapshots/snapshot-schedule.ts';
 import type { StorageCounters } from '#core/storage/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 

@@ -1,6 +1,9 @@
 import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
-import { SnapshotSender, type SnapshotSenderOptions } from '#core/server/replica/snapshot-sender.ts';
+import {
+  SnapshotSender,
+  type SnapshotSenderOptions,
+} from '#core/server/replica/snapshots/snapshot-sender.ts';
 import type { OnSettled } from '#core/transport/interface.ts';
 import { decodePeerMessage } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

@@ -3,7 +3,7 @@ import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { encodeConfiguration } from '#core/raft/configuration.ts';
 import type { Role } from '#core/raft/interface.ts';
-import { Snapshots, type SnapshotsOptions } from '#core/server/replica/snapshots.ts';
+import { Snapshots, type SnapshotsOptions } from '#core/server/replica/snapshots/snapshots.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { decodePeerMessage, encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';

@@ -3,7 +3,7 @@
 import test from 'ava';
 import type { Reason } from '#core/base/codes.ts';
 import { Counters } from '#core/server/counters.ts';
-import { SessionMemory } from '#core/server/service/session-memory.ts';
+import { SessionMemory } from '#core/server/service/sessions/session-memory.ts';
 import type { ClusterChange, Command } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import type { Remote } from '#core/transport/interface.ts';

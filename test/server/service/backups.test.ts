@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Backups } from '#core/server/service/backups.ts';
+import { Backups } from '#core/server/service/admin/backups.ts';
 import type { SnapshotPayload } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryDisk, MemoryStorage } from '../../support/memory-storage.ts';

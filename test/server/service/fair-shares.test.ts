@@ -1,5 +1,5 @@
 import test from 'ava';
-import { FairShares } from '#core/server/service/fair-shares.ts';
+import { FairShares } from '#core/server/service/writes/fair-shares.ts';
 
 test('a lone sender fills fifteen sixteenths, each further one leaves room for the next, and shares expire', (t) => {
   const shares = new FairShares(160_000, 600_000);

@@ -3,7 +3,7 @@
 import test from 'ava';
 import type { ServerFault } from '#core/base/faults.ts';
 import { FAULTS_MAX } from '#core/base/faults.ts';
-import { type FaultInjectors, Faults } from '#core/server/service/faults.ts';
+import { type FaultInjectors, Faults } from '#core/server/service/admin/faults.ts';
 import type { DiskCondition } from '#core/storage/fs/faulty-disk.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';

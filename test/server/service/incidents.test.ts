@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { CLIENT_NAMES_MAX } from '#core/base/limits.ts';
-import { ClientNames } from '#core/server/service/client-names.ts';
-import { Incidents } from '#core/server/service/incidents.ts';
+import { Incidents } from '#core/server/service/leases/incidents.ts';
+import { ClientNames } from '#core/server/service/sessions/client-names.ts';
 import type { Command, Grant, Operation } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { CLIENT_RETRY_MS_MAX, PauseAwareClock } from '#core/server/pause-aware-clock.ts';
-import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
-import { SessionMemory } from '#core/server/service/session-memory.ts';
+import { LeaseKeeper } from '#core/server/service/leases/lease-keeper.ts';
+import { SessionMemory } from '#core/server/service/sessions/session-memory.ts';
 import type { Command, Waiter } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

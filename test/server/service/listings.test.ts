@@ -9,7 +9,7 @@ import {
   LISTINGS_MAX,
   Listings,
   RETAINED_BYTES_MAX,
-} from '#core/server/service/listings.ts';
+} from '#core/server/service/reads/listings.ts';
 import { emptyEffects } from '#core/state-machine/effects.ts';
 import { Kv } from '#core/state-machine/kv.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';

@@ -1,7 +1,7 @@
 // Which requests each key class may send.
 
 import test from 'ava';
-import { mayRequest } from '#core/server/service/permissions.ts';
+import { mayRequest } from '#core/server/service/requests/permissions.ts';
 
 const change = { type: 'member-remove', node: 'n1' } as const;
 const put = { type: 'operation', operation: { type: 'kv-put', key: 'a', value: 'b' } } as const;

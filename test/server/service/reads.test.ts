@@ -8,7 +8,7 @@ import {
 } from '#core/base/limits.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Reads, type ReadsOptions } from '#core/server/service/reads.ts';
+import { Reads, type ReadsOptions } from '#core/server/service/reads/reads.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { SessionMemory } from '#core/server/service/session-memory.ts';
+import { SessionMemory } from '#core/server/service/sessions/session-memory.ts';
 import type { Remote } from '#core/transport/interface.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };

@@ -1,14 +1,14 @@
 /** Builds a request router with its real handlers around the collaborators that a test provides. */
 
-import { Administration } from '#core/server/service/administration.ts';
-import { ClientService } from '#core/server/service/client-service.ts';
-import { NamedLeases } from '#core/server/service/named-leases.ts';
-import { Operations } from '#core/server/service/operations.ts';
-import { Quotas } from '#core/server/service/quotas.ts';
-import { Renewals } from '#core/server/service/renewals.ts';
-import { Responder } from '#core/server/service/responder.ts';
-import { SessionActivity } from '#core/server/service/session-activity.ts';
-import { SessionOpens } from '#core/server/service/session-opens.ts';
+import { Administration } from '#core/server/service/admin/administration.ts';
+import { NamedLeases } from '#core/server/service/leases/named-leases.ts';
+import { Renewals } from '#core/server/service/leases/renewals.ts';
+import { ClientService } from '#core/server/service/requests/client-service.ts';
+import { Responder } from '#core/server/service/requests/responder.ts';
+import { SessionActivity } from '#core/server/service/sessions/session-activity.ts';
+import { SessionOpens } from '#core/server/service/sessions/session-opens.ts';
+import { Operations } from '#core/server/service/writes/operations.ts';
+import { Quotas } from '#core/server/service/writes/quotas.ts';
 import type { Command } from '#core/state-machine/commands.ts';
 
 interface Stubs {

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { ClusterTime } from '#core/server/service/leader-time.ts';
-import { Trimmer } from '#core/server/service/trimmer.ts';
+import { ClusterTime } from '#core/server/service/retention/cluster-time.ts';
+import { Trimmer } from '#core/server/service/retention/trimmer.ts';
 import type { Command } from '#core/state-machine/commands.ts';
 import { Driver } from '../../state-machine/kit.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { decodeConfiguration, encodeConfiguration } from '#core/raft/configuration.ts';
-import { validateRequest } from '#core/server/service/validation.ts';
+import { validateRequest } from '#core/server/service/requests/validation.ts';
 
 test('validateRequest: member-add: refuses an address that servers could not decode from the log', (t) => {
   // In the log, such an address would crash each leader in turn, and every server that reads it.

@@ -1,7 +1,7 @@
 // Measures the coverage of the API simulation: library calls and options, request types, and rejection reasons.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { WRITE_FIELDS } from '#core/client/option-names.ts';
+import { WRITE_FIELDS } from '#core/client/options/schemas.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
 import { decodeRequest, decodeResponse } from '#core/wire/client-codec.ts';
 import { runApiSeed } from '#sim/cli/run-api-seed.ts';

@@ -1,8 +1,6 @@
 // The geometry of the console's diagrams.
 
 import test from 'ava';
-import { assignRows, windowFor } from '../../../web/console/lanes.ts';
-import { cellFraction, indexPosition, visibleRange } from '../../../web/console/log-strip.ts';
 import {
   dotsAt,
   dotsFor,
@@ -14,8 +12,10 @@ import {
   serverLabelOffset,
   type TextBlock,
   travelMs,
-} from '../../../web/console/ring.ts';
-import { roundStep } from '../../../web/console/scale.ts';
+} from '../../../web/console/diagram/ring.ts';
+import { assignRows, windowFor } from '../../../web/console/panels/lanes.ts';
+import { cellFraction, indexPosition, visibleRange } from '../../../web/console/panels/log-range.ts';
+import { roundStep } from '../../../web/console/panels/scale.ts';
 import { nodeView } from '../../support/cluster-view.ts';
 
 test('leftOf: a line splits the servers into the same two groups, whichever way it was drawn', (t) => {

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import type { TimelineEvent } from '../../../agent/api.ts';
-import { addEvent, NO_ROWS, type Rows } from '../../../web/console/event-rows.ts';
-import { describeEvent } from '../../../web/console/event-text.ts';
-import { visibleSlice } from '../../../web/console/slice.ts';
+import { addEvent, NO_ROWS, type Rows } from '../../../web/console/events/event-rows.ts';
+import { describeEvent } from '../../../web/console/events/event-text.ts';
+import { visibleSlice } from '../../../web/console/events/virtual-list.ts';
 import { faultView } from '../../support/cluster-view.ts';
 
 const SECOND = 1_000;

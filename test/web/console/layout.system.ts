@@ -5,7 +5,7 @@ import type { Browser } from 'playwright-core';
 import type { ClusterView } from '../../../agent/api.ts';
 import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
 import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
-import { serveConsole } from './stand.ts';
+import { serveConsole } from './fake-agent.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 

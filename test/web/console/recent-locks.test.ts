@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { LockView } from '../../../agent/api.ts';
-import { RecentLocks } from '../../../web/console/recent-locks.ts';
+import { RecentLocks } from '../../../web/console/panels/recent-locks.ts';
 import { clusterView, nodeView } from '../../support/cluster-view.ts';
 
 const held = (name: string): LockView => ({

@@ -6,6 +6,7 @@ import { artifactPath } from '../../support/browser.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import type { Teardown } from '../../support/processes.ts';
 import { recordedElection } from '../../support/recorded-election.ts';
+import { type FakeAgent, type FakeAgentOptions, startFakeAgent } from './fake-agent.ts';
 import {
   acceptAllRequests,
   FILES,
@@ -15,8 +16,7 @@ import {
   MARKUP,
   refusal,
   VERDICT,
-} from './played-cluster.ts';
-import { type FakeAgent, type FakeAgentOptions, startFakeAgent } from './stand.ts';
+} from './fixtures.ts';
 import { type Tab, type Target, User } from './user.ts';
 
 const SIZES = {

@@ -4,7 +4,7 @@ import test from 'ava';
 import type { FaultKind } from '../../../agent/api.ts';
 import { describeFault } from '../../../agent/faults/describe.ts';
 import { conflict } from '../../../agent/faults/plan/combine.ts';
-import { describeTarget } from '../../../web/console/details.ts';
+import { describeTarget } from '../../../web/console/diagram/details.ts';
 import {
   affectsLink,
   injectLabel,
@@ -12,7 +12,7 @@ import {
   replaceFaultIds,
   SERVER_FAULTS,
   sortBySeverity,
-} from '../../../web/console/fault-kinds.ts';
+} from '../../../web/console/faults/fault-kinds.ts';
 import {
   ago,
   countdown,
@@ -22,7 +22,7 @@ import {
   pluralize,
   protectUnits,
 } from '../../../web/console/format.ts';
-import { emptyLocksMessage, summarize } from '../../../web/console/summary.ts';
+import { emptyLocksMessage, summarize } from '../../../web/console/panels/summary.ts';
 import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
 
 /** Replaces non-breaking spaces with plain ones. */

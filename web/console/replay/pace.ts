@@ -4,7 +4,7 @@
 // further while a message is in flight, and an election's slider spaces its steps evenly.
 
 import type { Flight } from '../../shared/raft-view.ts';
-import type { Election } from './moments.ts';
+import type { Election } from './events.ts';
 import { flightsWithin, type Playback } from './recording.ts';
 
 /** The playback speed, relative to real time, while no message is in flight. */

@@ -2,10 +2,10 @@
 
 import type { Recording } from '../../../agent/api.ts';
 import type { DiagramServer, DiagramState, Flight } from '../../shared/raft-view.ts';
-import { affectsLink } from '../fault-kinds.ts';
-import { findOutages, type Outage } from './absences.ts';
+import { affectsLink } from '../faults/fault-kinds.ts';
+import { type Election, findElections, type ReplayEvent, replayEvents } from './events.ts';
 import { reconstructFlights } from './flights.ts';
-import { type Election, findElections, type ReplayEvent, replayEvents } from './moments.ts';
+import { findOutages, type Outage } from './outages.ts';
 import { alignTracks, type Track } from './tracks.ts';
 
 export interface Playback {

@@ -4,7 +4,7 @@ import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.
 import { RaftDiagram } from '../../shared/raft-diagram.ts';
 import { type Flight, type HostPosition, SERVER_RADIUS } from '../../shared/raft-view.ts';
 import { withUnit } from '../format.ts';
-import type { ReplayEvent } from './moments.ts';
+import type { ReplayEvent } from './events.ts';
 import { type Segment, sliderPosition } from './pace.ts';
 import { diagramStateAt, flightsWithin, type Playback } from './recording.ts';
 

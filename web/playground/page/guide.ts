@@ -2,7 +2,7 @@
 
 import type { Scene } from '../scenes/scene.ts';
 import { Progress } from '../world/progress.ts';
-import type { Recording } from '../world/record.ts';
+import type { Recording } from '../world/recording.ts';
 import type { Player } from './player.ts';
 
 export class Guide {

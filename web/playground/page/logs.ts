@@ -1,8 +1,8 @@
 /** Draws each server's Raft log as a row of cells that show an entry's command, term and replication state. */
 
 import { html, setAttributes, setText } from '../../shared/dom.ts';
-import type { Choice } from '../world/offers.ts';
-import type { ClusterState, Recording } from '../world/record.ts';
+import type { Choice } from '../world/actions.ts';
+import type { ClusterState, Recording } from '../world/recording.ts';
 import type { ServerView } from '../world/view.ts';
 
 /** As many as fit the width of a tablet. */

@@ -1,9 +1,9 @@
 /** The panel that shows the actions and “why?” explanations for the current selection. */
 
 import { html, setText } from '../../shared/dom.ts';
+import { type ActionButton, type Choice, panelContent } from '../world/actions.ts';
 import type { Action } from '../world/interventions.ts';
-import { type ActionButton, type Choice, panelContent } from '../world/offers.ts';
-import type { ClusterState, Recording } from '../world/record.ts';
+import type { ClusterState, Recording } from '../world/recording.ts';
 
 export class Panel {
   readonly #title = html('h2');

@@ -7,7 +7,7 @@
 
 import type { FromWorker, SeekTarget, ToWorker } from '../protocol.ts';
 import type { Action, Intervention } from '../world/interventions.ts';
-import { Recording } from '../world/record.ts';
+import { Recording } from '../world/recording.ts';
 import type { Start } from '../world/setting.ts';
 
 /** How far the cluster runs ahead of playback, in milliseconds of real time. */

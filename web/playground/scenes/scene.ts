@@ -1,6 +1,6 @@
 /** A scene consists of a cluster, an introduction, tasks and a conclusion. */
 
-import type { ClusterState } from '../world/record.ts';
+import type { ClusterState } from '../world/recording.ts';
 import type { Setting } from '../world/setting.ts';
 import type { ServerView } from '../world/view.ts';
 

@@ -1,7 +1,7 @@
 /** Determines when each task of a scene was completed. */
 
 import type { Task } from '../scenes/scene.ts';
-import { type ClusterState, countUpTo, type Recording } from './record.ts';
+import { type ClusterState, countUpTo, type Recording } from './recording.ts';
 
 export class Progress {
   /** The completion times of the tasks done so far, in order. */

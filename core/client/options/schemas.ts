@@ -1,0 +1,148 @@
+/** The options that each API call accepts. The compiler checks these lists against the interfaces in types.ts. */
+
+import type { ReenterOptions, ReleaseOptions } from '../lock/lock-handle.ts';
+import type {
+  CreateLogOptions,
+  KeepOptions,
+  LeaseOptions,
+  ListOptions,
+  LockOptions,
+  OnceOptions,
+  PutOptions,
+  ReadOptions,
+  RenewOptions,
+  RevisionOptions,
+  SenderOptions,
+  SnapshotOptions,
+  StatusOptions,
+  TailOptions,
+  WatchOptions,
+  Write,
+  WriteOptions,
+} from './types.ts';
+import { knownOptions, type OptionKinds } from './validate-names.ts';
+
+const withReason = (names: readonly string[], reason: string): Record<string, string> =>
+  Object.fromEntries(names.map((name) => [name, reason]));
+
+const ONCE: OptionKinds<OnceOptions> = {
+  idempotencyKey: 'value',
+  clientId: 'value',
+  sequence: 'value',
+  sender: 'value',
+};
+const WRITE: OptionKinds<WriteOptions> = { ...ONCE, lock: 'value', token: 'value' };
+const PUT: OptionKinds<PutOptions> = { ifRevision: 'value', bound: 'switch', ttlMs: 'value' };
+const KEEP: OptionKinds<KeepOptions> = { bytes: 'value', ageMs: 'value' };
+const ACQUIRE = {
+  shared: 'switch',
+  slots: 'value',
+  ttlMs: 'value',
+  waitMs: 'value',
+  signal: 'value',
+  holder: 'value',
+} as const;
+
+const NOT_FOR_LOGS = { ifRevision: 'is for keys; a log has no revision' };
+const ONLY_FOR_CAS = { expect: 'applies only to cas; use cas or ifRevision' };
+
+export const CHECK_OPTIONS = {
+  get: knownOptions<ListOptions>('{ stale: true }', { stale: 'value' }),
+  snapshot: knownOptions<SnapshotOptions>('{ stale: true }', {
+    stale: 'value',
+    signal: 'value',
+    onProgress: 'value',
+  }),
+  watch: knownOptions<WatchOptions>('{ initial: true }', {
+    initial: 'value',
+    since: 'value',
+    keys: 'value',
+    signal: 'value',
+    onOutage: 'value',
+    onGap: 'value',
+  }),
+  put: knownOptions<WriteOptions & PutOptions>('{ lock }', { ...WRITE, ...PUT }, ONLY_FOR_CAS),
+  cas: knownOptions<WriteOptions & PutOptions>('{ lock }', { ...WRITE, ...PUT }),
+  delete: knownOptions<WriteOptions & RevisionOptions>(
+    '{ lock }',
+    { ...WRITE, ifRevision: 'value' },
+    ONLY_FOR_CAS,
+  ),
+  write: knownOptions<WriteOptions>(
+    '{ lock }',
+    WRITE,
+    withReason(Object.keys(PUT), 'belongs in the individual write'),
+  ),
+  append: knownOptions<WriteOptions>('{ lock }', WRITE, NOT_FOR_LOGS),
+  read: knownOptions<ReadOptions>('{ from: 0, limit: 10 }', {
+    from: 'value',
+    last: 'value',
+    limit: 'value',
+    stale: 'value',
+  }),
+  tail: knownOptions<TailOptions>('{ from: 0 }', {
+    from: 'value',
+    last: 'value',
+    stale: 'value',
+    signal: 'value',
+    follow: 'value',
+    onOutage: 'value',
+  }),
+  createLog: knownOptions<CreateLogOptions>(
+    '{ guard: "files" }',
+    { ...ONCE, guard: 'value', keep: 'value' },
+    withReason(Object.keys(KEEP), 'belongs in keep: { keep: { ageMs: 86_400_000 } }'),
+  ),
+  keep: knownOptions<KeepOptions>('{ ageMs: 86_400_000 }', KEEP, {
+    keep: 'is one level too deep: pass { bytes, ageMs } directly',
+    ...withReason(['ttl', 'ttlMs'], 'is for keys and locks; records have ageMs'),
+  }),
+  once: knownOptions<OnceOptions>("{ idempotencyKey: 'order-17' }", ONCE),
+  sender: knownOptions<SenderOptions>("{ sender: 'importer' }", { sender: 'value' }),
+  lock: knownOptions<LockOptions>('{ waitMs: 10_000 }', {
+    ...ACQUIRE,
+    mode: 'value',
+    try: 'switch',
+    onQueued: 'value',
+    autoRenew: 'value',
+  }),
+  reenter: knownOptions<ReenterOptions>('{ shared: true }', { mode: 'value', shared: 'value' }),
+  release: knownOptions<ReleaseOptions>('{ durable: true }', { durable: 'switch' }),
+  lease: knownOptions<LeaseOptions>('{ waitMs: 10_000 }', {
+    ...ACQUIRE,
+    shared: 'value',
+    lease: 'value',
+    once: 'switch',
+  }),
+  renew: knownOptions<RenewOptions>('{ holder: "backup" }', { holder: 'value', token: 'value' }),
+  status: knownOptions<StatusOptions>('{ everyMember: true }', { everyMember: 'value' }),
+} as const;
+
+export type Verb = 'append' | 'put' | 'delete' | 'cas' | 'add';
+type WriteOf<V extends Verb> = Extract<Write, Record<V, string>>;
+
+/** The fields of each write of a transaction. */
+export const WRITE_FIELDS: { readonly [V in Verb]: OptionKinds<WriteOf<V>> } = {
+  append: { append: 'value', data: 'value' },
+  put: { put: 'value', value: 'value', ...PUT },
+  delete: { delete: 'value', ifRevision: 'value' },
+  cas: { cas: 'value', expect: 'value', value: 'value', ...PUT },
+  add: { add: 'value', by: 'value', ...PUT },
+};
+
+export const VERBS = Object.keys(WRITE_FIELDS) as readonly Verb[];
+
+const MISPLACED_IN_WRITES = {
+  ...withReason(VERBS, 'is a second operation; use one write for each operation'),
+  ...withReason(['lock', 'token', 'idempotencyKey'], 'is for the whole transaction; pass it in the options'),
+  ...NOT_FOR_LOGS,
+  ...ONLY_FOR_CAS,
+};
+
+export const CHECK_WRITE = new Map(
+  VERBS.map((verb) => {
+    const fields = WRITE_FIELDS[verb];
+    const misplaced = Object.entries(MISPLACED_IN_WRITES).filter(([name]) => !(name in fields));
+    return [verb, knownOptions<object>('{ put, value }', fields, Object.fromEntries(misplaced))];
+  }),
+);

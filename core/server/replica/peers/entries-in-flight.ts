@@ -1,0 +1,61 @@
+/**
+ * Tracks which entries are in flight to each member in fragmented messages. The transport either delivers such a
+ * message or reports failure. Retransmitting its entries meanwhile would saturate a slow link with duplicates, and the
+ * member would never catch up.
+ *
+ * Invariants: entries count only for the term in which they were sent, since another term may have different entries at
+ * the same indexes; entries are forgotten once the transport has finished with their message and all earlier ones.
+ */
+
+import type { RaftMessage } from '../../../raft/messages.ts';
+
+interface Range {
+  readonly term: number;
+  readonly previousIndex: number;
+  readonly lastIndex: number;
+  isSettled: boolean;
+}
+
+export class EntriesInFlight {
+  readonly #ranges = new Map<string, Range[]>();
+
+  /**
+   * Whether all entries of this message are already in flight to the member. For an empty append, which probes for the
+   * entry at `previousIndex`, whether that entry is in flight.
+   */
+  has({ to, term, body }: RaftMessage): boolean {
+    const ranges = this.#ranges.get(to);
+    if (ranges === undefined || body.type !== 'append') return false;
+    const last = body.previousIndex + body.entries.length;
+    let reached = Math.min(body.previousIndex, last - 1);
+    for (const range of ranges) {
+      if (range.term === term && range.previousIndex <= reached) reached = Math.max(reached, range.lastIndex);
+    }
+    return reached >= last;
+  }
+
+  #forget(to: string): void {
+    const ranges = this.#ranges.get(to) ?? [];
+    let first = Number.POSITIVE_INFINITY;
+    for (const { isSettled, previousIndex } of ranges) if (!isSettled) first = Math.min(first, previousIndex);
+    const left = ranges.filter(({ isSettled, previousIndex }) => !isSettled || previousIndex > first);
+    if (left.length > 0) this.#ranges.set(to, left);
+    else this.#ranges.delete(to);
+  }
+
+  /**
+   * Records a message that is about to be sent. Call the returned function when the transport has finished with it. If
+   * the message overtakes earlier ones, the member stashes it, so its entries count as in flight for as long as the
+   * earlier ones do.
+   */
+  add({ to, term, body }: RaftMessage): () => void {
+    if (body.type !== 'append') return () => {};
+    const { previousIndex, entries } = body;
+    const range = { term, previousIndex, lastIndex: previousIndex + entries.length, isSettled: false };
+    this.#ranges.set(to, [...(this.#ranges.get(to) ?? []), range]);
+    return () => {
+      range.isSettled = true;
+      this.#forget(to);
+    };
+  }
+}

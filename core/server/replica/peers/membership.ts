@@ -1,0 +1,166 @@
+/**
+ * Membership changes, one server at a time, and leadership transfers that an operator requests.
+ *
+ * The leader responds when the change is committed. If it loses leadership first, it does not respond, and the client
+ * retries on the next leader. Changes are idempotent.
+ */
+
+import { canonicalAddress } from '../../../base/addresses.ts';
+import type { Reason } from '../../../base/codes.ts';
+import type { Clock, Logger } from '../../../base/ports.ts';
+import { type Configuration, findMember, votersOf } from '../../../raft/configuration.ts';
+import { majority } from '../../../raft/quorum.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { ClusterChange } from '../../../state-machine/commands.ts';
+import type { PauseAwareClock } from '../../pause-aware-clock.ts';
+import { type Policy, withMember, withoutMember } from '../policy.ts';
+
+/** A member that replied within this time counts as responsive. It exceeds the longest heartbeat interval. */
+const RESPONSIVE_MS = 500;
+
+type Done = (refused: Reason | null) => void;
+
+export interface MembershipOptions {
+  readonly self: string;
+  readonly raft: Raft;
+  readonly policy: Policy;
+  readonly clock: Clock;
+  readonly pauseAwareClock: PauseAwareClock;
+  readonly logger: Logger;
+}
+
+export class Membership {
+  readonly #options: MembershipOptions;
+  #waiting: { readonly index: number; readonly done: Done }[] = [];
+  #transferCallbacks: Done[] = [];
+
+  constructor(options: MembershipOptions) {
+    this.#options = options;
+  }
+
+  request(request: ClusterChange, done: Done): void {
+    switch (request.type) {
+      case 'member-add':
+        return this.#add(request.node, canonicalAddress(request.address), done);
+      case 'member-remove':
+        return this.#remove(request.node, done);
+      case 'transfer-leader':
+        return this.#transfer(request.node, done);
+      case 'raise-version':
+        return this.#raiseVersion(done);
+    }
+  }
+
+  /**
+   * Raises the cluster version to the highest that all members support. An unresponsive member counts as supporting
+   * none, since it may be down for a rollback. A rollback continues while this server is paused, so this uses the real
+   * clock.
+   */
+  #raiseVersion(done: Done): void {
+    const { raft, self, clock } = this.#options;
+    const { configuration, versionMax } = raft;
+    const reports = (node: string): boolean => clock.now() - this.#reportedAt(node) < RESPONSIVE_MS;
+    const supported = configuration.members.map(({ node }) =>
+      node === self ? versionMax : reports(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,
+    );
+    const version = Math.min(...supported);
+    if (version > configuration.version) return this.#propose({ ...configuration, version }, done);
+    if (Math.max(...supported) > configuration.version) return done('version-not-supported');
+    this.#whenCommitted(raft.log.configurationIndex, done);
+  }
+
+  #add(node: string, address: string, done: Done): void {
+    const { raft, policy } = this.#options;
+    const member = findMember(raft.configuration, node);
+    if (member !== null && (address === '' || member.address === address)) {
+      return this.#whenCommitted(raft.log.configurationIndex, done);
+    }
+    if (member !== null) return this.#propose(withMember(raft.configuration, { ...member, address }), done);
+    // Only the new server knows its storage id, so it must have sent a join request.
+    const joiner = policy.joiner(node);
+    if (joiner === null) return done('server-not-heard');
+    const { storageId } = joiner;
+    const learner = { node, storageId, address: address === '' ? joiner.address : address, voter: false };
+    this.#propose(withMember(raft.configuration, learner), done);
+  }
+
+  #remove(node: string, done: Done): void {
+    const { raft } = this.#options;
+    const member = findMember(raft.configuration, node);
+    if (member === null) return this.#whenCommitted(raft.log.configurationIndex, done);
+    if (member.voter && votersOf(raft.configuration).length === 1) return done('last-voter');
+    const next = withoutMember(raft.configuration, node);
+    if (member.voter && !this.#hasResponsiveMajority(next)) return done('too-few-left');
+    this.#propose(next, done);
+  }
+
+  /**
+   * Whether a majority of the voters in `next` is responsive. Otherwise the change would leave a cluster without a
+   * quorum.
+   */
+  #hasResponsiveMajority(next: Configuration): boolean {
+    const { self, policy } = this.#options;
+    const voters = votersOf(next);
+    const heard = voters.filter(({ node, storageId }) => {
+      // This node requests to join with a different storage id, so the voter's disk is lost.
+      if ((policy.joiner(node)?.storageId ?? storageId) !== storageId) return false;
+      return node === self || this.#isResponsive(node);
+    });
+    return heard.length >= majority(voters.length);
+  }
+
+  #isResponsive(node: string): boolean {
+    return this.#options.pauseAwareClock.since(this.#reportedAt(node)) < RESPONSIVE_MS;
+  }
+
+  /** The send time of the latest heartbeat that this member acknowledged, on the real clock. */
+  #reportedAt(node: string): number {
+    return this.#options.raft.progress(node)?.reportedAt ?? Number.NEGATIVE_INFINITY;
+  }
+
+  #propose(next: Configuration, done: Done): void {
+    const { raft, logger } = this.#options;
+    const index = raft.proposeConfiguration(next);
+    if (typeof index !== 'number') return done('change-under-way');
+    logger.log('info', 'changing the configuration', {
+      members: next.members.map((member) => member.node).join(','),
+      version: next.version,
+    });
+    this.#whenCommitted(index, done);
+  }
+
+  #whenCommitted(index: number, done: Done): void {
+    this.#waiting.push({ index, done });
+    this.tick();
+  }
+
+  #transfer(node: string, done: Done): void {
+    const { raft, policy, clock, self } = this.#options;
+    if (node === self) return done(null);
+    const successor = node === '' ? policy.bestSuccessor({ needsRoom: false }) : node;
+    if (successor === null) return done('no-successor');
+    const refused = raft.transferTo(successor, clock.now(), { atOnce: false });
+    if (refused === 'not-a-voter') return done('no-such-member');
+    // A request for the transfer already in progress waits for its outcome.
+    const isInProgress = refused === 'transferring' && (node === '' || node === raft.successor);
+    if (refused !== null && !isInProgress) return done('change-under-way');
+    this.#transferCallbacks.push(done);
+  }
+
+  /** Called periodically. Completes committed changes and failed transfers. */
+  tick(): void {
+    const { raft } = this.#options;
+    const ready = this.#waiting.filter((change) => change.index <= raft.commitIndex);
+    this.#waiting = this.#waiting.filter((change) => change.index > raft.commitIndex);
+    for (const { done } of ready) done(null);
+    if (raft.role === 'leader' && !raft.transferring) {
+      for (const done of this.#transferCallbacks.splice(0)) done('no-successor');
+    }
+  }
+
+  /** Called on loss of leadership, which completes a transfer. Clients of other changes retry on the next leader. */
+  stopServing(): void {
+    this.#waiting = [];
+    for (const done of this.#transferCallbacks.splice(0)) done(null);
+  }
+}

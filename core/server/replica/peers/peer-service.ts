@@ -1,0 +1,227 @@
+/**
+ * Handles messages from other servers, and sends join requests. A server requests to join while the configuration does
+ * not contain its node and storage id, and when it may have been removed without noticing.
+ *
+ * Invariants: a message encrypted with a client or observer key is refused before it is decoded; nothing is appended
+ * while a snapshot is being installed.
+ */
+
+import { canonicalAddress } from '../../../base/addresses.ts';
+import type { Clock, Logger } from '../../../base/ports.ts';
+import { findMember } from '../../../raft/configuration.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { ServerId } from '../../../raft/types.ts';
+import type { Endpoint, Remote } from '../../../transport/interface.ts';
+import { MESSAGE_FAMILIES } from '../../../wire/client-codec.ts';
+import { decodePeerMessage, encodePeerMessage } from '../../../wire/peer-codec.ts';
+import type { PeerMessage } from '../../../wire/peer-messages.ts';
+import { decodeRaftMessage } from '../../../wire/raft-codec.ts';
+import type { Counters } from '../../counters.ts';
+import type { PauseAwareClock } from '../../pause-aware-clock.ts';
+import type { DiskAdmission } from '../disk-admission.ts';
+import { type Policy, withMember } from '../policy.ts';
+import type { Snapshots } from '../snapshots/snapshots.ts';
+import type { TraceBuffer } from '../trace-buffer.ts';
+import type { Peers } from './peers.ts';
+
+/** The interval between join requests. */
+const JOIN_EVERY_MS = 1_000;
+/**
+ * A member without a leader for this long may have been removed, since replication to it stops before it receives the
+ * entry that removes it. So it sends join requests, which are harmless if it is still a member.
+ */
+const LEADERLESS_MS_MAX = 3_000;
+
+export interface PeerServiceOptions {
+  readonly self: ServerId;
+  /** The address at which the other servers reach this one. */
+  readonly address: string;
+  readonly clusterName: string;
+  readonly clusterId: string;
+  /** Addresses to send join requests to, in addition to the known members. */
+  readonly contacts: readonly string[];
+  readonly raft: Raft;
+  readonly peers: Peers;
+  readonly policy: Policy;
+  readonly room: DiskAdmission;
+  readonly snapshots: Snapshots;
+  readonly trace: TraceBuffer;
+  readonly endpoint: Endpoint;
+  readonly clock: Clock;
+  readonly pauseAwareClock: PauseAwareClock;
+  readonly logger: Logger;
+  readonly counters: Counters;
+}
+
+export class PeerService {
+  readonly #options: PeerServiceOptions;
+  #joinAt = 0;
+  #leaderSeenAt: number;
+  /** The cloned disks already warned about: the clone's address, by member. */
+  readonly #copies = new Map<string, string>();
+  /** Join replies received since the last leader was known. */
+  #joinReplies = 0;
+
+  constructor(options: PeerServiceOptions) {
+    this.#options = options;
+    this.#leaderSeenAt = options.clock.now();
+  }
+
+  receive(remote: Remote, message: Uint8Array): void {
+    const { counters } = this.#options;
+    if (remote.keyClass !== 'peer' && remote.keyClass !== 'insecure')
+      return counters.add('refused.not-a-peer');
+    const family = message[0];
+    if (family === MESSAGE_FAMILIES.raft) return this.#receiveRaft(remote, message);
+    if (family === MESSAGE_FAMILIES.peer) return this.#receivePeer(remote, message);
+    counters.add('malformed');
+  }
+
+  #receiveRaft(remote: Remote, message: Uint8Array): void {
+    const { raft, peers, snapshots, trace, clock, counters } = this.#options;
+    const decoded = decodeRaftMessage(message);
+    if (!decoded.ok) return counters.add('malformed');
+    const { from, body } = decoded.value;
+    peers.heard(from.node, remote);
+    // Without a leader, this server must be able to reply to a member whose address has changed.
+    if (this.#isLeaderless) this.#checkAddress(from, remote);
+    const now = clock.now();
+    trace.record('received', decoded.value, now);
+    // No entry may be appended while a snapshot replaces the state. The leader will send these entries again.
+    if (body.type === 'append' && snapshots.installing) return;
+    const accepted = body.type === 'append' ? this.#options.room.accepted(body) : body;
+    raft.step(accepted === body ? decoded.value : { ...decoded.value, body: accepted }, now);
+    trace.observeState(now);
+  }
+
+  #receivePeer(remote: Remote, message: Uint8Array): void {
+    const { self, clusterName, clusterId, peers, policy, snapshots, endpoint, clock, counters } =
+      this.#options;
+    const decoded = decodePeerMessage(message);
+    if (!decoded.ok) return counters.add('malformed');
+    const { value } = decoded;
+    switch (value.type) {
+      case 'who': {
+        const am = { type: 'am', from: self, clusterName, clusterId, peers: [] } as const;
+        endpoint.reply(remote, encodePeerMessage(am));
+        return;
+      }
+      case 'probe':
+        peers.heard(value.from.node, remote);
+        endpoint.reply(remote, encodePeerMessage({ type: 'probed', from: self, number: value.number }));
+        return;
+      case 'probed':
+        peers.heard(value.from.node, remote);
+        peers.probed(value.from.node, value.number);
+        return;
+      case 'join':
+        policy.recordJoinRequest({
+          ...value.from,
+          address: canonicalAddress(value.address),
+          heardAt: clock.now(),
+        });
+        return this.#onJoinRequest(remote, value.from, message);
+      case 'room':
+        return this.#options.room.reported(value);
+      case 'no-member':
+        return this.#logNotMember(value);
+      default:
+        return snapshots.receive(value);
+    }
+  }
+
+  /**
+   * Handles a join request. The leader replies if the sender is not a member. A follower forwards the request to the
+   * leader, since an outside server may know only one follower. A forwarded request gets no reply.
+   *
+   * An isolated member also sends join requests. Its address may have changed, so the source address is checked.
+   */
+  #onJoinRequest(remote: Remote, from: ServerId, join: Uint8Array): void {
+    const { self, raft, peers, endpoint } = this.#options;
+    if (peers.isOtherServer(from.node, remote)) return;
+    const original = peers.copied(from, remote);
+    if (original !== null) return this.#warnClonedDisk(from.node, remote.address, original);
+    this.#checkAddress(from, remote);
+    if (raft.role !== 'leader') {
+      if (raft.leader !== null) peers.send(raft.leader, join);
+      return;
+    }
+    const isSettled = raft.serving && raft.log.configurationIndex <= raft.commitIndex;
+    if (!isSettled || findMember(raft.configuration, from.node) !== null) return;
+    endpoint.reply(remote, encodePeerMessage({ type: 'no-member', from: self, seenAt: remote.address }));
+  }
+
+  /** Whether this server has known no leader for so long that something must be wrong. */
+  get #isLeaderless(): boolean {
+    return this.#options.pauseAwareClock.since(this.#leaderSeenAt) >= LEADERLESS_MS_MAX;
+  }
+
+  /** Warns once, with the remedy, if a member's source address differs from the configured one. */
+  #checkAddress(member: ServerId, remote: Remote): void {
+    const { peers, logger } = this.#options;
+    const before = peers.moved(member, remote, this.#isLeaderless);
+    if (before === null) return;
+    logger.log('warn', `${member.node} is at ${remote.address}, and the cluster has it at ${before}`, {
+      do: `bramble members add ${member.node}=${remote.address}`,
+    });
+  }
+
+  /**
+   * Warns once that a second server runs on a clone of a member's disk. The cluster ignores the clone: it lacks
+   * everything that the member has acknowledged since the disk was copied.
+   */
+  #warnClonedDisk(node: string, copy: string, original: string): void {
+    if (this.#copies.get(node) === copy) return;
+    this.#copies.set(node, copy);
+    this.#options.logger.log(
+      'warn',
+      `${node} is running twice: at ${original}, and at ${copy} on a clone of its disk`,
+      {
+        do: `stop the server at ${copy}; with an empty --data and another --node it can join`,
+      },
+    );
+  }
+
+  /** Logs that this server is not a member, which explains to the operator why it has no leader. */
+  #logNotMember({ from, seenAt }: Extract<PeerMessage, { type: 'no-member' }>): void {
+    const { self, raft, logger } = this.#options;
+    if (raft.leader !== null) return;
+    this.#joinReplies += 1;
+    // At the first reply, a heartbeat may still be in flight.
+    if (this.#joinReplies !== 2) return;
+    const leader = from.node;
+    const add = `bramble members add ${self.node}=${seenAt}`;
+    if (raft.configuration.members.length === 0)
+      return logger.log('info', 'waiting to be added to the cluster', { leader, do: add });
+    const remedy = `stop it, or add it again: ${add}`;
+    logger.log('warn', 'this server was removed from the cluster', { leader, do: remedy });
+  }
+
+  /** On the leader, updates the configuration if a member's host name resolves to its new address. */
+  updateMovedAddresses(): void {
+    const { raft, peers } = this.#options;
+    if (raft.role !== 'leader' || !raft.serving) return;
+    const moved = peers.relocatedMember();
+    // Raft refuses this while another change is in progress, and the next call retries.
+    if (moved !== null) raft.proposeConfiguration(withMember(raft.configuration, moved));
+  }
+
+  /** Sends a join request every JOIN_EVERY_MS if the configuration lacks this node and storage id, or may be stale. */
+  requestJoin(): void {
+    const { self, address, contacts, raft, peers, endpoint, clock } = this.#options;
+    const now = clock.now();
+    if (raft.leader !== null) {
+      this.#leaderSeenAt = now;
+      this.#joinReplies = 0;
+    }
+    const isNamed = findMember(raft.configuration, self.node)?.storageId === self.storageId;
+    if ((isNamed && !this.#isLeaderless) || now < this.#joinAt) return;
+    this.#joinAt = now + JOIN_EVERY_MS;
+    const join = encodePeerMessage({ type: 'join', from: self, address });
+    const members = raft.configuration.members.map((member) => member.address);
+    for (const contact of new Set([...contacts, ...members])) {
+      if (contact !== address) endpoint.send(contact, join);
+    }
+    if (raft.leader !== null) peers.send(raft.leader, join);
+  }
+}

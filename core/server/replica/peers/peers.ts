@@ -1,0 +1,335 @@
+/**
+ * Tracks the other servers' addresses and last contact, and sends messages to them.
+ *
+ * Addresses come from the configuration. A server that is not in it yet (it has an empty log or is about to join) is
+ * reached at the source address of its messages. An unresponsive member may have restarted with a new boot id, so the
+ * endpoint is told to repeat the handshake.
+ *
+ * Followers exchange no Raft messages, so every server probes every other one. That reveals a broken or slow link
+ * before an election needs it.
+ */
+
+import { canonicalAddress } from '../../../base/addresses.ts';
+import { discard } from '../../../base/bytes.ts';
+import {
+  DATAGRAM_BYTES_ACCEPTED,
+  DATAGRAM_BYTES_MAX,
+  PEERS_KNOWN_MAX,
+  PROBE_EVERY_MS,
+} from '../../../base/limits.ts';
+import type { Clock } from '../../../base/ports.ts';
+import { type Configuration, findMember, type Member, votersOf } from '../../../raft/configuration.ts';
+import type { RaftMessage } from '../../../raft/messages.ts';
+import { majority } from '../../../raft/quorum.ts';
+import type { ServerId } from '../../../raft/types.ts';
+import type { Endpoint, OnSettled, PathInfo, Remote } from '../../../transport/interface.ts';
+import { encodePeerMessage } from '../../../wire/peer-codec.ts';
+import { encodeRaftMessage } from '../../../wire/raft-codec.ts';
+import type { Counters } from '../../counters.ts';
+import type { MetricSample } from '../../telemetry.ts';
+import { EntriesInFlight } from './entries-in-flight.ts';
+
+const SUSPECT_AFTER_MS = 400;
+/** A member with no traffic from its configured address for this long has left it: it would have sent many probes. */
+const MOVED_AFTER_MS = 2_000;
+
+/** A longer gap between a member's messages means that one side was paused or partitioned. */
+const OUTAGE_MS = 2 * PROBE_EVERY_MS;
+
+interface Probe {
+  /** Send times of recent probes, by number. A reply may arrive after the next probe was sent. */
+  readonly sentAt: Map<number, number>;
+  /** Smoothed as in RFC 6298; null before the first reply. */
+  roundTripMs: number | null;
+  /** The most recent round-trip times. */
+  readonly recentMs: number[];
+}
+
+/** Only replies to this many recent probes count. A slower link is treated as down. */
+const PROBES_KEPT = 16;
+const SMOOTHING = 1 / 8;
+/** As many as are sent in two seconds. */
+const RECENT_PROBES = 8;
+
+export interface PeersOptions {
+  readonly self: ServerId;
+  readonly endpoint: Endpoint;
+  readonly clock: Clock;
+  readonly counters: Counters;
+  readonly configuration: () => Configuration;
+  /** The address that a member's host name currently resolves to; null if it has no host name. */
+  readonly home: (node: string) => string | null;
+}
+
+export class Peers {
+  readonly #options: PeersOptions;
+  readonly #remotes = new Map<string, Remote>();
+  readonly #heardAt = new Map<string, number>();
+  /** When each member became responsive again after a gap. */
+  readonly #resumedAt = new Map<string, number>();
+  /** The last contact with each member at its configured address, and its boot id. */
+  readonly #lastAtConfiguredAddress = new Map<string, { readonly at: number; readonly boot: string }>();
+  /** The first join request of each member from a different address, and its boot id. */
+  readonly #foreignJoinRequests = new Map<string, { readonly at: number; readonly boot: string }>();
+  /** Members that are reached at an address other than the configured one, with the last contact there. */
+  readonly #movedTo = new Map<string, { readonly address: string; heardAt: number }>();
+  /** The last unexpected source address of each member. */
+  readonly #unexpectedAddresses = new Map<string, string>();
+  readonly #probes = new Map<string, Probe>();
+  readonly #inFlight = new EntriesInFlight();
+  #probeAt = Number.NEGATIVE_INFINITY;
+  #nextProbe = 1;
+
+  constructor(options: PeersOptions) {
+    this.#options = { ...options, configuration: withCanonicalAddresses(options.configuration) };
+  }
+
+  /** Records a message from this node. */
+  heard(node: string, remote: Remote): void {
+    if (!this.#heardAt.has(node) && this.#heardAt.size >= PEERS_KNOWN_MAX) {
+      this.#options.counters.add('dropped.too-many-peers');
+      return;
+    }
+    // The node has restarted. Messages to its previous boot id are lost, so repeat the handshake now instead of waiting
+    // for a timeout.
+    if (this.#remotes.get(node)?.boot !== remote.boot) this.#suspect(node, remote);
+    const now = this.#options.clock.now();
+    this.#remotes.set(node, remote);
+    if (now - (this.#heardAt.get(node) ?? Number.NEGATIVE_INFINITY) > OUTAGE_MS)
+      this.#resumedAt.set(node, now);
+    this.#heardAt.set(node, now);
+    const moved = this.#movedTo.get(node);
+    if (moved?.address === remote.address) moved.heardAt = now;
+    if (findMember(this.#options.configuration(), node)?.address !== remote.address) return;
+    this.#lastAtConfiguredAddress.set(node, { at: now, boot: remote.boot });
+    // If two servers run on clones of one disk, keep using the current one: it has entries that the other lacks.
+    if (moved !== undefined && (moved.address === remote.address || now - moved.heardAt >= MOVED_AFTER_MS))
+      this.#movedTo.delete(node);
+  }
+
+  /** Whether this remote is known to be a server other than `node`. */
+  isOtherServer(node: string, { boot, address }: Remote): boolean {
+    for (const [other, remote] of this.#remotes) if (other !== node && remote.boot === boot) return true;
+    return this.#options
+      .configuration()
+      .members.some((member) => member.node !== node && member.address === address);
+  }
+
+  /**
+   * Handles a message from a member at an unexpected address. If its configured address is unresponsive, it may have
+   * moved, for example after a DHCP change.
+   *
+   * This server switches to the new address only if the member's host name resolves to it, or if `isLeaderless`, when
+   * no leader can change the configuration. Otherwise the sender may run on a clone of the member's disk, whose votes
+   * and acknowledgements would be void once the original returns.
+   *
+   * Returns the configured address the first time that a new address is seen, else null.
+   */
+  moved({ node, storageId }: ServerId, { address }: Remote, isLeaderless: boolean): string | null {
+    const member = findMember(this.#options.configuration(), node);
+    if (member?.storageId !== storageId || member.address === address) return null;
+    const now = this.#options.clock.now();
+    if (now - (this.#lastAtConfiguredAddress.get(node)?.at ?? Number.NEGATIVE_INFINITY) < MOVED_AFTER_MS)
+      return null;
+    if (isLeaderless || this.#options.home(node) === address)
+      this.#movedTo.set(node, { address, heardAt: now });
+    if (this.#unexpectedAddresses.get(node) === address) return null;
+    this.#unexpectedAddresses.set(node, address);
+    return member.address;
+  }
+
+  /**
+   * Detects a cloned disk, such as a copied SD card, from a join request. If the member's configured address stays
+   * active after the request, two processes share one storage id; a member that merely moved would be silent there.
+   * Returns the configured address if there is a clone, else null.
+   */
+  copied({ node, storageId }: ServerId, { boot, address }: Remote): string | null {
+    const { self, endpoint, clock, configuration } = this.#options;
+    const member = findMember(configuration(), node);
+    if (member?.storageId !== storageId || member.address === address) return null;
+    if (node === self.node) return boot === endpoint.boot ? null : member.address;
+    const joinRequest = this.#foreignJoinRequests.get(node);
+    if (joinRequest?.boot !== boot) {
+      this.#foreignJoinRequests.set(node, { at: clock.now(), boot });
+      return null;
+    }
+    const home = this.#lastAtConfiguredAddress.get(node);
+    // A delayed datagram from a process that has exited does not prove a clone.
+    const isAlive = home !== undefined && home.boot !== boot && home.at - joinRequest.at >= MOVED_AFTER_MS;
+    return isAlive ? member.address : null;
+  }
+
+  /** The address at which a member is reached, or undefined. */
+  addressOf(node: string): string | undefined {
+    return this.#movedTo.get(node)?.address ?? findMember(this.#options.configuration(), node)?.address;
+  }
+
+  /** Returns a member whose host name resolves to its new address, with that address; null if there is none. */
+  relocatedMember(): Member | null {
+    const { self, configuration, home } = this.#options;
+    for (const member of configuration().members) {
+      const isSelf = member.node === self.node;
+      if (!isSelf && !this.#movedTo.has(member.node)) continue;
+      const address = home(member.node);
+      const isAtNewAddress = isSelf || this.#movedTo.get(member.node)?.address === address;
+      if (address !== null && isAtNewAddress && address !== member.address) return { ...member, address };
+    }
+    return null;
+  }
+
+  /** The other members, each with the address at which it is reached. */
+  #others(): Member[] {
+    const { self, configuration } = this.#options;
+    return configuration()
+      .members.filter(({ node }) => node !== self.node)
+      .map((member) => ({ ...member, address: this.#movedTo.get(member.node)?.address ?? member.address }));
+  }
+
+  /** A server without a configuration knows its peers only by their source addresses. */
+  #suspect(node: string, remote: Remote): void {
+    this.#options.endpoint.suspect(this.addressOf(node) ?? remote.address);
+  }
+
+  /** Probes every other member, if it is time to. */
+  probe(): void {
+    const { clock, endpoint, self } = this.#options;
+    const now = clock.now();
+    if (now < this.#probeAt) return;
+    this.#probeAt = now + PROBE_EVERY_MS;
+    const number = this.#nextProbe++;
+    const message = encodePeerMessage({ type: 'probe', from: self, number });
+    const members = this.#others();
+    for (const { node, address } of members) {
+      endpoint.watch(address);
+      const probe = this.#probes.get(node) ?? { sentAt: new Map(), roundTripMs: null, recentMs: [] };
+      this.#probes.set(node, probe);
+      probe.sentAt.set(number, now);
+      probe.sentAt.delete(number - PROBES_KEPT);
+      endpoint.send(address, message);
+    }
+    const named = new Set(members.map(({ node }) => node));
+    for (const node of this.#probes.keys()) if (!named.has(node)) this.#probes.delete(node);
+  }
+
+  /** Records the reply to a probe. */
+  probed(node: string, number: number): void {
+    const probe = this.#probes.get(node);
+    const sentAt = probe?.sentAt.get(number);
+    if (probe === undefined || sentAt === undefined) return;
+    probe.sentAt.delete(number);
+    const sample = this.#options.clock.now() - sentAt;
+    probe.recentMs.push(sample);
+    if (probe.recentMs.length > RECENT_PROBES) probe.recentMs.shift();
+    // This probe was delayed by a pause or partition, so it does not measure the link.
+    if (sentAt < (this.#resumedAt.get(node) ?? Number.NEGATIVE_INFINITY)) return;
+    probe.roundTripMs =
+      probe.roundTripMs === null ? sample : probe.roundTripMs + SMOOTHING * (sample - probe.roundTripMs);
+  }
+
+  /**
+   * A lower bound on the round-trip time used for the election timeout, which matters until a leader has measured its
+   * own. It is a third of the probe round trip to a majority: the timeout is normally ten round trips, but three
+   * suffice for an election. Only each member's fastest recent probe counts, since slower ones indicate a pause. 0
+   * before the first measurement.
+   */
+  get roundTripFloorMs(): number {
+    const { self, configuration } = this.#options;
+    const voters = votersOf(configuration());
+    // This server has not received a configuration yet.
+    if (voters.length === 0) return 0;
+    const roundTrips = voters.map(({ node }) =>
+      node === self.node ? 0 : Math.min(...(this.#probes.get(node)?.recentMs ?? [])),
+    );
+    const roundTripMs = roundTrips.sort((a, b) => a - b)[majority(voters.length) - 1] as number;
+    return Number.isFinite(roundTripMs) ? roundTripMs / 3 : 0;
+  }
+
+  /** Link metrics for each member. */
+  numbers(): MetricSample[] {
+    const { endpoint, clock } = this.#options;
+    return this.#others().flatMap(({ node, address }): MetricSample[] => {
+      const link = endpoint.watch(address);
+      const way = endpoint.pathInfo(address);
+      const heardAt = this.#heardAt.get(node);
+      const roundTripMs = this.#probes.get(node)?.roundTripMs ?? null;
+      return [
+        ...(heardAt === undefined ? [] : [[`peer_silent_ms.${node}`, clock.now() - heardAt] as const]),
+        ...(roundTripMs === null ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
+        ...(way === null ? [] : pathMetrics(node, way)),
+        [`peer_sent.${node}`, link.datagramsSent],
+        [`peer_received.${node}`, link.datagramsReceived],
+        [`peer_lost.${node}`, link.datagramsLost],
+        [`peer_duplicated.${node}`, link.datagramsDuplicated],
+        [`peer_reordered.${node}`, link.datagramsReordered],
+        [`peer_resent.${node}`, link.fragmentsResent],
+      ];
+    });
+  }
+
+  sendRaft(message: RaftMessage): void {
+    if (this.#inFlight.has(message)) return;
+    const bytes = encodeRaftMessage(message);
+    if (bytes.length <= DATAGRAM_BYTES_MAX) return this.send(message.to, bytes);
+    const onSettled = this.#inFlight.add(message);
+    this.send(message.to, bytes, (isDelivered) => {
+      onSettled();
+      // A message of this size is fragmented on every path. Once it is delivered, its buffer is never read again.
+      if (isDelivered && bytes.length > DATAGRAM_BYTES_ACCEPTED) discard(bytes);
+    });
+  }
+
+  /**
+   * Sends a message to a node, or drops it if it cannot be sent. The callback runs as for `Endpoint.send`, and also
+   * after a drop.
+   */
+  send(node: string, message: Uint8Array, onOver?: OnSettled): void {
+    const { endpoint, counters } = this.#options;
+    const address = this.addressOf(node);
+    const remote = this.#remotes.get(node);
+    const sent =
+      address !== undefined
+        ? endpoint.send(address, message, onOver)
+        : remote !== undefined && endpoint.reply(remote, message);
+    if (!sent) counters.add('dropped.peer-message');
+    // The endpoint does not report the delivery of a reply.
+    if (!sent || address === undefined) onOver?.(false);
+  }
+
+  /**
+   * Tells the endpoint which members may have restarted. This includes responsive members: a delayed handshake reply
+   * can carry the previous boot id, and messages sent to that id would be lost forever.
+   */
+  suspectRestarts(): void {
+    const { endpoint, clock } = this.#options;
+    const now = clock.now();
+    for (const member of this.#others()) {
+      const isSilent = now - (this.#heardAt.get(member.node) ?? Number.NEGATIVE_INFINITY) > SUSPECT_AFTER_MS;
+      endpoint.suspect(member.address, isSilent ? undefined : this.#remotes.get(member.node)?.boot);
+    }
+  }
+}
+
+function pathMetrics(node: string, { datagramBytes, lostBytes }: PathInfo): readonly MetricSample[] {
+  return [
+    [`peer_datagram_bytes.${node}`, datagramBytes],
+    [`peer_datagram_lost_bytes.${node}`, lostBytes],
+  ];
+}
+
+/** Older releases stored IPv6 addresses as the operator typed them. */
+function withCanonicalAddresses(read: () => Configuration): () => Configuration {
+  let last: Configuration | null = null;
+  let canonical: Configuration | null = null;
+  return () => {
+    const configuration = read();
+    if (configuration !== last || canonical === null) {
+      last = configuration;
+      const members = configuration.members.map((member) => ({
+        ...member,
+        address: canonicalAddress(member.address),
+      }));
+      canonical = { ...configuration, members };
+    }
+    return canonical;
+  };
+}

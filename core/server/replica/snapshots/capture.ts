@@ -1,0 +1,47 @@
+/** Captures the state at one point in time. A large state is encoded in steps, so the event loop keeps running. */
+
+import type { ByteSource } from '../../../base/byte-streams.ts';
+import type { Clock } from '../../../base/ports.ts';
+import { runTurn, type Steps } from '../../../base/steps.ts';
+import type { MachineView } from '../../../state-machine/image.ts';
+import type { SnapshotHead } from '../../../wire/peer-codec.ts';
+import { captureMachine } from '../../../wire/snapshot-codec.ts';
+
+export interface Capture extends SnapshotHead {
+  readonly machine: ByteSource;
+  /**
+   * The bytes of all values written since the capture. It shares values with the state machine, so this bounds the
+   * memory that it pins.
+   */
+  readonly overwrittenBytes?: () => number;
+}
+
+export const nextTurn = (clock: Clock): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+
+/** Runs all steps over as many turns of the event loop as they need. The first turn runs before this returns. */
+export async function inTurns<T>(steps: Steps<T>, clock: Clock): Promise<T> {
+  for (;;) {
+    const step = runTurn(steps, clock);
+    if (step.done === true) return step.value;
+    await nextTurn(clock);
+  }
+}
+
+/**
+ * Encodes a view. If its sessions and locks take more than one turn, calls `freeze`. The machine must then not change
+ * until the function that `freeze` returns is called.
+ */
+export async function encodeView(
+  view: MachineView,
+  clock: Clock,
+  freeze: () => () => void,
+): Promise<ByteSource> {
+  const steps = captureMachine(view);
+  const first = runTurn(steps, clock);
+  if (first.done === true) return inTurns(first.value, clock);
+  const thaw = freeze();
+  await nextTurn(clock);
+  const rest = await inTurns(steps, clock).finally(thaw);
+  await nextTurn(clock);
+  return inTurns(rest, clock);
+}

@@ -1,0 +1,71 @@
+/** Compares a server's record files with a snapshot's manifest, and reconciles them. */
+
+import type { LogInfo } from '../../../state-machine/commands.ts';
+import type { Storage } from '../../../storage/interface.ts';
+
+/** The size of a record's index entry. */
+const INDEX_BYTES = 12;
+
+/**
+ * The logs as a manifest of these files lists them. A follower may have trimmed files ahead of its state machine. Null
+ * if an interrupted fetch has left other records in the files.
+ */
+export function manifestOf(storage: Storage, logs: readonly LogInfo[]): LogInfo[] | null {
+  if (storage.fileStates().length !== logs.length) return null;
+  const manifest: LogInfo[] = [];
+  for (const log of logs) {
+    const state = storage.fileState(log.id);
+    if (state === null || state.start < log.start || state.count !== log.count || state.chain !== log.chain)
+      return null;
+    manifest.push(state.start === log.start ? log : { ...log, start: state.start });
+  }
+  return manifest;
+}
+
+/** Deletes the logs and trims the records that a manifest does not have. Returns whether the files now match it. */
+export function matchFiles(storage: Storage, manifest: readonly LogInfo[]): boolean {
+  const logsById = new Map(manifest.map((log) => [log.id, log]));
+  for (const { id, name, start } of storage.fileStates()) {
+    const log = logsById.get(id);
+    if (log === undefined) storage.applyFiles([{ type: 'delete', id, name }]);
+    else if (start < log.start) storage.applyFiles([{ type: 'trim', id, before: log.start }]);
+  }
+  return manifestOf(storage, manifest)?.every((log, at) => log === manifest[at]) ?? false;
+}
+
+/**
+ * Trims the records that the leader's snapshot shows to be trimmed or deleted. Their removal is committed, so no client
+ * can need them. A deleted log stays, empty, since its entries may still arrive. Returns whether there were any.
+ */
+export function trimAhead(storage: Storage, manifest: readonly LogInfo[]): boolean {
+  const starts = new Map(manifest.map(({ id, start }) => [id, start]));
+  const trims = storage.fileStates().flatMap(({ id, start, count }) => {
+    const before = Math.min(count, starts.get(id) ?? count);
+    return before > start ? [{ type: 'trim', id, before } as const] : [];
+  });
+  storage.applyFiles(trims);
+  return trims.length > 0;
+}
+
+/** The disk space that a log's records take from a given position to its end. */
+export function bytesFrom(
+  log: LogInfo,
+  position: { readonly count: number; readonly bytes: number },
+): number {
+  return Math.max(0, log.bytes - position.bytes + (log.count - position.count) * INDEX_BYTES);
+}
+
+/** The space that the missing records need. A manifest does not say how large a log's trimmed part was. */
+export function missingBytes(
+  storage: Storage,
+  manifest: readonly LogInfo[],
+): { least: number; most: number } {
+  const missing = { least: 0, most: 0 };
+  for (const log of manifest) {
+    const current = storage.fileState(log.id) ?? { count: 0, bytes: 0 };
+    const bytes = log.start === log.count ? 0 : bytesFrom(log, current);
+    missing.most += bytes;
+    if (current.count >= log.start) missing.least += bytes;
+  }
+  return missing;
+}

@@ -1,0 +1,126 @@
+/**
+ * Decides when a snapshot is due. A snapshot rewrites the whole state, so it waits until the log has grown by the size
+ * of that state. The exceptions are a small state, and a full disk on which the snapshot frees space.
+ */
+
+import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } from '../../../base/limits.ts';
+import type { Clock } from '../../../base/ports.ts';
+import type { Machine } from '../../../state-machine/machine.ts';
+import type { DiskSpace, Storage } from '../../../storage/interface.ts';
+import { costOf } from '../disk-admission.ts';
+
+/** Writing a state up to this size costs less than a few syncs. */
+const SMALL_STATE_BYTES = 262_144;
+/** The estimated size of a session, grant, key or similar item. The largest take ITEM_BYTES_MAX. */
+const ITEM_BYTES = 48;
+const ITEM_BYTES_MAX = 512;
+/** This many items take as much memory as a long log. */
+const MANY_ITEMS = 200_000;
+/** The log must exceed the estimate by this factor, since the estimate may be low. */
+const ESTIMATE_MARGIN = 17 / 16;
+/** With less room than this the leader may refuse a record, although the disk is not low yet. */
+const TIGHT_BYTES = costOf(MESSAGE_BYTES_MAX);
+/** The time between two snapshots on a full disk, and after one that did not fit. */
+const FULL_PAUSE_MS = 1_000;
+const NO_ROOM_PAUSE_MS = 10_000;
+
+const isTight = ({ isShort, bytes }: DiskSpace): boolean => isShort || bytes < TIGHT_BYTES;
+
+/** The inputs for estimating a state's size. */
+export interface Extent {
+  readonly index: number;
+  readonly items: number;
+  readonly valueBytes: number;
+}
+
+export function extentOf({ index, counts, kv }: Machine): Extent {
+  const { sessions, grants, waiters, logs, keys, cachedResults } = counts;
+  const items = sessions + grants + waiters + logs + keys + cachedResults;
+  return { index, items, valueBytes: kv.bytes + kv.changesBytes };
+}
+
+export interface SnapshotScheduleOptions {
+  readonly storage: Pick<Storage, 'logBytes' | 'replacedBytes' | 'counters' | 'room'>;
+  readonly clock: Clock;
+  /** After this many entries the log counts as long. */
+  readonly afterEntries: number;
+  readonly extent: () => Extent;
+}
+
+export class SnapshotSchedule {
+  readonly #options: SnapshotScheduleOptions;
+  /** The last state whose exact size is known. */
+  #measured: Extent & { readonly bytes: number } = { index: 0, items: 0, valueBytes: 0, bytes: 0 };
+  #attempt = { at: Number.NEGATIVE_INFINITY, isSaved: true, replacedBytes: 0 };
+
+  constructor(options: SnapshotScheduleOptions) {
+    this.#options = options;
+  }
+
+  /** The estimated size of the encoded state. */
+  get stateBytes(): number {
+    const { items, valueBytes } = this.#options.extent();
+    const baseline = this.#measured;
+    const itemBytes = baseline.bytes - baseline.valueBytes;
+    const added = items - baseline.items;
+    return (
+      valueBytes +
+      Math.ceil(added >= 0 ? itemBytes + added * ITEM_BYTES : (itemBytes * items) / baseline.items)
+    );
+  }
+
+  measured(extent: Extent, bytes: number): void {
+    this.#measured = { ...extent, bytes };
+  }
+
+  /** Whether the estimate may be wrong by more than the disk's reserve allows for. */
+  get needsMeasuring(): boolean {
+    const { storage, extent, afterEntries } = this.#options;
+    const { index, items } = extent();
+    const baseline = this.#measured;
+    const tolerated = Math.max(64, baseline.items / 4, storage.room.reserveBytes / 4 / ITEM_BYTES_MAX);
+    const isOld = index - baseline.index >= afterEntries && this.stateBytes > SMALL_STATE_BYTES;
+    return isOld || items - baseline.items > tolerated;
+  }
+
+  /** Whether the log after the snapshot, with this many entries, is too large to stay in memory beside the state. */
+  outgrowsMemory(entries: number): boolean {
+    return (
+      this.#isLong(entries) || this.stateBytes > SNAPSHOT_AFTER_BYTES || this.#measured.items > MANY_ITEMS
+    );
+  }
+
+  #isLong(entries: number): boolean {
+    const { storage, afterEntries } = this.#options;
+    return storage.logBytes >= SNAPSHOT_AFTER_BYTES || entries >= afterEntries;
+  }
+
+  isDue(entries: number): boolean {
+    const { storage, clock } = this.#options;
+    const { logBytes, replacedBytes, room } = storage;
+    const now = clock.now();
+    const isFull = isTight(room);
+    const hasMuchGarbage = replacedBytes >= SNAPSHOT_AFTER_BYTES;
+    const isOrdinary = hasMuchGarbage || this.#isLong(entries);
+    if ((!isFull && !isOrdinary) || (entries <= 0 && replacedBytes === 0)) return false;
+    const attempt = this.#attempt;
+    const isLikelyToFail = !attempt.isSaved && replacedBytes <= attempt.replacedBytes;
+    if (now - attempt.at < (isLikelyToFail ? NO_ROOM_PAUSE_MS : FULL_PAUSE_MS)) return false;
+    const { stateBytes } = this;
+    if (isOrdinary && (stateBytes <= SMALL_STATE_BYTES || logBytes >= stateBytes * ESTIMATE_MARGIN))
+      return true;
+    if (hasMuchGarbage && room.isScarce) return true;
+    // A full disk accepts no appends, so its log would never reach the threshold.
+    const freed = replacedBytes + room.walBytes + storage.counters.snapshotBytes - stateBytes;
+    const worthwhile = replacedBytes > 0 ? 1 : Math.min(SNAPSHOT_FREES_BYTES_MIN, room.reserveBytes / 4);
+    return isFull && freed >= worthwhile;
+  }
+
+  /** Records whether a snapshot was saved or failed for lack of space. */
+  attempted(isSaved: boolean): void {
+    const { storage, clock } = this.#options;
+    const { replacedBytes, room } = storage;
+    const isSettled = isSaved && replacedBytes === 0 && !isTight(room);
+    this.#attempt = { at: isSettled ? Number.NEGATIVE_INFINITY : clock.now(), isSaved, replacedBytes };
+  }
+}

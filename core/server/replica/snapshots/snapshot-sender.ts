@@ -1,0 +1,243 @@
+/**
+ * The leader's side of a snapshot transfer. The leader offers the snapshot and the follower fetches it at its own pace,
+ * so a slow follower delays nobody else. From the append-only record files the leader sends only what the follower
+ * lacks, and only if their chain checksums match at that offset.
+ *
+ * The follower requests each part by position and retries every second, however slow the link is. So the leader tracks
+ * the parts in flight and does not send them twice.
+ */
+
+import {
+  PAGE_RECORDS_MAX,
+  RECORD_BYTES_MAX,
+  SNAPSHOT_IDLE_MS,
+  SNAPSHOT_PART_BYTES,
+} from '../../../base/limits.ts';
+import type { Clock, Logger } from '../../../base/ports.ts';
+import type { ServerId } from '../../../raft/types.ts';
+import type { Storage } from '../../../storage/interface.ts';
+import { encodePeerMessage, SnapshotBytes } from '../../../wire/peer-codec.ts';
+import type { PeerMessage } from '../../../wire/peer-messages.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { Capture } from './capture.ts';
+
+const OFFER_EVERY_MS = 500;
+/** A larger state is freed as soon as the follower has received it. */
+const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
+/** The pause after a refusal doubles up to this time. */
+const REFUSED_PAUSE_MS_MAX = 8_000;
+
+/** One part's worth of records from a given offset. `bytes` and `chain` describe the log before that offset. */
+interface Records {
+  readonly bytes: number;
+  readonly chain: number;
+  readonly records: readonly Uint8Array[];
+}
+
+interface Offer {
+  readonly node: string;
+  readonly index: number;
+  readonly sizeBytes: number;
+  /** Null once the follower has the state. Fetching the records may take long, and values may be overwritten meanwhile. */
+  bytes: SnapshotBytes | null;
+  heardAt: number;
+  /** The positions of the parts in flight. */
+  readonly inFlight: Set<string>;
+  /** Read-ahead: the records that the follower will most likely request next. */
+  readAhead: { readonly log: number; readonly start: number; readonly found: Promise<Records> } | null;
+  /** Until this is called, the records of the snapshot can be read, even if they are trimmed or deleted meanwhile. */
+  readonly release: () => void;
+}
+
+/** The leader's state, as the sender needs it. Implemented by `Snapshots`. */
+export interface SnapshotSource {
+  readonly term: number;
+  /** Captures the applied state. */
+  take(): Promise<Capture>;
+  /** Reports that the follower installed the snapshot at `index`, or that the transfer failed (null). */
+  finished(node: string, index: number | null): void;
+  /** Reports that records which a follower requested are corrupt or unreadable. The follower will retry. */
+  unreadable(error: Error): void;
+}
+
+export interface SnapshotSenderOptions {
+  readonly self: ServerId;
+  readonly storage: Storage;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly peers: Pick<Peers, 'send'>;
+  readonly source: SnapshotSource;
+}
+
+type Fetch<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
+type Part = Fetch<'snapshot-part' | 'records-part'>;
+
+export class SnapshotSender {
+  readonly #options: SnapshotSenderOptions;
+  readonly #offers = new Map<string, Offer>();
+  /**
+   * Followers that refused a snapshot, and when to offer the next. An immediate offer would be refused for the same
+   * reason, and each snapshot is expensive for both sides.
+   */
+  readonly #refusedBy = new Map<string, number>();
+  /** The last such pause, by follower. */
+  readonly #pausesMs = new Map<string, number>();
+  readonly #taking = new Set<string>();
+  #offeredAt = Number.NEGATIVE_INFINITY;
+  /** Incremented on loss of leadership, which invalidates captures in progress. */
+  #epoch = 0;
+
+  constructor(options: SnapshotSenderOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a snapshot for this member is being taken or offered, or was just refused. */
+  isServing(node: string): boolean {
+    return this.#taking.has(node) || this.#offers.has(node) || this.#refusedBy.has(node);
+  }
+
+  /** Takes a snapshot for a member that needs one, and offers it. */
+  begin(node: string): void {
+    const { source, clock, logger, storage } = this.#options;
+    const epoch = this.#epoch;
+    // Withdraw an earlier offer: the member may be unable to finish it, and must stop fetching it.
+    this.#drop(node);
+    const release = storage.holdRecords();
+    this.#taking.add(node);
+    void source.take().then((payload) => {
+      this.#taking.delete(node);
+      if (epoch !== this.#epoch) return release();
+      this.#drop(node);
+      const bytes = new SnapshotBytes(payload);
+      this.#offers.set(node, {
+        node,
+        index: payload.index,
+        sizeBytes: bytes.length,
+        bytes,
+        heardAt: clock.now(),
+        inFlight: new Set(),
+        readAhead: null,
+        release,
+      });
+      logger.log('info', `${node} needs a snapshot`, { index: payload.index, bytes: bytes.length });
+      this.#offer(node);
+    });
+  }
+
+  #offer(node: string): void {
+    const offer = this.#offers.get(node);
+    if (offer === undefined) return;
+    const { self, source, peers } = this.#options;
+    const { index, sizeBytes } = offer;
+    const type = 'snapshot-offer';
+    peers.send(node, encodePeerMessage({ type, from: self, term: source.term, index, sizeBytes }));
+  }
+
+  tick(): void {
+    const { clock, source, logger } = this.#options;
+    const now = clock.now();
+    if (now - this.#offeredAt < OFFER_EVERY_MS) return;
+    this.#offeredAt = now;
+    for (const [node, dueAt] of this.#refusedBy) {
+      if (dueAt > now) continue;
+      this.#refusedBy.delete(node);
+      source.finished(node, null);
+    }
+    for (const [node, offer] of [...this.#offers]) {
+      if (now - offer.heardAt > SNAPSHOT_IDLE_MS) {
+        logger.log('warn', `${node} stopped fetching its snapshot`, { index: offer.index });
+        this.#drop(node);
+        source.finished(node, null);
+      } else if (now - offer.heardAt > OFFER_EVERY_MS) this.#offer(node);
+    }
+  }
+
+  receive(message: PeerMessage): void {
+    const { node } = message.from;
+    const offer = this.#offers.get(node);
+    if (offer === undefined || !('index' in message) || message.index !== offer.index) return;
+    offer.heardAt = this.#options.clock.now();
+    if (message.type === 'snapshot-fetch') this.#sendPart(offer, message);
+    else if (message.type === 'records-fetch') void this.#sendRecords(offer, message);
+    else if (message.type === 'snapshot-result') this.#onResult(offer, message.installed);
+  }
+
+  #onResult({ node, index, heardAt }: Offer, installed: boolean): void {
+    this.#drop(node);
+    if (installed) {
+      this.#pausesMs.delete(node);
+      return this.#options.source.finished(node, index);
+    }
+    const pauseMs = this.#pausesMs.get(node) ?? 0;
+    this.#refusedBy.set(node, heardAt + pauseMs);
+    this.#pausesMs.set(node, Math.min(REFUSED_PAUSE_MS_MAX, Math.max(OFFER_EVERY_MS, 2 * pauseMs)));
+  }
+
+  /** Sends a part unless it is already in flight. `position` identifies the part as the follower requested it. */
+  #send(offer: Offer, position: string, part: Part): void {
+    if (offer.inFlight.has(position)) return;
+    offer.inFlight.add(position);
+    this.#options.peers.send(offer.node, encodePeerMessage(part), () => offer.inFlight.delete(position));
+  }
+
+  #sendPart(offer: Offer, { index, offset }: Fetch<'snapshot-fetch'>): void {
+    const { self } = this.#options;
+    const position = `state ${offset}`;
+    if (offset >= offer.sizeBytes || offer.inFlight.has(position)) return;
+    // The follower has restarted.
+    if (offer.bytes === null) return this.begin(offer.node);
+    const bytes = offer.bytes.part(offset, offset + SNAPSHOT_PART_BYTES);
+    this.#send(offer, position, { type: 'snapshot-part', from: self, index, offset, bytes });
+  }
+
+  async #sendRecords(offer: Offer, fetch: Fetch<'records-fetch'>): Promise<void> {
+    const { index, log, start, any } = fetch;
+    if (offer.sizeBytes > STATE_KEPT_BYTES_MAX) offer.bytes = null;
+    const position = `log ${log} ${start} ${any}`;
+    if (offer.inFlight.has(position)) return;
+    const { readAhead } = offer;
+    const isRead = readAhead?.log === log && readAhead.start === start;
+    try {
+      const { bytes, chain, records } = await (isRead ? readAhead.found : this.#read(log, start));
+      const agrees = any || chain === fetch.chain;
+      const reply = { type: 'records-part', from: this.#options.self, index, log, start } as const;
+      this.#send(offer, position, { ...reply, agrees, chain, bytes, records: agrees ? records : [] });
+      const next = start + records.length;
+      const found = this.#read(log, next);
+      // An error is handled when the follower requests these records.
+      found.catch(() => {});
+      offer.readAhead = { log, start: next, found };
+    } catch (error) {
+      if (this.#offers.get(fetch.from.node)?.index !== index) return;
+      // The records were trimmed after the snapshot was taken, since the disk had no room to keep them. So the leader
+      // offers a newer snapshot.
+      if (error instanceof RangeError) return this.begin(fetch.from.node);
+      offer.readAhead = null;
+      this.#options.source.unreadable(error as Error);
+    }
+  }
+
+  /**
+   * Reads up to RECORD_BYTES_MAX. Parts are large because under write load a round trip is slow regardless of its size.
+   */
+  async #read(log: number, start: number): Promise<Records> {
+    const { storage } = this.#options;
+    const { bytes, chain } = await storage.recordsBefore(log, start);
+    const range = { from: start, to: Number.MAX_SAFE_INTEGER, bytesMax: RECORD_BYTES_MAX };
+    const found = await storage.readRecords(log, range);
+    return { bytes, chain, records: found.slice(0, PAGE_RECORDS_MAX) };
+  }
+
+  /** This server no longer leads: ends all offers. */
+  clear(): void {
+    this.#epoch += 1;
+    this.#pausesMs.clear();
+    this.#refusedBy.clear();
+    for (const node of [...this.#offers.keys()]) this.#drop(node);
+  }
+
+  #drop(node: string): void {
+    this.#offers.get(node)?.release();
+    this.#offers.delete(node);
+  }
+}

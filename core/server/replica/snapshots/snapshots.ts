@@ -1,0 +1,364 @@
+/**
+ * This server's snapshots: it takes one when one is due (snapshot-schedule.ts), and replaces its whole state when the
+ * leader sends one. The transfer between servers is in snapshot-sender.ts and snapshot-receiver.ts.
+ *
+ * Invariants: a snapshot contains only what is applied and durable here; when a snapshot is saved, the files are
+ * exactly as its manifest lists them; one snapshot is saved at a time.
+ */
+
+import { assert } from '../../../base/assert.ts';
+import type { ByteSource, StreamReader } from '../../../base/byte-streams.ts';
+import { LOGS_MAX } from '../../../base/limits.ts';
+import type { Clock, Logger } from '../../../base/ports.ts';
+import type { Steps } from '../../../base/steps.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../../raft/configuration.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { ServerId } from '../../../raft/types.ts';
+import { Machine } from '../../../state-machine/machine.ts';
+import type { Storage } from '../../../storage/interface.ts';
+import type { SnapshotHead } from '../../../wire/peer-codec.ts';
+import type { PeerMessage } from '../../../wire/peer-messages.ts';
+import { readMachine } from '../../../wire/snapshot-codec.ts';
+import type { PauseAwareClock } from '../../pause-aware-clock.ts';
+import type { DiskAdmission } from '../disk-admission.ts';
+import type { SnapshotHost } from '../interface.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { Policy } from '../policy.ts';
+import { type Capture, encodeView, inTurns } from './capture.ts';
+import { fitsBeside, type IncomingState, readSpool, spoolState } from './incoming-state.ts';
+import { manifestOf, matchFiles, missingBytes, trimAhead } from './snapshot-files.ts';
+import type { SnapshotTarget } from './snapshot-receiver.ts';
+import { type Fetched, SnapshotReceiver } from './snapshot-receiver.ts';
+import { extentOf, SnapshotSchedule } from './snapshot-schedule.ts';
+import type { SnapshotSource } from './snapshot-sender.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
+import type { Wait } from './state-download.ts';
+
+export interface SnapshotsOptions {
+  readonly self: ServerId;
+  readonly raft: Raft;
+  readonly policy: Policy;
+  readonly room: DiskAdmission;
+  readonly storage: Storage;
+  readonly clock: Clock;
+  /** The clock for transfer timeouts. */
+  readonly pauseAwareClock: PauseAwareClock;
+  readonly logger: Logger;
+  /** After this many log entries a snapshot of a small state is due. */
+  readonly afterEntries: number;
+  readonly peers: Pick<Peers, 'send'>;
+  readonly replica: SnapshotHost;
+  readonly onFatal: (error: Error) => void;
+}
+
+/** The memory for applied entries of a log that is too long to keep whole. Followers that lag less need no snapshot. */
+const LOG_KEPT_BYTES = 24 * 1_048_576;
+/** A full follower that has accepted no committed entry for this long is offered a snapshot. */
+const STUCK_MS = 3_000;
+/** Within this time the storage reports the files that a trim has replaced. */
+const TRIM_MS = 1_500;
+
+export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> {
+  readonly #options: SnapshotsOptions;
+  readonly #schedule: SnapshotSchedule;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver<IncomingState>;
+  /** After a start, the state has its former size once this entry is applied. */
+  readonly #recoveredIndex: number;
+  #saving = false;
+  #measuring = false;
+  #trimmedAt = Number.NEGATIVE_INFINITY;
+  #isStateless = false;
+  /** How much smaller the offered state is than the local one. Its records may use that much of the reserve file. */
+  #savedBytes = 0;
+  /** How many captures and installations need the state machine to stay as it is. */
+  #freezes = 0;
+  /** Followers with a full disk that lack committed entries: each one's match index, and since when it is unchanged. */
+  #stuck = new Map<string, { readonly matchIndex: number; readonly since: number }>();
+
+  constructor(options: SnapshotsOptions) {
+    this.#options = options;
+    const { self, raft, storage, pauseAwareClock, logger, peers, clock, afterEntries, replica } = options;
+    this.#recoveredIndex = raft.commitIndex;
+    this.#schedule = new SnapshotSchedule({
+      storage,
+      clock,
+      afterEntries,
+      extent: () => extentOf(replica.machine),
+    });
+    const transfer = { self, storage, clock: pauseAwareClock, logger, peers };
+    this.#sender = new SnapshotSender({ ...transfer, source: this });
+    this.#receiver = new SnapshotReceiver<IncomingState>({ ...transfer, target: this });
+  }
+
+  get term(): number {
+    return this.#options.raft.term;
+  }
+
+  get appliedIndex(): number {
+    return this.#options.replica.appliedIndex;
+  }
+
+  get saving(): boolean {
+    return this.#saving;
+  }
+
+  termAt(index: number): number | null {
+    return this.#options.raft.log.term(index);
+  }
+
+  finished(node: string, index: number | null): void {
+    this.#options.raft.snapshotFinished(node, index);
+  }
+
+  unreadable(error: Error): void {
+    this.#options.policy.transferAfterCorruption(error.message);
+  }
+
+  /** True while the leader's snapshot replaces this server's state. Nothing may be appended meanwhile. */
+  get installing(): boolean {
+    return this.#receiver.installing;
+  }
+
+  /** True while a part of the old state is dropped and the leader's is not loaded yet. Nothing may be read meanwhile. */
+  get isStateless(): boolean {
+    return this.#isStateless;
+  }
+
+  /** Takes a snapshot of the applied state, for a follower or for a backup. */
+  async take(): Promise<Capture> {
+    const { replica } = this.#options;
+    const writtenBefore = replica.valueBytesWritten;
+    const head = this.#head();
+    return {
+      ...head,
+      machine: await this.#encode(),
+      overwrittenBytes: () => replica.valueBytesWritten - writtenBefore,
+    };
+  }
+
+  /** Offers a snapshot to a member that lacks compacted entries. */
+  offer(node: string): void {
+    this.#sender.begin(node);
+  }
+
+  receive(message: PeerMessage): void {
+    const { raft, clock } = this.#options;
+    switch (message.type) {
+      case 'snapshot-offer':
+        // Only the leader of the current term may offer a snapshot.
+        if (message.term === raft.term && message.from.node === raft.leader) this.#receiver.receive(message);
+        return;
+      case 'snapshot-part':
+      case 'records-part':
+        return this.#receiver.receive(message);
+      case 'snapshot-fetch':
+      case 'records-fetch':
+      case 'snapshot-result':
+        if (raft.role === 'leader') this.#sender.receive(message);
+        return;
+      case 'committed':
+        return raft.learnCommitted({ index: message.index, term: message.entryTerm }, clock.now());
+      default:
+        return;
+    }
+  }
+
+  /** Called regularly. Retries offers and requests, measures the state, and shortens the log in memory. */
+  tick(): void {
+    const { raft, storage, clock, replica, afterEntries, onFatal } = this.#options;
+    this.#sender.tick();
+    this.#receiver.tick();
+    this.#offerToStuck();
+    if (storage.spool.length > 0 && !this.#receiver.isFetching) storage.spool.clear().catch(onFatal);
+    this.saveIfDue();
+    if (this.installing || replica.appliedIndex < this.#recoveredIndex) return;
+    if (!this.#saving && !this.#measuring && this.#schedule.needsMeasuring) {
+      this.#measuring = true;
+      void this.#encode().then(() => {
+        this.#measuring = false;
+      });
+    }
+    if (this.#schedule.outgrowsMemory(replica.appliedIndex - raft.snapshotIndex)) {
+      // A small `afterEntries` shortens the log in memory too.
+      const keptBytes = Math.min(LOG_KEPT_BYTES, afterEntries * 1_024);
+      raft.forget(replica.appliedIndex, keptBytes, clock.now());
+    }
+  }
+
+  /**
+   * A full follower refuses entries that grow its data (disk-admission.ts), so a deletion behind them never reaches it. A
+   * snapshot skips both.
+   */
+  #offerToStuck(): void {
+    const { raft, clock } = this.#options;
+    const now = clock.now();
+    const before = this.#stuck;
+    this.#stuck = new Map();
+    for (const { node } of raft.configuration.members) {
+      const progress = raft.progress(node);
+      if (progress === null || progress.state === 'snapshot' || now - progress.heardAt > STUCK_MS) continue;
+      const { matchIndex } = progress;
+      if (!this.#options.room.isShort(node) || matchIndex >= raft.commitIndex) continue;
+      const previous = before.get(node);
+      const stuck = previous?.matchIndex === matchIndex ? previous : { matchIndex, since: now };
+      this.#stuck.set(node, stuck);
+      if (now - stuck.since >= STUCK_MS && !this.#sender.isServing(node)) this.#sender.begin(node);
+    }
+  }
+
+  /** This server no longer leads. The next leader sends the followers what they lack. */
+  stopServing(): void {
+    this.#sender.clear();
+  }
+
+  /** Called after every turn. Also tells the storage how much room the next snapshot needs. */
+  saveIfDue(): void {
+    const { raft, storage, replica, onFatal } = this.#options;
+    if (this.installing || replica.hasEnded || replica.appliedIndex < this.#recoveredIndex) return;
+    storage.expectSnapshot(this.#schedule.stateBytes);
+    if (this.#saving || !this.#schedule.isDue(replica.appliedIndex - raft.snapshotIndex)) return;
+    const head = this.#head();
+    const logs = manifestOf(storage, head.logs);
+    if (logs === null) return;
+    this.#saving = true;
+    this.#save({ ...head, logs })
+      .catch((error: unknown) => onFatal(error instanceof Error ? error : new Error(String(error))))
+      .finally(() => {
+        this.#saving = false;
+      });
+  }
+
+  /**
+   * Saves a snapshot, then compacts the log. If the disk has no room for the snapshot, the log stays as it is. If other
+   * servers were faster, applied entries may not be durable here yet. The storage makes them durable before the
+   * snapshot.
+   */
+  async #save(head: SnapshotHead): Promise<void> {
+    const { raft, storage, clock, logger, replica } = this.#options;
+    const saved = await storage.saveSnapshot({ ...head, machine: this.#encode() });
+    this.#schedule.attempted(saved);
+    if (replica.hasEnded) return;
+    if (saved) return raft.compact(head.index, clock.now());
+    logger.log('warn', 'the disk has no room for a snapshot, so deleted data stays on it', {
+      neededBytes: this.#schedule.stateBytes,
+      do: 'delete other files on this disk until that much is free',
+    });
+  }
+
+  #head(): SnapshotHead {
+    const { raft, replica } = this.#options;
+    const index = replica.appliedIndex;
+    const term = raft.log.term(index);
+    assert(term !== null, () => `the log has no entry ${index}`);
+    const configuration = encodeConfiguration(raft.log.configurationAt(index));
+    return { index, term, configuration, logs: replica.machine.logsAfter('', LOGS_MAX).logs };
+  }
+
+  /** Encodes the state as it is now. */
+  async #encode(): Promise<ByteSource> {
+    const machine = this.#options.replica.machine;
+    const extent = extentOf(machine);
+    const source = await encodeView(machine.view(), this.#options.clock, () => this.#freeze());
+    if (machine === this.#options.replica.machine) this.#schedule.measured(extent, source.length);
+    return source;
+  }
+
+  /** Suspends applying entries until the returned function is called. Heartbeats and renewals continue. */
+  #freeze(): () => void {
+    const { raft, replica } = this.#options;
+    this.#freezes += 1;
+    raft.installing = true;
+    return () => {
+      this.#freezes -= 1;
+      raft.installing = this.#freezes > 0;
+      replica.processReady();
+    };
+  }
+
+  /** Whether this server can read the leader's snapshot and has space for it. Tries to free space if not. */
+  accepts({ configuration, logs }: SnapshotHead, stateBytes: number): boolean {
+    const { storage, room, clock, replica } = this.#options;
+    const decoded = decodeConfiguration(configuration);
+    if (decoded.ok && !replica.supports(decoded.value)) return false;
+    // The reserve covers a state as large as this server's own.
+    const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
+    this.#savedBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
+    const { least, most } = missingBytes(storage, logs);
+    const fits = most + addedBytes <= room.followerBytes;
+    storage.requestSpace(fits ? 0 : most + addedBytes);
+    if (fits) return true;
+    // Only a local snapshot frees the trimmed records, and none can be taken once the fetch has changed the files.
+    if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
+    if (clock.now() - this.#trimmedAt < TRIM_MS) return false;
+    const canFree =
+      storage.replacedBytes > 0 && manifestOf(storage, replica.machine.logsAfter('', LOGS_MAX).logs);
+    return !canFree && this.hasRoom(least + addedBytes);
+  }
+
+  hasRoom(bytes: number): boolean {
+    const { room, logger } = this.#options;
+    const roomBytes = Math.floor(room.snapshotBytes + this.#savedBytes);
+    if (bytes <= roomBytes) return true;
+    logger.log('warn', 'the disk has no room for the leader’s snapshot', {
+      missingBytes: bytes - roomBytes,
+      do: 'delete or trim a log, or free space on this disk',
+    });
+    return false;
+  }
+
+  /**
+   * Replaces the state with the leader's snapshot, whose records are already in the files. Resolves to false on
+   * failure.
+   */
+  async install({ state, ...head }: Fetched<IncomingState>): Promise<boolean> {
+    const { raft, policy, storage, clock, replica, onFatal } = this.#options;
+    const { index, term } = head;
+    // A candidate may win before the snapshot is written, and a leader's log must not be replaced.
+    const follows = raft.role === 'follower' || raft.role === 'learner';
+    if (!follows || index <= replica.appliedIndex || replica.hasEnded || !matchFiles(storage, head.logs))
+      return false;
+    const configuration = decodeConfiguration(head.configuration);
+    assert(configuration.ok, () => `the leader's snapshot at ${index} cannot be read`);
+    this.#saving = true;
+    const thaw = this.#freeze();
+    // This server must not become leader while its log is being replaced: it would have forgotten committed entries.
+    policy.reportDisk(storage.syncP99Ms, false);
+    try {
+      const source = state === 'spooled' ? storage.spool : encodeView(state, clock, () => () => {});
+      const saved = await storage.saveSnapshot({ ...head, machine: source });
+      if (!saved || replica.hasEnded) return false;
+      const machine = await this.#load(state);
+      this.#schedule.measured(extentOf(machine), (await source).length);
+      if (replica.hasEnded) return false;
+      storage.requestSpace(0);
+      replica.replace({ index, term, configuration: configuration.value, machine });
+      return true;
+    } catch (error) {
+      if (!replica.hasEnded) onFatal(error as Error);
+      return false;
+    } finally {
+      this.#saving = false;
+      this.#isStateless = false;
+      thaw();
+    }
+  }
+
+  /**
+   * Spooling needs disk space in addition to the snapshot itself. Without that space, the state is decoded in memory.
+   */
+  readState(input: StreamReader, wait: Wait): Steps<IncomingState | null> {
+    const { replica, storage, room, onFatal } = this.#options;
+    if (fitsBeside(replica.machine, input.remaining) || room.followerBytes < 2 * input.remaining)
+      return readMachine(input, (key) => replica.machine.kv.get(key)?.value);
+    return spoolState(input, storage.spool, (promise) => wait(promise.catch(onFatal)));
+  }
+
+  async #load(state: IncomingState): Promise<Machine> {
+    const { replica, storage, clock } = this.#options;
+    if (state !== 'spooled') return inTurns(Machine.load(state), clock);
+    this.#isStateless = true;
+    replica.dropTables();
+    return inTurns(Machine.load(await readSpool(storage.spool, clock)), clock);
+  }
+}

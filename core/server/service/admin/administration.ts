@@ -1,0 +1,94 @@
+/**
+ * Executes cluster changes: membership, leadership transfer and cluster version.
+ *
+ * A sequenced change goes through the Raft log first, so it executes at most once: on the leader that applies its entry
+ * while the client waits there. A delayed or replayed duplicate finds its sequence number used. That leader caches the
+ * outcome for retries. A later leader does not know the outcome and returns "in progress"; the client then verifies the
+ * change with another request.
+ */
+
+import { critical } from '../../../base/assert.ts';
+import { CODES, type Code, type Reason } from '../../../base/codes.ts';
+import type { ClusterChange, OperationResult } from '../../../state-machine/commands.ts';
+import type { Membership } from '../../replica/peers/membership.ts';
+import type { Caller } from '../requests/caller.ts';
+import type { Responder } from '../requests/responder.ts';
+import type { DeferredReleases } from '../writes/deferred-releases.ts';
+
+export interface AdministrationOptions {
+  readonly membership: Pick<Membership, 'request'>;
+  readonly deferredReleases: Pick<DeferredReleases, 'flush'>;
+  readonly responder: Responder;
+}
+
+interface Change {
+  caller: Caller;
+  /** Null while the change is in progress. */
+  answer: OperationResult | null;
+}
+
+/** How many outcomes the leader caches, in case a response is lost. */
+const CHANGES_KEPT = 64;
+
+export class Administration {
+  readonly #options: AdministrationOptions;
+  /** By session and sequence number. */
+  readonly #changes = new Map<string, Change>();
+
+  constructor(options: AdministrationOptions) {
+    this.#options = options;
+  }
+
+  /** Executes a change without a sequence number, as clients send it below cluster version 3. */
+  change(caller: Caller, change: ClusterChange): void {
+    this.#execute(change, (refused) => {
+      if (refused === null) this.#options.responder.respond(caller, { type: 'changed' });
+      else this.#options.responder.refuse(caller, codeOf(refused), refused);
+    });
+  }
+
+  /** Executes a sequenced change when its entry is first applied. */
+  applied(key: string, caller: Caller, change: ClusterChange): void {
+    const tracked: Change = { caller, answer: null };
+    this.#changes.set(key, tracked);
+    const [oldest] = this.#changes.keys();
+    if (this.#changes.size > CHANGES_KEPT) this.#changes.delete(oldest as string);
+    this.#execute(change, (refused) => {
+      const code = refused === null ? CODES.done : codeOf(refused);
+      tracked.answer = { code, reason: refused ?? 'none', value: 0, ttlMs: 0 };
+      this.#sendOutcome(tracked);
+    });
+  }
+
+  #execute(change: ClusterChange, done: (refused: Reason | null) => void): void {
+    critical(() => {
+      // The change may end this leadership, and Raft accepts no proposals during a transfer.
+      this.#options.deferredReleases.flush();
+      this.#options.membership.request(change, done);
+    });
+  }
+
+  /** Responds to a retried change. Returns false if the change is unknown here, as when another leader started it. */
+  respondToRetry(key: string, caller: Caller): boolean {
+    const tracked = this.#changes.get(key);
+    if (tracked === undefined) return false;
+    tracked.caller = caller;
+    this.#sendOutcome(tracked);
+    return true;
+  }
+
+  #sendOutcome({ caller, answer }: Change): void {
+    const body =
+      answer === null ? { type: 'ack' as const } : { type: 'answer' as const, answer, grantAttempt: 0 };
+    this.#options.responder.respond(caller, body);
+  }
+
+  stopServing(): void {
+    this.#changes.clear();
+  }
+}
+
+function codeOf(reason: Reason): Code {
+  if (reason === 'no-such-member') return CODES.notFound;
+  return reason === 'last-voter' ? CODES.badRequest : CODES.unavailable;
+}

@@ -1,0 +1,58 @@
+/** Serves the requests that any server handles, leader or not: ping, status, the Raft trace, incidents and faults. */
+
+import { CODES } from '../../../base/codes.ts';
+import type { Clock } from '../../../base/ports.ts';
+import type { RequestBody, ServerStatus } from '../../../wire/client-messages.ts';
+import type { TraceBuffer } from '../../replica/trace-buffer.ts';
+import type { Incidents } from '../leases/incidents.ts';
+import type { Caller } from '../requests/caller.ts';
+import type { Responder } from '../requests/responder.ts';
+import type { FaultRequest, Faults } from './faults.ts';
+
+/** Implemented by `Server`. */
+export interface StatusSource {
+  status(): ServerStatus;
+}
+
+export type DiagnosticRequest = Extract<
+  RequestBody,
+  { type: 'ping' | 'status' | 'raft-notes' | 'lock-incidents' | FaultRequest['type'] }
+>;
+
+export interface DiagnosticsOptions {
+  readonly node: string;
+  readonly statusSource: StatusSource;
+  readonly trace: TraceBuffer;
+  readonly incidents: Incidents;
+  readonly faults: Faults;
+  readonly responder: Responder;
+  /** The real clock, which timestamps the trace. */
+  readonly clock: Clock;
+}
+
+export class Diagnostics {
+  readonly #options: DiagnosticsOptions;
+
+  constructor(options: DiagnosticsOptions) {
+    this.#options = options;
+  }
+
+  serve(caller: Caller, body: DiagnosticRequest): void {
+    const { node, statusSource, trace, incidents, responder, clock } = this.#options;
+    switch (body.type) {
+      case 'ping':
+        return responder.respond(caller, { type: 'pong', node });
+      case 'status':
+        return responder.respond(caller, { type: 'status', status: statusSource.status() });
+      case 'raft-notes':
+        return responder.respond(caller, { type: body.type, page: trace.page(body.since, clock.now()) });
+      case 'lock-incidents':
+        return responder.respond(caller, { type: body.type, incidents: incidents.since(body.since) });
+      default: {
+        const faults = this.#options.faults.serve(body);
+        if (typeof faults === 'string') return responder.refuse(caller, CODES.badRequest, faults);
+        return responder.respond(caller, { type: 'faults', faults });
+      }
+    }
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * Fault injection into this server, which requires --allow-fault-injection. The server enforces each fault's deadline
+ * itself, so a fault ends even if the client that injected it has died.
+ *
+ * Invariants: at most FAULTS_MAX faults are active; expired faults are removed before a fault request is served.
+ */
+
+import type { Reason } from '../../../base/codes.ts';
+import {
+  FAULT_ID_PATTERN,
+  FAULT_TTL_MS_MAX,
+  FAULTS_MAX,
+  faultProblem,
+  isDiskFault,
+  type ServerFault,
+  type StandingFault,
+} from '../../../base/faults.ts';
+import type { Clock, Logger, Timer } from '../../../base/ports.ts';
+import type { Configuration } from '../../../raft/configuration.ts';
+import type { FaultyDisk } from '../../../storage/fs/faulty-disk.ts';
+import type { Shaper, ShaperRule } from '../../../transport/shaper.ts';
+
+/** The components that faults act on. */
+export interface FaultInjectors {
+  readonly shaper: Shaper;
+  readonly disk: FaultyDisk;
+}
+
+export type FaultRequest =
+  /** A retry only extends the deadline. */
+  | { readonly type: 'fault-add'; readonly id: string; readonly ttlMs: number; readonly fault: ServerFault }
+  /** An empty `id` clears all faults. */
+  | { readonly type: 'fault-clear'; readonly id: string }
+  | { readonly type: 'fault-list' };
+
+interface ActiveFault extends ShaperRule {
+  readonly id: string;
+  readonly endsAt: number;
+}
+
+export class Faults {
+  readonly #injectors: FaultInjectors | null;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #self: string;
+  readonly #configuration: () => Configuration;
+  readonly #active = new Map<string, ActiveFault>();
+  #timer: Timer | null = null;
+
+  constructor(options: {
+    readonly injectors: FaultInjectors | null;
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly self: string;
+    readonly configuration: () => Configuration;
+  }) {
+    this.#injectors = options.injectors;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#self = options.self;
+    this.#configuration = options.configuration;
+  }
+
+  /** Returns the active faults, or the reason for a refusal. */
+  serve(request: FaultRequest): readonly StandingFault[] | Reason {
+    if (this.#injectors === null) return request.type === 'fault-list' ? [] : 'faults-not-allowed';
+    this.#expire();
+    if (request.type === 'fault-add') {
+      const refused = this.#add(request);
+      if (refused !== null) return refused;
+    }
+    if (request.type === 'fault-clear') {
+      for (const id of request.id === '' ? [...this.#active.keys()] : [request.id]) this.#end(id, 'cleared');
+      this.#apply();
+    }
+    return this.list();
+  }
+
+  #add({ id, ttlMs, fault }: Extract<FaultRequest, { type: 'fault-add' }>): Reason | null {
+    if (!FAULT_ID_PATTERN.test(id)) return 'bad-name';
+    if (!(ttlMs > 0 && ttlMs <= FAULT_TTL_MS_MAX)) return 'bad-ttl';
+    if (faultProblem(fault) !== null) return 'bad-value';
+    const { members } = this.#configuration();
+    if (fault.peer !== null && !members.some(({ node }) => node === fault.peer && node !== this.#self)) {
+      return 'no-such-member';
+    }
+    if (this.#active.size >= FAULTS_MAX && !this.#active.has(id)) return 'too-many-faults';
+    const existing = this.#active.get(id);
+    this.#active.set(id, { id, fault, endsAt: this.#clock.now() + ttlMs, hits: existing?.hits ?? 0 });
+    const { kind, peer, direction } = fault;
+    // Retries are not logged.
+    if (existing === undefined)
+      this.#logger.log('warn', 'fault injected', { id, kind, peer, direction, ttlMs });
+    this.#apply();
+    return null;
+  }
+
+  list(): StandingFault[] {
+    const now = this.#clock.now();
+    return [...this.#active.values()].map(({ id, fault, endsAt, hits }) => ({
+      id,
+      fault,
+      remainingMs: endsAt - now,
+      hits: isDiskFault(fault.kind) ? (this.#injectors?.disk.hits(fault.kind) ?? 0) : hits,
+    }));
+  }
+
+  #end(id: string, how: string): void {
+    if (this.#active.delete(id)) this.#logger.log('info', 'fault ended', { id, how });
+  }
+
+  #expire(): void {
+    const now = this.#clock.now();
+    for (const { id, endsAt } of [...this.#active.values()]) {
+      if (endsAt <= now) this.#end(id, 'expired');
+    }
+  }
+
+  #apply(): void {
+    const active = [...this.#active.values()];
+    const network = active.filter(({ fault }) => !isDiskFault(fault.kind));
+    this.#injectors?.shaper.shape(network, (address) => this.#peerAt(address));
+    const slow = active.filter(({ fault }) => fault.kind === 'slow-disk');
+    this.#injectors?.disk.set({
+      delayMs: Math.max(0, ...slow.map(({ fault }) => fault.delayMs)),
+      full: active.some(({ fault }) => fault.kind === 'full-disk'),
+    });
+    this.#timer?.cancel();
+    this.#timer = null;
+    if (active.length === 0) return;
+    const next = Math.min(...active.map(({ endsAt }) => endsAt));
+    this.#timer = this.#clock.after(Math.max(1, next - this.#clock.now()), () => {
+      this.#expire();
+      this.#apply();
+    });
+  }
+
+  #peerAt(address: string): string | null {
+    const member = this.#configuration().members.find((one) => one.address === address);
+    return member === undefined || member.node === this.#self ? null : member.node;
+  }
+
+  stop(): void {
+    this.#active.clear();
+    this.#apply();
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * Consistent paginated listings. The client numbers its listing, and the server retains what later pages need: a view
+ * of the keys, or pre-rendered pages of logs or locks.
+ *
+ * A listing exists only in this server's memory and may be dropped at any time. The client detects that from a page of
+ * keys with a different revision, or from a refused page of logs or locks.
+ */
+
+import { CODES } from '../../../base/codes.ts';
+import { LOGS_MAX } from '../../../base/limits.ts';
+import type { Clock, Timer } from '../../../base/ports.ts';
+import type { KvView } from '../../../state-machine/kv-view.ts';
+import type { Machine } from '../../../state-machine/machine.ts';
+import type { ListBody, ResponseBody } from '../../../wire/client-messages.ts';
+import type { Counters } from '../../counters.ts';
+
+/** How many listings of each type are kept. One client gets at most half of them. */
+export const LISTINGS_MAX = 32;
+/** How long a listing is kept without a request. */
+export const LISTING_IDLE_MS = 30_000;
+/** How long it is kept after its last page, in case that response is lost. */
+const LISTING_FINISHED_MS = 2_000;
+/** Old entries that all views together may retain. The oldest view is exempt, so that one listing always finishes. */
+export const RETAINED_BYTES_MAX = 64 * 1_048_576;
+/** Pages are rendered ahead for this many logs, or holders and waiters. More would block the event loop for too long. */
+const RENDERED_ITEMS_MAX = LOGS_MAX;
+
+type Page = Extract<ResponseBody, { type: 'logs' | 'locks' }>;
+type Body<T extends ListBody['type']> = Extract<ListBody, { type: T }>;
+
+interface Listing {
+  readonly client: string;
+  readonly type: ListBody['type'];
+  readonly view?: KvView;
+  /** Keyed by each page's `after` cursor. */
+  readonly pages?: ReadonlyMap<string, Page>;
+  isFinished: boolean;
+  timer?: Timer;
+}
+
+const refused = (code: 5 | 8, reason: 'queue-full' | 'history-trimmed'): ResponseBody => ({
+  type: 'refused',
+  code,
+  reason,
+  leader: '',
+});
+
+export class Listings {
+  readonly #clock: Clock;
+  readonly #counters: Counters;
+  /** The oldest first. */
+  readonly #open = new Map<string, Listing>();
+
+  constructor(clock: Clock, counters: Counters) {
+    this.#clock = clock;
+    this.#counters = counters;
+  }
+
+  /** A page of keys: from the listing's view if there is one, and otherwise from the current state. */
+  keys(client: string, body: Body<'kv-list'>, kv: Machine['kv']): ResponseBody {
+    const { type, prefix, after, limit } = body;
+    const id = idOf(client, body);
+    const view = this.#open.get(id)?.view;
+    const viewPage = view?.prefix === prefix ? view.list(after, limit) : null;
+    if (view !== undefined && viewPage !== null) {
+      this.#touch(id, viewPage.more);
+      return { type: 'kv-entries', ...viewPage, revision: view.revision };
+    }
+    const page = kv.list(prefix, after, limit);
+    if (page.more && body.listing !== undefined && view === undefined && this.#ensureCapacity(client, type)) {
+      this.#open.set(id, { client, type, view: kv.view(prefix), isFinished: false });
+      this.#touch(id, true);
+    }
+    return { type: 'kv-entries', ...page, revision: kv.revision };
+  }
+
+  /** A page of logs or locks. `render` makes one from the current state. */
+  page<B extends Body<'log-list' | 'lock-list'>>(
+    client: string,
+    body: B,
+    render: (body: B) => Page,
+  ): ResponseBody {
+    if (body.listing === undefined) return render(body);
+    const id = idOf(client, body);
+    if (!this.#open.has(id)) {
+      if (body.after !== '') return refused(CODES.trimmed, 'history-trimmed');
+      const first = render(body);
+      if (!first.more || namesOf(first).length >= body.limit) return first;
+      if (!this.#ensureCapacity(client, body.type)) return refused(CODES.unavailable, 'queue-full');
+      const pages = renderAhead(body, first, render);
+      this.#open.set(id, { client, type: body.type, pages, isFinished: false });
+    }
+    const page = this.#open.get(id)?.pages?.get(body.after) ?? render(body);
+    this.#touch(id, page.more && namesOf(page).length < body.limit);
+    return page;
+  }
+
+  /** Called after keys have changed. Drops the views that do not fit RETAINED_BYTES_MAX beside older ones. */
+  limitRetained(): void {
+    let retainedBytes = 0;
+    let isOldest = true;
+    for (const [id, { view, isFinished }] of this.#open) {
+      if (view === undefined || isFinished) continue;
+      if (isOldest || retainedBytes + view.retainedBytes <= RETAINED_BYTES_MAX)
+        retainedBytes += view.retainedBytes;
+      else if (view.retainedBytes > 0) {
+        this.#counters.add('dropped.listing');
+        this.#close(id);
+      }
+      isOldest = false;
+    }
+  }
+
+  closeAll(): void {
+    for (const id of this.#open.keys()) this.#close(id);
+  }
+
+  #ensureCapacity(client: string, type: Listing['type']): boolean {
+    const others = [...this.#open].filter(([, listing]) => listing.type === type);
+    const own = others.filter(([, listing]) => listing.client === client);
+    const full = own.length >= LISTINGS_MAX / 2 ? own : others.length >= LISTINGS_MAX ? others : null;
+    if (full === null) return true;
+    const finished = full.find(([, listing]) => listing.isFinished);
+    if (finished === undefined) this.#counters.add('dropped.listing');
+    else this.#close(finished[0]);
+    return finished !== undefined;
+  }
+
+  #touch(id: string, more: boolean): void {
+    const listing = this.#open.get(id) as Listing;
+    listing.isFinished = !more;
+    listing.timer?.cancel();
+    listing.timer = this.#clock.after(more ? LISTING_IDLE_MS : LISTING_FINISHED_MS, () => this.#close(id));
+  }
+
+  #close(id: string): void {
+    const listing = this.#open.get(id);
+    listing?.timer?.cancel();
+    listing?.view?.close();
+    this.#open.delete(id);
+  }
+}
+
+const idOf = (client: string, { type, listing }: ListBody): string => `${client} ${type} ${listing}`;
+
+const namesOf = (page: Page): string[] =>
+  page.type === 'logs' ? page.logs.map(({ name }) => name) : page.locks.map(({ lock }) => lock);
+
+const itemsOf = (page: Page): number =>
+  page.type === 'logs'
+    ? page.logs.length
+    : page.locks.reduce((items, { grants, waiters }) => items + grants.length + waiters.length, 0);
+
+/** The pages that a client requests after `first`, until it has `body.limit` names. */
+function renderAhead<B extends ListBody>(body: B, first: Page, render: (body: B) => Page): Map<string, Page> {
+  const pages = new Map([['', first]]);
+  let { limit } = body;
+  for (
+    let page = first, items = itemsOf(first);
+    page.more && items < RENDERED_ITEMS_MAX;
+    items += itemsOf(page)
+  ) {
+    const names = namesOf(page);
+    const after = names.at(-1);
+    limit -= names.length;
+    if (after === undefined || limit <= 0) break;
+    page = render({ ...body, after, limit });
+    pages.set(after, page);
+  }
+  return pages;
+}

@@ -1,0 +1,319 @@
+/**
+ * Serves reads of records, keys, locks and logs. A linearizable read waits until all entries that were committed on its
+ * arrival are applied (ReadIndex, Raft dissertation §6.4). A long poll is parked until the data changes or it times
+ * out.
+ *
+ * Reads have no sequence numbers: a retry reads again.
+ */
+
+import { critical, unreachable } from '../../../base/assert.ts';
+import { CODES, type Code, type Reason } from '../../../base/codes.ts';
+import { DamageError } from '../../../base/errors.ts';
+import {
+  PAGE_BYTES_MAX,
+  PAGE_RECORDS_MAX,
+  PARK_MS_MAX,
+  PARKED_READS_MAX,
+  SEND_QUEUE_BYTES_PER_REMOTE,
+} from '../../../base/limits.ts';
+import type { Clock, Logger, Timer } from '../../../base/ports.ts';
+import type { Effects } from '../../../state-machine/commands.ts';
+import type { Machine } from '../../../state-machine/machine.ts';
+import type { Storage } from '../../../storage/interface.ts';
+import type { RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
+import type { Counters } from '../../counters.ts';
+import type { ReplicatedState } from '../../replica/interface.ts';
+import type { Policy } from '../../replica/policy.ts';
+import type { LeaseTable } from '../leases/lease-table.ts';
+import type { Caller } from '../requests/caller.ts';
+import type { RequestGuard } from '../requests/request-guard.ts';
+import type { ClientNames } from '../sessions/client-names.ts';
+import type { SessionMemory } from '../sessions/session-memory.ts';
+import type { DeferredReleases } from '../writes/deferred-releases.ts';
+import { Listings } from './listings.ts';
+import { listLocks } from './lock-list.ts';
+
+/**
+ * The budget for concurrent file reads: half of one client's send queue. A read is charged the expected size of its
+ * page, estimated from the log's average record, and at least READING_BYTES_EACH_MIN, which limits concurrency to 256.
+ * Up to FILE_READS_WAITING_MAX further reads are queued.
+ */
+const READING_BYTES_MAX = SEND_QUEUE_BYTES_PER_REMOTE / 2;
+const READING_BYTES_EACH_MIN = READING_BYTES_MAX / 256;
+const FILE_READS_WAITING_MAX = 4_096;
+const QUEUE_FULL: ResponseBody = {
+  type: 'refused',
+  code: CODES.unavailable,
+  reason: 'queue-full',
+  leader: '',
+};
+/** The maximum number of logs on one page. */
+const LIST_LOGS_MAX = 1_000;
+
+export type ReadBody = Extract<
+  RequestBody,
+  { type: 'read-log' | 'kv-get' | 'kv-list' | 'kv-changes' | 'lock-list' | 'log-list' }
+>;
+type Respond = (response: ResponseBody) => void;
+
+/** A read that may wait for a change. */
+type LongPoll = Extract<ReadBody, { readonly waitMs: number }>;
+
+interface Parked {
+  readonly caller: Caller;
+  readonly body: LongPoll;
+  respond: Respond;
+  readonly timer: Timer;
+  /** When the long poll times out. */
+  readonly dueAt: number;
+  /** What the read waits for: a change of one log, or of any key. */
+  readonly topic: string;
+}
+
+export interface ReadsOptions {
+  readonly replica: ReplicatedState;
+  readonly storage: Storage;
+  readonly guard: RequestGuard;
+  readonly clusterId: string;
+  readonly policy: Pick<Policy, 'transferAfterCorruption'>;
+  readonly leases: LeaseTable;
+  readonly deferredReleases: Pick<DeferredReleases, 'isAcknowledged'>;
+  readonly memory: SessionMemory;
+  readonly names: ClientNames;
+  readonly clock: Clock;
+  readonly counters: Counters;
+  readonly logger: Logger;
+}
+
+const keyOf = ({ remote, request }: Caller): string => `${remote.boot} ${request}`;
+const KEYS_TOPIC = 'keys';
+const logTopic = (log: string): string => `log ${log}`;
+
+export class Reads {
+  readonly #options: ReadsOptions;
+  /** Linearizable reads whose index is not applied yet, in the order of their indexes. */
+  #waiting: { readonly index: number; readonly run: () => void }[] = [];
+  readonly #parked = new Map<string, Parked>();
+  readonly #topics = new Map<string, Set<string>>();
+  #readingBytes = 0;
+  /** File reads that wait for budget, in arrival order. */
+  readonly #queuedFileReads: (() => void)[] = [];
+  readonly #listings: Listings;
+
+  constructor(options: ReadsOptions) {
+    this.#options = options;
+    this.#listings = new Listings(options.clock, options.counters);
+  }
+
+  get parkedCount(): number {
+    return this.#parked.size;
+  }
+
+  serve(caller: Caller, body: ReadBody, respond: Respond): void {
+    const parked = this.#parked.get(keyOf(caller));
+    if (parked !== undefined) {
+      parked.respond = respond;
+      return respond({ type: 'ack' });
+    }
+    const run = (): void => this.#run(caller, body, respond);
+    if ('stale' in body && body.stale) return run();
+    this.#options.replica.confirm((index) => {
+      if (index === null)
+        return respond({ type: 'refused', code: CODES.unavailable, reason: 'no-leader', leader: '' });
+      if (index <= this.#options.replica.appliedIndex) return run();
+      this.#waiting.push({ index, run });
+    });
+  }
+
+  /** Called after each applied entry. Runs the reads that waited for its index, and the long polls that it affects. */
+  applied(effects: Effects | null): void {
+    const appliedIndex = this.#options.replica.appliedIndex;
+    while (this.#waiting.length > 0 && (this.#waiting[0]?.index ?? 0) <= appliedIndex)
+      this.#waiting.shift()?.run();
+    if (effects !== null && effects.kvChanges.length > 0) this.#listings.limitRetained();
+    if (effects === null || this.#parked.size === 0) return;
+    for (const log of effects.changedLogs) this.#wake(logTopic(log));
+    if (effects.kvChanges.length > 0) this.#wake(KEYS_TOPIC);
+  }
+
+  #run(caller: Caller, body: ReadBody, respond: Respond): void {
+    this.#options.guard.run(caller, () => this.#read(caller, body, respond));
+  }
+
+  #read(caller: Caller, body: ReadBody, respond: Respond): void {
+    const machine = this.#options.replica.machine;
+    const client = caller.remote.boot;
+    switch (body.type) {
+      case 'read-log':
+        return this.#readLog(caller, body, respond);
+      case 'kv-get':
+        return respond({ type: 'kv-value', entry: machine.kv.get(body.key), revision: machine.kv.revision });
+      case 'kv-list': {
+        const limit = Math.min(body.limit, PAGE_RECORDS_MAX);
+        return respond(this.#listings.keys(client, { ...body, limit }, machine.kv));
+      }
+      case 'kv-changes':
+        return this.#changes(caller, body, respond);
+      case 'lock-list':
+        return respond(
+          this.#listings.page(client, body, (page) => listLocks({ ...this.#options, machine }, page)),
+        );
+      case 'log-list':
+        return respond(this.#listings.page(client, body, (page) => listLogs(machine, page)));
+      default:
+        return unreachable(body);
+    }
+  }
+
+  #readLog(caller: Caller, body: Extract<ReadBody, { type: 'read-log' }>, respond: Respond): void {
+    const machine = this.#options.replica.machine;
+    const { storage, counters } = this.#options;
+    const log = machine.log(body.log);
+    const identity = log === null ? '' : `${this.#options.clusterId}.${log.id}`;
+    // The log may have been deleted and recreated since the client started reading it.
+    if (log === null || (body.identity !== undefined && body.identity !== '' && body.identity !== identity))
+      return respond({ type: 'refused', code: CODES.notFound, reason: 'no-such-log', leader: '' });
+    const identityField = body.identity === undefined ? {} : { identity };
+    if (body.from < log.start) {
+      return respond({ type: 'refused', code: CODES.trimmed, reason: 'trimmed-away', leader: '' });
+    }
+    if (body.from >= log.count) {
+      const empty: ResponseBody = {
+        type: 'records',
+        from: body.from,
+        count: log.count,
+        records: [],
+        ...identityField,
+      };
+      if (body.waitMs === 0) return respond(empty);
+      return this.#park(caller, { body, respond, topic: logTopic(body.log) }, empty);
+    }
+    // This client's send queue is full, so the page would be read and dropped on every retry.
+    if (caller.remote.isBusy === true) return respond(QUEUE_FULL);
+    if (this.#readingBytes >= READING_BYTES_MAX) {
+      if (this.#queuedFileReads.length >= FILE_READS_WAITING_MAX) return respond(QUEUE_FULL);
+      this.#queuedFileReads.push(() => this.#run(caller, body, respond));
+      return;
+    }
+    const to = Math.min(log.count, body.from + Math.min(Math.max(1, body.limit), PAGE_RECORDS_MAX));
+    const recordBytes = log.bytes / log.count;
+    const pageBytes = Math.min(PAGE_BYTES_MAX, recordBytes * (to - body.from));
+    const bytes = Math.ceil(Math.max(READING_BYTES_EACH_MIN, recordBytes, pageBytes));
+    this.#readingBytes += bytes;
+    critical(() => storage.readRecords(log.id, { from: body.from, to, bytesMax: PAGE_BYTES_MAX }))
+      .then(
+        (records) =>
+          respond({ type: 'records', from: body.from, count: log.count, records, ...identityField }),
+        (error: unknown) => this.#readFailed(body.log, error, respond),
+      )
+      .catch((error: unknown) => this.#options.guard.failed(caller, error))
+      .finally(() => {
+        this.#readingBytes -= bytes;
+        while (this.#readingBytes < READING_BYTES_MAX && this.#queuedFileReads.length > 0)
+          this.#queuedFileReads.shift()?.();
+      });
+    counters.add('reads.records');
+  }
+
+  #readFailed(log: string, error: unknown, respond: Respond): void {
+    const machine = this.#options.replica.machine;
+    const { counters, logger } = this.#options;
+    const refuse = (code: Code, reason: Reason): void =>
+      respond({ type: 'refused', code, reason, leader: '' });
+    // It is normal that a log is trimmed or deleted while it is being read. Damage is not.
+    if (error instanceof DamageError) {
+      counters.add('reads.damaged');
+      this.#options.policy.transferAfterCorruption(`Cannot read log "${log}": ${error.message}`);
+      return refuse(CODES.unavailable, 'damaged');
+    }
+    counters.add('reads.failed');
+    logger.log('warn', `Cannot read log "${log}": ${error instanceof Error ? error.message : String(error)}`);
+    if (machine.log(log) === null) return refuse(CODES.notFound, 'no-such-log');
+    // While a server catches up, its files are ahead of the state machine, so the records may already be trimmed. Any
+    // other error is a disk failure.
+    if (error instanceof RangeError) refuse(CODES.trimmed, 'trimmed-away');
+    else refuse(CODES.unavailable, 'damaged');
+  }
+
+  #changes(caller: Caller, body: Extract<ReadBody, { type: 'kv-changes' }>, respond: Respond): void {
+    const found = this.#options.replica.machine.kv.changesSince(body.since, body.prefix);
+    if (found === 'trimmed') {
+      return respond({ type: 'refused', code: CODES.trimmed, reason: 'history-trimmed', leader: '' });
+    }
+    const response: ResponseBody = { type: 'kv-changes', ...found };
+    if (found.changes.length > 0 || body.waitMs === 0) return respond(response);
+    // Advance the parked read past the revisions just scanned, so that they are not rescanned and may be compacted.
+    this.#park(
+      caller,
+      { body: { ...body, since: Math.max(body.since, found.revision) }, respond, topic: KEYS_TOPIC },
+      response,
+    );
+  }
+
+  #park(
+    caller: Caller,
+    read: Pick<Parked, 'body' | 'respond' | 'topic'>,
+    timeoutResponse: ResponseBody,
+  ): void {
+    const key = keyOf(caller);
+    if (this.#parked.size >= PARKED_READS_MAX) {
+      return read.respond(QUEUE_FULL);
+    }
+    const { clock } = this.#options;
+    const waitMs = Math.min(read.body.waitMs, PARK_MS_MAX);
+    const timer = clock.after(waitMs, () => this.#unpark(key)?.respond(timeoutResponse));
+    this.#parked.set(key, { ...read, caller, timer, dueAt: clock.now() + waitMs });
+    const keys = this.#topics.get(read.topic);
+    if (keys === undefined) this.#topics.set(read.topic, new Set([key]));
+    else keys.add(key);
+  }
+
+  #unpark(key: string): Parked | null {
+    const parked = this.#parked.get(key);
+    if (parked === undefined) return null;
+    parked.timer.cancel();
+    this.#parked.delete(key);
+    const keys = this.#topics.get(parked.topic);
+    keys?.delete(key);
+    if (keys?.size === 0) this.#topics.delete(parked.topic);
+    return parked;
+  }
+
+  #wake(topic: string): void {
+    for (const key of [...(this.#topics.get(topic) ?? [])]) {
+      const parked = this.#unpark(key);
+      if (parked === null) continue;
+      // If the change does not match, the read is parked again for its remaining time.
+      const waitMs = Math.max(0, parked.dueAt - this.#options.clock.now());
+      // The read needs no new confirmation: it was linearizable when it was parked, and this server has applied more
+      // since.
+      this.#run(parked.caller, { ...parked.body, waitMs }, parked.respond);
+    }
+  }
+
+  /** Called on loss of leadership or shutdown. Refuses parked reads, so that their clients retry elsewhere. */
+  stopServing(): void {
+    for (const key of [...this.#parked.keys()]) {
+      this.#unpark(key)?.respond({
+        type: 'refused',
+        code: CODES.unavailable,
+        reason: 'not-leader',
+        leader: '',
+      });
+    }
+    this.#waiting = [];
+    this.#listings.closeAll();
+  }
+}
+
+function listLogs(
+  machine: Machine,
+  body: Extract<ReadBody, { type: 'log-list' }>,
+): Extract<ResponseBody, { type: 'logs' }> {
+  const page = machine.logsAfter(body.after, Math.min(body.limit, LIST_LOGS_MAX));
+  if (!body.keeps) return { type: 'logs', ...page };
+  const keeps = page.logs
+    .map(({ name: log }) => ({ log, keep: machine.keeps.get(log) }))
+    .filter(({ keep }) => Object.keys(keep).length > 0);
+  return { type: 'logs', ...page, keeps };
+}

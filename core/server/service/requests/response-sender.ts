@@ -1,0 +1,44 @@
+/**
+ * Sends responses, and tracks the large ones that need several fragments.
+ *
+ * On a slow link, a large response can take longer than the client's retry interval. A second response would displace
+ * the first, and neither would arrive. So while a response is in flight, the server only acknowledges retries.
+ *
+ * Invariant: a response is tracked until the endpoint has delivered or abandoned it.
+ */
+
+import { DATAGRAM_BYTES_MAX } from '../../../base/limits.ts';
+import type { Endpoint, Remote } from '../../../transport/interface.ts';
+import { encodeResponse } from '../../../wire/client-codec.ts';
+import { requestHead, responseHead } from '../../../wire/message-head.ts';
+import type { Counters } from '../../counters.ts';
+
+export class ResponseSender {
+  readonly #endpoint: Endpoint;
+  readonly #counters: Counters;
+  /** Responses in flight, keyed by the client's boot id and request number. */
+  readonly #inFlight = new Set<string>();
+
+  constructor(endpoint: Endpoint, counters: Counters) {
+    this.#endpoint = endpoint;
+    this.#counters = counters;
+  }
+
+  reply(to: Remote, message: Uint8Array): void {
+    const head = message.length > DATAGRAM_BYTES_MAX ? responseHead(message) : null;
+    const key = head === null ? null : `${to.boot} ${head.request}`;
+    if (key !== null) this.#inFlight.add(key);
+    const untrack = (): void => void (key === null || this.#inFlight.delete(key));
+    if (this.#endpoint.reply(to, message, untrack)) return;
+    untrack();
+    this.#counters.add('dropped.reply');
+  }
+
+  /** If the message is a retry whose response is in flight, acknowledges it and returns true. */
+  acknowledgeIfInFlight(from: Remote, message: Uint8Array): boolean {
+    const head = this.#inFlight.size === 0 ? null : requestHead(message);
+    if (head === null || !this.#inFlight.has(`${from.boot} ${head.request}`)) return false;
+    this.#endpoint.reply(from, encodeResponse({ ...head, body: { type: 'ack' } }));
+    return true;
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * Compacts the history of key changes when a disk is full. The history holds overwritten and deleted values, and only
+ * further writes would push them out, which a full disk refuses.
+ *
+ * The leader waits until the keys have not changed for a second, so a connected watcher misses nothing.
+ */
+
+import type { Clock, Timer } from '../../../base/ports.ts';
+import type { DiskAdmission } from '../../replica/disk-admission.ts';
+import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
+
+const QUIET_MS = 1_000;
+/** A smaller history is not worth an entry. */
+const HISTORY_BYTES_MIN = 32_768;
+
+export interface CompactorOptions {
+  readonly replica: ReplicatedState;
+  readonly proposer: Proposer;
+  readonly clock: Clock;
+  readonly room: Pick<DiskAdmission, 'isAnyShort'>;
+}
+
+export class Compactor {
+  readonly #options: CompactorOptions;
+  #timer: Timer | null = null;
+
+  constructor(options: CompactorOptions) {
+    this.#options = options;
+  }
+
+  startServing(): void {
+    const { replica, proposer, clock, room } = this.#options;
+    const { revision } = replica.machine.kv;
+    this.#timer = clock.after(QUIET_MS, () => {
+      const { kv } = replica.machine;
+      const isDue = kv.revision === revision && kv.changesBytes >= HISTORY_BYTES_MIN;
+      if (isDue && replica.version >= 5 && room.isAnyShort) proposer.propose({ type: 'compact' }, false);
+      this.startServing();
+    });
+  }
+
+  stopServing(): void {
+    this.#timer?.cancel();
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Writes the cluster time to the log when something depends on it and no client entry carries it: a key's TTL has
+ * elapsed, or a table that is more than half full has expired entries. Otherwise an idle cluster writes nothing.
+ *
+ * A new leader continues from the last time in the log. So while a key has a TTL, the leader also writes the time after
+ * each quarter of the remaining TTL, which bounds how much a failover extends it.
+ */
+
+import { CLIENT_IDS_MAX, FIRST_ANSWERS_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
+import type { Clock, Timer } from '../../../base/ports.ts';
+import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
+import type { ClusterTime } from './cluster-time.ts';
+
+/** The shortest time between two entries that only record the time. */
+const INTERVAL_MS_MIN = 5_000;
+const RETRY_MS = 100;
+const NEVER = Number.POSITIVE_INFINITY;
+
+export interface TimekeeperOptions {
+  readonly replica: ReplicatedState;
+  readonly proposer: Proposer;
+  readonly clock: Clock;
+  readonly time: ClusterTime;
+}
+
+export class Timekeeper {
+  readonly #options: TimekeeperOptions;
+  #timer: Timer | null = null;
+  #timerAtMs = NEVER;
+  /** The last entry that was proposed. The next one waits until it is applied. */
+  #proposedIndex = 0;
+
+  constructor(options: TimekeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Call this when the server begins to serve, and after each entry that it applies as the leader. */
+  schedule(): void {
+    if (this.#options.replica.appliedIndex >= this.#proposedIndex) this.#wakeAt(this.#dueAtMs());
+  }
+
+  stopServing(): void {
+    this.#timer?.cancel();
+    this.#timerAtMs = NEVER;
+    this.#proposedIndex = 0;
+  }
+
+  #dueAtMs(): number {
+    const { timeMs, keyExpiries, cachedResults, clientIds } = this.#options.replica.machine;
+    const keyMs = keyExpiries.dueAtMs;
+    const progressMs =
+      keyMs === NEVER ? NEVER : timeMs + Math.min((keyMs - timeMs) / 4, TIME_ENTRY_INTERVAL_MS);
+    const answersMs = cachedResults.bytes > FIRST_ANSWERS_BYTES_MAX / 2 ? cachedResults.dueAtMs : NEVER;
+    const idsMs = clientIds.size > CLIENT_IDS_MAX / 2 ? clientIds.dueAtMs : NEVER;
+    return Math.min(keyMs, Math.max(timeMs + INTERVAL_MS_MIN, Math.min(progressMs, answersMs, idsMs)));
+  }
+
+  #wakeAt(atMs: number): void {
+    if (atMs >= this.#timerAtMs) return;
+    const { clock, time } = this.#options;
+    this.#timer?.cancel();
+    this.#timerAtMs = atMs;
+    this.#timer = clock.after(Math.max(1, atMs - time.now()), () => this.#wake());
+  }
+
+  #wake(): void {
+    const { time, replica, proposer } = this.#options;
+    this.#timerAtMs = NEVER;
+    const timeMs = time.now();
+    if (this.#dueAtMs() > timeMs) return this.schedule();
+    const proposed = proposer.propose(
+      replica.version >= 5 ? { type: 'expire-keys', timeMs } : time.toCommand(),
+      false,
+    );
+    if ('index' in proposed) this.#proposedIndex = proposed.index;
+    else this.#wakeAt(timeMs + RETRY_MS);
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * The display names that clients have sent to this leader. They appear in lock listings and affect nothing else, so
+ * they are not replicated: a client resends its name to each new leader.
+ */
+
+import { ChurnMap } from '../../../base/churn.ts';
+import { CLIENT_NAMES_MAX } from '../../../base/limits.ts';
+import type { Effects, Holder } from '../../../state-machine/commands.ts';
+import type { ClientName } from '../../../wire/client-messages.ts';
+
+const keyOf = ({ session, owner }: Holder): string => `${session} ${owner}`;
+
+export class ClientNames {
+  /** Names by session and owner. Owner 0 holds the session's default name. */
+  readonly #sessions = new ChurnMap<number, Map<number, string>>();
+  #size = 0;
+
+  /** Returns how many names were dropped because the table is full. */
+  introduce(session: number, names: readonly ClientName[]): number {
+    let dropped = 0;
+    for (const { owner, name } of names) {
+      const sessionNames = this.#sessions.get(session);
+      if (sessionNames?.has(owner) !== true) {
+        if (this.#size >= CLIENT_NAMES_MAX) {
+          dropped++;
+          continue;
+        }
+        this.#size++;
+      }
+      if (sessionNames === undefined) this.#sessions.set(session, new Map([[owner, name]]));
+      else sessionNames.set(owner, name);
+    }
+    return dropped;
+  }
+
+  of({ session, owner }: Holder): string | null {
+    const names = this.#sessions.get(session);
+    return names?.get(owner) ?? names?.get(0) ?? null;
+  }
+
+  /** Removes the names of clients that no longer hold or wait for a lock. */
+  applied({ ended, dequeued: unqueued, granted, endedSessions }: Effects): void {
+    if (this.#size === 0) return;
+    for (const holder of ended) this.#forget(holder);
+    const dequeued = unqueued.filter(
+      ({ session, owner }) => this.#sessions.get(session)?.has(owner) === true,
+    );
+    if (dequeued.length > 0) {
+      const holders = new Set(granted.map(keyOf));
+      for (const waiter of dequeued) if (!holders.has(keyOf(waiter))) this.#forget(waiter);
+    }
+    for (const session of endedSessions) this.#end(session);
+  }
+
+  /** Removes the sessions that ended under another leader. */
+  retain(isOpen: (session: number) => boolean): void {
+    for (const session of [...this.#sessions.keys()]) if (!isOpen(session)) this.#end(session);
+  }
+
+  #forget({ session, owner }: Holder): void {
+    if (this.#sessions.get(session)?.delete(owner) === true) this.#size--;
+  }
+
+  #end(session: number): void {
+    this.#size -= this.#sessions.get(session)?.size ?? 0;
+    this.#sessions.delete(session);
+  }
+}

@@ -1,0 +1,38 @@
+/** Records what clients report about their sessions: that they are alive, and their display names. */
+
+import type { Clock } from '../../../base/ports.ts';
+import type { ClientName } from '../../../wire/client-messages.ts';
+import type { Counters } from '../../counters.ts';
+import type { ReplicatedState } from '../../replica/interface.ts';
+import type { Caller } from '../requests/caller.ts';
+import type { ClientNames } from './client-names.ts';
+import type { SessionMemory } from './session-memory.ts';
+
+export interface SessionActivityOptions {
+  readonly replica: Pick<ReplicatedState, 'machine'>;
+  readonly memory: SessionMemory;
+  readonly names: ClientNames;
+  readonly clock: Clock;
+  readonly counters: Counters;
+}
+
+export class SessionActivity {
+  readonly #options: SessionActivityOptions;
+
+  constructor(options: SessionActivityOptions) {
+    this.#options = options;
+  }
+
+  /** Updates a session's last contact. Returns false if there is no such session. */
+  touch(session: number, caller?: Caller): boolean {
+    const { replica, memory, clock } = this.#options;
+    if (session === 0 || !replica.machine.hasSession(session)) return false;
+    memory.heard(session, clock.now(), caller?.remote.address);
+    return true;
+  }
+
+  introduce(session: number, names: readonly ClientName[]): void {
+    const dropped = this.#options.names.introduce(session, names);
+    if (dropped > 0) this.#options.counters.add('dropped.client-names', dropped);
+  }
+}

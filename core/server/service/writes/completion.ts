@@ -1,0 +1,87 @@
+/** Fills in the fields that the leader decides before it proposes an operation, so that all replicas apply it alike. */
+
+import { hex, Writer } from '../../../base/bytes.ts';
+import { COURSEWORK_TTL_MS, DIGEST_BYTES, TTL_MIN_MS } from '../../../base/limits.ts';
+import type { Operation, WriteOperation } from '../../../state-machine/commands.ts';
+import type { Machine } from '../../../state-machine/machine.ts';
+import { encodeOperation } from '../../../wire/operation-codec.ts';
+import type { Crypto } from '../../../wire/seal.ts';
+import type { ReplicatedState } from '../../replica/interface.ts';
+
+type Once = Extract<Operation, { type: 'once' }>;
+
+export interface CompletionContext {
+  readonly replica: Pick<ReplicatedState, 'machine' | 'version'>;
+  readonly crypto: Pick<Crypto, 'digest'>;
+}
+
+/** Raises a short TTL to one that survives a failover, and computes the digest that goes with an idempotency key. */
+export function completeOperation(
+  operation: Operation,
+  session: number,
+  context: CompletionContext,
+): Operation {
+  switch (operation.type) {
+    case 'once':
+      return {
+        ...operation,
+        digest: digestOf(operation, context),
+        operation: completeWrite(operation.operation, context),
+      };
+    case 'keep-log':
+      return completeWrite(operation, context);
+    case 'acquire': {
+      const floor =
+        context.replica.machine.profileOf(session) === 'coursework' ? COURSEWORK_TTL_MS : TTL_MIN_MS;
+      return operation.ttlMs >= floor ? operation : { ...operation, ttlMs: floor };
+    }
+    default:
+      return operation;
+  }
+}
+
+function completeWrite(write: WriteOperation, context: CompletionContext): WriteOperation {
+  return write.type === 'keep-log' && context.replica.version >= 5 ? { ...write, keepsAges: true } : write;
+}
+
+/**
+ * Two requests are equal if their digests are. The digest excludes the fencing token, so that the next holder of a lock
+ * can retry its predecessor's write. A write of ephemeral keys is the exception: they are deleted with the grant, so
+ * the cached result would report keys that no longer exist.
+ */
+function digestOf({ key, operation }: Once, { crypto, replica }: CompletionContext): string {
+  const digest = (write: WriteOperation): string => {
+    const writer = new Writer();
+    encodeOperation(writer, write);
+    return hex(crypto.digest(writer.finish()).subarray(0, DIGEST_BYTES));
+  };
+  if (operation.type === 'fenced') return digest(operation.operation);
+  const unfenced = digest('fence' in operation ? { ...operation, fence: null } : operation);
+  if (operation.type !== 'batch' || !operation.writes.some(({ type }) => type === 'kv-bind')) return unfenced;
+  // During an upgrade, a leader of an earlier release may have executed this very write under the digest without token.
+  const isRetry = typeof key === 'string' && replica.machine.cachedResults.digestOf(key) === unfenced;
+  return isRetry && replica.machine.kv.hasEphemeralKeys(operation.fence?.token ?? 0)
+    ? unfenced
+    : digest(operation);
+}
+
+/** Whether the effect of an operation depends on the cluster's time. */
+export function needsTime(operation: Operation, machine: Machine): boolean {
+  const isAged = (log: string): boolean => machine.keeps.get(log).ageMs !== undefined;
+  switch (operation.type) {
+    case 'once':
+    case 'new-client-id':
+      return true;
+    case 'create-log':
+    case 'keep-log':
+      return operation.keep?.ageMs !== undefined;
+    case 'append':
+      return isAged(operation.log);
+    case 'batch':
+      return operation.writes.some(
+        (write) => write.type === 'kv-expire' || (write.type === 'append' && isAged(write.log)),
+      );
+    default:
+      return false;
+  }
+}

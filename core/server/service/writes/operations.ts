@@ -1,0 +1,320 @@
+/**
+ * Handles sequenced requests (writes and lock operations). The session table classifies a request as new, pending,
+ * completed or outside the window. A new request is proposed, and its result is sent once the entry is applied.
+ *
+ * Invariants:
+ * - This leader proposes a pending request at most once.
+ * - Code 5 (unavailable) is sent only for a request that was never appended.
+ * - A refusal that depends on the state is sent only after a majority has confirmed leadership.
+ */
+
+import { assert, critical } from '../../../base/assert.ts';
+import { CODES, type Code, type Reason } from '../../../base/codes.ts';
+import { HOLDERS_MAX } from '../../../base/limits.ts';
+import type { Clock } from '../../../base/ports.ts';
+import type { Command, Effects, Operation } from '../../../state-machine/commands.ts';
+import type { Machine } from '../../../state-machine/machine.ts';
+import type { ClientRequest, RequestBody } from '../../../wire/client-messages.ts';
+import { mayStartInTerm, NO_HINT, WILL_RETRY } from '../../../wire/deferred-release.ts';
+import type { Crypto } from '../../../wire/seal.ts';
+import type { Counters } from '../../counters.ts';
+import { isGrowing } from '../../replica/admission.ts';
+import type { ReplicatedState } from '../../replica/interface.ts';
+import type { Telemetry } from '../../telemetry.ts';
+import type { Administration } from '../admin/administration.ts';
+import type { LeaseKeeper } from '../leases/lease-keeper.ts';
+import { leaseConflict } from '../leases/lease-sessions.ts';
+import type { Caller } from '../requests/caller.ts';
+import type { Responder } from '../requests/responder.ts';
+import type { ClusterTime } from '../retention/cluster-time.ts';
+import type { Trimmer } from '../retention/trimmer.ts';
+import type { SessionActivity } from '../sessions/session-activity.ts';
+import type { SessionMemory } from '../sessions/session-memory.ts';
+import { toClientResult } from './client-result.ts';
+import { completeOperation, needsTime } from './completion.ts';
+import type { DeferredReleases } from './deferred-releases.ts';
+import type { Quotas } from './quotas.ts';
+
+type Acquire = Extract<Operation, { type: 'acquire' }>;
+type OperationBody = Extract<RequestBody, { type: 'operation' }>;
+
+export interface OperationsOptions {
+  readonly replica: ReplicatedState;
+  readonly deferredReleases: DeferredReleases;
+  readonly responder: Responder;
+  readonly sessions: SessionActivity;
+  readonly memory: SessionMemory;
+  readonly leaseKeeper: LeaseKeeper;
+  readonly administration: Administration;
+  readonly quotas: Quotas;
+  readonly trimmer: Pick<Trimmer, 'proposed'>;
+  readonly time: ClusterTime;
+  readonly clock: Clock;
+  readonly crypto: Pick<Crypto, 'digest'>;
+  readonly counters: Counters;
+  readonly telemetry: Telemetry;
+}
+
+/** Whether the acquire would exceed HOLDERS_MAX. A reentrant acquire adds no holder. */
+function exceedsHolderLimit(machine: Machine, session: number, { owner, lock }: Acquire): boolean {
+  const { grants, waiters } = machine.counts;
+  if (grants + waiters < HOLDERS_MAX) return false;
+  return ![...machine.grants(lock)].some((grant) => grant.session === session && grant.owner === owner);
+}
+
+export class Operations {
+  readonly #options: OperationsOptions;
+
+  constructor(options: OperationsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * @param onCopied - called once the log has its own copy of the request. Until then its bytes must stay valid.
+   * @param isConfirmed - a majority has just confirmed leadership, so a refusal may rely on the local state
+   */
+  receive(
+    caller: Caller,
+    request: ClientRequest,
+    body: OperationBody,
+    onCopied: () => void,
+    isConfirmed = false,
+  ): void {
+    const { operation, slot } = body;
+    const machine = this.#options.replica.machine;
+    const { memory, counters } = this.#options;
+    const { session, sequence, answeredBelow } = request;
+    const state = machine.requestState(session, sequence, answeredBelow, slot);
+    if (state.type === 'no-session') return this.#options.responder.refuseSession(caller, session);
+    const deny = (reason: Reason, code: Code = CODES.badRequest): void => {
+      if (isConfirmed) this.#options.responder.refuse(caller, code, reason);
+      else
+        this.#options.responder.whenConfirmed(caller, () =>
+          this.receive(caller, request, body, onCopied, true),
+        );
+    };
+    this.#options.sessions.touch(session, caller);
+    if (slot === undefined) memory.forgetBelow(session, answeredBelow);
+    const conflict = operation.type === 'acquire' ? leaseConflict(machine, session, operation) : null;
+    if (conflict !== null) return deny(conflict);
+    switch (state.type) {
+      case 'below':
+        counters.add('dropped.below-window');
+        return;
+      case 'above':
+        return deny('above-window');
+      case 'answered': {
+        counters.add('repeated.answered');
+        if (
+          operation.type === 'administer' &&
+          this.#options.administration.respondToRetry(`${session}/${sequence}`, caller)
+        )
+          return;
+        const grantAttempt = memory.grantAttempt(session, sequence, slot);
+        return this.#options.responder.respond(caller, {
+          type: 'answer',
+          answer: toClientResult(state.answer, slot),
+          grantAttempt,
+        });
+      }
+      case 'pending':
+        counters.add('repeated.pending');
+        this.#recordAttempt(caller, request, slot);
+        return this.#options.responder.respond(caller, { type: 'ack' });
+      case 'unseen':
+        break;
+    }
+    this.#begin(caller, request, body, onCopied, deny);
+  }
+
+  /** Checks and proposes a request that the state machine has not seen. */
+  #begin(
+    caller: Caller,
+    request: ClientRequest,
+    body: OperationBody,
+    onCopied: () => void,
+    deny: (reason: Reason, code?: Code) => void,
+  ): void {
+    const { operation, slot } = body;
+    const { session, sequence, answeredBelow } = request;
+    const { memory, counters, leaseKeeper, quotas } = this.#options;
+    // The state machine has not seen the request, but it may be in the log and not applied yet.
+    if (memory.pending(session, sequence) !== null) {
+      counters.add('repeated.pending');
+      this.#recordAttempt(caller, request, slot);
+      return this.#acknowledge(caller, request, operation);
+    }
+    // A previous leader acknowledged a deferred release of this client. The client must resend that release first.
+    if (slot !== undefined && !mayStartInTerm(this.#options.replica.term, answeredBelow))
+      return this.#options.responder.refuse(caller, CODES.unavailable, 'release-pending');
+    // An entry that ends the session is in the log, so later requests would not execute. The retry gets the reason.
+    if (memory.isEnding(session))
+      return this.#options.responder.refuse(caller, CODES.unavailable, 'session-ending');
+    // The holder's lease has expired and this client does not queue. Its retry may find the lock free.
+    if (
+      operation.type === 'acquire' &&
+      !operation.wait &&
+      leaseKeeper.mayBecomeFree({ session, ...operation })
+    )
+      return this.#options.responder.refuse(caller, CODES.unavailable, 'lease-expiring');
+    if (operation.type === 'acquire' && exceedsHolderLimit(this.#options.replica.machine, session, operation))
+      return deny('too-many-grants');
+    const noRoom = quotas.refusal(session, operation);
+    if (noRoom !== null) return deny(noRoom, CODES.unavailable);
+    let refused: Reason | null = 'internal-error';
+    try {
+      refused = this.#propose(caller, request, body);
+    } finally {
+      // Otherwise the client's retry would be acknowledged but never completed.
+      if (refused !== null) memory.withdraw(session, sequence);
+    }
+    if (refused === null) onCopied();
+    else if (refused === 'version-too-low') deny(refused);
+    else this.#options.responder.refuse(caller, CODES.unavailable, refused);
+  }
+
+  /** Acknowledges a pending request. */
+  #acknowledge(caller: Caller, request: ClientRequest, operation: Operation): void {
+    const { deferredReleases, replica } = this.#options;
+    if (operation.type === 'release' && deferredReleases.isBuffered(operation, request)) {
+      if (request.answeredBelow === WILL_RETRY)
+        return this.#options.responder.respond(caller, { type: 'released-early', term: replica.term });
+      if (deferredReleases.flush() !== null) return;
+    }
+    this.#options.responder.respond(caller, { type: 'ack' });
+  }
+
+  /** Proposes a request, or buffers it as a deferred release. Returns the reason for a refusal, or null. */
+  #propose(caller: Caller, request: ClientRequest, { operation, slot }: OperationBody): Reason | null {
+    const machine = this.#options.replica.machine;
+    const { leaseKeeper, deferredReleases, trimmer } = this.#options;
+    const { session, sequence, answeredBelow } = request;
+    const silent = leaseKeeper.silentWaiters(this.#locksFreedBy(session, operation));
+    const command: Command = {
+      type: 'request',
+      session,
+      sequence,
+      answeredBelow: slot === undefined ? answeredBelow : NO_HINT,
+      operation: completeOperation(operation, session, this.#options),
+      silent,
+      ...(slot === undefined ? {} : { slot }),
+      ...(needsTime(operation, machine) ? { timeMs: this.#options.time.now() } : {}),
+    };
+    // Record this attempt first: it must precede the entry that may grant the lock.
+    this.#recordAttempt(caller, request, slot);
+    const willResend = slot !== undefined && answeredBelow === WILL_RETRY;
+    const mayBeDeferred = willResend && operation.type === 'release' && leaseKeeper.isSecure(operation.token);
+    if (mayBeDeferred && deferredReleases.mayDefer(session, operation)) {
+      return critical(() => {
+        deferredReleases.defer(operation.token, command);
+        leaseKeeper.markEnding(operation.token, 1);
+        this.#options.counters.add('releases.early');
+        this.#acknowledge(caller, request, operation);
+        return null;
+      });
+    }
+    const proposed = deferredReleases.propose(command, isGrowing(operation));
+    if ('refused' in proposed) return proposed.refused;
+    trimmer.proposed(command, proposed.index);
+    critical(() => this.#proposed(session, operation));
+    return null;
+  }
+
+  /** Charges a proposed operation to its quota, and marks the grants and the session that it will end. */
+  #proposed(session: number, operation: Operation): void {
+    const machine = this.#options.replica.machine;
+    const { leaseKeeper, quotas } = this.#options;
+    quotas.charge(session, operation);
+    if (operation.type === 'release') leaseKeeper.markEnding(operation.token, 1);
+    if (operation.type === 'force-release') {
+      for (const grant of machine.grants(operation.lock))
+        leaseKeeper.markEnding(grant.token, Number.POSITIVE_INFINITY);
+    }
+    if (operation.type === 'close-session') {
+      this.#options.memory.markEnding(session);
+      for (const grant of machine.grantsOf(session))
+        leaseKeeper.markEnding(grant.token, Number.POSITIVE_INFINITY);
+    }
+  }
+
+  /** The locks that an operation may free for a waiter. */
+  #locksFreedBy(session: number, operation: Operation): Iterable<string> {
+    switch (operation.type) {
+      case 'release':
+      case 'force-release':
+      case 'cancel':
+      case 'take-back':
+        return [operation.lock];
+      case 'close-session':
+        return new Set([...this.#options.replica.machine.grantsOf(session)].map((grant) => grant.lock));
+      default:
+        return [];
+    }
+  }
+
+  #recordAttempt(caller: Caller, { session, sequence }: ClientRequest, slot: number | undefined): void {
+    const { memory, clock } = this.#options;
+    const { lastIndex, appliedIndex } = this.#options.replica;
+    memory.received({ session, sequence, slot }, caller, {
+      now: clock.now(),
+      lastIndex,
+      appliedIndex,
+    });
+  }
+
+  /** Sends the results of the command applied at `index` to the clients that wait on this server. */
+  applied(index: number, command: Command, effects: Effects): void {
+    const { memory, leaseKeeper, deferredReleases, counters, telemetry, clock } = this.#options;
+    // A deferred release was acknowledged earlier, so its latency is not measured here.
+    const isDeferred =
+      command.type === 'request' &&
+      command.operation.type === 'release' &&
+      deferredReleases.isAcknowledged(command.operation.token);
+    for (const { session, sequence, answer } of effects.answers) {
+      const waiting = memory.answered({ session, sequence }, index);
+      if (waiting === null) continue;
+      const { pending, grantAttempt } = waiting;
+      // A request completed by another command was queued for a lock, so its latency is not measured.
+      const isOwn =
+        command.type === 'request' && command.session === session && command.sequence === sequence;
+      if (isOwn && command.operation.type === 'administer')
+        this.#options.administration.applied(`${session}/${sequence}`, pending, command.operation.change);
+      else
+        this.#options.responder.respond(pending, {
+          type: 'answer',
+          answer: toClientResult(answer, pending.slot),
+          grantAttempt,
+        });
+      if (isOwn && !isDeferred) telemetry.recordLatency(clock.now() - pending.arrivedAt);
+    }
+    if (command.type === 'request' && command.operation.type === 'release')
+      leaseKeeper.markReleased(command.operation.token);
+    if (effects.hasStaleToken) counters.add('append.refused');
+    for (const { cause } of effects.ended) counters.addKind('grant', cause);
+    counters.add('grant.given', effects.granted.length);
+    // The session may have expired or been closed since the proposal. A queued acquire stays pending.
+    if (command.type === 'request' && !effects.executed) this.#notExecuted(command);
+    for (const session of effects.endedSessions) this.#sessionEnded(session);
+  }
+
+  stopServing(): void {
+    this.#options.quotas.stopServing();
+    assert(!this.#options.leaseKeeper.serving, 'the lease keeper must stop first');
+  }
+
+  #notExecuted({ session, sequence, answeredBelow, slot }: Extract<Command, { type: 'request' }>): void {
+    const { memory, replica } = this.#options;
+    const pending = memory.pending(session, sequence);
+    const { type } = replica.machine.requestState(session, sequence, answeredBelow, slot);
+    if (pending === null || type === 'pending') return;
+    memory.withdraw(session, sequence);
+    if (type === 'no-session') this.#options.responder.refuse(pending, CODES.sessionEnded, 'session-unknown');
+  }
+
+  #sessionEnded(session: number): void {
+    this.#options.counters.add('sessions.ended');
+    for (const pending of this.#options.memory.allPending(session))
+      this.#options.responder.refuse(pending, CODES.sessionEnded, 'session-unknown');
+    this.#options.memory.end(session);
+  }
+}

@@ -1,0 +1,78 @@
+/** Per-sender quotas for idempotency keys and client ids, so that one sender cannot fill either table. */
+
+import type { Reason } from '../../../base/codes.ts';
+import {
+  CLIENT_ID_KEPT_MS,
+  CLIENT_ID_SALT_DIGITS,
+  CLIENT_IDS_MAX,
+  FIRST_ANSWER_KEPT_MS,
+  FIRST_ANSWERS_BYTES_MAX,
+} from '../../../base/limits.ts';
+import type { Clock } from '../../../base/ports.ts';
+import type { Operation } from '../../../state-machine/commands.ts';
+import { estimateResultBytes } from '../../../state-machine/idempotency-table.ts';
+import type { ReplicatedState } from '../../replica/interface.ts';
+import { FairShares } from './fair-shares.ts';
+
+export class Quotas {
+  readonly #keys = new FairShares(FIRST_ANSWERS_BYTES_MAX, FIRST_ANSWER_KEPT_MS);
+  readonly #ids = new FairShares(CLIENT_IDS_MAX, CLIENT_ID_KEPT_MS);
+  readonly #replica: Pick<ReplicatedState, 'machine'>;
+  readonly #clock: Clock;
+
+  constructor(replica: Pick<ReplicatedState, 'machine'>, clock: Clock) {
+    this.#replica = replica;
+    this.#clock = clock;
+  }
+
+  /** Returns the reason if the request exceeds its sender's quota, else null. A retry with a known key is free. */
+  refusal(session: number, operation: Operation): Reason | null {
+    const claim = this.#claimOf(session, operation);
+    return claim === null || claim.shares.admits(claim.sender, claim.used, this.#clock.now())
+      ? null
+      : claim.reason;
+  }
+
+  /** Charges a proposed request to its sender. */
+  charge(session: number, operation: Operation): void {
+    const claim = this.#claimOf(session, operation);
+    claim?.shares.charge(claim.sender, claim.amount, this.#clock.now());
+  }
+
+  stopServing(): void {
+    this.#keys.clear();
+    this.#ids.clear();
+  }
+
+  #claimOf(session: number, operation: Operation): Claim | null {
+    if (operation.type === 'new-client-id') {
+      const senderId = Math.floor(operation.sender / 10 ** CLIENT_ID_SALT_DIGITS);
+      const sender = senderId === 0 ? `session ${session}` : String(senderId);
+      return {
+        shares: this.#ids,
+        sender,
+        used: this.#replica.machine.clientIds.size,
+        amount: 1,
+        reason: 'too-many-client-ids',
+      };
+    }
+    if (operation.type !== 'once' || typeof operation.key !== 'string') return null;
+    const { cachedResults } = this.#replica.machine;
+    if (cachedResults.digestOf(operation.key) !== null) return null;
+    return {
+      shares: this.#keys,
+      sender: operation.digest === '' ? `session ${session}` : operation.digest,
+      used: cachedResults.bytes,
+      amount: estimateResultBytes(operation.key, operation.operation),
+      reason: 'too-many-idempotency-keys',
+    };
+  }
+}
+
+interface Claim {
+  readonly shares: FairShares;
+  readonly sender: string;
+  readonly used: number;
+  readonly amount: number;
+  readonly reason: Reason;
+}

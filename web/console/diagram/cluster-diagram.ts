@@ -1,0 +1,410 @@
+// The live cluster diagram: servers in a ring, the links between them, and their faults. The user selects a server or
+// link with the pointer or keyboard. traffic-animation.ts animates the traffic behind the diagram.
+
+import type { ClusterView, FaultView, LinkView, NodeView } from '../../../agent/api.ts';
+import { byId, html, keyedList, setAttributes, setText, svg } from '../../shared/dom.ts';
+import { affectsLink, describeEffect, isNetworkFault, sortBySeverity } from '../faults/fault-kinds.ts';
+import { countdown, formatDuration, percent, shortName, truncate } from '../format.ts';
+import { allPairs, type FaultTarget, type Frame, isServerSelected, targetKey } from '../frame.ts';
+import { effectiveLeader, healthProblem, isLost } from '../panels/summary.ts';
+import { createCutLine } from './cut-line.ts';
+import {
+  barrierOn,
+  boundingBox,
+  clampInside,
+  dropOverlapping,
+  LINE_HEIGHT,
+  labelBeside,
+  layoutRing,
+  type Point,
+  type Ring,
+  segmentBetween,
+  serverLabelOffset,
+  type TextBlock,
+} from './ring.ts';
+import { TrafficAnimation } from './traffic-animation.ts';
+
+/** Packet loss below this ratio is normal network noise and is not shown. */
+const LOSS_SHOWN_MIN = 0.005;
+/** With at most this many servers, every link has room for its measurements. */
+const SMALL_CLUSTER_MAX = 4;
+/** How far from a link a tap still selects it, in pixels. */
+const HIT_DISTANCE = 15;
+/** In a narrower diagram, a single-line label would overlap the servers. */
+const WIDE_LAYOUT_MIN = 480;
+
+interface Pair {
+  readonly from: string;
+  readonly to: string;
+  readonly ends: readonly [Point, Point];
+  readonly views: readonly LinkView[];
+  readonly faults: readonly FaultView[];
+  /** Whether either server is unresponsive. */
+  readonly isDead: boolean;
+  /**
+   * Whether to show measurements. In a large cluster only the leader's links have them, because those carry most of the
+   * traffic.
+   */
+  readonly showsMeasurements: boolean;
+}
+
+/** State shared by all parts of one render pass. */
+interface RenderContext {
+  readonly ring: Ring;
+  readonly elapsedMs: number;
+  readonly selection: FaultTarget | null;
+}
+
+export interface ClusterDiagram {
+  render(frame: Frame, selection: FaultTarget | null): void;
+}
+
+export interface Viewport {
+  /** Pixels per SVG unit. */
+  readonly zoom: number;
+  /** Whether the diagram fills its container's height. Otherwise it is only as tall as the servers need. */
+  readonly fillsHeight: boolean;
+}
+
+/** Makes an SVG element respond to click, Enter and Space like a button. */
+function makeButton(element: SVGGElement, select: () => void): SVGGElement {
+  element.addEventListener('click', select);
+  element.addEventListener('keydown', (event) => {
+    if (event.key !== 'Enter' && event.key !== ' ') return;
+    event.preventDefault();
+    select();
+  });
+  return element;
+}
+
+/** A link's hit area. It covers the server labels, but is visible only while selected. */
+function createLink(pair: Pair, onSelect: (place: FaultTarget) => void): SVGGElement {
+  const place = { type: 'link', from: pair.from, to: pair.to } as const;
+  return makeButton(
+    svg(
+      'g',
+      { role: 'button', tabindex: 0, class: 'link' },
+      svg('polygon', { class: 'reach' }),
+      svg('line', { class: 'mark' }),
+    ),
+    () => onSelect(place),
+  );
+}
+
+/**
+ * Returns a link's fault effect, the fault's remaining time, and the measurements. A link to an unresponsive server has
+ * no measurements.
+ */
+function linkLabelParts(
+  { views, faults, isDead, showsMeasurements }: Pair,
+  elapsedMs: number,
+): [string, string, string] {
+  const roundTrips = views.flatMap((link) => (link.roundTripMs === null ? [] : [link.roundTripMs]));
+  const loss = Math.max(0, ...views.map((link) => link.loss ?? 0));
+  const unreachable = isUnreachable(views);
+  // A partition drops everything, so the loss figure would be redundant.
+  const isCut = faults.some(({ kind }) => kind === 'partition');
+  const measured =
+    isDead || isCut || !showsMeasurements
+      ? ''
+      : [
+          ...(unreachable || roundTrips.length === 0 ? [] : [formatDuration(Math.max(...roundTrips))]),
+          ...(loss >= LOSS_SHOWN_MIN ? [`${percent(loss)} loss`] : []),
+        ].join(', ');
+  const [fault, ...others] = faults;
+  if (fault === undefined) return [unreachable && !isDead ? 'unreachable' : measured, '', ''];
+  const extraCount = others.length === 0 ? '' : ` +${others.length}`;
+  return [`${describeEffect(fault)}${extraCount}`, countdown(fault.expiresInMs - elapsedMs), measured];
+}
+
+const isNonEmpty = (label: string): boolean => label !== '';
+
+function toTwoLines([effect, left, measured]: readonly [string, string, string]): string[] {
+  return [[effect, left].filter(isNonEmpty).join(' · '), measured].filter(isNonEmpty);
+}
+
+/**
+ * Whether one server sends datagrams that the other does not receive. Two followers exchange no traffic, so their link
+ * does not count.
+ */
+function isUnreachable(views: readonly LinkView[]): boolean {
+  return views.some(
+    (link) =>
+      !link.reachable && views.some(({ from, sentPerSecond }) => from === link.to && sentPerSecond > 0),
+  );
+}
+
+function linkClass({ faults, views, isDead }: Pair): string {
+  const isCut = faults.some(({ kind, direction }) => kind === 'partition' && direction === 'both');
+  if (faults.length > 0) return isCut ? 'faulty cut' : 'faulty';
+  if (isDead) return 'dead';
+  return isUnreachable(views) ? 'silent' : '';
+}
+
+function placeLine(line: Element, { ends }: Pair, { radius }: Ring): void {
+  const [start, end] = segmentBetween(...ends, radius);
+  setAttributes(line, { x1: start.x, y1: start.y, x2: end.x, y2: end.y });
+}
+
+function updateWire(element: SVGGElement, pair: Pair, { ring }: RenderContext): void {
+  const [wire, barrier] = element.children as unknown as SVGElement[];
+  const { radius } = ring;
+  placeLine(wire!, pair, ring);
+  const cuts = pair.faults.filter(({ kind }) => kind === 'partition');
+  const [start, end] = pair.ends;
+  const barriers = [
+    ...(cuts.some((fault) => affectsLink(fault, pair.from, pair.to)) ? [barrierOn(start, end, radius)] : []),
+    ...(cuts.some((fault) => affectsLink(fault, pair.to, pair.from)) ? [barrierOn(end, start, radius)] : []),
+  ];
+  setAttributes(barrier!, { d: barriers.map(([a, b]) => `M${a.x} ${a.y}L${b.x} ${b.y}`).join('') });
+  setAttributes(element, { class: linkClass(pair) });
+}
+
+/** Whether the selection highlights this link. */
+function isHighlighted(selection: FaultTarget | null, { from, to }: Pair): boolean {
+  if (selection?.type === 'sides')
+    return isServerSelected(selection, from) !== isServerSelected(selection, to);
+  return selection !== null && targetKey(selection) === targetKey({ type: 'link', from, to });
+}
+
+function updateLink(element: SVGGElement, pair: Pair, { ring, selection, elapsedMs }: RenderContext): void {
+  const [hitArea, mark] = element.children as unknown as SVGElement[];
+  const corners = [
+    ...segmentBetween(...pair.ends, ring.radius, HIT_DISTANCE),
+    ...segmentBetween(...pair.ends, ring.radius, -HIT_DISTANCE).reverse(),
+  ];
+  setAttributes(hitArea!, { points: corners.map(({ x, y }) => `${x},${y}`).join(' ') });
+  placeLine(mark!, pair, ring);
+  const label = toTwoLines(linkLabelParts(pair, elapsedMs));
+  setAttributes(element, {
+    class: `link ${linkClass(pair)}`,
+    'aria-pressed': String(isHighlighted(selection, pair)),
+    'aria-label': `Link between ${pair.from} and ${pair.to}: ${label.join(', ') || 'idle'}`,
+  });
+}
+
+interface LinkLabel extends TextBlock {
+  readonly pair: Pair;
+}
+
+function linkLabel(pair: Pair, { ring, elapsedMs }: RenderContext): LinkLabel {
+  const label = linkLabelParts(pair, elapsedMs);
+  const lines = ring.width < WIDE_LAYOUT_MIN ? label.slice(0, 2).filter(isNonEmpty) : toTwoLines(label);
+  const { at, anchor, down } = labelBeside(...pair.ends, ring);
+  const above = (lines.length - 1) * LINE_HEIGHT;
+  const y = at.y + (down === 0 ? 4 - above / 2 : down > 0 ? 12 : -3 - above);
+  return { pair, ...clampInside({ lines, x: at.x, y, anchor }, ring) };
+}
+
+function updateLabel(element: SVGGElement, { pair, lines, x, y, anchor }: LinkLabel): void {
+  for (const [line, text] of [...element.children].entries()) {
+    setAttributes(text, { x, y: y + line * LINE_HEIGHT, 'text-anchor': anchor });
+    setText(text, lines[line] ?? '');
+  }
+  setAttributes(element, { class: linkClass(pair) });
+}
+
+function createServer(node: NodeView, onSelect: (place: FaultTarget) => void): SVGGElement {
+  return makeButton(
+    svg(
+      'g',
+      { role: 'button', tabindex: 0, class: 'server' },
+      svg('circle', { class: 'halo' }),
+      svg('circle', { class: 'body' }),
+      svg('text', { class: 'name', y: -1 }),
+      svg('text', { class: 'role', y: 15 }),
+      svg('text', { class: 'first' }),
+    ),
+    () => onSelect({ type: 'server', node: node.id }),
+  );
+}
+
+interface ServerState {
+  readonly node: NodeView;
+  /** The server's index in the ring. */
+  readonly place: number;
+  readonly at: Point;
+  readonly faults: readonly FaultView[];
+  /** Whether the other servers follow this one, even if its own agent is not reporting. */
+  readonly isLeader: boolean;
+}
+
+/** Describes the server's injected fault, or else its health problem. Returns null if it has neither. */
+function describeProblem({ node, faults }: ServerState, elapsedMs: number): string | null {
+  const [fault] = faults;
+  if (fault === undefined) return healthProblem(node, elapsedMs);
+  return `${describeEffect(fault)} · ${countdown(fault.expiresInMs - elapsedMs)}`;
+}
+
+function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
+  const { node, place, at } = state;
+  const line = truncate(describeProblem(state, elapsedMs) ?? `ok · term ${node.term}`, 24);
+  return clampInside(
+    { lines: [line], x: at.x, y: at.y + serverLabelOffset(ring, place), anchor: 'middle' },
+    ring,
+  );
+}
+
+function updateServer(element: SVGGElement, state: ServerState, context: RenderContext): void {
+  const { node, at, faults, isLeader } = state;
+  const [halo, body, name, role, first] = element.children as unknown as SVGElement[];
+  const { radius } = context.ring;
+  const shownRole = isLost(node, context.elapsedMs) ? 'lost' : isLeader ? 'leader' : node.role;
+  const problem = describeProblem(state, context.elapsedMs);
+  const label = serverLabel(state, context);
+  setAttributes(halo!, { r: radius + 5 });
+  setAttributes(body!, { r: radius });
+  setText(name!, shortName(node.id));
+  setText(role!, shownRole);
+  setAttributes(first!, { x: label.x - at.x, y: label.y - at.y });
+  setText(first!, label.lines.join());
+  setAttributes(element, {
+    transform: `translate(${at.x} ${at.y})`,
+    class: `server ${shownRole}${node.id.length > 5 ? ' long' : ''}${faults.length === 0 ? '' : ' faulty'}${problem === null ? '' : ' troubled'}`,
+    'aria-pressed': String(isServerSelected(context.selection, node.id)),
+    'aria-label': `Server ${node.id}: ${shownRole}, term ${node.term}, ${problem ?? 'ok'}`,
+  });
+}
+
+function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): Pair[] {
+  const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
+  const lost = new Set(view.nodes.filter((node) => isLost(node, elapsedMs)).map(({ id }) => id));
+  return allPairs(view.nodes).map(({ from, to }) => ({
+    from,
+    to,
+    ends: [centers.get(from)!, centers.get(to)!],
+    views: view.links.filter(
+      (link) => (link.from === from && link.to === to) || (link.from === to && link.to === from),
+    ),
+    faults: sortBySeverity(
+      view.faults.filter((fault) => affectsLink(fault, from, to) || affectsLink(fault, to, from)),
+    ),
+    isDead: lost.has(from) || lost.has(to),
+    showsMeasurements: view.nodes.length <= SMALL_CLUSTER_MAX || from === view.leader || to === view.leader,
+  }));
+}
+
+/** Selects the link labels that fit without overlapping. The lists beside the diagram show the omitted information. */
+function fittingLabels(
+  pairs: readonly Pair[],
+  states: readonly ServerState[],
+  context: RenderContext,
+): LinkLabel[] {
+  const { radius } = context.ring;
+  const occupied = states.flatMap((state) => {
+    const { x, y } = state.at;
+    const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
+    return [body, boundingBox(serverLabel(state, context))];
+  });
+  const labels = pairs.map((pair) => linkLabel(pair, context)).filter(({ lines }) => lines.length > 0);
+  // Faults take priority over measurements, and short links over long ones: their labels are outside the ring, where
+  // there is most space.
+  const faultRank = ({ pair }: LinkLabel): number => Math.min(1, pair.faults.length);
+  const linkLength = ({ pair: { ends } }: LinkLabel): number =>
+    Math.hypot(ends[0].x - ends[1].x, ends[0].y - ends[1].y);
+  labels.sort((a, b) => faultRank(b) - faultRank(a) || linkLength(a) - linkLength(b));
+  return dropOverlapping(labels, occupied);
+}
+
+interface Layers {
+  readonly host: HTMLElement;
+  readonly canvas: HTMLCanvasElement;
+  readonly drawing: SVGSVGElement;
+  /** The visible link lines, drawn below the servers. */
+  readonly wires: SVGGElement;
+  readonly labels: SVGGElement;
+  readonly servers: SVGGElement;
+  /** The links' hit areas. They follow the servers in the tab order. */
+  readonly links: SVGGElement;
+}
+
+function createLayers(): Layers {
+  const host = byId('ring');
+  const canvas = html('canvas', { 'aria-hidden': 'true' });
+  const wires = svg('g', { 'aria-hidden': 'true' });
+  const labels = svg('g', { class: 'labels', 'aria-hidden': 'true' });
+  const servers = svg('g');
+  const links = svg('g');
+  const name = 'Servers and the links between them';
+  const drawing = svg('svg', { role: 'group', 'aria-label': name }, wires, labels, servers, links);
+  host.append(canvas, drawing);
+  return { host, canvas, drawing, wires, labels, servers, links };
+}
+
+/** `getViewport` is called before each render. */
+export function createClusterDiagram(
+  onSelect: (place: FaultTarget) => void,
+  getViewport: () => Viewport,
+): ClusterDiagram {
+  const layers = createLayers();
+  const { host, drawing } = layers;
+  const traffic = new TrafficAnimation(layers.canvas, byId<HTMLButtonElement>('motion'));
+  let last: { frame: Frame; selection: FaultTarget | null } | null = null;
+  let context: RenderContext = { ring: layoutRing(320, 1), elapsedMs: 0, selection: null };
+  const cutLine = createCutLine(drawing, (together) => onSelect({ type: 'sides', together }));
+  const pairKey = (pair: Pair): string => `${pair.from} ${pair.to}`;
+  const showWires = keyedList<Pair, SVGGElement>(
+    layers.wires,
+    pairKey,
+    () => svg('g', {}, svg('line', { class: 'wire' }), svg('path', { class: 'barrier' })),
+    (element, pair) => updateWire(element, pair, context),
+  );
+  const showLinks = keyedList<Pair, SVGGElement>(
+    layers.links,
+    pairKey,
+    (pair) => createLink(pair, onSelect),
+    (element, pair) => updateLink(element, pair, context),
+  );
+  const showLabels = keyedList<LinkLabel, SVGGElement>(
+    layers.labels,
+    ({ pair }) => pairKey(pair),
+    () => svg('g', {}, svg('text', { class: 'first' }), svg('text', { class: 'second' })),
+    updateLabel,
+  );
+  const showServers = keyedList<ServerState, SVGGElement>(
+    layers.servers,
+    ({ node }) => node.id,
+    ({ node }) => createServer(node, onSelect),
+    (element, state) => updateServer(element, state, context),
+  );
+
+  const render = (frame: Frame, selection: FaultTarget | null): void => {
+    last = { frame, selection };
+    const { view, elapsedMs } = frame;
+    const { zoom, fillsHeight } = getViewport();
+    const ring = layoutRing(
+      host.clientWidth / zoom,
+      view.nodes.length,
+      fillsHeight ? host.clientHeight / zoom : null,
+    );
+    context = { ring, elapsedMs, selection };
+    setAttributes(drawing, {
+      width: ring.width * zoom,
+      height: ring.height * zoom,
+      viewBox: `0 0 ${ring.width} ${ring.height}`,
+    });
+    const pairs = serverPairs(view, ring, elapsedMs);
+    showWires(pairs);
+    showLinks(pairs);
+    const states = serverStates(view, ring);
+    showServers(states);
+    showLabels(fittingLabels(pairs, states, context));
+    cutLine.show(ring, view.nodes, selection?.type === 'sides');
+    traffic.show(ring, view, zoom);
+  };
+  new ResizeObserver(() => last !== null && render(last.frame, last.selection)).observe(host);
+  return { render };
+}
+
+function serverStates(view: ClusterView, ring: Ring): ServerState[] {
+  const leader = effectiveLeader(view);
+  return view.nodes.map((node, place) => ({
+    node,
+    place,
+    at: ring.centers[place]!,
+    faults: sortBySeverity(
+      view.faults.filter((fault) => fault.node === node.id && !isNetworkFault(fault.kind)),
+    ),
+    isLeader: node.id === leader,
+  }));
+}

@@ -1,0 +1,115 @@
+// The event list, newest first. It is virtualized: only the visible rows are in the DOM.
+
+import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
+import { ago, formatCoarseDuration, formatCount } from '../format.ts';
+import type { Frame } from '../frame.ts';
+import { isRepeated, type Row } from './event-rows.ts';
+import { describeEvent } from './event-text.ts';
+import { type Slice, visibleSlice } from './virtual-list.ts';
+
+/** The estimated height of a row that has not been measured. */
+const ROW_PIXELS = 32;
+
+const FILTERS: Readonly<Record<string, (row: Row) => boolean>> = {
+  Everything: () => true,
+  'Leaders, faults, verdicts': ({ event }) => !isRepeated(event),
+  'Fenced writes, expired leases': ({ event: { kind } }) =>
+    kind === 'append-refused' || kind === 'lease-expired',
+};
+
+function formatRowTime({ firstMs, lastMs, times }: Row, nowMs: number): string {
+  if (times === 1) return ago(nowMs - lastMs);
+  const since = lastMs - firstMs < 2_000 ? '' : ` in ${formatCoarseDuration(lastMs - firstMs)}`;
+  return `${formatCount(times)} times${since}, ${ago(nowMs - lastMs)}`;
+}
+
+function createFilter(onChange: () => void): () => (row: Row) => boolean {
+  const select = byId<HTMLSelectElement>('which');
+  select.append(...Object.keys(FILTERS).map((name) => html('option', {}, name)));
+  select.addEventListener('change', onChange);
+  return () => FILTERS[select.value]!;
+}
+
+/** The lecture view has room for three rows and shows the verdict separately. */
+const isForLecture = ({ event: { kind } }: Row): boolean => kind !== 'verdict' && kind !== 'scenario';
+
+export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
+  const box = byId('events');
+  const list = byId('event-list');
+  const [above, below] = [html('div'), html('div')];
+  list.before(above);
+  list.after(below);
+  const emptyNote = html('p', { class: 'note' }, 'No events yet.');
+  box.after(emptyNote);
+  const heights = new Map<string, number>();
+  const keys = new WeakMap<Element, string>();
+  let all: readonly Row[] = [];
+  let rows: readonly Row[] = [];
+  let nowMs = 0;
+  let wasLecture = false;
+  /** The top visible row and its hidden height. The row stays in position when newer rows are inserted. */
+  let scrollAnchor: { readonly key: string; readonly hiddenPixels: number } | null = null;
+
+  const resizeObserver = new ResizeObserver((entries) => {
+    for (const { target, borderBoxSize } of entries) {
+      const height = borderBoxSize[0]?.blockSize ?? 0;
+      if (height > 0) heights.set(keys.get(target)!, height);
+    }
+  });
+  const show = keyedList<Row, HTMLLIElement>(
+    list,
+    ({ key }) => key,
+    ({ key, event }) => {
+      const row = html('li', { class: event.kind }, html('span'), html('time'));
+      keys.set(row, key);
+      resizeObserver.observe(row);
+      return row;
+    },
+    (element, row) => {
+      setText(element.firstElementChild!, describeEvent(row.event));
+      setText(element.lastElementChild!, formatRowTime(row, nowMs));
+    },
+  );
+  const rowHeight = ({ key }: Row): number => heights.get(key) ?? ROW_PIXELS;
+  const draw = (): void => {
+    const slice = visibleSlice(rows.map(rowHeight), box.scrollTop, box.clientHeight);
+    above.style.height = `${slice.above}px`;
+    below.style.height = `${slice.below}px`;
+    show(rows.slice(slice.from, slice.to));
+  };
+  const saveScrollAnchor = (): void => {
+    const { top, hidden }: Slice = visibleSlice(rows.map(rowHeight), box.scrollTop, 0);
+    scrollAnchor = box.scrollTop === 0 ? null : { key: rows[top]?.key ?? '', hiddenPixels: hidden };
+  };
+  box.addEventListener('scroll', () => {
+    saveScrollAnchor();
+    draw();
+  });
+  const selection = createFilter(() => {
+    rows = all.filter(selection());
+    box.scrollTop = 0;
+    draw();
+  });
+  return ({ history, nowMs: at }) => {
+    nowMs = at;
+    if (isLecture() !== wasLecture) {
+      box.scrollTop = 0;
+      scrollAnchor = null;
+    }
+    if (history.events.rows !== all || isLecture() !== wasLecture) {
+      all = history.events.rows;
+      wasLecture = isLecture();
+      rows = all.filter(wasLecture ? isForLecture : selection());
+      for (const key of heights.keys()) if (heights.size > 2 * all.length + 100) heights.delete(key);
+      emptyNote.hidden = (wasLecture ? rows : all).length > 0;
+      const anchorIndex = rows.findIndex(({ key }) => key === scrollAnchor?.key);
+      if (scrollAnchor !== null && anchorIndex !== -1) {
+        const before = rows.slice(0, anchorIndex).reduce((sum, row) => sum + rowHeight(row), 0);
+        above.style.height = `${before}px`;
+        box.scrollTop = before + scrollAnchor.hiddenPixels;
+      }
+    }
+    setAttributes(box, { tabindex: box.scrollHeight > box.clientHeight ? 0 : null });
+    draw();
+  };
+}

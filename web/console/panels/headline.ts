@@ -1,0 +1,86 @@
+// The headline and its detail line: the cluster's health, or a notice that the agent or lab is unreachable.
+
+import type { ClusterView, NodeView } from '../../../agent/api.ts';
+import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
+import { formatCoarseDuration } from '../format.ts';
+import { type Summary, summarize } from './summary.ts';
+
+/** The agent sends a view every second. After this long without one, the page is marked stale. */
+export const STALE_AFTER_MS = 3_000;
+/** A running lab restarts an exited agent within this time. */
+const LAB_STOPPED_AFTER_MS = 5_000;
+
+export interface ConnectionState {
+  /** Whether the agent's address refuses connections. */
+  readonly isUnreachable: boolean;
+  /** The command that restarts the agent's lab, or null outside a lab. */
+  readonly restartCommand: string | null;
+  readonly token: string;
+}
+
+function disconnectedSummary(
+  view: ClusterView,
+  elapsedMs: number,
+  { isUnreachable, restartCommand }: ConnectionState,
+): Summary {
+  const since = formatCoarseDuration(elapsedMs);
+  if (isUnreachable && restartCommand !== null && elapsedMs > LAB_STOPPED_AFTER_MS) {
+    return {
+      tone: 'bad',
+      headline: 'The lab has stopped',
+      details: `This is the state from ${since} ago. The page resumes when the lab restarts. To restart it, run:`,
+    };
+  }
+  return {
+    tone: 'bad',
+    headline: `Cannot reach the agent of ${view.node}`,
+    details: `This is the state from ${since} ago. Reconnecting …`,
+  };
+}
+
+/**
+ * Includes the token only if the agent is on the same host, as in a lab. Otherwise another machine could have taken
+ * over a dead agent's address, and its page could read the token.
+ */
+function consoleUrl(agent: string, token: string): string {
+  return new URL(agent).hostname === location.hostname ? `${agent}/#token=${token}` : agent;
+}
+
+export function createHeadline(): (
+  view: ClusterView,
+  elapsedMs: number,
+  connection: ConnectionState,
+) => void {
+  const headline = html('p', { class: 'headline', role: 'status' });
+  const details = html('p', { class: 'details' });
+  const command = html('code', { id: 'again' });
+  const otherConsoles = html('p', { id: 'elsewhere', class: 'details' }, 'Open the console of another node:');
+  const consoles = html('span');
+  otherConsoles.append(consoles);
+  byId('summary').append(headline, details, command, otherConsoles);
+  let token = '';
+  const showConsoles = keyedList<NodeView, HTMLAnchorElement>(
+    consoles,
+    ({ id }) => id,
+    ({ id }) => html('a', {}, id),
+    (element, { agent }) => setAttributes(element, { href: consoleUrl(agent!, token) }),
+  );
+  return (view, elapsedMs, connection) => {
+    const isStale = elapsedMs > STALE_AFTER_MS;
+    const summary = isStale ? disconnectedSummary(view, elapsedMs, connection) : summarize(view, elapsedMs);
+    const isLabDown = connection.isUnreachable && connection.restartCommand !== null;
+    document.body.classList.toggle('stale', isStale);
+    document.title = `${summary.headline} · ${view.cluster}`;
+    setAttributes(byId('summary'), { class: summary.tone });
+    setText(headline, summary.headline);
+    setText(details, summary.details);
+    setText(command, connection.restartCommand ?? '');
+    command.hidden = !isStale || !isLabDown || elapsedMs <= LAB_STOPPED_AFTER_MS;
+    setText(byId('connection'), isStale ? 'Not connected' : `Live from the agent of ${view.node}`);
+    const others = view.nodes.filter(({ id, agent }) => id !== view.node && agent?.startsWith('http'));
+    // When a lab stops, its other agents stop too.
+    otherConsoles.hidden = !isStale || isLabDown || others.length === 0;
+    ({ token } = connection);
+    showConsoles(others);
+  };
+}

@@ -1,0 +1,179 @@
+// Shows each lock as a queue of clients: the holders with their fencing tokens, then the waiters. The most recent
+// fenced write appears below the queue.
+
+import type { LockView, StaleHolderView, TimelineEvent } from '../../../agent/api.ts';
+import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
+import type { Row } from '../events/event-rows.ts';
+import { describeFencedWrite } from '../events/event-text.ts';
+import { formatCount, formatDuration } from '../format.ts';
+import type { Frame } from '../frame.ts';
+import { RecentLocks } from './recent-locks.ts';
+import { emptyLocksMessage } from './summary.ts';
+
+/** The most locks that an agent reports. */
+const LOCKS_SHOWN = 100;
+const MORE_LOCKS = `Showing the first ${LOCKS_SHOWN} locks by name. “bramble lock list” lists all of them.`;
+/** The number of waiters shown by name. */
+const NAMED_MAX = 3;
+/** How long a fenced write stays below its lock. */
+const REFUSAL_MS = 30_000;
+/** Matches the locks of the lab's own workload, which are listed last. */
+const LAB_LOCK = /^lab-\d/;
+
+type Holder = LockView['holders'][number];
+
+const clientName = ({ client, session }: { readonly client?: string; readonly session: number }): string =>
+  client ?? `session ${session}`;
+
+interface QueueEntry {
+  readonly key: string;
+  readonly name: string;
+  readonly status: string;
+  readonly type: 'holder' | 'paused' | 'waiter' | 'more';
+}
+
+/**
+ * Describes a paused holder's remaining lease. This countdown is not shown for a running holder, which may have renewed
+ * since the view arrived.
+ */
+function describePause({ remainingMs }: Holder, elapsedMs: number): string {
+  const leftMs = remainingMs - elapsedMs;
+  return leftMs > 0 ? `paused · ${formatDuration(leftMs)} of its lease left` : 'paused · lease expired';
+}
+
+/** Holders first, then waiters in queue order. */
+export function queueEntries({ holders, queue = [], waiters }: LockView, elapsedMs: number): QueueEntry[] {
+  const held = holders.map((holder): QueueEntry => {
+    const status = holder.paused ? describePause(holder, elapsedMs) : 'holder';
+    const type = holder.paused ? 'paused' : 'holder';
+    return {
+      key: `${holder.token}`,
+      name: clientName(holder),
+      status: `${status} · token ${formatCount(holder.token)}`,
+      type,
+    };
+  });
+  const named = queue.slice(0, NAMED_MAX);
+  const waiting = named.map((item, index): QueueEntry => {
+    return {
+      key: `waits ${item.session} ${index}`,
+      name: clientName(item),
+      status: index === 0 ? 'is next' : '',
+      type: 'waiter',
+    };
+  });
+  const unnamedCount = waiters - named.length;
+  const status =
+    named.length > 0
+      ? `and ${formatCount(unnamedCount)} more`
+      : unnamedCount === 1
+        ? '1 waiter'
+        : `${formatCount(unnamedCount)} waiters`;
+  return [
+    ...held,
+    ...waiting,
+    ...(unnamedCount > 0 ? [{ key: 'more', name: '', status, type: 'more' } as const] : []),
+  ];
+}
+
+/** Each lock's most recent fenced write, if it is recent enough to show. */
+function recentRejections(rows: readonly Row[], nowMs: number): ReadonlyMap<string, StaleHolderView> {
+  const isRefusal = ({ kind, late }: TimelineEvent): boolean =>
+    kind === 'append-refused' && late !== undefined;
+  const found = rows.filter((row) => nowMs - row.lastMs < REFUSAL_MS && isRefusal(row.event));
+  return new Map(found.toReversed().map(({ event }) => [event.late!.lock, event.late!]));
+}
+
+function createQueue(list: Element): (entries: readonly QueueEntry[]) => void {
+  return keyedList<QueueEntry, HTMLLIElement>(
+    list,
+    ({ key }) => key,
+    () => html('li', {}, html('b'), html('span')),
+    (element, { name, status, type }) => {
+      setText(element.firstElementChild!, name);
+      setText(element.lastElementChild!, status);
+      setAttributes(element, { class: type, title: name === '' ? null : name });
+    },
+  );
+}
+
+interface QueueRow {
+  readonly show: (entries: readonly QueueEntry[]) => void;
+  /** When the user requested a pause that has not started yet. */
+  requestedAtMs: number;
+}
+/** The lab pauses a holder within about two seconds. */
+const PAUSE_WITHIN_MS = 5_000;
+
+/** Picks the most interesting lock, for a view with room for only one. */
+function mostInteresting(
+  locks: readonly LockView[],
+  refusals: ReadonlyMap<string, StaleHolderView>,
+): readonly LockView[] {
+  const isPaused = ({ holders }: LockView): boolean => holders.some(({ paused }) => paused);
+  const item = locks.find(isPaused) ?? locks.find(({ name }) => refusals.has(name)) ?? locks[0];
+  return item === undefined ? [] : [item];
+}
+
+export interface LocksOptions {
+  /** Pauses the holder of a lock. */
+  readonly onPause: (lock: string) => void;
+  /** Whether there is room for one lock only. */
+  readonly showsOneLock: () => boolean;
+}
+
+export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Frame) => void {
+  const host = byId('lock-list');
+  const list = html('ul', { 'aria-labelledby': 'locks-title' });
+  const note = html('p', { class: 'note' });
+  host.append(list, note);
+  const recent = new RecentLocks();
+  const lines = new WeakMap<Element, QueueRow>();
+  let lastFrame: Frame | null = null;
+  let refusals: ReadonlyMap<string, StaleHolderView> = new Map();
+  const create = ({ name }: LockView): HTMLLIElement => {
+    const pause = html('button', { type: 'button' });
+    const entries = html('ol', {
+      'aria-label': `Holders and waiters of ${name}`,
+    });
+    const element = html('li', {}, html('strong', { title: name }, name), pause, entries, html('p'));
+    const line = { show: createQueue(entries), requestedAtMs: Number.NEGATIVE_INFINITY };
+    lines.set(element, line);
+    pause.addEventListener('click', () => {
+      if (pause.getAttribute('aria-disabled') === 'true') return;
+      line.requestedAtMs = lastFrame!.nowMs;
+      onPause(name);
+    });
+    return element;
+  };
+  const update = (element: HTMLLIElement, lock: LockView): void => {
+    const [, pause, , refused] = element.children as unknown as HTMLElement[];
+    const { nowMs, elapsedMs } = lastFrame!;
+    const line = lines.get(element)!;
+    const isPaused = lock.holders.some(({ paused }) => paused);
+    if (isPaused) line.requestedAtMs = Number.NEGATIVE_INFINITY;
+    const isRequested = nowMs - line.requestedAtMs < PAUSE_WITHIN_MS;
+    pause!.hidden = lock.pausable !== true;
+    setText(
+      pause!,
+      isPaused ? 'The holder is paused' : isRequested ? 'Pausing the holder …' : 'Pause the holder',
+    );
+    setAttributes(pause!, { 'aria-disabled': String(isPaused || isRequested) });
+    const entries = queueEntries(lock, elapsedMs);
+    const free: QueueEntry = { key: 'free', name: '', status: 'Not held', type: 'more' };
+    line.show(lock.holders.length === 0 ? [free, ...entries] : entries);
+    const late = refusals.get(lock.name);
+    setText(refused!, late === undefined ? '' : describeFencedWrite(late));
+  };
+  const show = keyedList<LockView, HTMLLIElement>(list, ({ name }) => name, create, update);
+  return (frame) => {
+    lastFrame = frame;
+    refusals = recentRejections(frame.history.events.rows, frame.nowMs);
+    const locks = recent.update(frame.view, frame.nowMs, LOCKS_SHOWN);
+    const labLocks = locks.filter(({ name }) => LAB_LOCK.test(name));
+    const ordered = [...locks.filter((lock) => !labLocks.includes(lock)), ...labLocks];
+    show(showsOneLock() ? mostInteresting(ordered, refusals) : ordered);
+    const isAll = locks.length < LOCKS_SHOWN;
+    setText(note, locks.length === 0 ? emptyLocksMessage(frame.view) : isAll ? '' : MORE_LOCKS);
+  };
+}

@@ -1,0 +1,29 @@
+// Keeps a released lock in the list briefly. A lock that changes holders many times per second is often free when the
+// agent polls.
+
+import type { ClusterView, LockView } from '../../../agent/api.ts';
+import { hasLockData } from './summary.ts';
+
+/** How long a released lock stays listed. Without this, the layout would shift on every poll. */
+const RETENTION_MS = 5_000;
+
+export class RecentLocks {
+  readonly #heldAt = new Map<string, number>();
+
+  /**
+   * The first `max` locks by name that are or were recently held. A view contains at most `max` locks, so the state of
+   * locks with later names is unknown.
+   */
+  update(view: ClusterView, nowMs: number, max: number): readonly LockView[] {
+    const { locks } = view;
+    // If the view has no lock data, the earlier locks must not be shown as free.
+    if (!hasLockData(view)) this.#heldAt.clear();
+    for (const { name } of locks) this.#heldAt.set(name, nowMs);
+    for (const [name, atMs] of this.#heldAt) if (nowMs - atMs > RETENTION_MS) this.#heldAt.delete(name);
+    const held = new Set(locks.map(({ name }) => name));
+    const free = [...this.#heldAt.keys()]
+      .filter((name) => !held.has(name))
+      .map((name): LockView => ({ name, mode: 'exclusive', holders: [], waiters: 0 }));
+    return [...locks, ...free].sort((left, right) => (left.name < right.name ? -1 : 1)).slice(0, max);
+  }
+}

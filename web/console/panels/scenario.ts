@@ -1,0 +1,46 @@
+// Shows the progress of the lab's workload or of a chaos scenario, and the checker's verdict.
+
+import type { ScenarioView } from '../../../agent/api.ts';
+import { byId, html, setAttributes, setText } from '../../shared/dom.ts';
+import { formatCount, formatDuration } from '../format.ts';
+
+/** The lab's own clients report under this name. */
+const LAB = 'lab';
+
+/** Verdict prefixes, so that the result does not depend on colour alone. */
+const VERDICTS: Partial<Record<ScenarioView['state'], string>> = {
+  passed: 'Passed',
+  failed: 'Failed',
+  unknown: 'Inconclusive',
+};
+
+export function createScenario(): (scenario: ScenarioView | null) => void {
+  const host = byId('scenario');
+  const [name, text, counters] = [html('strong'), html('span'), html('small')] as const;
+  const stall = html('span', { class: 'standstill' });
+  host.append(name, text, stall, counters);
+  // The counters change every second, so a screen reader announces only the verdict.
+  const announcement = html('p', { class: 'spoken', role: 'status' });
+  host.after(announcement);
+  return (scenario) => {
+    host.hidden = scenario === null;
+    if (scenario === null) return;
+    const { ok, refused, unknown } = scenario.operations;
+    const stallMs = scenario.recoveredAfterMs;
+    setText(
+      stall,
+      stallMs === null ? '' : `At the last fault, writes stalled for ${formatDuration(stallMs)}.`,
+    );
+    setAttributes(host, { class: scenario.state });
+    setText(name, scenario.name);
+    name.classList.toggle('lab', scenario.name === LAB);
+    const verdict = VERDICTS[scenario.state];
+    const message = verdict === undefined ? scenario.text : `${verdict}: ${scenario.text}`;
+    setText(text, message);
+    setText(announcement, verdict === undefined ? '' : message);
+    setText(
+      counters,
+      `${formatCount(ok)} operations succeeded, ${formatCount(refused)} refused, ${formatCount(unknown)} unknown`,
+    );
+  };
+}

@@ -1,0 +1,128 @@
+// Summarizes the cluster's health as a headline and a detail line.
+
+import type { ClusterView, FaultView, NodeView } from '../../../agent/api.ts';
+import { mergeSplits } from '../../../agent/faults/plan/sides.ts';
+import { affectsLink, describeEffect } from '../faults/fault-kinds.ts';
+import { formatCoarseDuration, formatCount, pluralize, truncate } from '../format.ts';
+
+export interface Summary {
+  readonly tone: 'good' | 'warning' | 'bad';
+  readonly headline: string;
+  readonly details: string;
+}
+
+/** A server that has not responded for this long is shown as lost. */
+export const LOST_AFTER_MS = 3_500;
+
+export function isLost(node: NodeView, elapsedMs = 0): boolean {
+  return node.heardMsAgo === null || node.heardMsAgo + elapsedMs > LOST_AFTER_MS;
+}
+
+/** Describes a server's health problem, or returns null. `elapsedMs`: time since the view arrived. */
+export function healthProblem(node: NodeView, elapsedMs = 0): string | null {
+  if (node.heardMsAgo === null) return node.health === 'ok' ? 'never seen' : node.health;
+  if (isLost(node, elapsedMs)) return `last seen ${formatCoarseDuration(node.heardMsAgo + elapsedMs)} ago`;
+  // "n1 leads, n2: no leader" would read as a contradiction.
+  if (node.health === 'no leader') return 'cannot reach a leader';
+  return node.health === 'ok' ? null : node.health;
+}
+
+/** Describes a cluster whose servers all respond and report no problem. It avoids "healthy" while a fault is active. */
+function describeAllUp({ nodes, faults }: ClusterView): string {
+  const verb = nodes.length === 1 ? 'is' : 'are';
+  return faults.length === 0
+    ? `${verb} healthy`
+    : `${verb} up · ${pluralize(mergeSplits(faults).length, 'active fault')}`;
+}
+
+/** The pause or kill fault on a server, if any. Such a server is unresponsive immediately. */
+const stoppingFault = ({ faults }: ClusterView, id: string): FaultView | undefined =>
+  faults.find(({ node, kind }) => node === id && (kind === 'pause' || kind === 'kill'));
+
+/**
+ * The leader that the other servers follow, or null if the view shows that it no longer leads. Followers detect a
+ * failed leader only after a timeout. A new leader's own report may arrive after its followers' reports.
+ */
+export function effectiveLeader(view: ClusterView): string | null {
+  const leader = view.nodes.find(({ id }) => id === view.leader);
+  if (leader === undefined) return view.leader;
+  const deniesLeadership = leader.role === 'follower' || leader.role === 'candidate';
+  return deniesLeadership || stoppingFault(view, leader.id) !== undefined ? null : leader.id;
+}
+
+/** The largest number of servers that any one server can reach, including itself. */
+function largestReachableGroup(nodes: readonly NodeView[], faults: readonly FaultView[]): number {
+  const cuts = faults.filter(({ kind }) => kind === 'partition');
+  const canReach = (a: string, b: string): boolean =>
+    a === b || !cuts.some((cut) => affectsLink(cut, a, b) || affectsLink(cut, b, a));
+  return Math.max(0, ...nodes.map(({ id }) => nodes.filter((other) => canReach(id, other.id)).length));
+}
+
+export function summarize(view: ClusterView, elapsedMs = 0): Summary {
+  const voters = view.nodes.filter((node) => node.voter);
+  const alive = voters.filter(
+    (node) => !isLost(node, elapsedMs) && stoppingFault(view, node.id) === undefined,
+  );
+  const upCount = alive.length;
+  const majority = Math.floor(voters.length / 2) + 1;
+  const committed = Math.max(0, ...view.nodes.map((node) => node.commitIndex));
+  const counters = [`term ${formatCount(view.term)}`, `${formatCount(committed)} entries committed`];
+  const bad = (headline: string, details: string): Summary => ({ tone: 'bad', headline, details });
+  if (voters.length === 0) {
+    return bad(
+      'No server is up',
+      'The cluster’s membership is not known yet. Is this node’s server running?',
+    );
+  }
+  const leader = effectiveLeader(view);
+  if (leader === null) {
+    // A server without a leader knows nothing about its peers; only their agents do.
+    if (voters.some((node) => node.agent === null)) {
+      return bad('No leader', 'An election is in progress, or too few servers are up');
+    }
+    if (upCount >= majority && largestReachableGroup(alive, view.faults) < majority) {
+      const servers = pluralize(voters.length, 'server');
+      return bad(
+        'No quorum',
+        `No ${majority} of ${servers} can reach each other; a quorum needs ${majority}`,
+      );
+    }
+    if (upCount >= majority) return bad('No leader', 'An election is in progress');
+    const verb = upCount === 1 ? 'is up' : 'are up';
+    const details = `${upCount} of ${pluralize(voters.length, 'server')} ${verb}; a quorum needs ${majority}`;
+    return bad('No quorum', details);
+  }
+  const problems = view.nodes.flatMap((node) => {
+    // For an injected fault, show its effect instead of repair advice.
+    const injected =
+      stoppingFault(view, node.id) ??
+      view.faults.find((fault) => fault.node === node.id && fault.kind === 'full-disk');
+    const problem = injected === undefined ? healthProblem(node, elapsedMs) : describeEffect(injected);
+    return problem === null ? [] : [`${node.id}: ${truncate(problem, 60)}`];
+  });
+  const health =
+    problems.length > 0
+      ? [...problems.slice(0, 3), ...(problems.length > 3 ? [`${problems.length - 3} more`] : [])].join(', ')
+      : `${view.nodes.length === 1 ? 'the only server' : `all ${view.nodes.length} servers`} ${describeAllUp(view)}`;
+  return {
+    tone: problems.length > 0 ? 'warning' : 'good',
+    headline: `${leader} leads`,
+    details: [health, ...counters].join(' · '),
+  };
+}
+
+/**
+ * Whether the view contains lock data. Only the leader's agent reports locks. If that agent is unresponsive, the
+ * leader's role is unknown.
+ */
+export function hasLockData({ leader, nodes }: ClusterView): boolean {
+  return nodes.some(({ id, agent, role }) => id === leader && agent !== null && role !== 'unknown');
+}
+
+/** The message for an empty lock list. */
+export function emptyLocksMessage(view: ClusterView): string {
+  if (effectiveLeader(view) === null) return 'There is no leader, so the lock holders are unknown.';
+  return hasLockData(view)
+    ? 'No lock is held.'
+    : `Only the agent of ${view.leader} reports lock holders, and it is unreachable.`;
+}

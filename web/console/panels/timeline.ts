@@ -1,0 +1,164 @@
+// The timeline: up to two minutes of commit rate, with lanes for leaders, active faults and fenced writes on the same
+// time axis.
+
+import uPlot from 'uplot';
+import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
+import type { Frame } from '../frame.ts';
+import { leaderPeriods } from '../history.ts';
+import { assignRows, type Bar, windowFor } from './lanes.ts';
+import { roundStep } from './scale.ts';
+
+const PLOT_HEIGHT = 120;
+/** The margin to the left of the plot and lanes. Must match style/base.css. */
+const GUTTER = 72;
+
+const ROW_HEIGHT = 24;
+const ROWS_MAX = 8;
+/** A bar shows its label only if this many characters fit. */
+const LABEL_CHARACTERS_MIN = 6;
+const LETTER_WIDTH = 8;
+const BAR_PADDING = 12;
+
+/** The visible period: from `shownMs` ago until now. */
+interface Window {
+  readonly nowMs: number;
+  readonly shownMs: number;
+}
+
+interface Lane {
+  readonly element: HTMLElement;
+  show(bars: readonly Bar[], window: Window): void;
+}
+
+function createLane(title: string, name: string): Lane {
+  const track = html('ul', { class: 'track', 'aria-label': title });
+  let shown: Window = { nowMs: 0, shownMs: 1 };
+  let width = 0;
+  const position = (atMs: number): number =>
+    Math.max(0, Math.min(1, 1 + (atMs - shown.nowMs) / shown.shownMs));
+  const show = keyedList<{ bar: Bar; row: number }, HTMLLIElement>(
+    track,
+    ({ bar }) => bar.key,
+    () => html('li'),
+    (element, { bar, row }) => {
+      const [left, right] = [position(bar.fromMs), position(bar.toMs)];
+      element.style.left = `${(left * 100).toFixed(2)}%`;
+      element.style.width = `${((right - left) * 100).toFixed(2)}%`;
+      element.style.top = `${row * ROW_HEIGHT}px`;
+      const needed = Math.min(bar.text.length, LABEL_CHARACTERS_MIN) * LETTER_WIDTH + BAR_PADDING;
+      setText(element, (right - left) * width < needed ? '' : bar.text);
+      setAttributes(element, { title: bar.text });
+    },
+  );
+  return {
+    element: html('div', { class: `lane ${name}` }, html('span', { 'aria-hidden': 'true' }, title), track),
+    show(bars, window) {
+      shown = window;
+      width = track.clientWidth;
+      const placed = assignRows(
+        bars.filter(({ toMs }) => toMs > window.nowMs - window.shownMs),
+        ROWS_MAX,
+      );
+      track.style.height = `${ROW_HEIGHT * Math.max(1, ...placed.map(({ row }) => row + 1))}px`;
+      show(placed);
+    },
+  };
+}
+
+const colour = (name: string) => (): string => getComputedStyle(document.body).getPropertyValue(name).trim();
+
+function createPlot(host: HTMLElement): (frame: Frame, window: Window) => void {
+  let seconds = 120;
+  const axis = {
+    stroke: colour('--soft'),
+    font: '11px system-ui, sans-serif',
+    grid: { stroke: colour('--line'), width: 1 },
+    ticks: { show: false },
+  };
+  const plot = new uPlot(
+    {
+      width: Math.max(200, host.clientWidth),
+      height: PLOT_HEIGHT,
+      padding: [8, 0, 0, 0],
+      legend: { show: false },
+      cursor: { show: false },
+      scales: {
+        x: { time: false, range: () => [-seconds, 0] },
+        y: { range: (_, __, highest) => [0, 2 * roundStep(Math.max(5, (highest ?? 0) / 2))] },
+      },
+      axes: [
+        {
+          ...axis,
+          size: 24,
+          splits: () => [-(seconds * 2) / 3, -seconds / 3],
+          values: (_, splits) => splits.map((at) => `${-at} s ago`),
+        },
+        {
+          ...axis,
+          size: GUTTER,
+          splits: (_, __, ___, highest) => [0, highest / 2, highest],
+        },
+      ],
+      series: [
+        {},
+        { stroke: colour('--leaf'), fill: colour('--leaf-pale'), width: 1.5, points: { show: false } },
+      ],
+    },
+    [[], []],
+    host,
+  );
+  new ResizeObserver(() => plot.setSize({ width: host.clientWidth, height: PLOT_HEIGHT })).observe(host);
+  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => plot.redraw());
+  return ({ history }, { nowMs, shownMs }) => {
+    seconds = shownMs / 1_000;
+    const samples = history.samples.filter(({ atMs }) => atMs > nowMs - shownMs - 2_000);
+    // uPlot hangs on a single data point, so add a null point to the left of the visible range.
+    plot.setData([
+      [-2 * seconds, ...samples.map(({ atMs }) => (atMs - nowMs) / 1_000)],
+      [null, ...samples.map(({ committedPerSecond }) => committedPerSecond)],
+    ]);
+  };
+}
+
+export function createTimeline(): (frame: Frame) => void {
+  const host = byId('timeline');
+  const plotHost = html('div', { class: 'plot', 'aria-hidden': 'true' });
+  const leaders = createLane('Leader', 'leaders');
+  const faults = createLane('Faults', 'faults');
+  const refusals = createLane('Fenced', 'refusals');
+  host.append(
+    html('p', { class: 'note' }, 'Entries committed per second'),
+    plotHost,
+    leaders.element,
+    faults.element,
+    refusals.element,
+  );
+  const plot = createPlot(plotHost);
+  return (frame) => {
+    const { history, nowMs } = frame;
+    const window = { nowMs, shownMs: windowFor(nowMs - (history.samples[0]?.atMs ?? nowMs)) };
+    plot(frame, window);
+    leaders.show(
+      leaderPeriods(history.changes, nowMs).map(({ leader, fromMs, toMs }) => ({
+        key: `${leader} ${fromMs}`,
+        text: leader,
+        fromMs,
+        toMs,
+      })),
+      window,
+    );
+    faults.show(
+      history.faults.map(({ id, text, fromMs, toMs }) => ({ key: id, text, fromMs, toMs: toMs ?? nowMs })),
+      window,
+    );
+    refusals.show(
+      history.refusals.map(({ fromMs, toMs }) => ({
+        key: String(fromMs),
+        text: 'Stale writes rejected',
+        fromMs,
+        toMs,
+      })),
+      window,
+    );
+  };
+}

@@ -1,0 +1,211 @@
+/** Explains the state of a server, log entry or client from the cluster state at one instant. */
+
+import { currentLeader } from '../scenes/scene.ts';
+import type { ClusterState } from './recording.ts';
+import type { ServerView } from './view.ts';
+
+export interface Explanation {
+  readonly question: string;
+  readonly answer: string;
+}
+
+const list = (names: readonly string[]): string =>
+  names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+
+function termAt({ log }: ServerView, index: number): number | null {
+  return log.terms[index - log.from] ?? null;
+}
+
+const quorumSize = ({ servers }: ClusterState): number => Math.floor(servers.size / 2) + 1;
+
+function logEnd({ lastIndex, log }: ServerView): readonly [number, number] {
+  return [log.terms.at(-1) ?? 0, lastIndex];
+}
+
+function isAhead(server: ServerView, other: ServerView): boolean {
+  const [term, index] = logEnd(server);
+  const [otherTerm, otherIndex] = logEnd(other);
+  return term > otherTerm || (term === otherTerm && index > otherIndex);
+}
+
+// --- entries -----------------------------------------------------------------------------------------------------------
+
+/** Why a server does not have an entry on disk. */
+function whyMissing(
+  cluster: ClusterState,
+  node: string,
+  entry: { readonly index: number; readonly term: number },
+): string {
+  const view = cluster.servers.get(node) as ServerView;
+  const leader = currentLeader(cluster)?.node;
+  if (view.state === 'down') return `${node} is down`;
+  if (view.state === 'paused') return `${node} is paused`;
+  if (termAt(view, entry.index) === entry.term) return `${node} is still writing it to its disk`;
+  if (cluster.cuts.has(`${leader}>${node}`)) return `${node} is cut off from ${leader}`;
+  return `it is in flight to ${node}`;
+}
+
+export function whyEntry(
+  cluster: ClusterState,
+  entry: { readonly index: number; readonly term: number },
+): Explanation {
+  const { index, term } = entry;
+  const names = [...cluster.servers.keys()];
+  const has = (node: string): boolean => termAt(cluster.servers.get(node) as ServerView, index) === term;
+  const onDisk = names.filter((node) => has(node) && cluster.servers.get(node)!.durableIndex >= index);
+  const committed = names.filter((node) => has(node) && cluster.servers.get(node)!.commitIndex >= index);
+  const needed = quorumSize(cluster);
+  const disks = onDisk.length === 0 ? 'no disk' : `the disks of ${list(onDisk)}`;
+  if (committed.length > 0) {
+    const question = 'Why is it committed?';
+    if (onDisk.length >= needed || cluster.servers.get(committed[0]!)!.state === 'down')
+      return {
+        question,
+        answer: `It is on ${disks}. ${needed} of ${names.length} are a majority, so every later leader will have it.`,
+      };
+    return {
+      question,
+      answer: `It should not be! It is on ${disks}${onDisk.length === 0 ? '' : ' only'}, and ${needed} of ${names.length} are needed. A power cut now would lose an acknowledged write.`,
+    };
+  }
+  const question = 'Why is it not committed yet?';
+  const leader = currentLeader(cluster);
+  if (leader === null)
+    return { question, answer: 'There is no leader. The next leader will commit or overwrite it.' };
+  const replaced = termAt(leader, index);
+  if (replaced !== null && replaced !== term)
+    return {
+      question,
+      answer: `It never will be: the leader, ${leader.node}, has a different entry at index ${index}. This one was never acknowledged.`,
+    };
+  if (onDisk.length < needed) {
+    const reasons = names
+      .filter((node) => !onDisk.includes(node))
+      .map((node) => whyMissing(cluster, node, entry));
+    return {
+      question,
+      answer: `It is on ${disks}, and ${needed} of ${names.length} are needed: ${reasons.join('; ')}.`,
+    };
+  }
+  if (term < leader.term)
+    return {
+      question,
+      answer: `It is from term ${term}. A leader commits an older term’s entry only together with one from its own term, ${leader.term}.`,
+    };
+  return { question, answer: `A majority has it on disk. ${leader.node} learns that from the next reply.` };
+}
+
+// --- servers -----------------------------------------------------------------------------------------------------------
+
+/** Why a server does not vote for a candidate, or does. */
+function whyVote(cluster: ClusterState, node: string, candidate: string): Explanation {
+  const voter = cluster.servers.get(node) as ServerView;
+  const candidateView = cluster.servers.get(candidate) as ServerView;
+  const isGranted = voter.term === candidateView.term && voter.votedFor === candidate;
+  const question = `Why does it ${isGranted ? '' : 'not '}vote for ${candidate}?`;
+  const explain = (answer: string): Explanation => ({ question, answer });
+  if (isGranted)
+    return explain(`${candidate} sent the first request in term ${voter.term}, and its log is up to date.`);
+  if (cluster.cuts.has(`${candidate}>${node}`)) return explain(`The link from ${candidate} is cut.`);
+  if (voter.leader !== '' && voter.leader !== candidate)
+    return explain(
+      `It still follows ${voter.leader}, and rejects vote requests until its election timeout expires.`,
+    );
+  if (isAhead(voter, candidateView))
+    return explain(
+      `Its log is ahead of ${candidate}’s. It votes only for a candidate whose log is at least as up to date.`,
+    );
+  if (voter.term === candidateView.term && voter.votedFor !== '')
+    return explain(`It has already voted for ${voter.votedFor} in term ${voter.term}.`);
+  return explain('Nothing prevents it. The request is in flight, or the vote is being written to disk.');
+}
+
+export function whyServer(cluster: ClusterState, node: string): readonly Explanation[] {
+  const view = cluster.servers.get(node);
+  if (view === undefined) return [];
+  if (view.state === 'down')
+    return [
+      {
+        question: 'Why does it do nothing?',
+        answer: 'Its process is down. The data on its disk is preserved.',
+      },
+    ];
+  if (view.state === 'paused')
+    return [
+      {
+        question: 'Why does it do nothing?',
+        answer: 'Its process is paused and cannot notice that. It will resume as if no time had passed.',
+      },
+    ];
+  if (view.state === 'starting')
+    return [{ question: 'What is it doing?', answer: 'It is recovering its state from disk.' }];
+  const voters = [...cluster.servers]
+    .filter(([, item]) => item.votedFor === node && item.term === view.term)
+    .map(([name]) => name);
+  if (view.role === 'leader') {
+    const others = [...cluster.servers].find(
+      ([name, item]) => name !== node && item.role === 'leader' && item.term > view.term,
+    );
+    const leadership = {
+      question: 'Why is it the leader?',
+      answer: `In term ${view.term} it got the votes of ${voters.length < quorumSize(cluster) ? 'a majority' : list(voters)}.`,
+    };
+    if (others === undefined) return [leadership];
+    return [
+      leadership,
+      {
+        question: `Why is ${others[0]} also a leader?`,
+        answer: `${others[0]} leads the newer term ${others[1].term}. ${node} has not learned of it yet, and cannot commit anything: no majority accepts its entries.`,
+      },
+    ];
+  }
+  const candidate = [...cluster.servers].find(
+    ([name, item]) => name !== node && item.role.endsWith('candidate') && item.state === 'up',
+  );
+  if (candidate !== undefined) return [whyVote(cluster, node, candidate[0])];
+  const remainingMs = Math.max(0, view.timerUntil - cluster.at);
+  if (view.role !== 'follower')
+    return [
+      {
+        question: 'Why is it requesting votes?',
+        answer: `Its election timeout expired. It has ${voters.length} of the ${quorumSize(cluster)} votes that it needs.`,
+      },
+    ];
+  return [
+    {
+      question: 'Why is it not the leader?',
+      answer: `${view.leader === '' ? 'It knows no leader' : `It follows ${view.leader}`}. Without a heartbeat in the next ${remainingMs.toFixed(0)} ms, it starts an election.`,
+    },
+  ];
+}
+
+// --- clients -----------------------------------------------------------------------------------------------------------
+
+export function whyClient(cluster: ClusterState, name: string): readonly Explanation[] {
+  const view = cluster.clients.get(name);
+  if (view === undefined) return [];
+  const answers: Explanation[] = [];
+  const locks = cluster.locks?.locks ?? [];
+  for (const { lock, holders, queue } of locks) {
+    const [holder] = holders;
+    if (queue.includes(name) && holder !== undefined)
+      answers.push({
+        question: `Why does it wait for “${lock}”?`,
+        answer: `${holder.client} holds it with token ${holder.token}. ${queue.indexOf(name) === 0 ? `${name} is next` : `Before ${name}: ${list(queue.slice(0, queue.indexOf(name)))}`}.`,
+      });
+  }
+  if (view.lastResult?.isOk === false && view.held !== null) {
+    const current = locks.find(({ lock }) => lock === view.held?.lock)?.holders[0];
+    if (/holder|token/.test(view.lastResult.text))
+      answers.push({
+        question: 'Why was it rejected?',
+        answer: `It sent fencing token ${view.held.token}. ${current === undefined ? 'That lock is free now' : `The lock’s token is ${current.token}, and ${current.client} has it`}.`,
+      });
+  }
+  if (view.pending.length > 0 && currentLeader(cluster) === null)
+    answers.push({
+      question: 'Why does it get no response?',
+      answer: 'There is no leader, so nothing can be committed. The client keeps retrying.',
+    });
+  return answers;
+}
