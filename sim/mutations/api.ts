@@ -6,8 +6,8 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'a large request is freed before its rejection is confirmed',
     file: 'core/server/server.ts',
-    from: 'this.#service.receive(remote, message));',
-    to: '{ this.#service.receive(remote, message); if (message.length > 0 && message.length === message.buffer.byteLength) message.buffer.transfer(0); });',
+    from: 'this.#service.receive(remote, message);',
+    to: '{ this.#service.receive(remote, message); if (message.length > 0 && message.length === message.buffer.byteLength) message.buffer.transfer(0); }',
     within: 1_000,
   },
   {
@@ -41,12 +41,12 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'an exclusive acquire returns the shared grant of its lease',
     file: 'core/server/service/leases/lease-sessions.ts',
-    from: "return claim.mode === asked.mode && claim.slots === asked.slots ? null : 'lease-of-another-mode';",
+    from: "return claim.mode === request.mode && claim.slots === request.slots ? null : 'lease-of-another-mode';",
     to: 'return null;',
     also: [
       {
         file: 'core/client/lock/leases.ts',
-        from: 'if (sharing.mode !== asked.mode || sharing.slots !== asked.slots)',
+        from: 'if (sharing.mode !== requested.mode || sharing.slots !== requested.slots)',
         to: 'if (false)',
       },
     ],
@@ -62,7 +62,7 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'leases exhaust the session table',
     file: 'core/server/service/sessions/session-opens.ts',
-    from: "version() >= 5 ? 'named-lease' : 'lease';",
+    from: "replica.version >= 5 ? 'named-lease' : 'lease';",
     to: "'lease';",
     also: [
       {
@@ -76,14 +76,14 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'an idempotent write forgets its indefinite outcome in a new session',
     file: 'core/client/session/sessions.ts',
-    from: 'isInDoubt ||= outcome.inDoubt;',
+    from: 'isIndefinite ||= outcome.isIndefinite;',
     to: '',
     within: 1_000,
   },
   {
     title: 'the pages of a listing come from different revisions',
     file: 'core/client/data/listing.ts',
-    from: '{ listing: number }',
+    from: '{ listing: listingId }',
     to: '{}',
     also: [
       {
@@ -97,8 +97,8 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'two restores of one backup issue the same tokens and revisions',
     file: 'core/state-machine/restore.ts',
-    from: 'const bound = new Set(',
-    to: 'floor = highestIssued(image) + 2 ** 32; const bound = new Set(',
+    from: 'const ephemeralKeys = new Set(',
+    to: 'floor = highestIssued(image) + 2 ** 32; const ephemeralKeys = new Set(',
     within: 300,
   },
 ];

@@ -7,8 +7,8 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'no fsync before the vote',
     file: 'core/raft/raft.ts',
-    from: 'followsWrite: FOLLOWS[body.type] || this.#durableTerm < this.#term',
-    to: "followsWrite: body.type !== 'vote-reply' && (FOLLOWS[body.type] || this.#durableTerm < this.#term)",
+    from: 'followsWrite: FOLLOWS_WRITE[body.type] || this.#durableTerm < this.#term',
+    to: "followsWrite: body.type !== 'vote-reply' && (FOLLOWS_WRITE[body.type] || this.#durableTerm < this.#term)",
     within: 100,
   },
   {
@@ -21,8 +21,8 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'a message is sent before its term is durable',
     file: 'core/raft/raft.ts',
-    from: 'FOLLOWS[body.type] || this.#durableTerm < this.#term',
-    to: 'FOLLOWS[body.type]',
+    from: 'FOLLOWS_WRITE[body.type] || this.#durableTerm < this.#term',
+    to: 'FOLLOWS_WRITE[body.type]',
     within: 100,
   },
   {
@@ -42,8 +42,8 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'an fsync is credited to an entry that was overwritten',
     file: 'core/raft/local-log.ts',
-    from: 'news.index > this.#durableIndex && this.#log.term(news.index) === news.entryTerm',
-    to: 'news.index > this.#durableIndex && news.index <= this.#log.lastIndex',
+    from: 'write.index > this.#durableIndex && this.#log.term(write.index) === write.entryTerm',
+    to: 'write.index > this.#durableIndex && write.index <= this.#log.lastIndex',
     within: 1_000,
     first: 23,
     kinds: ['partition'],
@@ -58,7 +58,7 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'a torn record is accepted',
     file: 'core/storage/wal/format.ts',
-    from: 'if (checksumOf(header, { offset, payload }) !== checksum) return null;',
+    from: 'if (recordChecksum(header, { offset, payload }) !== checksum) return null;',
     to: '',
     within: 1_000,
     kinds: ['power-cut'],
@@ -66,7 +66,7 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'a corrupt record is treated as a torn write',
     file: 'core/storage/wal/recovery.ts',
-    from: 'if (behind === null) return null;',
+    from: 'if (nextValidOffset === null) return null;',
     to: 'return null;',
     within: 1_000,
     kinds: ['flipped-bit'],
@@ -97,7 +97,7 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'a torn tail is not truncated from its segment',
     file: 'core/storage/wal/repair.ts',
-    from: 'if (log.hasTail) await file.truncate(present.size);',
+    from: 'if (log.hasTail) await file.truncate(current.size);',
     to: '',
     within: 1_000,
     kinds: ['power-cut'],
@@ -121,7 +121,7 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'a leader with a full disk does not transfer leadership',
     file: 'core/server/replica/policy.ts',
-    from: '    this.#handOverBadDisk(clock.now());\n',
+    from: '    this.#transferIfDiskUnhealthy(clock.now());\n',
     to: '',
     within: 1_000,
     kinds: ['full-disk', 'partition'],

@@ -21,7 +21,7 @@ export const LOGS: readonly Mutation[] = [
   {
     title: 'the file of a deleted log is not removed',
     file: 'core/storage/records/links.ts',
-    from: '    await fileSystem.remove(namePath(options.name));\n    return;',
+    from: '    await fileSystem.remove(linkPath(options.name));\n    return;',
     to: '    return;',
     within: 100,
   },

@@ -23,7 +23,7 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a configuration stays in effect after its entry is overwritten',
     file: 'core/raft/log.ts',
-    from: 'this.#configurations = this.#configurations.filter((one) => one.index < index);',
+    from: 'this.#configurations = this.#configurations.filter((item) => item.index < index);',
     to: '',
     within: 1_000,
     first: 47,
@@ -40,7 +40,7 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a learner is promoted although its disk is full or stalled',
     file: 'core/raft/leadership.ts',
-    from: 'if (!progress.caughtUp || !heard || !well) continue;',
+    from: 'if (!progress.caughtUp || !heard || !isHealthy) continue;',
     to: 'if (!progress.caughtUp || !heard) continue;',
     within: 1_000,
     kinds: ['wiped-disk', 'full-disk', 'stalled-disk'],
@@ -55,15 +55,15 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a command is written that the cluster version does not support',
     file: 'core/server/replica/proposals.ts',
-    from: 'if (versionOf(command) > this.version)',
-    to: 'if (versionOf(command) > this.version + 1)',
+    from: 'if (requiredClusterVersion(command) > this.version)',
+    to: 'if (requiredClusterVersion(command) > this.version + 1)',
     within: 400,
     ...UPGRADE,
   },
   {
     title: 'a key is changed under a stale fencing token',
     file: 'core/state-machine/writes.ts',
-    from: 'return this.#fenced(null, operation.fence, draft) ?? this.#kv',
+    from: 'return this.#checkFence(null, operation.fence, draft) ?? this.#kv',
     to: 'return this.#kv',
     within: 100,
   },
@@ -79,7 +79,7 @@ export const MEMBERS: readonly Mutation[] = [
     title: 'a retried membership change is executed again',
     file: 'core/server/service/writes/operations.ts',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
-    from: 'this.#options.administration.repeated(`${session}/${sequence}`, caller)',
+    from: 'this.#options.administration.respondToRetry(`${session}/${sequence}`, caller)',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
     to: '(this.#options.administration.applied(`${session}/${sequence}`, caller, operation.change), true)',
     within: 100,
@@ -97,8 +97,8 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a membership change is acknowledged before it is committed',
     file: 'core/server/replica/peers/membership.ts',
-    from: 'const ready = this.#waiting.filter((one) => one.index <= raft.commitIndex);',
-    to: 'const ready = this.#waiting.filter((one) => one.index <= raft.log.lastIndex);',
+    from: 'const ready = this.#waiting.filter((change) => change.index <= raft.commitIndex);',
+    to: 'const ready = this.#waiting.filter((change) => change.index <= raft.log.lastIndex);',
     within: 1_000,
   },
 ];

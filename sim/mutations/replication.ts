@@ -22,8 +22,8 @@ export const REPLICATION: readonly Mutation[] = [
   {
     title: 'a message from a former leader is accepted',
     file: 'core/raft/raft.ts',
-    from: 'if (message.term < this.#term) return this.#stepOld(message);',
-    to: "if (message.term < this.#term && body.type !== 'append') return this.#stepOld(message);",
+    from: 'if (message.term < this.#term) return this.#stepOlderTerm(message);',
+    to: "if (message.term < this.#term && body.type !== 'append') return this.#stepOlderTerm(message);",
     within: 1_000,
   },
   {
@@ -60,7 +60,7 @@ export const REPLICATION: readonly Mutation[] = [
   {
     title: 'a follower rejects a snapshot without reporting its commit index',
     file: 'core/server/replica/snapshots/snapshot-receiver.ts',
-    from: '        this.#tellCommitted(fetching.from);\n',
+    from: '        this.#reportCommitted(fetching.from);\n',
     to: '',
     within: 100,
     ...BROKEN_FETCH,

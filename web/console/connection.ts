@@ -122,7 +122,7 @@ async function sendRequest(
   const init = { method, signal, ...(body && { body: JSON.stringify(body) }) };
   let response: Response;
   try {
-    const secret = { token, mayBeSent: false };
+    const secret = { token, allowClearText: false };
     response = await fetchAuthenticated(new URL(path, location.href), init, secret, hmacOfPage);
   } catch {
     return {

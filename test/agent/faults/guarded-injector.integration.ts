@@ -92,7 +92,7 @@ test('GuardedInjector: killing a server that is already gone leaves no fault, an
     { ...request, hand: 'process', target: { type: 'process', pid: 2 ** 30 } },
     600_000,
   );
-  await t.throwsAsync(added, { message: /process \d+ is gone/ });
+  await t.throwsAsync(added, { message: /process \d+ no longer exists/ });
   t.deepEqual(await injector.list(), []);
   t.is(await heldForMs(directory), 0);
 });
@@ -231,6 +231,6 @@ test('GuardedInjector: a retry to undo leftover faults does not touch a fault th
   await pause('n1-b', victim.pid as number);
   clock.advance(1_000);
   // Adding a fault waits until the retry has finished.
-  await t.throwsAsync(pause('n1-c', 2 ** 30), { message: /is gone/ });
+  await t.throwsAsync(pause('n1-c', 2 ** 30), { message: /no longer exists/ });
   t.true(await isStopped(victim.pid as number));
 });

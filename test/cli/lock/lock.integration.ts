@@ -138,7 +138,7 @@ test.serial('an append inside CMD of a shared lock works where no lock guards th
   t.is(ended.code, 0, ended.stderr);
   const guarded = await append('file_1');
   t.is(guarded.code, 4);
-  t.regex(guarded.stderr, /only shared/);
+  t.regex(guarded.stderr, /in shared mode only/);
   const environment = { BRAMBLE_LOCK: 'files', BRAMBLE_TOKEN: '1' };
   const late = await server().run(['append', 'unguarded', 'x'], { environment });
   t.is(late.code, 4);

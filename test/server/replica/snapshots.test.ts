@@ -19,7 +19,7 @@ const ROOMY = {
   unpersistedBytes: 0,
   logBytes: 0,
   replacedBytes: 0,
-  needRoom: () => {},
+  requestSpace: () => {},
   room: { bytes: 2 ** 40 },
   expectSnapshot: () => {},
 };
