@@ -40,7 +40,7 @@ export function moveFlagsAfterCommand(
 ): readonly string[] {
   const valueFlags = new Set<string>();
   for (const flag of commands.flatMap((command) => command.flags)) {
-    if (flag.type !== 'switch') valueFlags.add(`--${flag.name}`);
+    if (flag.type !== 'switch') for (const spelling of spellings(flag)) valueFlags.add(spelling);
   }
   const words: string[] = [];
   const flags: string[] = [];
@@ -48,7 +48,7 @@ export function moveFlagsAfterCommand(
   for (; at < argv.length; at++) {
     const argument = argv[at] as string;
     const next = [...words, argument];
-    if (/^--./.test(argument)) {
+    if (/^(--.|-[a-z]$)/.test(argument)) {
       flags.push(argument);
       if (valueFlags.has(argument) && at + 1 < argv.length) flags.push(argv[++at] as string);
     } else if (commands.some((command) => next.every((word, index) => command.words[index] === word))) {
@@ -66,7 +66,8 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
   const flagsByName = new Map<string, Flag>();
   for (const flag of command.flags) {
     flagsByName.set(flag.name, flag);
-    options[flag.name] = { type: flag.type === 'switch' ? 'boolean' : 'string' };
+    const short = flag.short === undefined ? {} : { short: flag.short };
+    options[flag.name] = { type: flag.type === 'switch' ? 'boolean' : 'string', ...short };
   }
   const { tokens } = parseArgs({
     args: rest.map(escapeValue),
@@ -94,13 +95,19 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       help = true;
     } else {
       const flag = flagsByName.get(token.name);
-      if (flag === undefined || token.rawName !== `--${flag.name}`) throw unknownFlag(command, token.rawName);
+      if (flag === undefined || !spellings(flag).includes(token.rawName))
+        throw unknownFlag(command, token.rawName);
       const value = token.value === undefined ? undefined : unescapeValue(token.value);
       flags.set(flag.name, flagValue(command, flag, value, token.inlineValue === true));
     }
   }
   if (!help) checkPositionals(command, positionals, child);
   return { positionals, child, flags, help };
+}
+
+/** The forms of a flag on the command line, such as `-f` and `--follow`. */
+export function spellings({ name, short }: Flag): string[] {
+  return short === undefined ? [`--${name}`] : [`-${short}`, `--${name}`];
 }
 
 /** Prefix that marks an argument as a value, not a flag. Process arguments cannot contain a NUL byte. */

@@ -12,6 +12,8 @@ export type FlagType = 'switch' | 'text' | 'duration' | 'integer' | 'list';
 export interface Flag {
   /** Without the dashes: `key-file`. */
   readonly name: string;
+  /** A one-letter alias, without the dash. */
+  readonly short?: string;
   readonly type: FlagType;
   /** The value's placeholder in help, such as `FILE`. A switch has none. */
   readonly placeholder?: string;
@@ -52,7 +54,7 @@ export interface Command {
   /** If true, help abbreviates the client flags and exit codes to fit one screen. */
   readonly isBrief?: boolean;
   readonly examples: readonly string[];
-  /** Marks an internal command, which is not listed and has no help. */
+  /** Marks an internal command, which the overview, completion and man pages omit. */
   readonly hidden?: boolean;
   run(context: Context): Promise<number>;
 }

@@ -1,5 +1,5 @@
 /**
- * Parses and formats durations such as `250ms`, `2s`, `1m` or `1h`. A bare number is rejected, since it could mean
+ * Parses and formats durations such as `250ms`, `2s`, `1h` or `9m58s`. A bare number is rejected, since it could mean
  * seconds or milliseconds.
  */
 
@@ -9,7 +9,7 @@ export const DURATION_FORM = 'a number with its unit, such as 250ms, 2s or 1m, a
 
 /** Returns milliseconds, at most 2^31 - 1 (the longest that a timer can wait); null if `text` is not a duration. */
 export function parseDuration(text: string): number | null {
-  const durationMs = text.endsWith('d') ? null : parseLongDuration(text);
+  const durationMs = text.includes('d') ? null : parseLongDuration(text);
   return durationMs !== null && durationMs <= 0x7fff_ffff ? durationMs : null;
 }
 
@@ -18,10 +18,18 @@ export function parseDuration(text: string): number | null {
  * allowed.
  */
 export function parseLongDuration(text: string): number | null {
-  const match = /^(\d{1,10}(?:\.\d{1,6})?)(ms|s|m|h|d)$/.exec(text);
-  if (match === null) return null;
+  let durationMs = 0;
+  let length = 0;
+  let previousUnitMs = Number.POSITIVE_INFINITY;
+  for (const [part, amount, unit] of text.matchAll(/(\d{1,10}(?:\.\d{1,6})?)(ms|s|m|h|d)/gy)) {
+    const unitMs = UNIT_MS[unit as string] as number;
+    if (unitMs >= previousUnitMs) return null;
+    previousUnitMs = unitMs;
+    durationMs += Number(amount) * unitMs;
+    length += part.length;
+  }
   // Rounded to a microsecond, since 4.1 * 60,000 gives a little less than 246,000.
-  return Math.round(Number(match[1]) * (UNIT_MS[match[2] as string] as number) * 1_000) / 1_000;
+  return length > 0 && length === text.length ? Math.round(durationMs * 1_000) / 1_000 : null;
 }
 
 /** The shortest exact form: 90000 is `90s`, 60000 is `1m`, 1500 is `1500ms`. */
@@ -39,4 +47,15 @@ export function humanDuration(durationMs: number): string {
   if (durationMs < 60_000) return `${(durationMs / 1_000).toFixed(1)} s`;
   const seconds = Math.round(durationMs / 1_000);
   return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+}
+
+/** Formats a duration for a table cell, rounded down: `340ms`, `1.8s`, `9m58s`, `3d4h`. */
+export function compactDuration(durationMs: number): string {
+  if (durationMs < 1_000) return `${Math.floor(durationMs)}ms`;
+  if (durationMs < 60_000) return `${Math.floor(durationMs / 100) / 10}s`;
+  const [major, minor] =
+    durationMs < 3_600_000 ? ['m', 's'] : durationMs < 86_400_000 ? ['h', 'm'] : ['d', 'h'];
+  const [majorMs, minorMs] = [UNIT_MS[major as string] as number, UNIT_MS[minor as string] as number];
+  const rest = Math.floor((durationMs % majorMs) / minorMs);
+  return `${Math.floor(durationMs / majorMs)}${major}${rest === 0 ? '' : `${rest}${minor}`}`;
 }

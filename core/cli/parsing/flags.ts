@@ -8,6 +8,13 @@ export const JSON_FLAG: Flag = {
   help: 'print JSON on stdout, one object per line',
 };
 
+export const QUIET_FLAG: Flag = {
+  name: 'quiet',
+  short: 'q',
+  type: 'switch',
+  help: 'print no confirmations or progress; data, warnings and errors remain',
+};
+
 export const CONFIG_FLAG: Flag = {
   name: 'config',
   type: 'text',
@@ -44,4 +51,5 @@ export const CLIENT_FLAGS: readonly Flag[] = [
   },
   CONFIG_FLAG,
   JSON_FLAG,
+  QUIET_FLAG,
 ];

@@ -1,5 +1,11 @@
 import test from 'ava';
-import { formatDuration, humanDuration, parseDuration } from '#core/cli/parsing/durations.ts';
+import {
+  compactDuration,
+  formatDuration,
+  humanDuration,
+  parseDuration,
+  parseLongDuration,
+} from '#core/cli/parsing/durations.ts';
 
 test('parseDuration: a number and its unit give milliseconds', (t) => {
   t.is(parseDuration('250ms'), 250);
@@ -31,4 +37,23 @@ test('humanDuration: rounds to a readable precision', (t) => {
   t.is(humanDuration(340.4), '340 ms');
   t.is(humanDuration(1_240), '1.2 s');
   t.is(humanDuration(125_000), '2 min 5 s');
+});
+
+test('parseDuration: accepts several units in descending order', (t) => {
+  t.deepEqual(['9m58s', '1h30m', '1s500ms'].map(parseDuration), [598_000, 5_400_000, 1_500]);
+  t.deepEqual(['1s1m', '1m1m', '1m30', '1d1h', '1m 30s'].map(parseDuration), [null, null, null, null, null]);
+  t.is(parseLongDuration('1d12h'), 129_600_000);
+});
+
+test('compactDuration: shows at most two units and never rounds up', (t) => {
+  const expected = {
+    '999ms': 999.9,
+    '1.8s': 1_862,
+    '59.9s': 59_999,
+    '1m': 60_000,
+    '9m58s': 598_624,
+    '1h1m': 3_661_000,
+    '3d4h': 273_700_000,
+  };
+  t.deepEqual(Object.values(expected).map(compactDuration), Object.keys(expected));
 });
