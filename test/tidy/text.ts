@@ -27,7 +27,7 @@ export function textViolations({ path, text }: Source): Violation[] {
 
 /** Scripts, and TypeScript outside the tests, open with a comment that states their purpose. */
 export function headerViolations({ path, text }: Source): Violation[] {
-  const needsHeader = text.startsWith('#!') || (path.endsWith('.ts') && !path.startsWith('test/'));
+  const needsHeader = text.startsWith('#!') || (/\.tsx?$/.test(path) && !path.startsWith('test/'));
   const hasHeader = /^(?:#|\/\/|\/\*\*?(?:\n \*)?) *(?:\S+ +){2,}\S/.test(text.replace(/^#!.*\n/, ''));
   return needsHeader && !hasHeader ? [`${path}: does not open with a comment that states its purpose`] : [];
 }
