@@ -1,9 +1,8 @@
 /**
  * The logger port. Each line on stderr is one JSON object: `{"level","message","node",…}`.
  *
- * Lines have no wall-clock time: a Raspberry Pi has no real-time clock, and the program that collects the lines
- * (journald) adds it. For journald each line begins with its priority (sd-daemon(3)), so that `journalctl -p warning`
- * works. journald removes that prefix.
+ * journald adds the time itself. For journald each line begins with its priority (sd-daemon(3)), so that
+ * `journalctl -p warning` works. Elsewhere each line ends with a `time` field, in UTC.
  */
 
 import { fstatSync } from 'node:fs';
@@ -27,16 +26,20 @@ export function createLogger(options: {
   write?: (line: string) => void;
   /** True if journald reads the lines. By default the logger finds this out from stderr. */
   journal?: boolean;
+  /** The source of the `time` field. The default is the wall clock, or none if `write` is given. */
+  now?: () => Date;
 }): Logger {
   const least = LEVELS.indexOf(options.levelMin ?? 'info');
   const write = options.write ?? ((line: string) => process.stderr.write(line));
   const journal = options.journal ?? (options.write === undefined && isJournal(2));
+  const now = options.now ?? (options.write === undefined ? () => new Date() : null);
   return {
     log(level: LogLevel, message: string, fields: LogFields = {}) {
       if (LEVELS.indexOf(level) < least) return;
       const line = { level, message, node: options.node };
+      const time = journal || now === null ? {} : { time: now().toISOString() };
       // `line` is spread twice: its fields come first, and no field of the same name replaces them.
-      const json = JSON.stringify({ ...line, ...fields, ...line });
+      const json = JSON.stringify({ ...line, ...fields, ...line, ...time });
       // JSON.stringify leaves C1 and bidirectional controls as they are.
       write(`${journal ? PRIORITIES[level] : ''}${escapeControls(json)}\n`);
     },

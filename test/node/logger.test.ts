@@ -50,3 +50,13 @@ test('createLogger: escapes control and bidirectional characters, and keeps thei
   t.regex(lines[0]!, /^[ -~é]+\n$/);
   t.like(JSON.parse(lines[0]!), { message: name, name });
 });
+
+test('createLogger: adds the time, except for journald', (t) => {
+  const lines: string[] = [];
+  const options = { node: 'n1', now: () => new Date(1_500), write: (line: string) => lines.push(line) };
+  for (const journal of [false, true]) createLogger({ ...options, journal }).log('info', 'm');
+  t.deepEqual(lines, [
+    '{"level":"info","message":"m","node":"n1","time":"1970-01-01T00:00:01.500Z"}\n',
+    '<6>{"level":"info","message":"m","node":"n1"}\n',
+  ]);
+});

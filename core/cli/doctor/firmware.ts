@@ -3,6 +3,7 @@
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { programPath } from '../../node/programs.ts';
 
 /**
  * The firmware's file is below this folder: in `soc` up to the Pi 4, and in `soc@107c000000` on later ones. Kernels
@@ -26,7 +27,7 @@ export async function readThrottled(root = '/'): Promise<number | null> {
 
 function runVcgencmd(): Promise<string | null> {
   return new Promise((resolve) => {
-    execFile('vcgencmd', ['get_throttled'], { timeout: 5_000 }, (error, stdout) =>
+    execFile(programPath('vcgencmd'), ['get_throttled'], { timeout: 5_000 }, (error, stdout) =>
       resolve(error === null && stdout.startsWith('throttled=') ? stdout : null),
     );
   });

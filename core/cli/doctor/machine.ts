@@ -3,6 +3,7 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { SOCKET_BUFFER_BYTES } from '../../base/limits.ts';
+import { programPath } from '../../node/programs.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { readThrottled } from './firmware.ts';
 
@@ -13,7 +14,7 @@ const UNDER_VOLTAGE = 0x1_0001;
 export async function checkMachine(): Promise<readonly Finding[]> {
   const synchronized = await new Promise<string | null>((resolve) => {
     const args = ['show', '--property=NTPSynchronized', '--value'];
-    execFile('timedatectl', args, { timeout: 5_000 }, (error, stdout) =>
+    execFile(programPath('timedatectl'), args, { timeout: 5_000 }, (error, stdout) =>
       resolve(error === null ? stdout.trim() : null),
     );
   });

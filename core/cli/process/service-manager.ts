@@ -9,6 +9,7 @@
 import { execFile } from 'node:child_process';
 import process from 'node:process';
 import type { Logger } from '../../base/ports.ts';
+import { programPath } from '../../node/programs.ts';
 
 export interface ServiceManager {
   /**
@@ -33,7 +34,7 @@ export function serviceManager(
   let checking = false;
 
   function notify(message: string): void {
-    execFile('systemd-notify', [message], (error) => {
+    execFile(programPath('systemd-notify'), [message], (error) => {
       if (error !== null) logger.log('warn', `Cannot send ${message} to systemd: ${error.message}`);
     });
   }
