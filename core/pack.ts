@@ -1,6 +1,6 @@
 // Builds core/lib, which replaces the sources in a package, because Node does not strip types under node_modules.
 //
-//   lib/library.js     the whole library as one CommonJS file, which load.cjs loads
+//   lib/library.js     the whole library and libsodium as one CommonJS file, which load.cjs loads
 //   lib/*.d.ts         its declarations
 //
 // A checkout never runs from lib. The folder is built under a temporary name and then renamed, so it is never
@@ -45,6 +45,7 @@ function main(): void {
   bundle();
   writeFileSync(join(staging, 'package.json'), '{ "type": "commonjs" }\n');
   copyFileSync(join(folder, '..', 'LICENSE'), join(staging, 'LICENSE'));
+  copyFileSync(join(packages, 'libsodium', 'LICENSE'), join(staging, 'LICENSE.libsodium'));
   rmSync(final, { recursive: true, force: true });
   renameSync(staging, final);
 }
@@ -73,6 +74,8 @@ function bundle(): void {
     '--target=node20',
     '--keep-names',
     '--charset=utf8',
+    // libsodium reads this only in a browser.
+    '--define:import.meta.url=undefined',
   ];
   const outfile = `--outfile=${join(staging, 'library.js')}`;
   execFileSync(join(packages, 'esbuild', 'bin', 'esbuild'), [...options, '--log-level=warning', outfile], {

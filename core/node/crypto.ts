@@ -1,13 +1,18 @@
-/** The cryptographic port over node:crypto: ChaCha20-Poly1305, HKDF-SHA256, and the system's randomness. */
+/**
+ * The `Crypto` and `Entropy` ports for Node: ChaCha20-Poly1305, HKDF-SHA256 and the system's randomness.
+ *
+ * node:crypto creates a cipher object for each datagram, which costs more than encrypting a small one. A busy process
+ * therefore loads libsodium and uses it for small datagrams. Both produce the same bytes, so a key may change between
+ * them at any datagram. Short commands and idle servers never load libsodium, which costs time and memory.
+ */
 
 import {
-  type CipherChaCha20Poly1305,
   createCipheriv,
   createDecipheriv,
   createHash,
   createSecretKey,
-  type DecipherChaCha20Poly1305,
   hkdfSync,
+  type KeyObject,
   randomBytes,
   randomFillSync,
 } from 'node:crypto';
@@ -15,27 +20,69 @@ import { assert } from '../base/assert.ts';
 import { discard } from '../base/bytes.ts';
 import type { Entropy } from '../base/ports.ts';
 import { type Aead, type Crypto, KEY_BYTES, TAG_BYTES } from '../wire/seal.ts';
-import { CipherPool } from './cipher-pool.ts';
+import { loadSodium, SODIUM_BYTES_MAX, type Sodium } from './sodium.ts';
 
 const ALGORITHM = 'chacha20-poly1305';
 const OPTIONS = { authTagLength: TAG_BYTES } as const;
 
+/** A process is busy once it handles this many small datagrams within BUSY_WINDOW_MS. Heartbeats stay below that. */
+export const BUSY_DATAGRAMS = 2_000;
+const BUSY_WINDOW_MS = 6_000;
+
+let sodium: Sodium | null = null;
+let loading: Promise<void> | null = null;
+let windowDatagrams = 0;
+let windowStartMs = 0;
+
+/** Loads libsodium now. If it is unavailable, node:crypto stays in use. */
+export function preloadCipher(): Promise<void> {
+  loading ??= loadSodium().then(
+    (loaded) => {
+      sodium = loaded;
+    },
+    () => {},
+  );
+  return loading;
+}
+
+/** The library that currently encrypts small datagrams. */
+export function cipherLibrary(): 'libsodium' | 'node:crypto' {
+  return sodium === null ? 'node:crypto' : 'libsodium';
+}
+
+/** Returns libsodium if it should handle a datagram of this size, and starts to load it when the process is busy. */
+function sodiumFor(datagramBytes: number): Sodium | null {
+  if (datagramBytes > SODIUM_BYTES_MAX) return null;
+  if (loading !== null) return sodium;
+  if (windowDatagrams === 0) windowStartMs = performance.now();
+  if (++windowDatagrams === BUSY_DATAGRAMS) {
+    windowDatagrams = 0;
+    if (performance.now() - windowStartMs <= BUSY_WINDOW_MS) void preloadCipher();
+  }
+  return null;
+}
+
 class NodeAead implements Aead {
-  readonly #ciphers: CipherPool<CipherChaCha20Poly1305>;
-  readonly #deciphers: CipherPool<DecipherChaCha20Poly1305>;
+  readonly #key: Uint8Array;
+  #keyObject: KeyObject | null = null;
 
   constructor(key: Uint8Array) {
-    assert(key.length === KEY_BYTES, () => `a key of ${key.length} bytes`);
-    // OpenSSL would import plain bytes for each datagram, which takes longer than sealing one.
-    const imported = createSecretKey(key);
-    this.#ciphers = new CipherPool((nonce) => createCipheriv(ALGORITHM, imported, nonce, OPTIONS));
-    this.#deciphers = new CipherPool((nonce) => createDecipheriv(ALGORITHM, imported, nonce, OPTIONS));
+    assert(key.length === KEY_BYTES, () => `invalid key size: ${key.length} bytes`);
+    this.#key = new Uint8Array(key);
+  }
+
+  /** OpenSSL would import plain bytes for each datagram, which takes longer than sealing one. */
+  #importedKey(): KeyObject {
+    this.#keyObject ??= createSecretKey(this.#key);
+    return this.#keyObject;
   }
 
   seal(nonce: Uint8Array, associated: Uint8Array, plaintext: Uint8Array): Uint8Array {
-    const cipher = this.#ciphers.take(nonce);
-    cipher.setAAD(associated, { plaintextLength: plaintext.length });
     const tagAt = associated.length + plaintext.length;
+    const fast = sodiumFor(tagAt + TAG_BYTES);
+    if (fast !== null) return fast.seal(this.#key, nonce, associated, plaintext);
+    const cipher = createCipheriv(ALGORITHM, this.#importedKey(), nonce, OPTIONS);
+    cipher.setAAD(associated, { plaintextLength: plaintext.length });
     const datagram = new Uint8Array(tagAt + TAG_BYTES);
     datagram.set(associated);
     const ciphertext = cipher.update(plaintext);
@@ -49,7 +96,9 @@ class NodeAead implements Aead {
   open(nonce: Uint8Array, associated: Uint8Array, sealed: Uint8Array): Uint8Array | null {
     const size = sealed.length - TAG_BYTES;
     if (size < 0) return null;
-    const decipher = this.#deciphers.take(nonce);
+    const fast = sodiumFor(associated.length + sealed.length);
+    if (fast !== null) return fast.open(this.#key, nonce, associated, sealed);
+    const decipher = createDecipheriv(ALGORITHM, this.#importedKey(), nonce, OPTIONS);
     decipher.setAAD(associated, { plaintextLength: size });
     decipher.setAuthTag(sealed.subarray(size));
     const plaintext = decipher.update(sealed.subarray(0, size));
