@@ -39,10 +39,10 @@ export async function bundleProgram(
   environment: Readonly<Record<string, string>> = {},
   isFile = false,
 ): Promise<Uint8Array> {
-  const fixed = Object.entries(environment).map(
+  const preamble = Object.entries(environment).map(
     ([name, value]) => `process.env.${name} = ${JSON.stringify(value)};`,
   );
-  if (isFile) fixed.push(`const ${OWN_URL} = require('node:url').pathToFileURL(__filename).href;`);
+  if (isFile) preamble.push(`const ${OWN_URL} = require('node:url').pathToFileURL(__filename).href;`);
   const result = await build({
     stdin: {
       contents: await entrySource(identity),
@@ -69,7 +69,7 @@ export async function bundleProgram(
       // In a checkout the gateway reads this file.
       BRAMBLE_PY: JSON.stringify(readFileSync(join(ROOT, 'agent', 'gateway', 'bramble.py'), 'utf8')),
     },
-    banner: { js: fixed.join('\n') },
+    banner: { js: preamble.join('\n') },
   });
   const { text } = result.outputFiles[0] as OutputFile;
   // esbuild escapes other characters everywhere but in regular expressions.

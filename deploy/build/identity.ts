@@ -8,14 +8,11 @@ import { ROOT } from './places.ts';
 
 export function identityOfCheckout(): Identity {
   const { version } = JSON.parse(readFileSync(join(ROOT, 'agent', 'package.json'), 'utf8')) as Identity;
-  return { version, commit: commitOfCheckout() };
+  return { version, commit: currentCommit() };
 }
 
-/**
- * The commit, with "+changes" behind it if files differ from it. A developer then does not look for a bug in the
- * wrong sources.
- */
-function commitOfCheckout(): string {
+/** The commit hash, with the suffix "+changes" if tracked files are modified. */
+function currentCommit(): string {
   try {
     const changes = git('status', '--porcelain', '--untracked-files=no');
     return `${git('rev-parse', 'HEAD')}${changes === '' ? '' : '+changes'}`;

@@ -1,5 +1,5 @@
-// `npm run build`: makes the single binaries for the nodes of a cluster and their Debian packages in dist/, with
-// checksums. With `--all` it makes everything that a release has, in a folder of its own.
+// `npm run build`: builds the Linux binaries and their Debian packages in dist/, with checksums. With `--all`, it builds
+// all release artifacts in a subfolder.
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -11,7 +11,7 @@ import { copyrightText } from './copyright.ts';
 import { identityOfCheckout } from './identity.ts';
 import { canSign } from './mac-signature.ts';
 import { ARCHITECTURES, type Architecture, TARGETS, type Target } from './node-binary.ts';
-import { buildPackage, canBuildPackages, packageName } from './package.ts';
+import { buildPackage, packageName } from './package.ts';
 import { DIST, ROOT } from './places.ts';
 import { builtProgram } from './program.ts';
 import { releasePage } from './release-page.ts';
@@ -21,14 +21,14 @@ const USAGE = `Usage: npm run build [-- --arch arm64|x64 | --all]\n`;
 const { values } = readOptions(USAGE, {
   options: { arch: { type: 'string', multiple: true }, all: { type: 'boolean', default: false } },
 });
-const wanted = values.arch ?? ARCHITECTURES;
-const unknown = wanted.find((name) => !ARCHITECTURES.some((one) => one === name));
+const architectures = values.arch ?? ARCHITECTURES;
+const unknown = architectures.find((name) => !ARCHITECTURES.some((candidate) => candidate === name));
 if (unknown !== undefined) {
-  process.stderr.write(`Cannot build for ${unknown}: --arch is one of ${ARCHITECTURES.join(', ')}\n`);
+  process.stderr.write(`Cannot build for ${unknown}: --arch must be one of ${ARCHITECTURES.join(', ')}\n`);
   process.exit(2);
 }
 if (values.all && values.arch !== undefined) {
-  process.stderr.write(`Cannot build all with --arch: give one of the two\n\n${USAGE}`);
+  process.stderr.write(`Cannot combine --all with --arch\n\n${USAGE}`);
   process.exit(2);
 }
 
@@ -38,31 +38,30 @@ const folder = values.all ? join(DIST, `bramble-${version}`) : DIST;
 if (values.all) rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 
-const made: string[] = [];
-for (const target of TARGETS.filter(isWanted)) {
+const artifacts: string[] = [];
+for (const target of TARGETS.filter(shouldBuild)) {
   const program = await builtProgram(target, identity);
   const name = `bramble-${target}${target === 'windows-x64' ? '.exe' : ''}`;
   copyFileSync(program, join(folder, `${name}.new`));
   renameSync(join(folder, `${name}.new`), join(folder, name));
-  made.push(name);
-  const architecture = ARCHITECTURES.find((one) => target === `linux-${one}`);
-  if (architecture !== undefined && canBuildPackages()) made.push(makePackage(architecture, program));
+  artifacts.push(name);
+  const architecture = ARCHITECTURES.find((candidate) => target === `linux-${candidate}`);
+  if (architecture !== undefined) artifacts.push(makePackage(architecture, program));
 }
-if (!canBuildPackages()) process.stderr.write('There is no dpkg-deb here, so no .deb packages were made.\n');
 writeFileSync(join(folder, 'COPYRIGHT'), copyrightText());
 if (values.all) {
   execFileSync('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: ROOT, stdio: 'inherit' });
-  made.push(`bramble-${version}.tgz`);
-  writeFileSync(join(folder, 'README.md'), releasePage(identity, made));
+  artifacts.push(`bramble-${version}.tgz`);
+  writeFileSync(join(folder, 'README.md'), releasePage(identity, artifacts));
 }
-const sums = made.map((name) => `${sha256(join(folder, name))}  ${name}\n`).join('');
+const sums = artifacts.map((name) => `${sha256(join(folder, name))}  ${name}\n`).join('');
 writeFileSync(join(folder, 'SHA256SUMS'), sums);
 process.stdout.write(sums);
 
-function isWanted(target: Target): boolean {
-  if (!values.all) return wanted.some((architecture) => target === `linux-${architecture}`);
+function shouldBuild(target: Target): boolean {
+  if (!values.all) return architectures.some((architecture) => target === `linux-${architecture}`);
   if (!target.startsWith('macos') || canSign()) return true;
-  process.stderr.write(`There is no micromamba here to fetch codesign with, so ${target} was not made.\n`);
+  process.stderr.write(`Skipping ${target}: signing it needs micromamba, which is not installed.\n`);
   return false;
 }
 

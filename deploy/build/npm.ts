@@ -1,6 +1,6 @@
-// Builds what the npm package `bramble` has in place of sources: the library in core/lib, and the program in
-// bin/program. Node does not run TypeScript under node_modules. npm calls this script before it packs. Nothing in
-// the checkout uses the result.
+// Builds the JavaScript that the npm package `bramble` ships, because Node does not run TypeScript under node_modules:
+// the library in core/lib and the program in bin/program. npm runs this script before packing. A checkout does not use
+// the output.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { ROOT } from './places.ts';
 
 execFileSync(process.execPath, [join(ROOT, 'core', 'pack.ts')], { stdio: ['ignore', 2, 2] });
 
-const final = join(ROOT, 'bin', 'program');
+const destination = join(ROOT, 'bin', 'program');
 const staging = join(ROOT, 'bin', `program.${process.pid}.new`);
 mkdirSync(staging);
 writeFileSync(join(staging, 'package.json'), '{ "type": "commonjs" }\n');
@@ -28,5 +28,5 @@ await build({
   keepNames: true,
   logLevel: 'warning',
 });
-rmSync(final, { recursive: true, force: true });
-renameSync(staging, final);
+rmSync(destination, { recursive: true, force: true });
+renameSync(staging, destination);

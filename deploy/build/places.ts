@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 export const ROOT = join(import.meta.dirname, '..', '..');
 
-/** Files that are made once and used by every later build. */
+/** Downloads and intermediate files that later builds reuse. */
 export const CACHE = join(ROOT, '.artifacts', 'build');
 
-/** The finished files, for users. */
+/** The build's output. */
 export const DIST = join(ROOT, 'dist');

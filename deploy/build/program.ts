@@ -1,5 +1,4 @@
-// The program for one system. It is built once, and later builds from the same sources take it from the
-// cache.
+// Builds the binary for one target, and caches it by the hash of its bundle.
 
 import { createHash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, rmSync, statSync, utimesSync } from 'node:fs';
@@ -9,8 +8,8 @@ import { bundleProgram, type Identity } from './bundle.ts';
 import { nodeVersion, type Target } from './node-binary.ts';
 import { CACHE } from './places.ts';
 
-/** How many programs the cache keeps: one for each system, and some for tests of upgrades. Each takes about 110 MB. */
-const KEPT_MAX = 8;
+/** One binary for each target, and a few for upgrade tests. Each takes about 110 MB. */
+const CACHE_ENTRIES_MAX = 8;
 
 /** The path of the executable in the cache. A caller that wants to change the file must copy it first. */
 export async function builtProgram(
@@ -26,12 +25,12 @@ export async function builtProgram(
     mkdirSync(folder, { recursive: true });
     buildBinary({ target, bundle, outfile });
   }
-  keepUsed(outfile);
+  touchAndEvict(outfile);
   return outfile;
 }
 
-/** Marks a program as the last one used, and deletes from its folder those that were not used for longest. */
-export function keepUsed(outfile: string): void {
+/** Marks a binary as the most recently used, and evicts the least recently used ones from its folder. */
+export function touchAndEvict(outfile: string): void {
   const others = globSync(join(dirname(outfile), '*'))
     .filter((path) => path !== outfile)
     .map((path) => ({ path, usedAt: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
@@ -40,5 +39,5 @@ export function keepUsed(outfile: string): void {
   // delete this program.
   const usedAt = new Date(Math.max(Date.now(), (others[0]?.usedAt ?? 0) + 1));
   utimesSync(outfile, usedAt, usedAt);
-  for (const { path } of others.slice(KEPT_MAX - 1)) rmSync(path, { force: true });
+  for (const { path } of others.slice(CACHE_ENTRIES_MAX - 1)) rmSync(path, { force: true });
 }

@@ -1,12 +1,12 @@
-// The page of a release: what each of its files is for, and which of them never ran where they belong.
+// Generates a release's README: the purpose of each file, and which files were never run on their platform.
 
 import type { Identity } from './bundle.ts';
 
-/** FILE stands for the file's name. */
+/** FILE is replaced with the file name. */
 const INSTALL = '`sudo install FILE /usr/local/bin/bramble`';
-const UNTRIED = 'Never started on the real thing.';
+const UNTRIED = 'Never run on this platform.';
 
-/** The first pattern that fits a file's name says what it is for. */
+/** The first pattern that matches a file name gives its description. */
 const PURPOSES: readonly (readonly [RegExp, string])[] = [
   [
     /_arm64\.deb$/,
@@ -24,22 +24,22 @@ const PURPOSES: readonly (readonly [RegExp, string])[] = [
 export function releasePage({ version, commit }: Identity, files: readonly string[]): string {
   const rows = files.map((file) => {
     const purpose = PURPOSES.find(([pattern]) => pattern.test(file))?.[1];
-    if (purpose === undefined) throw new Error(`The page of the release does not say what ${file} is for`);
+    if (purpose === undefined) throw new Error(`The release page has no description for ${file}`);
     return `| \`${file}\` | ${purpose.replace('FILE', file)} |`;
   });
-  const hasMacs = files.some((file) => file.includes('macos'));
+  const hasMacOS = files.some((file) => file.includes('macos'));
   return [
     `# bramble ${version}`,
     '',
-    `Made from commit ${commit}. \`sha256sum --check SHA256SUMS\` compares the files; COPYRIGHT has their licences.`,
+    `Built from commit ${commit}. \`sha256sum --check SHA256SUMS\` verifies the files; COPYRIGHT has their licences.`,
     '',
-    '| file | for |',
+    '| file | purpose |',
     '|---|---|',
     ...rows,
     '',
-    ...(hasMacs
+    ...(hasMacOS
       ? [
-          'The files for Macs are signed ad hoc, without a certificate of Apple’s. If a browser fetched one, macOS refuses it until `xattr -d com.apple.quarantine FILE`.',
+          'The macOS binaries are signed ad hoc, without an Apple certificate. macOS blocks one that a browser downloaded until you run `xattr -d com.apple.quarantine FILE`.',
           '',
         ]
       : []),

@@ -1,8 +1,7 @@
-// The single binaries: they run without the checkout, start themselves again where they must, and come out the same
-// from another folder.
+// The single binaries: they run without the checkout, re-execute themselves where needed, and are reproducible.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { bundleProgram } from '../../deploy/build/bundle.ts';
@@ -13,10 +12,10 @@ import { builtProgram } from '../../deploy/build/program.ts';
 import { packageFor, programFor } from '../support/build.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 
-test.serial('binary: says what it was built from', async (t) => {
+test.serial('binary: reports its version and commit', async (t) => {
   const program = await programFor();
-  const said = execFileSync(program, ['version', '--json'], { encoding: 'utf8', cwd: temporaryFolder(t) });
-  t.deepEqual(JSON.parse(said), { ...identityOfCheckout(), node: process.version });
+  const output = execFileSync(program, ['version', '--json'], { encoding: 'utf8', cwd: temporaryFolder(t) });
+  t.deepEqual(JSON.parse(output), { ...identityOfCheckout(), node: process.version });
 });
 
 /** A server, and a client that appends under a lock. `runner` runs a program of another architecture. */
@@ -42,7 +41,7 @@ async function roundTrip(t: ExecutionContext, program: string, runner: readonly 
   if (runner.length === 0) {
     const read = await start(['read', 'file_7'], client).ended;
     t.is(read.stdout.toString(), 'hello\n');
-    // The watcher of a lock's command is the program itself, started again.
+    // The binary re-executes itself to supervise the lock's command.
     const inside = await start(['lock', 'files', '--', program, 'append', 'file_7', 'from inside'], client)
       .ended;
     t.like(inside, { code: 0, stderr: '' });
@@ -61,19 +60,19 @@ test.serial(
   async (t) => {
     const program = await programFor({ architecture: 'arm64' });
     const runner = ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu'];
-    const said = execFileSync(runner[0]!, [...runner.slice(1), program, 'version'], { encoding: 'utf8' });
-    t.log(said.trim());
-    t.regex(said, new RegExp(`Node ${process.version}`));
+    const output = execFileSync(runner[0]!, [...runner.slice(1), program, 'version'], { encoding: 'utf8' });
+    t.log(output.trim());
+    t.regex(output, new RegExp(`Node ${process.version}`));
     await roundTrip(t, program, runner);
   },
 );
 
 test.serial(
-  'binaries for Macs and Windows: each has its system’s format, and those for Macs have every page signed',
+  'binaries for macOS and Windows: each has its platform’s format, and the macOS signature covers every page',
   async (t) => {
     const identity = identityOfCheckout();
     const bundle = Buffer.from(await bundleProgram(identity));
-    // The processor's number in Apple's machine.h.
+    // The CPU types are from Apple's machine.h.
     for (const [target, processor] of [
       ['macos-arm64', 0x0100000c],
       ['macos-x64', 0x01000007],
@@ -85,7 +84,7 @@ test.serial(
       const at = program.indexOf(bundle);
       t.not(at, -1, `the binary for ${target} holds the program`);
       program.writeUInt8(program.readUInt8(at) ^ 1, at);
-      t.regex(signatureProblem(program) ?? '', /^page \d+ has another hash$/);
+      t.regex(signatureProblem(program) ?? '', /^page \d+ does not match its hash$/);
     }
     const program = readFileSync(await builtProgram('windows-x64', identity));
     const header = program.readUInt32LE(0x3c);
@@ -94,7 +93,7 @@ test.serial(
   },
 );
 
-test.serial('binary: runs a lab of itself', async (t) => {
+test.serial('binary: runs a lab', async (t) => {
   const folder = temporaryFolder(t);
   const lab = startProgram(t, await programFor(), ['lab', '--json', '--no-workload', '--dir', 'lab'], {
     folder,
@@ -110,25 +109,16 @@ test.serial('build: the same sources give the same bytes in another folder', asy
   rmSync(elsewhere, { recursive: true, force: true });
   t.teardown(() => rmSync(elsewhere, { recursive: true, force: true }));
   mkdirSync(elsewhere, { recursive: true });
-  for (const name of [
-    'agent',
-    'core',
-    'deploy',
-    'playground',
-    'test/sim',
-    'tsconfig.json',
-    'package.json',
-    'package-lock.json',
-    'LICENSE',
-  ]) {
-    cpSync(join(ROOT, name), join(elsewhere, name), { recursive: true });
+  const tracked = execFileSync('git', ['ls-files', '-z'], { cwd: ROOT, encoding: 'utf8' }).split('\0');
+  for (const name of tracked.filter((name) => name !== '' && existsSync(join(ROOT, name)))) {
+    cpSync(join(ROOT, name), join(elsewhere, name));
   }
   // Use hard links instead of copies, since node_modules has many files.
   execFileSync('cp', ['--archive', '--link', join(ROOT, 'node_modules'), elsewhere]);
   execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch], { cwd: elsewhere });
 
-  const made = (name: string): Buffer => readFileSync(join(elsewhere, 'dist', name));
-  t.true(made(`bramble-linux-${process.arch}`).equals(readFileSync(await programFor())));
+  const artifact = (name: string): Buffer => readFileSync(join(elsewhere, 'dist', name));
+  t.true(artifact(`bramble-linux-${process.arch}`).equals(readFileSync(await programFor())));
   const packaged = await packageFor(temporaryFolder(t));
-  t.true(made(basename(packaged)).equals(readFileSync(packaged)));
+  t.true(artifact(basename(packaged)).equals(readFileSync(packaged)));
 });

@@ -9,7 +9,7 @@ interface Section {
 
 const NAMES = '\0.names\0';
 
-/** An ELF file of the given sections, one behind the other, with the names of the sections last. */
+/** An ELF file with the given sections in order, followed by the section name table. */
 function elf(sections: readonly Section[]): Buffer {
   const all = [{ type: 0, loaded: false, bytes: '' }, ...sections, { type: 3, loaded: false, bytes: NAMES }];
   const header = Buffer.alloc(64);
@@ -34,7 +34,7 @@ const CODE = { type: 1, loaded: true, bytes: 'code' };
 const DATA = { type: 1, loaded: true, bytes: 'data' };
 const SYMBOLS = { type: 2, loaded: false, bytes: 'symbols of the program' };
 
-test('stripExecutable: keeps what is loaded and the names, and drops the rest', (t) => {
+test('stripExecutable: keeps the loaded sections and the name table, and drops the rest', (t) => {
   const stripped = stripExecutable(elf([CODE, DATA, SYMBOLS]));
   t.is(stripped.subarray(64, 72 + NAMES.length).toString(), `codedata${NAMES}`);
   t.false(stripped.includes('symbols'));
@@ -42,11 +42,15 @@ test('stripExecutable: keeps what is loaded and the names, and drops the rest', 
   t.is(stripped.readUInt16LE(60), 4);
   t.is(stripped.readUInt16LE(62), 3);
   t.is(stripped.length, tableOffset + 4 * 64);
-  t.is(stripped.readBigUInt64LE(tableOffset + 3 * 64 + 24), 72n, 'the names have moved up');
-  t.deepEqual(stripExecutable(stripped), stripped, 'a second time there is nothing to drop');
+  t.is(
+    stripped.readBigUInt64LE(tableOffset + 3 * 64 + 24),
+    72n,
+    'the name table follows the last loaded section',
+  );
+  t.deepEqual(stripExecutable(stripped), stripped, 'stripping is idempotent');
 });
 
-test('stripExecutable: refuses what it could break', (t) => {
+test('stripExecutable: refuses other formats and unexpected section orders', (t) => {
   t.throws(() => stripExecutable(Buffer.from('#!/bin/sh\n')), { message: /not a 64-bit/ });
   t.throws(() => stripExecutable(elf([CODE, SYMBOLS, DATA])), { message: /do not come before/ });
 });

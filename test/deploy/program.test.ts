@@ -1,12 +1,12 @@
-// The cache of built programs.
+// The cache of built binaries.
 
 import { readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { keepUsed } from '../../deploy/build/program.ts';
+import { touchAndEvict } from '../../deploy/build/program.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
-test('keepUsed: the programs that were used last stay, even if the machine’s clock was set back', (t) => {
+test('touchAndEvict: keeps the most recently used binaries, even if the clock was set back', (t) => {
   const folder = temporaryFolder(t);
   const tomorrow = Date.now() / 1_000 + 86_400;
   for (let number = 0; number < 10; number++) {
@@ -16,7 +16,7 @@ test('keepUsed: the programs that were used last stay, even if the machine’s c
   }
   for (const name of ['arm64', 'x64']) {
     writeFileSync(join(folder, name), '');
-    keepUsed(join(folder, name));
+    touchAndEvict(join(folder, name));
   }
   t.deepEqual(readdirSync(folder).sort(), [
     'arm64',

@@ -3,7 +3,7 @@ import { releasePage } from '../../deploy/build/release-page.ts';
 
 const IDENTITY = { version: '1.2.3', commit: 'abc' };
 
-test('releasePage: says what each file is for, and which files never ran on their own platform', (t) => {
+test('releasePage: describes each file, and marks those that were never run on their platform', (t) => {
   const files = [
     'bramble_1.2.3_arm64.deb',
     'bramble-linux-x64',
@@ -12,9 +12,9 @@ test('releasePage: says what each file is for, and which files never ran on thei
   ];
   const page = releasePage(IDENTITY, files);
   for (const file of files) t.regex(page, new RegExp(`^\\| \`${file}\` \\| .+ \\|$`, 'm'));
-  t.regex(page, /windows-x64\.exe` \|.* Never started on the real thing/);
-  t.notRegex(page, /linux-x64` \|.* Never started/);
+  t.regex(page, /windows-x64\.exe` \|.* Never run on this platform/);
+  t.notRegex(page, /linux-x64` \|.* Never run/);
   t.notRegex(page, /quarantine/);
   t.regex(releasePage(IDENTITY, ['bramble-macos-arm64']), /quarantine/);
-  t.throws(() => releasePage(IDENTITY, ['notes.txt']), { message: /what notes\.txt is for/ });
+  t.throws(() => releasePage(IDENTITY, ['notes.txt']), { message: /no description for notes\.txt/ });
 });

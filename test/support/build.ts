@@ -8,11 +8,11 @@ import { buildPackage, packageName } from '../../deploy/build/package.ts';
 import { builtProgram } from '../../deploy/build/program.ts';
 
 export interface ProgramOptions {
-  /** The machine's own by default. */
+  /** By default, the host's. */
   readonly architecture?: Architecture;
-  /** What `bramble version` says in place of the checkout's version, to tell an upgrade from what was there. */
+  /** Overrides the version that `bramble version` prints, so that a test can observe an upgrade. */
   readonly version?: string;
-  /** Built in, as BRAMBLE_CLUSTER_VERSION_MAX: a higher one than CLUSTER_VERSION makes a program to upgrade to. */
+  /** Embedded as BRAMBLE_CLUSTER_VERSION_MAX. A value above CLUSTER_VERSION simulates a later release. */
   readonly clusterVersionMax?: number;
 }
 
@@ -33,7 +33,7 @@ export async function programFor({
 }
 
 /**
- * Writes a .deb package of the program into `folder` and gives its path. `program`: another executable in its place.
+ * Writes a .deb package of the program into `folder` and returns its path. `program` replaces the executable.
  */
 export async function packageFor(
   folder: string,
