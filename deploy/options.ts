@@ -1,5 +1,4 @@
-// Reads the flags of the scripts that npm runs. If one is wrong, it prints the usage and ends the script with exit
-// code 2.
+// Parses the flags of the npm scripts. On an invalid flag, prints the usage and exits with code 2.
 
 import process from 'node:process';
 import { type ParseArgsConfig, parseArgs } from 'node:util';

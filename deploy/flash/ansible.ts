@@ -1,53 +1,101 @@
-// Asks Ansible for a host's variables. They are then the same as in the playbooks, with group_vars, every form of
-// inventory, and templates filled in.
+// Reads a host's variables by running Ansible, so that they are the same as in the playbooks: with every inventory
+// format, group_vars, templates and vaults. The `debug` module runs on the controller and contacts no host.
 
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Variables } from './plain-inventory.ts';
+import { type Host, IDENTITY_VARIABLES, unknownHostError, VARIABLES, type Warn } from './variables.ts';
 
-/** The ansible.cfg in this folder counts for the playbooks, too. */
-const PLAYBOOKS = fileURLToPath(new URL('../../ansible', import.meta.url));
+/** The playbooks also use the ansible.cfg, group_vars and host_vars of this folder. */
+export const PLAYBOOKS = fileURLToPath(new URL('../../ansible', import.meta.url));
 
-/** Null: Ansible is not installed. Throws an Error if Ansible cannot read the inventory or has no such host. */
-export function askAnsible(inventory: string, name: string, variables: readonly string[]): Variables | null {
-  // `default` also takes the place of what only a running node can tell, such as the address of its second network.
-  const values = variables.map((variable) =>
-    variable === 'bramble_address'
-      ? `"${variable}": ${variable} | default("")`
-      : `"${variable}": lookup("vars", "${variable}", default="")`,
+/** Overrides the settings in ansible.cfg that would change the output or prompt for a login password. */
+const ENVIRONMENT = {
+  ANSIBLE_NOCOLOR: '1',
+  ANSIBLE_FORCE_COLOR: '0',
+  ANSIBLE_VERBOSITY: '0',
+  ANSIBLE_LOAD_CALLBACK_PLUGINS: '0',
+  ANSIBLE_CALLBACK_RESULT_FORMAT: 'json',
+  ANSIBLE_DEPRECATION_WARNINGS: '0',
+  ANSIBLE_LOCALHOST_WARNING: '0',
+  ANSIBLE_ASK_PASS: '0',
+  ANSIBLE_BECOME_ASK_PASS: '0',
+  ANSIBLE_HOST_PATTERN_MISMATCH: 'ignore',
+  // By default, Ansible treats an inventory with a syntax error as empty.
+  ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: '1',
+};
+
+/** Returns null if Ansible is not installed. Throws if it cannot read the inventory or finds no such host. */
+export function readHostWithAnsible(inventory: string, name: string, warn: Warn): Host | null {
+  const query = ['-m', 'ansible.builtin.debug', '-a', `msg=${template()}`];
+  // Ansible takes the name as a pattern, so a group or a wildcard would match other hosts.
+  const output = runAnsible(inventory, [...query, '--', name]);
+  if (output === null) return null;
+  const results = [...output.stdout.matchAll(/^(\S+) \| SUCCESS => \{[^}]*"msg": "([\w+/=]+)"/gm)];
+  const encoded = results.find(([, host]) => host === name)?.[2];
+  if (encoded === undefined) {
+    const listing = runAnsible(inventory, ['--list-hosts', 'all'])?.stdout ?? '';
+    throw unknownHostError(name, listing.match(/(?<=^ {4})\S+/gm) ?? []);
+  }
+  for (const warning of messages(output.stderr)) {
+    if (/^Skipping|duplicate/.test(warning)) warn(`Ansible reports: ${warning}`);
+  }
+  return JSON.parse(Buffer.from(encoded, 'base64').toString()) as Host;
+}
+
+/** A Jinja template that yields a `Host`. Base64 keeps Ansible from converting or reformatting the values. */
+function template(): string {
+  const own = VARIABLES.map((name) =>
+    // bramble_address may refer to facts, which only a running node has. Any other undefined reference is an error.
+    name === 'bramble_address'
+      ? `"${name}": ${name} | default(none)`
+      : `"${name}": ${name} if query("varnames", "^${name}$") else none`,
   );
+  const peer = IDENTITY_VARIABLES.map((name) => `"${name}": hostvars[peer].${name} | default(none)`);
+  return [
+    '{% set peers = {} %}',
+    '{% for peer in groups[bramble_group | default("bramble")] | default([]) if peer != inventory_hostname %}',
+    `{% set _ = peers.update({peer: {${peer.join(', ')}} }) %}{% endfor %}`,
+    `{{ {"variables": {${own.join(', ')}}, "peers": peers} | to_json | b64encode }}`,
+  ].join('');
+}
+
+function runAnsible(inventory: string, args: readonly string[]): { stdout: string; stderr: string } | null {
   const { error, status, stdout, stderr } = spawnSync(
     'ansible',
-    [name, '-i', inventory, '-m', 'ansible.builtin.debug', '-a', `msg={{ {${values.join(', ')}} }}`],
-    {
-      cwd: PLAYBOOKS,
-      encoding: 'utf8',
-      env: {
-        ...process.env,
-        ANSIBLE_NOCOLOR: '1',
-        ANSIBLE_FORCE_COLOR: '0',
-        // Asks for the usual form of results, whatever ansible.cfg says.
-        ANSIBLE_STDOUT_CALLBACK: 'minimal',
-        ANSIBLE_CALLBACK_RESULT_FORMAT: 'json',
-        ANSIBLE_DEPRECATION_WARNINGS: '0',
-        ANSIBLE_LOCALHOST_WARNING: '0',
-      },
-    },
+    ['-i', inventory, '--playbook-dir', PLAYBOOKS, ...args],
+    { cwd: PLAYBOOKS, encoding: 'utf8', env: { ...process.env, ...ENVIRONMENT } },
   );
   if (error !== undefined) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw new Error(`Cannot run ansible: ${error.message}`);
+    throw new Error(`Ansible does not start: ${error.message}`);
   }
-  const answer = /^\S+ \| SUCCESS => (\{.*\})\s*$/ms.exec(stdout);
-  if (status !== 0 || answer === null) {
-    const said = `${stdout}${stderr}`.trim();
-    if (/Could not match supplied host pattern|No hosts matched/.test(said)) {
-      throw new Error(
-        `${inventory} has no host ${name}; to see its hosts: ansible-inventory -i ${inventory} --graph`,
-      );
-    }
-    throw new Error(`Ansible cannot read the inventory: ${said.split('\n').slice(0, 6).join('\n')}`);
-  }
-  const { msg } = JSON.parse(answer[1] as string) as { msg: Record<string, unknown> };
-  return Object.fromEntries(Object.entries(msg).filter(([, value]) => value !== ''));
+  if (status === 0) return { stdout, stderr };
+  const cause = failureCause(inventory, stdout, stderr);
+  const remedy = /vault/i.test(cause) ? '; set ANSIBLE_VAULT_PASSWORD_FILE to the password file' : '';
+  throw new Error(`Ansible cannot read ${inventory}: ${cause}${remedy}`);
+}
+
+function failureCause(inventory: string, stdout: string, stderr: string): string {
+  const taskError = /"msg": (".*")/.exec(stdout)?.[1];
+  if (taskError !== undefined) return (JSON.parse(taskError) as string).split('\n')[0] as string;
+  // Every inventory plugin reports its own failure. Only the one for the file's format is relevant.
+  const plugin = /\.(ya?ml|json)$/.test(inventory) ? /with '?(yaml|auto)'? plugin/ : /with '?ini'? plugin/;
+  const all = messages(stderr);
+  return all.find((message) => plugin.test(message)) ?? all.join(' ');
+}
+
+/** Splits Ansible's stderr into one-line messages. Drops quoted source lines, which may contain a password. */
+function messages(stderr: string): string[] {
+  return stderr
+    .split(/^(?:\[WARNING\]:|\[ERROR\]:|ERROR!)/m)
+    .map((message) =>
+      message
+        .replace(/^ *\d+( .*)?$|^ *\^ column.*$/gm, (line) => (/^Origin: /m.test(message) ? '' : line))
+        .replace(/\s+/g, ' ')
+        .replace(/(, but may be elsewhere|The offending line).*/, '')
+        .replace(/We were unable to read either as JSON nor YAML.*?(?=Syntax Error)/, '')
+        .replace(/^[ *]+/, '')
+        .trim(),
+    )
+    .filter((message) => message !== '');
 }

@@ -1,59 +1,102 @@
-// Reads and writes the first partition of a card or an image file, without mounting it: mtools changes FAT in
-// place.
+// Access to the files of a boot partition: either mounted as a folder, or as a FAT image that mtools edits in place.
 
-import { execFileSync, spawnSync } from 'node:child_process';
-import { closeSync, fsyncSync, openSync, readSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import {
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
 import type { Files } from './seed.ts';
 
-const SECTOR_BYTES = 512;
-/** The partition types of a master boot record that hold FAT. */
-const FAT_TYPES = [0x0b, 0x0c, 0x0e];
+export interface BootPartition {
+  /** Identifies the partition in messages. */
+  readonly label: string;
+  /** The names in the root folder, in lower case. */
+  list(): string[];
+  read(name: string): string;
+  write(files: Files): void;
+}
 
-export class BootPartition {
-  readonly #path: string;
-  /** The partition as mtools wants it named: the file, and where in it the partition begins. */
-  readonly #place: string;
+/** Needs no external program, so it works on Linux, macOS and Windows. */
+export class MountedPartition implements BootPartition {
+  readonly label: string;
 
-  constructor(path: string) {
-    this.#path = path;
-    this.#place = `${path}@@${firstPartitionOffset(path)}`;
-  }
-
-  /** Null: there is no such file. */
-  read(name: string): string | null {
-    const { status, stdout, error } = spawnSync('mtype', ['-i', this.#place, `::${name}`], {
-      encoding: 'utf8',
-    });
-    if (error !== undefined) throw new Error(`Cannot read the card: ${error.message}; install mtools`);
-    return status === 0 ? stdout : null;
-  }
-
-  write(files: Files): void {
-    for (const [name, content] of Object.entries(files)) {
-      // mtools may complain about a device's geometry. The pipe keeps that for the error, in case mtools fails.
-      const stdio = 'pipe';
-      execFileSync('mcopy', ['-o', '-i', this.#place, '-', `::${name}`], { input: content, stdio });
+  constructor(folder: string) {
+    if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) {
+      throw new Error(
+        `${folder} is not a folder: insert the SD card again and name its volume bootfs, such as /Volumes/bootfs or E:\\`,
+      );
     }
-    const file = openSync(this.#path, 'r+');
+    if (/^\/boot(\/|$)/.test(realpathSync(folder))) {
+      throw new Error(`${folder} is this machine's own boot partition`);
+    }
+    this.label = folder;
+  }
+
+  list(): string[] {
+    return readdirSync(this.label).map((name) => name.toLowerCase());
+  }
+
+  read(name: string): string {
+    return readFileSync(join(this.label, name), 'utf8');
+  }
+
+  /** Stages all files before it replaces any, so that a full or read-only partition stays unchanged. */
+  write(files: Files): void {
+    const staged = (name: string): string => join(this.label, `${name}.bramble-new`);
     try {
-      fsyncSync(file);
-    } finally {
-      closeSync(file);
+      for (const [name, content] of Object.entries(files))
+        writeFileSync(staged(name), content, { flush: true });
+      for (const name of Object.keys(files)) renameSync(staged(name), join(this.label, name));
+    } catch (error) {
+      for (const name of this.list().filter((name) => name.endsWith('.bramble-new'))) {
+        rmSync(join(this.label, name), { force: true });
+      }
+      throw new Error(
+        `${this.label} is not writable (${(error as NodeJS.ErrnoException).code}): check its free space, your permissions and the SD card's lock switch`,
+      );
     }
   }
 }
 
-function firstPartitionOffset(path: string): number {
-  const record = Buffer.alloc(SECTOR_BYTES);
-  const file = openSync(path, 'r');
-  try {
-    readSync(file, record, 0, SECTOR_BYTES, 0);
-  } finally {
-    closeSync(file);
+export class FatImage implements BootPartition {
+  readonly label = "the image's boot partition";
+  readonly #path: string;
+
+  constructor(path: string) {
+    this.#path = path;
   }
-  const entry = 446;
-  if (record.readUInt16LE(510) !== 0xaa55 || !FAT_TYPES.includes(record[entry + 4] as number)) {
-    throw new Error(`${path} does not begin with a boot partition: is this an image of Raspberry Pi OS?`);
+
+  list(): string[] {
+    const paths = this.#run('mdir', ['-a', '-b', '::']).split('\n');
+    return paths.map((path) => path.replace('::/', '').toLowerCase());
   }
-  return record.readUInt32LE(entry + 8) * SECTOR_BYTES;
+
+  read(name: string): string {
+    return this.#run('mtype', [`::${name}`]);
+  }
+
+  write(files: Files): void {
+    for (const [name, content] of Object.entries(files))
+      this.#run('mcopy', ['-o', '-', `::${name}`], content);
+  }
+
+  #run(program: string, args: readonly string[], input = ''): string {
+    const { error, status, stdout, stderr } = spawnSync(program, ['-i', this.#path, ...args], {
+      input,
+      encoding: 'utf8',
+      // The disk geometry in a boot sector is irrelevant to an image.
+      env: { ...process.env, MTOOLS_SKIP_CHECK: '1' },
+    });
+    if ((error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT') {
+      throw new Error(`${program} is missing: install the package mtools, or use --boot-partition`);
+    }
+    if (status !== 0) throw new Error(`${this.label} is damaged or full: ${stderr.trim()}`);
+    return stdout;
+  }
 }

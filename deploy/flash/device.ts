@@ -1,86 +1,81 @@
-// Decides from the output of `lsblk` whether a device may be overwritten.
+// Decides from the output of `lsblk` whether a block device may be overwritten.
 
-import { execFileSync } from 'node:child_process';
-import { constants, realpathSync, statSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
-import { setTimeout as pause } from 'node:timers/promises';
+import { spawnSync } from 'node:child_process';
+import { realpathSync } from 'node:fs';
 
-/** No card and no small SSD for a Pi is larger. Most disks of a desktop machine are. */
-const BYTES_MAX = 300e9;
+/** Larger than the usual SD card or small SSD of a Pi, and smaller than most desktop disks. */
+const SIZE_BYTES_MAX = 300e9;
 
+/** The fields are named after lsblk's columns. */
 export interface BlockDevice {
   readonly path: string;
   readonly type: string;
   readonly size: number;
   readonly model: string | null;
   readonly mountpoints: readonly (string | null)[];
+  /** Read-only. */
+  readonly ro?: boolean;
+  /** Removable medium. */
+  readonly rm?: boolean;
+  readonly hotplug?: boolean;
+  /** The transport, such as usb or nvme. */
+  readonly tran?: string | null;
   readonly children?: readonly BlockDevice[];
 }
 
-/**
- * Finds the device by its path or by a link to it. Null: the path is a plain file, or nothing yet, and becomes an
- * image file.
- */
-export function readDevice(path: string): BlockDevice | null {
-  const status = statSync(path, { throwIfNoEntry: false });
-  if (status === undefined || status.isFile()) return null;
-  if (!status.isBlockDevice()) throw new Error(`${path} is neither a device nor a file`);
-  const columns = 'PATH,TYPE,SIZE,MODEL,MOUNTPOINTS';
-  const listing = execFileSync('lsblk', ['--json', '--bytes', '--output', columns, realpathSync(path)], {
-    encoding: 'utf8',
-  });
-  const { blockdevices } = JSON.parse(listing) as { blockdevices: BlockDevice[] };
-  return blockdevices[0] as BlockDevice;
+/** `path` is a block device or a link to one. */
+export function readDevice(path: string): BlockDevice {
+  const columns = 'PATH,TYPE,SIZE,MODEL,MOUNTPOINTS,RO,RM,HOTPLUG,TRAN';
+  // Without --tree or the column NAME, lsblk lists partitions next to their disk instead of as its children.
+  const args = ['--json', '--tree', '--bytes', '--output', columns, realpathSync(path)];
+  const { error, status, stdout, stderr } = spawnSync('lsblk', args, { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`lsblk cannot inspect ${path}: ${error?.message ?? stderr.trim()}`);
+  const [device] = (JSON.parse(stdout) as { blockdevices: BlockDevice[] }).blockdevices;
+  if (device === undefined) throw new Error(`${path} is empty: insert the SD card`);
+  return device;
 }
 
-/** Why the device must not be written to, and what to do; null: it may be. `yes`: a person has checked its size. */
-export function refusal(device: BlockDevice, imageBytes: number, yes: boolean): string | null {
+/**
+ * Returns why the device must not be overwritten, with the remedy, or null if it may be. `confirmed`: the user passed
+ * --yes.
+ */
+export function refusal(device: BlockDevice, imageBytes: number, confirmed: boolean): string | null {
   const { path, size } = device;
   if (device.type !== 'disk' && device.type !== 'loop') {
     return `${path} is a ${device.type}; name the whole device`;
   }
-  const mounted = mountpointsOf(device);
-  if (mounted.some((place) => place === '/' || place === '[SWAP]' || place.startsWith('/boot'))) {
-    return `${path} is this machine's own disk (${mounted.join(', ')})`;
+  const tree = flatten(device);
+  const mounts = tree.flatMap(({ mountpoints }) => mountpoints).filter((mount) => mount !== null);
+  if (mounts.some((mount) => mount === '/' || mount === '[SWAP]' || mount.startsWith('/boot'))) {
+    return `${path} is this machine's own disk (${mounts.join(', ')})`;
   }
-  if (mounted.length > 0) return `${path} is in use: unmount ${mounted.join(', ')} first`;
+  if (mounts.length > 0) return `${path} is in use: unmount ${mounts.join(', ')} first`;
+  const holder = tree.slice(1).find(({ type }) => type !== 'part');
+  if (holder !== undefined) return `${path} is in use by ${holder.path} (${holder.type})`;
+  if (size === 0) return `${path} is empty: insert the SD card`;
+  if (device.ro === true) return `${path} is read-only: check the SD card's lock switch`;
   if (size < imageBytes)
-    return `${path} has ${gigabytes(size)}, but the image needs ${gigabytes(imageBytes)}`;
-  if (size > BYTES_MAX && !yes) {
-    const what = device.model === null ? path : `${path} (${device.model.trim()})`;
-    return `${what} has ${gigabytes(size)}, more than a card: if it is the right one, say --yes`;
-  }
-  return null;
+    return `${path} has ${formatSize(size)}, but the image needs ${formatSize(imageBytes)}`;
+  if (confirmed) return null;
+  const remedy = 'if it is the right device, pass --yes';
+  if (size > SIZE_BYTES_MAX)
+    return `${describe(device)} has ${formatSize(size)}, more than a card: ${remedy}`;
+  return isInternal(device) ? `${describe(device)} is an internal disk: ${remedy}` : null;
 }
 
-/** How often the script tries to open a device that a desktop has just mounted by itself. */
-const ATTEMPTS = 10;
-
-/**
- * Opens a device so that no other program can mount it until it is closed. A desktop mounts a new card as soon as
- * it sees one, and whatever is written below a mounted file system is lost or worse. `refusal` found nothing
- * mounted, so what is mounted now was mounted since, and is unmounted here.
- */
-export async function claimDevice(path: string): Promise<FileHandle> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await open(path, constants.O_RDWR | constants.O_EXCL);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EBUSY' || attempt === ATTEMPTS) throw error;
-      const device = readDevice(path);
-      for (const place of device === null ? [] : mountpointsOf(device)) execFileSync('umount', [place]);
-      await pause(500);
-    }
-  }
+/** Built-in SD card readers (mmcblk) often report a fixed medium. */
+function isInternal({ path, type, rm, hotplug, tran }: BlockDevice): boolean {
+  return type === 'disk' && rm === false && hotplug === false && tran !== 'usb' && !path.includes('mmcblk');
 }
 
-function mountpointsOf(device: BlockDevice): string[] {
-  return [
-    ...device.mountpoints.filter((place) => place !== null),
-    ...(device.children ?? []).flatMap(mountpointsOf),
-  ];
+function flatten(device: BlockDevice): BlockDevice[] {
+  return [device, ...(device.children ?? []).flatMap(flatten)];
 }
 
-export function gigabytes(bytes: number): string {
-  return `${(bytes / 1e9).toFixed(1)} GB`;
+export function describe({ path, model }: BlockDevice): string {
+  return model ? `${path} (${model.trim()})` : path;
+}
+
+export function formatSize(bytes: number): string {
+  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 }

@@ -1,218 +1,132 @@
-// Reads what the Ansible inventory says about one node. The same file decides how a card is flashed and what is
-// installed later.
+// Reads one node's settings from the Ansible inventory, which describes the cluster for both the flasher and the
+// playbooks. Every error names the variable and its expected form.
 
-import { existsSync, readFileSync } from 'node:fs';
-import { BlockList, isIPv4 } from 'node:net';
+import { statSync } from 'node:fs';
+import { isIP, isIPv4 } from 'node:net';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { askAnsible } from './ansible.ts';
-import { plainVariables, type Variables } from './plain-inventory.ts';
+import { dirname } from 'node:path';
+import { PLAYBOOKS, readHostWithAnsible } from './ansible.ts';
+import { type KeyFolders, readAuthorizedKeys } from './authorized-keys.ts';
+import { checkAddress, isHostName, readAddress, readSshHost, type StaticAddress } from './network.ts';
+import { readTextFile } from './text-file.ts';
+import { type Host, readString, readValidList, type Variables, type Warn } from './variables.ts';
+import { readWifi, type Wifi } from './wifi.ts';
+import { INSTALL_ANSIBLE, readHostFromYaml } from './yaml-inventory.ts';
+
+export type { Wifi };
 
 export interface NodeSettings {
+  /** The operating system's host name. */
   readonly name: string;
-  /** Null: the network's DHCP server gives the node its address. */
-  readonly address: {
-    readonly ip: string;
-    readonly prefix: number;
-    readonly gateway: string | null;
-    readonly nameServers: readonly string[];
-  } | null;
-  /** The user that Ansible logs in as. This user may use sudo without a password. */
+  /** Null if the node uses DHCP. */
+  readonly address: StaticAddress | null;
+  /** The user that Ansible logs in as. It may use sudo without a password. */
   readonly user: string;
-  /** Public keys that may log in, a line each. There is at least one. */
+  /** The lines of the user's authorized_keys. There is at least one. */
   readonly authorizedKeys: readonly string[];
-  /** Empty: the image's own time servers. */
+  /** Empty to keep the image's time servers. */
   readonly timeServers: readonly string[];
-  /** The Wi-Fi network that the node uses instead of a cable. `address` is then the node's address there. */
+  /** If set, `address` applies to Wi-Fi instead of Ethernet. */
   readonly wifi?: Wifi;
 }
 
-export interface Wifi {
-  readonly name: string;
-  /** Two capital letters (ISO 3166). */
-  readonly country: string;
-  /** Null: a person is asked for it. It is never printed. */
-  readonly password: string | null;
-}
-
-/** The variables that a card needs. */
-const VARIABLES = [
-  ...['ansible_host', 'ansible_ssh_host', 'ansible_user', 'ansible_ssh_user', 'bramble_address'],
-  ...['bramble_network_prefix', 'bramble_gateway', 'bramble_name_servers', 'bramble_time_servers'],
-  ...['bramble_authorized_keys', 'bramble_wifi_name', 'bramble_wifi_country', 'bramble_wifi_password'],
-];
+const ignoreWarning: Warn = () => {};
 
 /**
- * A host's settings in the inventory at `path`, as Ansible reads it. Without Ansible, the inventory must be a plain
- * YAML file. `home`: the folder that ~ stands for. Throws an Error whose message names the variable and what it
- * must be.
+ * Reads a host's settings from the inventory at `path`, with Ansible if it is installed. Then checks them against each
+ * other and against the other nodes. `home` replaces `~` in paths.
  */
-export function readNodeAt(path: string, name: string, home = homedir()): NodeSettings {
-  const found = askAnsible(path, name, VARIABLES);
-  if (found !== null) return settingsOf(name, found, home);
-  for (const folder of ['group_vars', 'host_vars']) {
-    if (existsSync(join(dirname(path), folder))) {
-      throw new Error(`Only Ansible reads ${folder}/ beside the inventory: sudo apt install ansible-core`);
-    }
+export function readNodeAt(path: string, name: string, home = homedir(), warn = ignoreWarning): NodeSettings {
+  let host = readHostWithAnsible(path, name, warn);
+  if (host === null) {
+    if (statSync(path).isDirectory()) throw new Error(`the inventory is a folder: ${INSTALL_ANSIBLE}`);
+    host = readWithoutAnsible(readTextFile(path), name, [dirname(path), PLAYBOOKS], warn);
   }
-  return readNode(readFileSync(path, 'utf8'), name, home);
+  const node = toSettings(name, host.variables, { home, bases: ['.', dirname(path)] }, warn);
+  if (node.address !== null) checkAddress(node.address, node.timeServers, warn);
+  checkUnique(name, node, host, warn);
+  return node;
 }
 
-/** The same from the text of a plain YAML inventory, without Ansible. */
+/** Parses a host's settings from the source of a YAML inventory, without Ansible and without the cross-checks. */
 export function readNode(inventory: string, name: string, home = homedir()): NodeSettings {
-  const found = plainVariables(inventory, name);
-  if (found.ansible_user === undefined && found.ansible_ssh_user === undefined) {
-    throw new Error('The inventory does not say whom Ansible logs in as: add ansible_user, such as pi');
-  }
-  return settingsOf(name, found, home);
+  const { variables } = readWithoutAnsible(inventory, name, [], ignoreWarning);
+  return toSettings(name, variables, { home, bases: ['.'] }, ignoreWarning);
 }
 
-function settingsOf(name: string, found: Variables, home: string): NodeSettings {
-  if (!/^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(name)) {
-    throw new Error(`${name} cannot be a host's name: 1 to 32 of a-z, 0-9 and -`);
+function readWithoutAnsible(source: string, name: string, folders: readonly string[], warn: Warn): Host {
+  const host = readHostFromYaml(source, name, folders, warn);
+  // The user may be set in an ansible.cfg, which only Ansible reads.
+  if (readUser(host.variables) === null) {
+    throw new Error(
+      'the inventory does not name the user that Ansible logs in as: add ansible_user, such as pi',
+    );
   }
-  const user = found.ansible_user === undefined ? 'ansible_ssh_user' : 'ansible_user';
-  const wifi = wifiOf(found);
+  return host;
+}
+
+function toSettings(name: string, variables: Variables, folders: KeyFolders, warn: Warn): NodeSettings {
+  const sshHost = readSshHost(name, variables);
+  const user = readUser(variables);
+  if (user === null) warn('ansible_user is not set; the node gets the user pi, so add ansible_user: pi');
+  const wifi = readWifi(variables, warn);
+  const isServer = (server: string): boolean => isHostName(server) || isIP(server) !== 0;
   return {
-    name,
-    address: addressOf(name, found),
-    user: matching(found, user, (name) => /^[a-z_][a-z0-9_-]{0,31}$/.test(name), 'a user name')[0] ?? 'pi',
-    authorizedKeys: keysOf(found, home),
-    timeServers: matching(
-      found,
-      'bramble_time_servers',
-      (host) => /^[A-Za-z0-9.:-]+$/.test(host),
-      'host names',
-    ),
+    name: readHostName(name, sshHost, variables),
+    address: readAddress(sshHost, variables, warn),
+    user: user ?? 'pi',
+    authorizedKeys: readAuthorizedKeys(variables, folders, warn),
+    timeServers: readValidList(variables, 'bramble_time_servers', isServer, 'host names or addresses'),
     ...(wifi === null ? {} : { wifi }),
   };
 }
 
-/** Null: the network's DHCP server gives the node its address. */
-function addressOf(name: string, found: Variables): NodeSettings['address'] {
-  const prefix = prefixOf(found);
-  const gateway = matching(found, 'bramble_gateway', isIPv4, 'an IPv4 address')[0] ?? null;
-  const nameServers = matching(found, 'bramble_name_servers', isIPv4, 'IPv4 addresses');
-  const ip = ownAddress(name, found, (address) => gateway !== null && inOneNetwork(address, gateway, prefix));
-  return ip === null ? null : { ip, prefix, gateway, nameServers };
+function readUser(variables: Variables): string | null {
+  for (const name of ['ansible_ssh_user', 'ansible_user']) {
+    const user = readString(variables, name);
+    if (user === null) continue;
+    if (/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) return user;
+    throw new Error(`ansible_user has ${JSON.stringify(user)}; it must be a user name of a-z, 0-9, _ and -`);
+  }
+  return null;
 }
 
-/**
- * Chooses between the address at which Ansible reaches the node and the one at which the other nodes do. The first may
- * belong to a VPN or to a router that forwards a port. `beside`: whether an address is in the gateway's network.
- */
-function ownAddress(name: string, found: Variables, beside: (address: string) => boolean): string | null {
-  const host = text(found, 'ansible_host') ?? text(found, 'ansible_ssh_host') ?? name;
-  // This is a mistyped address. If it were taken for a name, the card would use DHCP, and the node would not be
-  // where the inventory says.
-  if (!isIPv4(host) && /^[0-9.]+$|:/.test(host)) {
-    throw new Error(
-      `ansible_host is ${host}; it must be an IPv4 address, or a name if DHCP gives the address`,
-    );
-  }
-  const own = matching(found, 'bramble_address', isIPv4, 'an IPv4 address')[0];
-  if (own === undefined && host.startsWith('127.')) {
-    throw new Error(
-      `ansible_host is ${host}, which is each machine itself: set bramble_address to the node's address in its network`,
-    );
-  }
-  if (own !== undefined && (beside(own) || host.startsWith('127.'))) return own;
-  if (!isIPv4(host)) return null;
-  return own === undefined || beside(host) ? host : own;
+/** The member ID that the playbooks derive: `node1.local` becomes `node1`, and `10.0.0.1` becomes `10-0-0-1`. */
+function memberId(inventoryName: string, { bramble_name: explicit }: Variables): string {
+  const label = isIPv4(inventoryName) ? inventoryName : (inventoryName.split('.')[0] as string);
+  return String(explicit || '').trim() || label.toLowerCase().replace(/[._]/g, '-');
 }
 
-function inOneNetwork(one: string, other: string, prefix: number): boolean {
-  const network = new BlockList();
-  network.addSubnet(other, prefix);
-  return network.check(one);
+/** The member ID, unless Ansible connects to NAME.local: mDNS resolves that only if the host name is NAME. */
+function readHostName(inventoryName: string, sshHost: string, variables: Variables): string {
+  const pattern = /^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/;
+  const id = memberId(inventoryName, variables);
+  if (!pattern.test(id)) {
+    throw new Error(`${id} cannot be a node's name: set bramble_name to 1 to 32 of a-z, 0-9 and -`);
+  }
+  const mdnsName = /^(.+)\.local\.?$/.exec(sshHost.toLowerCase())?.[1];
+  // A name with more labels, such as pi1.home.local, belongs to a DNS zone.
+  if (mdnsName === undefined || mdnsName.includes('.')) return id;
+  if (pattern.test(mdnsName)) return mdnsName;
+  throw new Error(`a node cannot announce itself as ${sshHost}: its name must be 1 to 32 of a-z, 0-9 and -`);
 }
 
-/** Null: the node has a cable. */
-function wifiOf(variables: Variables): Wifi | null {
-  const name = text(variables, 'bramble_wifi_name');
-  if (name === null) return null;
-  if (Buffer.byteLength(name) > 32 || /[^ -~\u00a0-\uffff]/.test(name)) {
-    throw new Error(`bramble_wifi_name is ${JSON.stringify(name)}; it must be the name of a Wi-Fi network`);
-  }
-  const country = text(variables, 'bramble_wifi_country') ?? '';
-  if (!/^[A-Z]{2}$/.test(country)) {
-    throw new Error(
-      `bramble_wifi_country is ${JSON.stringify(country)}; it must be two capitals such as GB: without it the radio stays off`,
-    );
-  }
-  const password = variables.bramble_wifi_password ?? null;
-  // The message leaves out the value, because it may end in a log.
-  if (password !== null && typeof password !== 'string') {
-    throw new Error('bramble_wifi_password must be plain text: put it in quotes');
-  }
-  return { name, country, password };
-}
-
-function text(variables: Variables, name: string): string | null {
-  const value = variables[name];
-  if (value === undefined || value === null) return null;
-  if (typeof value !== 'string') {
-    throw new Error(`${name} is ${JSON.stringify(value)}; it must be plain text: put it in quotes`);
-  }
-  if (value.includes('{{')) {
-    throw new Error(
-      `${name} is ${JSON.stringify(value)}; only Ansible fills that in: sudo apt install ansible-core`,
-    );
-  }
-  return value;
-}
-
-function list(variables: Variables, name: string): readonly string[] {
-  const value = variables[name] ?? [];
-  if (!Array.isArray(value)) throw new Error(`${name} is ${JSON.stringify(value)}; it must be a list`);
-  return value.map((item) => text({ [name]: item }, name) as string);
-}
-
-/** A text or a list of them. Each must pass the test, because they become part of files that the node runs. */
-function matching(
-  variables: Variables,
-  name: string,
-  test: (item: string) => boolean,
-  form: string,
-): readonly string[] {
-  const single = typeof variables[name] === 'string' ? [text(variables, name) as string] : null;
-  const items = single ?? list(variables, name);
-  const wrong = items.find((item) => !test(item));
-  if (wrong !== undefined) throw new Error(`${name} has ${JSON.stringify(wrong)}; it must be ${form}`);
-  return items;
-}
-
-function prefixOf(variables: Variables): number {
-  const value = variables.bramble_network_prefix ?? 24;
-  const prefix = typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value;
-  if (typeof prefix !== 'number' || !Number.isInteger(prefix) || prefix < 1 || prefix > 32) {
-    throw new Error(`bramble_network_prefix is ${JSON.stringify(value)}; it must be 1 to 32, such as 24`);
-  }
-  return prefix;
-}
-
-/** Each item is a public key, or a file that contains some. */
-function keysOf(variables: Variables, home: string): readonly string[] {
-  const keys = list(variables, 'bramble_authorized_keys').flatMap((item) => {
-    if (/^(ssh|ecdsa|sk-)[a-z0-9@.-]* /.test(item)) return [item.trim()];
-    const path = item.replace(/^~(?=\/)/, home);
-    if (!existsSync(path)) {
-      throw new Error(
-        `bramble_authorized_keys has ${item}: neither a public key nor a file that exists; ssh-keygen makes one`,
-      );
+/** Only warns, because the mistake may be in the peer's variables and this node's SD card may be correct. */
+function checkUnique(
+  inventoryName: string,
+  node: NodeSettings,
+  { variables, peers }: Host,
+  warn: Warn,
+): void {
+  for (const [peer, peerVariables] of Object.entries(peers)) {
+    const id = memberId(peer, peerVariables);
+    if (id === memberId(inventoryName, variables)) {
+      warn(`${peer} also has the name ${id}: set a different bramble_name for one of the two`);
     }
-    return readFileSync(path, 'utf8')
-      .split('\n')
-      .map((line) => line.trim())
-      .filter((line) => line !== '' && !line.startsWith('#'));
-  });
-  if (keys.some((key) => key.includes('PRIVATE KEY'))) {
-    throw new Error('bramble_authorized_keys names a private key; it must be the public one (.pub)');
+    const { bramble_address, ansible_ssh_host, ansible_host } = peerVariables;
+    const address = String(bramble_address || ansible_ssh_host || ansible_host || peer).trim();
+    if (address === node.address?.ip) {
+      warn(`${peer} also has the address ${address}: give each node its own ansible_host`);
+    }
   }
-  if (keys.length === 0) {
-    throw new Error(
-      `No key could log in: bramble_authorized_keys is empty; it must be a list such as [${join('~', '.ssh', 'id_ed25519.pub')}]`,
-    );
-  }
-  return keys;
 }

@@ -1,35 +1,61 @@
-// The files that a Raspberry Pi OS image reads at its first boot: cloud-init's files from Trixie on, and a script
-// in earlier releases.
+// Generates the files that Raspberry Pi OS reads at its first boot: cloud-init's seed from Trixie on, and a script for
+// Bookworm.
 //
-// The files stay readable on the card's first partition, so they contain public keys and no password. For a Wi-Fi
-// network they contain the key that is made from its name and password. That key opens this network alone.
+// The files stay readable on the boot partition, so they contain no password. For Wi-Fi they contain the pre-shared
+// key, which is derived from the SSID and the password and is valid for that network only.
 
-import { createHash, pbkdf2Sync } from 'node:crypto';
-import { stringify } from 'yaml';
-import type { NodeSettings, Wifi } from './inventory.ts';
+import { createHash } from 'node:crypto';
+import { Scalar, stringify } from 'yaml';
+import type { NodeSettings } from './inventory.ts';
+import { preSharedKey } from './wifi.ts';
 
-/** The texts of files by their names, for the root of the boot partition. */
+/** File contents by name, for the root of the boot partition. */
 export type Files = Readonly<Record<string, string>>;
 
-/** Raspberry Pi OS switches ssh on if this file is there, even if cloud-init's last stage never ends. */
+/** Raspberry Pi OS enables SSH if this file exists, even if cloud-init's last stage never finishes. */
 const SSH: Files = { ssh: '' };
 
 const TIME_FILE = '/etc/systemd/timesyncd.conf.d/bramble.conf';
 
-export function cloudInitFiles(node: NodeSettings): Files {
-  const userData = `#cloud-config\n${stringify(userDataOf(node))}`;
-  const networkConfig = stringify({ network: networkOf(node) });
-  // cloud-init sets up a node once for each instance. So a card with new settings must be another instance.
-  const instance = createHash('sha256').update(userData).update(networkConfig).digest('hex').slice(0, 12);
+/** The groups of the default user of Raspberry Pi OS. vcgencmd needs video; the pins need gpio, i2c and spi. */
+const GROUPS = [
+  ...['adm', 'sudo', 'users', 'dialout', 'cdrom', 'audio', 'video', 'plugdev', 'games', 'input', 'render'],
+  ...['netdev', 'gpio', 'i2c', 'spi'],
+];
+
+/** The kernel arguments that run a first-boot script, either ours or Raspberry Pi Imager's. */
+const SCRIPT_ARGUMENTS = /\s+systemd\.(run=\S*|run_success_action=\S*|unit=kernel-command-line\.target)/g;
+
+/** cloud-init and netplan read YAML 1.1, where unquoted NO is a boolean and 12:30 is a number. */
+function toYaml(value: object): string {
+  return stringify(value, { compat: 'yaml-1.1', lineWidth: 0 });
+}
+
+/** `cmdline` is the content of cmdline.txt. The result includes that file only if it must change. */
+export function cloudInitFiles(node: NodeSettings, cmdline = ''): Files {
+  const userData = `#cloud-config\n${toYaml(cloudConfig(node))}`;
+  const networkConfig = toYaml({ network: netplanConfig(node) });
+  // cloud-init configures a node once per instance ID, so new settings need a new ID.
+  const digest = createHash('sha256').update(userData).update(networkConfig).digest('hex').slice(0, 12);
+  const instanceId = `bramble-${node.name}-${digest}`;
+  // Raspberry Pi Imager puts its own instance ID on the command line, where it overrides meta-data.
+  const line = cleanCmdline(node, cmdline).replace(/(?<=\bds=nocloud\S*;i=)[^\s;]*/, instanceId);
   return {
     'user-data': userData,
     'network-config': networkConfig,
-    'meta-data': stringify({ 'instance-id': `bramble-${node.name}-${instance}`, dsmode: 'local' }),
+    'meta-data': toYaml({ 'instance-id': instanceId, dsmode: 'local' }),
     ...SSH,
+    ...(line === cmdline.trim() ? {} : { 'cmdline.txt': `${line}\n` }),
   };
 }
 
-function userDataOf(node: NodeSettings): object {
+/** Overrides what an earlier customization left on the kernel command line: its script and its Wi-Fi country. */
+function cleanCmdline({ wifi }: NodeSettings, cmdline: string): string {
+  const line = cmdline.trim().replace(SCRIPT_ARGUMENTS, '');
+  return wifi === undefined ? line : line.replace(/(?<=\bcfg80211\.ieee80211_regdom=)\S*/, wifi.country);
+}
+
+function cloudConfig(node: NodeSettings): object {
   const timeFile = { path: TIME_FILE, content: timeConfiguration(node) };
   return {
     hostname: node.name,
@@ -38,7 +64,7 @@ function userDataOf(node: NodeSettings): object {
     users: [
       {
         name: node.user,
-        groups: 'adm,sudo,users',
+        groups: GROUPS.join(','),
         shell: '/bin/bash',
         lock_passwd: true,
         sudo: 'ALL=(ALL) NOPASSWD:ALL',
@@ -47,7 +73,7 @@ function userDataOf(node: NodeSettings): object {
     ],
     ssh_pwauth: false,
     ...(node.timeServers.length === 0 ? {} : { write_files: [timeFile] }),
-    // The image has ssh installed, but switched off.
+    // The image has SSH installed but disabled.
     runcmd: [
       ['systemctl', 'enable', '--now', 'ssh'],
       ...(node.timeServers.length === 0 ? [] : [['systemctl', 'try-restart', 'systemd-timesyncd']]),
@@ -55,12 +81,7 @@ function userDataOf(node: NodeSettings): object {
   };
 }
 
-/** The key that wpa_passphrase(8) would make (IEEE 802.11i, H.4). */
-function wifiKey({ name, password }: Wifi): string {
-  return pbkdf2Sync(password ?? '', name, 4096, 32, 'sha1').toString('hex');
-}
-
-function networkOf({ address, wifi }: NodeSettings): object {
+function netplanConfig({ address, wifi }: NodeSettings): object {
   const link =
     address === null
       ? { dhcp4: true }
@@ -72,11 +93,13 @@ function networkOf({ address, wifi }: NodeSettings): object {
         };
   // `optional`: the boot does not wait for a cable.
   if (wifi === undefined) return { version: 2, ethernets: { eth0: { ...link, optional: true } } };
+  // Always quoted: cloud-init's parser also gives a meaning to plain scalars such as = and <<.
+  const ssid = Object.assign(new Scalar(wifi.name), { type: Scalar.QUOTE_DOUBLE });
   const wlan0 = {
     ...link,
     optional: true,
     'regulatory-domain': wifi.country,
-    'access-points': { [wifi.name]: wifi.password === '' ? {} : { password: wifiKey(wifi) } },
+    'access-points': new Map([[ssid, wifi.password === '' ? {} : { password: preSharedKey(wifi) }]]),
   };
   return { version: 2, ethernets: { eth0: { dhcp4: true, optional: true } }, wifis: { wlan0 } };
 }
@@ -85,9 +108,9 @@ function timeConfiguration({ timeServers }: NodeSettings): string {
   return `[Time]\nNTP=${timeServers.join(' ')}\n`;
 }
 
-/** `cmdline`: the kernel's command line on the image. It is changed so that it starts the script once. */
+/** `cmdline` is the content of cmdline.txt. The new command line runs the script once. */
 export function firstRunFiles(node: NodeSettings, cmdline: string): Files {
-  const line = cmdline.trim().replace(/ systemd\.(run|run_success_action|unit)=\S*/g, '');
+  const line = cleanCmdline(node, cmdline);
   return {
     'firstrun.sh': firstRunScript(node),
     ...SSH,
@@ -95,11 +118,14 @@ export function firstRunFiles(node: NodeSettings, cmdline: string): Files {
   };
 }
 
+/** A shell command that creates a file. */
+function installFile(path: string, mode: string, content: string): string {
+  return `install -D -m ${mode} /dev/stdin ${path} <<'END'\n${content.replace(/\n*$/, '\n')}END\n`;
+}
+
 function firstRunScript(node: NodeSettings): string {
-  const put = (path: string, mode: string, content: string): string =>
-    `install -D -m ${mode} /dev/stdin ${path} <<'END'\n${content.replace(/\n*$/, '\n')}END\n`;
   return `#!/bin/sh
-# Sets this node up at its first boot, then takes itself away.
+# Configures this node at its first boot, then deletes itself.
 set -u
 user=${node.user}
 
@@ -107,16 +133,19 @@ sed -i "s/^127\\.0\\.1\\.1.*/127.0.1.1\\t${node.name}/" /etc/hosts
 grep -q '^127\\.0\\.1\\.1' /etc/hosts || printf '127.0.1.1\\t${node.name}\\n' >>/etc/hosts
 echo ${node.name} >/etc/hostname
 
-# Raspberry Pi OS renames its first user by this, and then no longer asks for one.
+# This renames the default user of Raspberry Pi OS and disables the prompt for a new one.
 if [ -x /usr/lib/userconf-pi/userconf ]; then
   /usr/lib/userconf-pi/userconf "$user" '*'
 fi
-id "$user" >/dev/null 2>&1 || useradd --create-home --shell /bin/bash --groups adm,sudo,users "$user"
+id "$user" >/dev/null 2>&1 || useradd --create-home --shell /bin/bash "$user"
+for group in ${GROUPS.join(' ')}; do
+  ! getent group "$group" >/dev/null || usermod --append --groups "$group" "$user"
+done
 home=$(getent passwd "$user" | cut -d: -f6)
 install -d -m 700 "$home/.ssh"
-${put('"$home/.ssh/authorized_keys"', '600', node.authorizedKeys.join('\n'))}chown -R "$user:" "$home/.ssh"
-${put('/etc/sudoers.d/010_bramble', '440', `${node.user} ALL=(ALL) NOPASSWD: ALL`)}${put('/etc/ssh/sshd_config.d/bramble.conf', '644', 'PasswordAuthentication no')}systemctl enable ssh
-${node.timeServers.length === 0 ? '' : put(TIME_FILE, '644', timeConfiguration(node))}${networkScript(node, put)}
+${installFile('"$home/.ssh/authorized_keys"', '600', node.authorizedKeys.join('\n'))}chown -R "$user:" "$home/.ssh"
+${installFile('/etc/sudoers.d/010_bramble', '440', `${node.user} ALL=(ALL) NOPASSWD: ALL`)}${installFile('/etc/ssh/sshd_config.d/bramble.conf', '644', 'PasswordAuthentication no')}systemctl enable ssh
+${node.timeServers.length === 0 ? '' : installFile(TIME_FILE, '644', timeConfiguration(node))}${networkScript(node)}
 for boot in /boot/firmware /boot; do
   rm -f "$boot/firstrun.sh" "$boot/ssh"
   [ ! -f "$boot/cmdline.txt" ] || sed -i 's/ systemd\\.[^ ]*//g' "$boot/cmdline.txt"
@@ -125,26 +154,25 @@ exit 0
 `;
 }
 
-/** The commands that set up the network. A cable without a fixed address needs none. */
-function networkScript(
-  { address, wifi }: NodeSettings,
-  put: (path: string, mode: string, content: string) => string,
-): string {
+/** The commands that configure the network. Ethernet with DHCP needs none. */
+function networkScript({ address, wifi }: NodeSettings): string {
   const folder = '/etc/NetworkManager/system-connections';
   if (wifi === undefined) {
-    return address === null ? '' : put(`${folder}/eth0.nmconnection`, '600', connection('eth0', address));
+    return address === null
+      ? ''
+      : installFile(`${folder}/eth0.nmconnection`, '600', connectionProfile('eth0', address));
   }
-  const key = wifi.password === '' ? '' : `\n[wifi-security]\nkey-mgmt=wpa-psk\npsk=${wifiKey(wifi)}\n`;
-  const wlan0 = `${connection('wlan0', address)}\n[wifi]\nmode=infrastructure\nssid=${[...Buffer.from(wifi.name)].join(';')};\n${key}`;
-  // The radio of a new image is off until it knows its country.
-  return `${put(`${folder}/wlan0.nmconnection`, '600', wlan0)}raspi-config nonint do_wifi_country ${wifi.country} || true
+  const key = wifi.password === '' ? '' : `\n[wifi-security]\nkey-mgmt=wpa-psk\npsk=${preSharedKey(wifi)}\n`;
+  const wlan0 = `${connectionProfile('wlan0', address)}\n[wifi]\nmode=infrastructure\nssid=${[...Buffer.from(wifi.name)].join(';')};\n${key}`;
+  // A new image blocks the radio until the country is set.
+  return `${installFile(`${folder}/wlan0.nmconnection`, '600', wlan0)}raspi-config nonint do_wifi_country ${wifi.country} || true
 rfkill unblock wifi || true
 for state in /var/lib/systemd/rfkill/*:wlan; do [ ! -e "$state" ] || echo 0 >"$state"; done
 `;
 }
 
-/** A file for NetworkManager (nm-settings-keyfile(5)). If `address` is null, the network gives the node an address. */
-function connection(device: 'eth0' | 'wlan0', address: NodeSettings['address']): string {
+/** A NetworkManager connection profile (nm-settings-keyfile(5)). A null `address` means DHCP. */
+function connectionProfile(device: 'eth0' | 'wlan0', address: NodeSettings['address']): string {
   const { gateway = null, nameServers = [] } = address ?? {};
   const ipv4 =
     address === null

@@ -14,8 +14,8 @@ function card(changes: Partial<BlockDevice> = {}): BlockDevice {
   };
 }
 
-function partition(place: string | null): BlockDevice {
-  return card({ path: '/dev/sdx1', type: 'part', mountpoints: [place] });
+function partition(mountpoint: string | null): BlockDevice {
+  return card({ path: '/dev/sdx1', type: 'part', mountpoints: [mountpoint] });
 }
 
 test('refusal: a card that is not in use may be written to', (t) => {
@@ -24,15 +24,30 @@ test('refusal: a card that is not in use may be written to', (t) => {
 
 test('refusal: a disk that is in use is refused, even with --yes', (t) => {
   for (const yes of [false, true]) {
-    const used = (place: string): string | null =>
-      refusal(card({ children: [partition(null), partition(place)] }), IMAGE_BYTES, yes);
-    t.regex(used('/') ?? '', /own disk/);
-    t.regex(used('/boot/firmware') ?? '', /own disk/);
-    t.regex(used('[SWAP]') ?? '', /own disk/);
-    t.regex(used('/media/me/photos') ?? '', /unmount \/media\/me\/photos first/);
+    const mountedAt = (mountpoint: string): string | null =>
+      refusal(card({ children: [partition(null), partition(mountpoint)] }), IMAGE_BYTES, yes);
+    t.regex(mountedAt('/') ?? '', /own disk/);
+    t.regex(mountedAt('/boot/firmware') ?? '', /own disk/);
+    t.regex(mountedAt('[SWAP]') ?? '', /own disk/);
+    t.regex(mountedAt('/media/me/photos') ?? '', /unmount \/media\/me\/photos first/);
     t.regex(refusal(partition(null), IMAGE_BYTES, yes) ?? '', /name the whole device/);
     t.regex(refusal(card({ size: 1e9 }), IMAGE_BYTES, yes) ?? '', /has 1.0 GB, but the image needs 3.0 GB/);
   }
+});
+
+test('refusal: an empty reader, a locked SD card and a member of a volume group are refused', (t) => {
+  t.regex(refusal(card({ size: 0 }), 0, true) ?? '', /insert the SD card/);
+  t.regex(refusal(card({ ro: true }), 0, true) ?? '', /lock switch/);
+  const member = { ...partition(null), children: [card({ path: '/dev/mapper/data', type: 'lvm' })] };
+  t.regex(refusal(card({ children: [member] }), 0, true) ?? '', /in use by \/dev\/mapper\/data/);
+});
+
+test('refusal: an internal disk needs --yes, but a USB disk and a built-in card reader do not', (t) => {
+  const disk = card({ size: 256e9, rm: false, hotplug: false, tran: 'nvme' });
+  t.regex(refusal(disk, IMAGE_BYTES, false) ?? '', /internal disk.*--yes/);
+  t.is(refusal(disk, IMAGE_BYTES, true), null);
+  t.is(refusal({ ...disk, tran: 'usb' }, IMAGE_BYTES, false), null);
+  t.is(refusal({ ...disk, path: '/dev/mmcblk0', tran: null }, IMAGE_BYTES, false), null);
 });
 
 test('refusal: a device larger than a card needs --yes', (t) => {

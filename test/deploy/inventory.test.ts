@@ -3,11 +3,13 @@ import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import { ROOT } from '../../deploy/build/places.ts';
+import { readAuthorizedKeys } from '../../deploy/flash/authorized-keys.ts';
 import { readNode } from '../../deploy/flash/inventory.ts';
+import { checkAddress, type StaticAddress } from '../../deploy/flash/network.ts';
 import { cloudInitFiles, firstRunFiles } from '../../deploy/flash/seed.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
-const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 someone@laptop';
+const KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)} admin@laptop`;
 
 const INVENTORY = `
 all:
@@ -45,8 +47,8 @@ test('readNode: a name in place of an address means DHCP; the host wins over its
   t.like(readNode(INVENTORY, 'pi2'), { address: null, user: 'admin' });
 });
 
-test('readNode: an address that the card cannot have is not taken for a name', (t) => {
-  for (const address of ['192.168.1.300', '192.168.1', '"fd00::11"']) {
+test('readNode: an invalid address is not mistaken for a host name', (t) => {
+  for (const address of ['192.168.1.300', '192.168.1', '192.168.1.11/24', 'pi@192.168.1.11', '"fd00::11"']) {
     const inventory = INVENTORY.replace('192.168.1.11', address);
     t.throws(
       () => readNode(inventory, 'pi1'),
@@ -66,18 +68,18 @@ test('readNode: the card gets the address at which the other nodes reach it, not
   t.is(addressIn('{ ansible_host: 192.168.1.11, bramble_address: 10.0.0.11 }'), '192.168.1.11');
   t.is(addressIn('{ ansible_host: pi1.example, bramble_address: 10.0.0.11 }'), undefined);
   t.throws(() => addressIn('ansible_host: 127.0.0.1'), {
-    message: /each machine itself: set bramble_address/,
+    message: /a loopback address: set bramble_address/,
   });
 });
 
-test('readNode: a key may be a file in the home of the person who flashes', (t) => {
+test('readNode: a key may be a file in the user’s home folder', (t) => {
   const home = temporaryFolder(t);
   writeFileSync(join(home, 'mine.pub'), `${KEY}\n`);
   const inventory = INVENTORY.replace(`'${KEY}'`, '~/mine.pub');
   t.deepEqual(readNode(inventory, 'pi1', home).authorizedKeys, [KEY]);
 });
 
-test('readNode: groups count as in Ansible, wherever they are described', (t) => {
+test('readNode: groups have Ansible’s precedence, wherever they are defined', (t) => {
   const keys = `bramble_authorized_keys: ['${KEY}']`;
   const named = `
 all:
@@ -98,7 +100,7 @@ pis: { <<: *common, hosts: { pi1: { ansible_host: 10.0.0.11 } } }
   t.is(readNode(merged, 'pi1').user, 'pi');
 });
 
-test('readNode: refuses an inventory that only Ansible can read, and says why', (t) => {
+test('readNode: refuses an inventory that only Ansible can read, and names the cause', (t) => {
   const refuses = (inventory: string, message: RegExp): void => {
     t.throws(() => readNode(inventory, 'pi1'), { message });
   };
@@ -108,10 +110,10 @@ test('readNode: refuses an inventory that only Ansible can read, and says why', 
     /plain YAML.*install Ansible/,
   );
   refuses('plugin: constructed\n', /plugin: install Ansible/);
-  refuses(INVENTORY.replace('    ansible_user: pi\n', ''), /whom Ansible logs in as: add ansible_user/);
+  refuses(INVENTORY.replace('    ansible_user: pi\n', ''), /Ansible logs in as: add ansible_user/);
 });
 
-test('readNode: a node without a cable has its Wi-Fi, and no message shows the password', (t) => {
+test('readNode: reads the Wi-Fi settings, and no message shows the password', (t) => {
   const withWifi = (more: string): string => INVENTORY.replace('  vars:\n', `  vars:\n    ${more}\n`);
   const wifi = withWifi('bramble_wifi_name: Home\n    bramble_wifi_country: GB');
   t.deepEqual(readNode(wifi, 'pi1').wifi, { name: 'Home', country: 'GB', password: null });
@@ -121,7 +123,7 @@ test('readNode: a node without a cable has its Wi-Fi, and no message shows the p
   });
   const number = wifi.replace('GB', 'GB\n    bramble_wifi_password: 12345678');
   const error = t.throws(() => readNode(number, 'pi1'), {
-    message: /bramble_wifi_password must be plain text/,
+    message: /bramble_wifi_password must be a string/,
   });
   t.notRegex(String(error), /12345678/);
 });
@@ -139,7 +141,7 @@ test('cloudInitFiles, firstRunFiles: the card holds the network’s key and not 
   t.notRegex(script, /password/);
 });
 
-test('readNode: takes the example as it is', (t) => {
+test('readNode: accepts the example inventory', (t) => {
   const home = temporaryFolder(t);
   mkdirSync(join(home, '.ssh'));
   writeFileSync(join(home, '.ssh', 'id_ed25519.pub'), `${KEY}\n`);
@@ -151,7 +153,7 @@ test('readNode: takes the example as it is', (t) => {
   });
 });
 
-test('readNode: says what is wrong and what would be right', (t) => {
+test('readNode: an error names the variable and its expected form', (t) => {
   const fails = (inventory: string, message: RegExp, name = 'pi1'): void => {
     t.throws(() => readNode(inventory, name), { message });
   };
@@ -162,6 +164,82 @@ test('readNode: says what is wrong and what would be right', (t) => {
     /neither a public key nor a file .*; ssh-keygen makes one/,
   );
   fails(INVENTORY.replace('user: pi', 'user: "pi; reboot"'), /ansible_user has "pi; reboot"/);
-  fails(INVENTORY.replace('user: pi', 'user: "{{ me }}"'), /only Ansible fills that in/);
+  fails(INVENTORY.replace('user: pi', 'user: "{{ me }}"'), /only Ansible evaluates/);
   fails(INVENTORY.replace('gateway: 192.168.1.1', 'gateway: router'), /an IPv4 address/);
+});
+
+/** Reads the only host of an inventory, which has these lines as its variables. */
+function readHost(name: string, ...lines: readonly string[]): ReturnType<typeof readNode> {
+  const vars = `all:\n  vars: { ansible_user: pi, bramble_authorized_keys: ['${KEY}'] }\n`;
+  return readNode(`${vars}  hosts:\n    ${name}:\n${lines.map((line) => `      ${line}\n`).join('')}`, name);
+}
+
+test('readNode: the host name is the member ID, or the name that mDNS must resolve', (t) => {
+  t.like(readHost('node1.local'), { name: 'node1', address: null });
+  t.like(readHost('Pi_1.example.org'), { name: 'pi-1', address: null });
+  t.like(readHost('10.0.0.7'), { name: '10-0-0-7', address: { ip: '10.0.0.7' } });
+  t.is(readHost('pi1', 'bramble_name: first').name, 'first');
+  t.is(readHost('pi1', 'ansible_host: Kitchen.local', 'bramble_name: first').name, 'kitchen');
+  t.throws(() => readHost('pi_1.local'), { message: /cannot announce itself as pi_1\.local/ });
+});
+
+test('readNode: accepts each spelling of a list, a prefix and an unset variable', (t) => {
+  for (const list of ['[a, b]', 'a, b', 'a b', '"[a, b]"', `"['a','b']"`, '[" a ", "b", ""]', '["a,b"]']) {
+    t.deepEqual(readHost('pi1', `bramble_time_servers: ${list}`).timeServers, ['a', 'b'], list);
+  }
+  for (const prefix of ['22', '"22"', '/22', '255.255.252.0']) {
+    t.is(readHost('10.0.0.7', `bramble_network_prefix: ${prefix}`).address?.prefix, 22, prefix);
+  }
+  for (const unset of ['', '""', '" "', '~']) {
+    const names = ['gateway', 'address', 'name', 'name_servers', 'time_servers', 'network_prefix'];
+    t.deepEqual(
+      readHost('10.0.0.7', ...names.map((name) => `bramble_${name}: ${unset}`)),
+      readHost('10.0.0.7'),
+    );
+  }
+  t.is(readHost('pi1', 'ansible_host: 10.0.0.7', 'ansible_ssh_host: " 10.0.0.8 "').address?.ip, '10.0.0.8');
+});
+
+test('readAuthorizedKeys: accepts keys and key files in each spelling, and refuses other files', (t) => {
+  const home = temporaryFolder(t);
+  const other = `from="10.0.0.1,10.0.0.2" ${KEY}, second`;
+  writeFileSync(join(home, 'a.pub'), Buffer.from(`\ufeff${KEY}\r\n`, 'utf16le'));
+  writeFileSync(join(home, 'b.pub'), `\ufeff# comment\r\n${other}\r\n`);
+  writeFileSync(join(home, 'private'), '-----BEGIN OPENSSH PRIVATE KEY-----\n');
+  writeFileSync(join(home, 'putty.pub'), '---- BEGIN SSH2 PUBLIC KEY ----\n');
+  const warnings: string[] = [];
+  const read = (value: unknown): string[] =>
+    readAuthorizedKeys({ bramble_authorized_keys: value }, { home, bases: [home] }, (line) =>
+      warnings.push(line),
+    );
+  for (const value of [['~/a.pub', 'b.pub'], '[~/a.pub, ~/b.pub]', 'a.pub b.pub', `${KEY}\n${other}\n`]) {
+    t.deepEqual(read(value), [KEY, other], String(value));
+  }
+  t.is(warnings.length, 0);
+  read(KEY.slice(0, 60));
+  t.regex(warnings.join(), /truncated/);
+  t.throws(() => read('~/private'), { message: /private key/ });
+  t.throws(() => read('~/putty.pub'), { message: /ssh-keygen -i/ });
+});
+
+test('checkAddress: refuses an unusable address or router, and warns about servers of another network', (t) => {
+  const check = (changes: Partial<StaticAddress>): string => {
+    const warnings: string[] = [];
+    const address = { ip: '10.0.0.7', prefix: 24, gateway: '10.0.0.1', nameServers: ['9.9.9.9'], ...changes };
+    checkAddress(address, [], (line) => warnings.push(line));
+    return warnings.join('\n');
+  };
+  t.is(check({}), '');
+  t.is(check({ ip: '10.0.1.0', prefix: 16 }), '');
+  for (const gateway of ['192.168.1.1', '10.0.0.7', '10.0.0.0', '10.0.0.255']) {
+    t.throws(() => check({ gateway }), { message: /^bramble_gateway is/ }, gateway);
+  }
+  for (const ip of ['10.0.0.0', '10.0.0.255', '224.0.0.7']) {
+    t.throws(() => check({ ip }), { message: /cannot have the address/ }, ip);
+  }
+  t.regex(check({ nameServers: ['192.168.1.1'] }), /bramble_name_servers has 192\.168\.1\.1/);
+  t.regex(
+    check({ gateway: null, nameServers: [] }),
+    /bramble_gateway is not set.*\nbramble_name_servers is not/,
+  );
 });

@@ -3,7 +3,7 @@ import test from 'ava';
 import { ROOT } from '../../deploy/build/places.ts';
 import { startProgram } from '../support/processes.ts';
 
-test('readOptions: a wrong flag ends a script with 2 and its usage, without a stack trace', async (t) => {
+test('readOptions: an unknown flag prints the usage and exits with code 2, without a stack trace', async (t) => {
   for (const script of ['build', 'flash']) {
     const args = [join(ROOT, 'deploy', script, 'main.ts'), '--wrong'];
     const { code, stderr } = await startProgram(t, process.execPath, args).ended;

@@ -1,6 +1,6 @@
-// An emulated Raspberry Pi 3, by QEMU, with a card in an image file. QEMU does not run the firmware, so this does the
-// firmware's part: it takes kernel, device tree and command line from the card's boot partition. The board reaches no
-// other machine, and is reached by ssh at a forwarded port of 127.0.0.1.
+// A Raspberry Pi 3 emulated by QEMU, with an image file as its SD card. QEMU does not run the firmware, so this class
+// loads the kernel, device tree and command line from the boot partition. The board has no outbound network, and
+// accepts SSH on a forwarded port of 127.0.0.1.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, readSync } from 'node:fs';
@@ -18,10 +18,10 @@ import {
 } from '../processes.ts';
 
 /** An emulated processor takes minutes for what a real one does in seconds. */
-const BOOT_PATIENCE_MS = 45 * WAIT_TIMEOUT_MS;
-const COMMAND_PATIENCE_MS = 15 * WAIT_TIMEOUT_MS;
+const BOOT_TIMEOUT_MS = 45 * WAIT_TIMEOUT_MS;
+const COMMAND_TIMEOUT_MS = 15 * WAIT_TIMEOUT_MS;
 
-/** Kernel modules for what QEMU's board lacks. Most of them would wait for answers of the firmware. */
+/** Kernel modules for hardware that QEMU lacks. Most of them would block on the firmware. */
 const MISSING_HARDWARE = [
   // QEMU restarts the board when the system arms the watchdog.
   'bcm2835_wdt',
@@ -30,8 +30,8 @@ const MISSING_HARDWARE = [
   ...['vc4', 'vchiq', 'leds_gpio', 'raspberrypi_cpufreq', 'raspberrypi_hwmon', 'snd_bcm2835', 'cfg80211'],
 ];
 
-/** Kernel arguments that switch off work which the system does in its first minutes and a node does not need. */
-const LEFT_OUT = [
+/** Units that run in the first minutes after boot and that a node does not need. */
+const MASKED_UNITS = [
   ...['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer'],
   ...['e2scrub_reap.service', 'fstrim.timer', 'systemd-hwdb-update.service', 'ldconfig.service'],
   ...['systemd-journal-catalog-update.service', 'systemd-binfmt.service'],
@@ -42,12 +42,12 @@ const KERNEL_ARGUMENTS = [
   'maxcpus=1',
   ...['quiet', 'systemd.show_status=1', 'apparmor=0', 'audit=0', 'init_on_alloc=0', 'mitigations=off'],
   `modprobe.blacklist=${MISSING_HARDWARE.join(',')}`,
-  ...LEFT_OUT.map((unit) => `systemd.mask=${unit}`),
+  ...MASKED_UNITS.map((unit) => `systemd.mask=${unit}`),
   ...['systemd.default_device_timeout_sec=1800', 'systemd.default_timeout_start_sec=1800'],
 ];
 
 export class Board {
-  /** Its address in a network that has only the board and its gateway. */
+  /** The board's address. Its network has only the board and the gateway. */
   static readonly ADDRESS = '10.87.255.11';
   static readonly GATEWAY = '10.87.255.1';
 
@@ -68,16 +68,16 @@ export class Board {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', this.sshKey]);
   }
 
-  static async make(t: Teardown): Promise<Board> {
+  static async create(t: Teardown): Promise<Board> {
     return new Board(t, await freeTcpPort());
   }
 
-  /** Makes an ssh that is told the board's address go to the forwarded port. */
+  /** SSH options that redirect connections for the board's address to the forwarded port. */
   get sshForward(): string[] {
     return ['-o', 'HostName=127.0.0.1', '-o', `Port=${this.#sshPort}`];
   }
 
-  /** What the system wrote to its serial port since the last start. */
+  /** The serial console's output since the last start. */
   get console(): string {
     return readFileSync(this.#consoleFile, 'utf8');
   }
@@ -86,40 +86,43 @@ export class Board {
     return join(this.#folder, 'console');
   }
 
-  /** Powers the board on, and waits until it can be logged into. */
+  /** Powers the board on, and waits until it accepts an SSH login. */
   async start(card: string): Promise<void> {
     const boot = join(this.#folder, 'boot');
     mkdirSync(boot, { recursive: true });
     const files = ['kernel8.img', 'initramfs8', 'bcm2710-rpi-3-b.dtb', 'cmdline.txt'];
     const sources = files.map((file) => `::${file}`);
-    execFileSync('mcopy', ['-n', '-o', '-i', `${card}@@${bootPartition(card)}`, ...sources, boot]);
-    // As `dtoverlay=disable-bt` does: Bluetooth would have the serial port that the console is on.
+    execFileSync('mcopy', ['-n', '-o', '-i', `${card}@@${bootPartitionOffset(card)}`, ...sources, boot]);
+    // As `dtoverlay=disable-bt` does: Bluetooth would occupy the console's serial port.
     const bluetooth = [join(boot, 'bcm2710-rpi-3-b.dtb'), '/soc/serial@7e201000/bluetooth'];
     execFileSync('fdtput', ['-t', 's', ...bluetooth, 'status', 'disabled']);
 
     const output = openSync(this.#consoleFile, 'w');
     const options = { env: cleanEnvironment(), stdio: ['ignore', output, 'pipe'] as const };
     const running = new Running(
-      spawn('qemu-system-aarch64', this.#hardware(boot, card), { ...options, stdio: [...options.stdio] }),
+      spawn('qemu-system-aarch64', this.#qemuArguments(boot, card), {
+        ...options,
+        stdio: [...options.stdio],
+      }),
     );
     closeSync(output);
     this.#running = running;
     this.#t.teardown(() => this.cutPower());
     await eventually(
       async () => {
-        if (running.hasEnded) throw new Error(`the board went off: ${running.stderr}`);
+        if (running.hasEnded) throw new Error(`the board powered off: ${running.stderr}`);
         if ((await this.ssh('true')).code === 0) return true;
-        // sshd turns a client away for minutes if it fails too often.
+        // sshd blocks a client for minutes after repeated failures.
         await sleep(10_000);
         return false;
       },
-      'the board answers ssh',
-      BOOT_PATIENCE_MS,
+      'the board accepts SSH',
+      BOOT_TIMEOUT_MS,
     );
   }
 
-  #hardware(boot: string, card: string): string[] {
-    // The firmware puts the name of the port there, too.
+  #qemuArguments(boot: string, card: string): string[] {
+    // The firmware makes the same substitution.
     const cmdline = readFileSync(join(boot, 'cmdline.txt'), 'utf8')
       .trim()
       .replace(/\b(serial0|ttyS\d)\b/, 'ttyAMA0');
@@ -134,7 +137,7 @@ export class Board {
       ...['-dtb', join(boot, 'bcm2710-rpi-3-b.dtb'), '-append', [...KERNEL_ARGUMENTS, cmdline].join(' ')],
       ...['-drive', `file=${card},if=sd,format=raw`],
       ...['-netdev', `${network},${forward}`],
-      // A Pi 3's network socket hangs on USB, too. The address is of Raspberry Pi's range, which makes it eth0.
+      // A real Pi 3's Ethernet is also on USB. A MAC address from Raspberry Pi's range names the interface eth0.
       ...['-device', 'usb-net,netdev=cable,port=1,mac=b8:27:eb:00:00:11'],
     ];
   }
@@ -145,15 +148,15 @@ export class Board {
     await this.#running?.ended;
   }
 
-  /** Runs a line of shell on the board, as root. */
+  /** Runs a shell command on the board, as root. */
   async ssh(line: string): Promise<Answer> {
     const options = [...sshOptions(this.sshKey, this.knownHosts), ...this.sshForward];
-    return answerOf('ssh', [...options, `pi@${Board.ADDRESS}`, asRoot(line)], COMMAND_PATIENCE_MS);
+    return answerOf('ssh', [...options, `pi@${Board.ADDRESS}`, asRoot(line)], COMMAND_TIMEOUT_MS);
   }
 }
 
 /** The first byte of a card's first partition, by its partition table (MBR). */
-function bootPartition(card: string): number {
+function bootPartitionOffset(card: string): number {
   const table = Buffer.alloc(512);
   const file = openSync(card, 'r');
   readSync(file, table);

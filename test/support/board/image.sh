@@ -1,7 +1,7 @@
 #!/bin/sh
-# Makes an image for the emulated Raspberry Pi 3 from Debian 13's arm64 packages. It is laid out as Raspberry Pi OS: a
+# Builds an image for the emulated Raspberry Pi 3 from Debian 13's arm64 packages. It is laid out as Raspberry Pi OS: a
 # boot partition from which cloud-init reads its files, a root partition that grows at the first boot, no user, and
-# ssh switched off. It has no firmware, so a real board does not boot from it.
+# SSH disabled. It has no firmware, so a real board does not boot from it.
 #
 # image.sh IMAGE: as root. IMAGE appears only when it is complete.
 set -eu
@@ -33,7 +33,7 @@ put() {
   install -D -m 644 /dev/stdin "$root$1"
 }
 
-# The board has no way out, so what site.yml installs is fetched now. INITRD: this script makes the RAM disk itself.
+# The board has no internet access, so site.yml's packages are downloaded now. INITRD=No: this script builds the initramfs.
 INITRD=No mmdebstrap --variant=minbase --mode=root --architectures=arm64 \
   --aptopt='Acquire::Languages "none"' \
   --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/man/*' \
@@ -53,7 +53,7 @@ for package in "$root"/srv/packages/*.deb; do
   printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "${package##*/}" "$(stat -c %s "$package")" \
     "$(sha256sum <"$package" | cut -d' ' -f1)"
 done | put /srv/packages/Packages
-# site.yml trusts lists of packages that are younger than a day, also empty ones.
+# site.yml does not refresh package lists that are less than a day old, even empty ones.
 chroot "$root" apt-get update --quiet=2
 
 put /etc/fstab <<'END'
@@ -67,7 +67,7 @@ datasource:
     seedfrom: file:///boot/firmware/
 apt:
   preserve_sources_list: true
-# An emulated processor would take long over a locale, and over an RSA key.
+# An emulated processor is slow to generate a locale or an RSA key.
 locale: false
 ssh_genkeytypes: [ed25519]
 END
@@ -79,7 +79,7 @@ echo raspberrypi | put /etc/hostname
 put /etc/resolv.conf </dev/null
 rm -f "$root"/etc/ssh/ssh_host_*
 
-# The RAM disk has only what mounts the root partition. Emulated, mkinitramfs takes minutes, and so does its udev.
+# The initramfs only mounts the root partition. Under emulation, mkinitramfs takes minutes, and so does its udev.
 kernel=$(ls "$root/usr/lib/modules")
 disk=$work/disk
 mkdir -p "$disk/dev" "$disk/card" "$disk/usr/lib" "$work/boot" "$root/boot/firmware"
@@ -106,7 +106,7 @@ END
 cp "$root/boot/vmlinuz-$kernel" "$work/boot/kernel8.img"
 cp "$root/usr/lib/linux-image-$kernel/broadcom/bcm2837-rpi-3-b.dtb" "$work/boot/bcm2710-rpi-3-b.dtb"
 echo 'console=serial0,115200 net.ifnames=0' >"$work/boot/cmdline.txt"
-# The flasher tells by these files that the image has cloud-init.
+# The flasher detects cloud-init by these files.
 echo '#cloud-config' >"$work/boot/user-data"
 touch "$work/boot/meta-data" "$work/boot/network-config"
 

@@ -1,10 +1,10 @@
-// What the rehearsal of a first boot needs of the machine, checked before it begins.
+// Checks that the programs for the first-boot test are installed.
 
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import process from 'node:process';
 
-/** The programs that are needed, and the Debian packages that have them. */
+/** Maps each required program to its Debian package. */
 const PROGRAMS = {
   ansible: 'ansible-core',
   fdtput: 'device-tree-compiler',
@@ -13,7 +13,7 @@ const PROGRAMS = {
   ssh: 'openssh-client',
 } as const;
 
-/** Describes each missing requirement with its remedy. If the list is empty, the rehearsal can begin. */
+/** Describes each missing requirement with its remedy. */
 export function missingRequirements(): string[] {
   const missing = Object.entries(PROGRAMS).filter(([program]) => !isInstalled(program));
   if (missing.length === 0) return [];
