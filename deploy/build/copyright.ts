@@ -14,6 +14,7 @@ export function copyrightText(): string {
   const node = join(dirname(nodeBinary(process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64')), '..');
   return [
     licenseSection('bramble', ROOT),
+    licenseSection('libsodium', join(ROOT, 'node_modules', 'libsodium')),
     ...[...collectDependencies('agent')]
       .sort()
       .map((name) => licenseSection(name, join(ROOT, 'node_modules', name))),
