@@ -6,11 +6,9 @@ import { once } from 'node:events';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { cleanEnvironment, PATIENCE_MS, type Teardown, temporaryFolder } from '../support/processes.ts';
+import { ROOT } from '../../docs/tools/files.ts';
+import { cleanEnvironment, WAIT_TIMEOUT_MS, type Teardown, temporaryFolder } from '../support/processes.ts';
 import { type CommandStep, outputMatches, type Step } from './page.ts';
-
-export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 /** The cluster of docs/getting-started.md. The subshell keeps it out of the reader's job table. */
 const CLUSTER = `
@@ -19,7 +17,7 @@ export BRAMBLE_INSECURE=1 BRAMBLE_SERVERS=127.0.0.1:7700,127.0.0.1:7701,127.0.0.
   bramble server --listen 127.0.0.1:$((7699 + n)) --data n$n \\
     --peers n1=127.0.0.1:7700,n2=127.0.0.1:7701,n3=127.0.0.1:7702 >n$n.log 2>&1 &
 done)
-bramble kv list --timeout ${PATIENCE_MS}ms`;
+bramble kv list --timeout ${WAIT_TIMEOUT_MS}ms`;
 
 const GATEWAY = `
 (bramble gateway >gateway.log 2>&1 &)
@@ -57,7 +55,7 @@ export class Shell {
   #background = '';
   #exitCode = '';
 
-  constructor(t: Teardown, timeoutMs = PATIENCE_MS) {
+  constructor(t: Teardown, timeoutMs = WAIT_TIMEOUT_MS) {
     this.#timeoutMs = timeoutMs;
     this.#folder = temporaryFolder(t);
     this.#bash = spawn('unshare', ['--net', '--pid', '--fork', '--kill-child', '--mount-proc', 'bash'], {

@@ -1,0 +1,52 @@
+/** The manual's table of contents, from the pages in docs/. The index page and the site's sidebar both show it. */
+
+import { globSync } from 'node:fs';
+import { basename } from 'node:path';
+import { ROOT, readText } from './files.ts';
+import { blocks } from './markdown.ts';
+
+export interface Chapter {
+  readonly title: string;
+  readonly pages: readonly { readonly title: string; readonly path: string }[];
+}
+
+/** `first` sets the reading order. Other pages follow by name. */
+const CHAPTERS = [
+  { title: 'Start', files: '*.md', first: 'getting-started install' },
+  { title: 'Concepts', files: 'concepts/*.md', first: 'guarantees locks logs key-value' },
+  { title: 'Recipes', files: 'recipes/*.md', first: 'leader-election cron-once service-discovery semaphore' },
+  {
+    title: 'Operations',
+    files: 'operations/*.md',
+    first: 'raspberry-pi flashing cluster security firewall gateway backup-restore automatic-backups upgrade',
+  },
+  {
+    title: 'Reference',
+    files: 'reference/*.md',
+    first: 'library python http cli configuration errors limits',
+  },
+  { title: 'Teaching', files: 'teaching/*.md', first: 'lab console faults' },
+  { title: 'Internals', files: 'internals/*.md', first: 'design architecture protocol storage testing' },
+];
+
+export function chapters(): Chapter[] {
+  return CHAPTERS.map(({ title, files, first }) => {
+    const order = first.split(' ');
+    const rank = (path: string): number => order.indexOf(basename(path, '.md')) + 1 || order.length + 1;
+    const pages = globSync(`docs/${files}`, { cwd: ROOT })
+      .filter((path) => path !== 'docs/README.md')
+      .sort()
+      .sort((left, right) => rank(left) - rank(right))
+      .map((path) => ({ path, title: /^# (.*)/m.exec(readText(path))?.[1] ?? basename(path) }));
+    return { title, pages };
+  }).filter(({ pages }) => pages.length > 0);
+}
+
+export function contentsList(): string {
+  return blocks(
+    chapters().flatMap(({ title, pages }) => [
+      `## ${title}`,
+      pages.map((page) => `- [${page.title}](${page.path.replace('docs/', '')})`).join('\n'),
+    ]),
+  );
+}

@@ -1,0 +1,188 @@
+/** The reference of the packages `bramble` and `bramble/rpc`: their exports, and the types that those mention. */
+
+import { blocks, code, fenced, prose, slug, table } from '../markdown.ts';
+import {
+  type Declaration,
+  docOf,
+  exportsOf,
+  resolve,
+  type Source,
+  type Statement,
+  type Syntax,
+  sourceOf,
+  textOf,
+} from './sources.ts';
+
+type ClassNode = Extract<Statement, { type: 'ClassDeclaration' }>;
+type InterfaceNode = Extract<Statement, { type: 'TSInterfaceDeclaration' }>;
+type Member = ClassNode['body']['body'][number] | InterfaceNode['body']['body'][number];
+
+/** Converts a doc comment: indented lines are code, and each `@throws` is a paragraph. */
+function docText(doc: string): string {
+  const paragraphs = doc.split(/\n\n+|\n(?=@)/).map((paragraph) => {
+    if (paragraph.startsWith('  ')) return fenced('ts', paragraph.replace(/^ {2}/gm, ''));
+    return prose(paragraph.replace(/\n(?!- ) */g, ' ').replace(/^@throws (\w+)/, 'Throws `$1`:'))
+      .replace(/^(Throws `\w+`): (?=if|when|with|unless)/, '$1 ')
+      .replace(/^@returns/, 'Returns');
+  });
+  return blocks(paragraphs);
+}
+
+function isPublic(source: Source, member: Member): boolean {
+  return (
+    !/^(?:(?:readonly|async|get) )*\*?(?:#|static |private |protected |override |constructor\()/.test(
+      textOf(source, member),
+    ) && !docOf(member).includes('@internal')
+  );
+}
+
+function withoutNoise(type: string): string {
+  return type.replace(/\breadonly (?=\w+\??:)/g, '').replace(/ \| undefined(?=[;,]|$)/gm, '');
+}
+
+/** Renders declarations, and collects the types that their signatures mention. */
+class Renderer {
+  readonly queue: Declaration[];
+  /** How programs reach an instance of a class, such as `client.kv` for KeyValues. */
+  readonly #receivers = new Map<string, string>();
+  readonly #elsewhere: ReadonlySet<Statement>;
+
+  constructor(exported: readonly Declaration[], elsewhere: readonly Declaration[]) {
+    this.#elsewhere = new Set(elsewhere.map(({ node }) => node));
+    this.queue = exported.filter(({ node }) => !this.#elsewhere.has(node));
+  }
+
+  render(declaration: Declaration): string {
+    const { name, source, node, doc } = declaration;
+    if (node.type === 'ClassDeclaration' || node.type === 'TSInterfaceDeclaration') {
+      const heritage = / (?:extends|implements) (.*)/s.exec(
+        textOf(source, { ...node, end: node.body.start! }),
+      );
+      const parents = heritage === null ? '' : `Extends ${this.#linked(source, heritage[1]!.trim())}.`;
+      const receiver = this.#receivers.get(name) ?? name.replace(/^./, (letter) => letter.toLowerCase());
+      return blocks(`### ${name}`, docText(doc), parents, this.#members(source, node.body.body, receiver));
+    }
+    const text = node.type === 'VariableDeclaration' ? constant(declaration) : signature(source, node);
+    return blocks(`### ${name}`, this.#signature(source, text), docText(doc));
+  }
+
+  #members(source: Source, members: readonly Member[], receiver: string): string {
+    const rows: string[][] = [];
+    const sections: string[] = [];
+    const nestedSections: string[] = [];
+    for (const member of members.filter((candidate) => isPublic(source, candidate))) {
+      const key = 'key' in member ? textOf(source, member.key) : '';
+      const path = 'computed' in member && member.computed ? `${receiver}[${key}]` : `${receiver}.${key}`;
+      const doc = docText(docOf(member));
+      const type = typeOf(member);
+      const nested = type?.type === 'TSTypeLiteral' ? type.members : [];
+      if (nested.some((inner) => inner.type === 'TSMethodSignature')) {
+        rows.push([code(key), '', doc]);
+        nestedSections.push(this.#members(source, nested, path));
+      } else if (isMethod(member)) {
+        sections.push(blocks(`#### ${path}`, this.#signature(source, signature(source, member)), doc));
+      } else {
+        const text = type === undefined ? '' : withoutNoise(textOf(source, type));
+        if (receiver === 'client') this.#receivers.set(text, path);
+        const mark = 'optional' in member && member.optional ? '?' : '';
+        rows.push([code(key + mark), text === '' ? '' : this.#linked(source, text), doc]);
+      }
+    }
+    return blocks(table(['Field', 'Type', 'Description'], rows), sections, nestedSections);
+  }
+
+  #signature(source: Source, text: string): string {
+    const links = this.#mentioned(source, text).map((name) => `[${name}](#${slug(name)})`);
+    return blocks(fenced('ts', withoutNoise(text)), links.length === 0 ? '' : `Types: ${links.join(', ')}`);
+  }
+
+  #linked(source: Source, type: string): string {
+    const bare = type.replace(/\/\*.*?\*\//gs, '').replace(/\s+/g, ' ');
+    const [first] = this.#mentioned(source, bare);
+    return first === undefined ? code(bare) : `[${code(bare)}](#${slug(first)})`;
+  }
+
+  /** Returns the names in `text` that this page describes, and queues those that are new. */
+  #mentioned(source: Source, text: string): string[] {
+    const bare = text.replace(/\/\*.*?\*\/|'[^']*'|^type \w+/gs, '');
+    return [...new Set(bare.match(/\b[A-Z][a-z]\w*\b(?!\()/g))].flatMap((name) => {
+      const declaration = resolve(source, name);
+      if (declaration === undefined || this.#elsewhere.has(declaration.node)) return [];
+      const known = this.queue.find(({ node }) => node === declaration.node);
+      const isInternal = declaration.node.type === 'ClassDeclaration' && declaration.doc === '';
+      if (known === undefined && isInternal) return [];
+      if (known === undefined) this.queue.push(declaration);
+      return [(known ?? declaration).name];
+    });
+  }
+}
+
+function isMethod(member: Member): boolean {
+  return 'kind' in member && member.kind === 'method';
+}
+
+function typeOf(member: Member) {
+  const annotation =
+    'returnType' in member ? member.returnType : 'typeAnnotation' in member ? member.typeAnnotation : null;
+  return annotation?.type === 'TSTypeAnnotation' ? annotation.typeAnnotation : undefined;
+}
+
+/** A declaration without its body. */
+function signature(source: Source, node: Statement | Member): string {
+  const body = 'params' in node && 'body' in node ? (node.body as Syntax) : null;
+  const text = textOf(source, { start: node.start!, end: body?.start ?? node.end! });
+  return text.replace(/^(?:async )?\*?/, '').replace(/[; ]+$/, '');
+}
+
+/** A long value is left out: the pages on errors and limits have those tables. */
+function constant({ source, node }: Declaration): string {
+  const text = textOf(source, node);
+  return text.split('\n').length > 14 || text.length > 400 ? text.replace(/ =[ \n].*/s, '') : text;
+}
+
+function groupOf({ name, node }: Declaration, hasMethods: boolean): string {
+  if (node.type === 'FunctionDeclaration') return 'Functions';
+  if (name.endsWith('Error')) return 'Error classes';
+  if (node.type === 'VariableDeclaration') return 'Constants';
+  if (hasMethods || node.type === 'ClassDeclaration') return 'Objects';
+  return name.endsWith('Options') ? 'Options' : 'Types';
+}
+
+const GROUPS = ['Objects', 'Functions', 'Options', 'Types', 'Error classes', 'Constants'];
+
+/** `elsewhere` are the declarations that another page describes. */
+function packageReference(entry: string, elsewhere: readonly Declaration[]): string {
+  const renderer = new Renderer(exportsOf(sourceOf(entry)), elsewhere);
+  // Client comes first, because its fields name the other objects.
+  renderer.queue.sort((left, right) => Number(right.name === 'Client') - Number(left.name === 'Client'));
+  const sections: { name: string; group: string; text: string }[] = [];
+  for (const declaration of renderer.queue) {
+    const text = renderer.render(declaration);
+    sections.push({ name: declaration.name, group: groupOf(declaration, text.includes('\n#### ')), text });
+  }
+  const rank = ({ name, text }: (typeof sections)[number]): string =>
+    /^(?:Client|connect)$/.test(name) ? '' : `${text.includes('#### client.') ? 0 : 1}${name.toLowerCase()}`;
+  sections.sort((left, right) => (rank(left) < rank(right) ? -1 : 1));
+  return blocks(
+    GROUPS.flatMap((title) => {
+      const texts = sections.filter(({ group }) => group === title).map(({ text }) => text);
+      return texts.length === 0 ? [] : [`## ${title}`, ...texts];
+    }),
+  );
+}
+
+export function libraryReference(): string {
+  return packageReference('core/index.ts', []);
+}
+
+export function courseworkReference(): string {
+  const library = exportsOf(sourceOf('core/index.ts'));
+  const shared = exportsOf(sourceOf('core/rpc.ts'))
+    .filter(({ node }) => library.some((other) => other.node === node))
+    .map(({ name }) => `[${code(name)}](library.md#${slug(name)})`);
+  return blocks(
+    packageReference('core/rpc.ts', library),
+    '## Shared with the library',
+    `${shared.join(', ')}.`,
+  );
+}

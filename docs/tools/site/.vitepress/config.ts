@@ -1,0 +1,75 @@
+/** The site's settings. Its source is the whole repository, so that links work as they do in plain Markdown. */
+
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { defineConfig, type MarkdownRenderer } from 'vitepress';
+import { chapters } from '../../contents.ts';
+import { ROOT } from '../../files.ts';
+import { slug } from '../../markdown.ts';
+
+const asIndex = (path: string): string => path.replace(/(^|\/)README\.md(?=#|$)/, '$1index.md');
+
+/** A link to a source file becomes plain text, since the site has only pages. A missing target stays a dead link. */
+function adaptLinks(markdown: MarkdownRenderer): void {
+  markdown.core.ruler.push('repository-links', ({ tokens, env }) => {
+    const inline = tokens.flatMap(({ children }) => children ?? []);
+    for (const [index, token] of inline.entries()) {
+      const href = token.attrGet('href');
+      if (token.type !== 'link_open' || href === null || /^[a-z]+:|^#/.test(href)) continue;
+      const file = href.replace(/#.*/, '');
+      if (file.endsWith('.md') || !existsSync(join(dirname(env.path), file))) {
+        token.attrSet('href', asIndex(href));
+        continue;
+      }
+      const close = inline.slice(index).find(({ type }) => type === 'link_close')!;
+      Object.assign(token, { type: 'file_open', tag: 'span', attrs: [['title', file]] });
+      Object.assign(close, { type: 'file_close', tag: 'span' });
+    }
+  });
+}
+
+/** Vue would evaluate `{{ … }}`, which Ansible's and Prometheus' templates also use. */
+function escapeBraces(markdown: MarkdownRenderer): void {
+  const { rules } = markdown.renderer;
+  for (const name of ['text', 'code_inline']) {
+    const render = rules[name]!;
+    rules[name] = (...args) => {
+      const html = render(...args);
+      return html.includes('{{') ? `<span v-pre>${html}</span>` : html;
+    };
+  }
+}
+
+export default defineConfig({
+  title: 'bramble',
+  description: 'Distributed locks, logs and key-value storage for small clusters',
+  srcDir: ROOT,
+  srcExclude: ['coverage/**', 'core/README.md', 'clients/python/README.md', 'test/fixtures/**'],
+  cacheDir: join(ROOT, '.artifacts/docs-cache'),
+  rewrites: asIndex,
+  head: [['link', { rel: 'icon', href: 'data:,' }]],
+  markdown: {
+    anchor: { slugify: slug },
+    attrs: { disable: true },
+    config: (markdown) => markdown.use(adaptLinks).use(escapeBraces),
+  },
+  vite: { build: { chunkSizeWarningLimit: 2_000 } },
+  themeConfig: {
+    nav: [
+      { text: 'Manual', link: '/docs/' },
+      { text: 'Hardware', link: '/HARDWARE' },
+      { text: 'Changelog', link: '/CHANGELOG' },
+      { text: 'Contributing', link: '/CONTRIBUTING' },
+    ],
+    sidebar: chapters().map(({ title, pages }) => ({
+      text: title,
+      collapsed: false,
+      items: pages.map((page) => ({ text: page.title.replaceAll('`', ''), link: `/${page.path}` })),
+    })),
+    outline: [2, 4],
+    search: {
+      provider: 'local',
+      options: { detailedView: true, miniSearch: { searchOptions: { combineWith: 'AND' } } },
+    },
+  },
+});

@@ -1,0 +1,45 @@
+// Builds the site once, checks its links, and searches it in a browser.
+
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import test from 'ava';
+import { buildSite, serveSite } from '../../docs/tools/site/site.ts';
+import { openBrowser } from '../support/browser.ts';
+import { temporaryFolder } from '../support/processes.ts';
+
+/** The build checks only that linked pages exist. This also checks anchors and pictures. */
+function deadLinks(folder: string): string[] {
+  const read = (path: string): string => readFileSync(join(folder, path), 'utf8');
+  const pages = new Map(globSync('**/*.html', { cwd: folder }).map((path) => [`/${path}`, read(path)]));
+  return [...pages].flatMap(([path, html]) =>
+    [...html.matchAll(/<(?:a|img)\b[^>]* (?:href|src)="([^"]+)"/g)].flatMap(([, link]) => {
+      const { protocol, pathname, hash } = new URL(link!, `file://${path}`);
+      const target = pathname.replace(/\/$/, '/index.html');
+      const anchor = ` id="${decodeURIComponent(hash.slice(1))}"`;
+      const exists = hash === '' ? existsSync(join(folder, target)) : pages.get(target)?.includes(anchor);
+      return protocol !== 'file:' || exists ? [] : [`${path}: ${link}`];
+    }),
+  );
+}
+
+test('the site has no dead link, needs no other host, and its search finds a reason', async (t) => {
+  const folder = temporaryFolder(t);
+  await buildSite(folder);
+  t.deepEqual(deadLinks(folder), []);
+
+  const server = await serveSite(folder, 0);
+  t.teardown(() => server.close());
+  const { address, port } = server.address() as AddressInfo;
+  t.is(address, '127.0.0.1');
+  const browser = await openBrowser(t);
+  const page = await browser.newPage();
+  const hosts = new Set<string>();
+  page.on('request', (request) => hosts.add(new URL(request.url()).hostname));
+  await page.goto(`http://${address}:${port}/docs/`, { waitUntil: 'networkidle' });
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.getByRole('searchbox').fill('waiter-not-heard');
+  await page.locator('a.result').first().click();
+  await page.waitForURL('**/reference/errors.html#waiter-not-heard');
+  t.deepEqual([...hosts], ['127.0.0.1']);
+});
