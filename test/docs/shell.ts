@@ -7,7 +7,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { ROOT } from '../../docs/tools/files.ts';
-import { cleanEnvironment, WAIT_TIMEOUT_MS, type Teardown, temporaryFolder } from '../support/processes.ts';
+import { cleanEnvironment, type Teardown, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 import { type CommandStep, outputMatches, type Step } from './page.ts';
 
 /** The cluster of docs/getting-started.md. The subshell keeps it out of the reader's job table. */
