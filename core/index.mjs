@@ -7,6 +7,7 @@ export const {
   CODES,
   CODE_TABLE,
   Client,
+  ClockError,
   FAULT_TTL_MS_MAX,
   KeyFileError,
   LockLostError,

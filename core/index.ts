@@ -13,6 +13,7 @@ import { type Logger, SILENT_LOGGER } from './base/ports.ts';
 import { Client } from './client/client.ts';
 import { knownOptions } from './client/options/validate-names.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
+import { nodeHost, withEnvironment } from './node/client-environment.ts';
 import { nodeClock } from './node/clock.ts';
 import { nodeEntropy } from './node/crypto.ts';
 import { ownProgramName } from './node/program-name.ts';
@@ -66,6 +67,27 @@ export type {
   Write,
   WriteOptions,
 } from './client/options/types.ts';
+export type { ConsumeOptions, ConsumerContext, RecordHandler } from './client/recipes/consumer-run.ts';
+export type { ConsumerInfo, Consumers } from './client/recipes/consumers.ts';
+export type {
+  CampaignOptions,
+  ElectionState,
+  Elections,
+  Leader,
+  Leadership,
+} from './client/recipes/elections.ts';
+export type { JobOptions } from './client/recipes/job-options.ts';
+export type { JobInfo, JobRun } from './client/recipes/job-record.ts';
+export type { JobContext, JobResult, Jobs } from './client/recipes/jobs.ts';
+export type { ObserveOptions } from './client/recipes/observer.ts';
+export { ClockError } from './client/recipes/periods.ts';
+export type {
+  RegisterOptions,
+  Registration,
+  ServiceInstance,
+  ServiceState,
+  Services,
+} from './client/recipes/services.ts';
 export { afterDoubt } from './client/request/indefinite-errors.ts';
 export { KeyFileError } from './node/keys-file.ts';
 export type { KvChange, LockMode, LogInfo } from './state-machine/commands.ts';
@@ -81,8 +103,11 @@ export interface ConnectOptions {
    * If a name has several addresses, the client uses one that responds. It skips a name that cannot be resolved, and
    * resolves the names again when the servers time out. If a server of a different cluster responds, the client loses
    * its locks and sessions.
+   *
+   * Without `servers`, the client reads BRAMBLE_SERVERS (127.0.0.1:7700 if unset), as the command line does. Unless the
+   * options have a key or `insecure`, it then also reads BRAMBLE_KEY_FILE and BRAMBLE_INSECURE.
    */
-  readonly servers: readonly string[];
+  readonly servers?: readonly string[] | undefined;
   /**
    * The path of a key file with the role client, observer, gateway or cluster. Set exactly one of `keyFile`, `key` and
    * `insecure`.
@@ -142,8 +167,14 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
  * @throws KeyFileError if the key file cannot be used
  * @throws UnreachableError if no server's name can be resolved
  */
-export async function connect(options: ConnectOptions): Promise<Client> {
+export async function connect(options: ConnectOptions = {}): Promise<Client> {
   checkOptions(options, 'Cannot connect');
+  return openClient(withEnvironment(options));
+}
+
+async function openClient(
+  options: ConnectOptions & { readonly servers: readonly string[] },
+): Promise<Client> {
   if (!Array.isArray(options.servers)) {
     throw new UsageError('Cannot connect: servers must be a list, such as ["10.0.0.11:7700"]');
   }
@@ -168,6 +199,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
       logger,
       servers,
       lookUp,
+      host: nodeHost,
       name,
       ...timeout,
     });

@@ -49,6 +49,11 @@ import type {
   Write,
   WriteOptions,
 } from './options/types.ts';
+import { Consumers } from './recipes/consumers.ts';
+import { Elections } from './recipes/elections.ts';
+import type { Host } from './recipes/job-options.ts';
+import { Jobs } from './recipes/jobs.ts';
+import { Services } from './recipes/services.ts';
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
 import { Reader } from './request/reader.ts';
@@ -73,6 +78,8 @@ export interface ClientOptions {
   readonly timeoutMs?: number | undefined;
   /** The name shown as the holder of this client's locks. If it is empty or absent, the client is anonymous. */
   readonly name?: string | undefined;
+  /** The machine's name and wall clock. Without them, `jobs.once` throws a ClockError. */
+  readonly host?: Host | undefined;
 }
 
 /** A connection to a bramble cluster. Create one with `connect`. It finds the leader and retries requests by itself. */
@@ -131,6 +138,14 @@ export class Client {
   };
   /** Locks that are not tied to a connection. Any client that knows a lease's id can renew or release it. */
   readonly leases: Leases;
+  /** Leader election with observers. */
+  readonly elections: Elections;
+  /** Service discovery. */
+  readonly services: Services;
+  /** Log consumers that remember their position. */
+  readonly consumers: Consumers;
+  /** Jobs that run on one node per period. */
+  readonly jobs: Jobs;
   /** The monotonic clock to which all deadlines refer, in milliseconds. */
   readonly clock: Clock;
   /** Adds and removes servers, transfers leadership and raises the cluster version. */
@@ -174,6 +189,10 @@ export class Client {
     this.faults = new ServerFaults(this.#channel, this.#timeoutMs);
     this.leases = new Leases(this.#channel, this.#announcer, timeoutMs);
     this.kv = new KeyValues(this.#sessions, this.#reader);
+    this.elections = new Elections(this, this.#reader);
+    this.services = new Services(this, this.#reader, this.#channel.logger);
+    this.consumers = new Consumers(this);
+    this.jobs = new Jobs(this, options.host ?? { name: '', now: () => 0 });
     this.logs = logs;
     this.locks = {
       list: (limit) => listLocks(this.#reader, limit),

@@ -50,7 +50,7 @@ test('connect: the error for an invalid option says what is wrong', async (t) =>
     [{ servers: ['127.0.0.1:99999'], insecure: true }, /not host:port/],
     [{ servers, insecure: true, localAddress: '[::1]:0' }, /one is IPv4, the other IPv6/],
     [{ servers, insecure: true, timeoutMs: 0 }, /timeoutMs is 0/],
-    [undefined as never, /the options are undefined, not an object such as/],
+    [null as never, /the options are null, not an object such as/],
     [{ servers, insecure: 'false' }, /insecure is "false"/],
     [{ servers, insecure: true, logger: () => {} }, /logger has no method log/],
     [{ servers: ['127.0.0.1:0'], insecure: true }, /no program can be reached at port 0/],

@@ -31,6 +31,17 @@ export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY
   });
 }
 
+/** Returns one lock without its clients' names and addresses, or null if it has no holders and no waiters. */
+export async function findLock(reader: Reader, name: string, signal?: AbortSignal): Promise<LockInfo | null> {
+  for (let after = name.slice(0, -1); ; ) {
+    const body = { type: 'lock-list', after, limit: 16 } as const;
+    const { locks, more } = await reader.read(LIST, body, 'locks', signal);
+    const next = locks.find(({ lock }) => lock >= name);
+    if (next !== undefined || !more) return next?.lock === name ? next : null;
+    after = locks.at(-1)?.lock ?? name;
+  }
+}
+
 async function readPage(reader: Reader, listingId: number, after: string, limit: number): Promise<Page> {
   const body = { type: 'lock-list', after, limit } as const;
   const extended = { ...body, addresses: true, slots: true, names: true } as const;

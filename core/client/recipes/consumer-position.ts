@@ -1,0 +1,73 @@
+/** A consumer's stored position, and how it relates to the log that has the name now. */
+
+import { crc32c } from '../../base/crc32c.ts';
+import type { KvEntry } from '../../wire/client-messages.ts';
+import type { Client } from '../client.ts';
+import { cursorAt, type LogRecord } from '../data/log-record.ts';
+import { parseValue } from './layout.ts';
+
+const CHECKSUM_BYTES = 256;
+
+export interface Position {
+  /** The next record to consume. */
+  readonly cursor: string;
+  /** Identifies the previous record after a restore, which changes the log's identity. */
+  readonly checksum: number | null;
+}
+
+export function parseCursor(cursor: string): {
+  offset: number;
+  identity: string;
+  cluster: string;
+  id: number;
+} {
+  const [offset = '', identity = ''] = cursor.split('@');
+  const [cluster = '', id = ''] = identity.split('.');
+  return { offset: Number(offset), identity, cluster, id: Number(id) };
+}
+
+export function parsePosition(entry: KvEntry): Position | null {
+  const position = parseValue<Position>(entry, { cursor: 'string', checksum: 'number|null' });
+  return position !== null && /^\d{1,15}@[\w.]*$/.test(position.cursor) ? position : null;
+}
+
+/** The token makes the value unique, so that a writer recognizes its own write after an unknown outcome. */
+export function formatPosition({ cursor, checksum }: Position, token: number): string {
+  return JSON.stringify({ cursor, checksum, token });
+}
+
+export function positionAfter({ cursor, data }: LogRecord): Position {
+  return { cursor, checksum: crc32c(data.subarray(-CHECKSUM_BYTES)) };
+}
+
+/** The position of the oldest retained record, or of the next record to be appended. */
+export async function positionAt(client: Client, log: string, where: 'start' | 'end'): Promise<Position> {
+  const { cursor } = await client.read(log, where === 'start' ? { limit: 0 } : { last: 0 });
+  return { cursor, checksum: null };
+}
+
+export interface Located {
+  readonly state: 'ok' | 'trimmed' | 'log-replaced';
+  /** Where consumption can continue: the stored position if the state is `ok`, or else the start of the log. */
+  readonly position: Position;
+}
+
+/** Finds a stored position in the current log. */
+export async function locate(client: Client, log: string, stored: Position): Promise<Located> {
+  const start = await positionAt(client, log, 'start');
+  const was = parseCursor(stored.cursor);
+  const now = parseCursor(start.cursor);
+  // Servers of older releases report no identity.
+  const isSameLog = was.identity === now.identity || was.identity === '' || now.identity === '';
+  if (!isSameLog && was.cluster === now.cluster) return { state: 'log-replaced', position: start };
+  if (was.offset < now.offset) return { state: 'trimmed', position: start };
+  if (isSameLog) return { state: 'ok', position: stored };
+  // A backup has the position and the log as of one instant, so the offset is valid unless the log was also recreated.
+  const from = cursorAt(Math.max(now.offset, was.offset - 1), now.identity);
+  const { records, count } = await client.read(log, { from, limit: 1 });
+  const previous = records.find(({ offset }) => offset === was.offset - 1);
+  const differs =
+    previous && stored.checksum !== null && positionAfter(previous).checksum !== stored.checksum;
+  if (was.offset > count || differs) return { state: 'log-replaced', position: start };
+  return { state: 'ok', position: { cursor: cursorAt(was.offset, now.identity), checksum: stored.checksum } };
+}

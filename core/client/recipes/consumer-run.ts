@@ -1,0 +1,175 @@
+/**
+ * One instance of a consumer, for as long as it holds the consumer's lock.
+ *
+ * Invariant: the position passes a record only in a transaction that is fenced, is conditional on the position's
+ * revision, and contains the handler's writes. So these writes are applied exactly once for each record.
+ */
+
+import { CODES } from '../../base/codes.ts';
+import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
+import type { Client } from '../client.ts';
+import type { LogRecord } from '../data/log-record.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import type { LockOptions, Write } from '../options/types.ts';
+import {
+  formatPosition,
+  type Located,
+  locate,
+  type Position,
+  parseCursor,
+  parsePosition,
+  positionAfter,
+  positionAt,
+} from './consumer-position.ts';
+import { foreignValueError } from './layout.ts';
+import { linkedController, RETRY_PAUSE_MS, sleep, writeWithRetry } from './steps.ts';
+
+/** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
+export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | 'onQueued'> {
+  /** Where a consumer without a stored position begins; 'start' by default. */
+  readonly from?: 'start' | 'end' | undefined;
+  /** If false, the call returns at the end of the log. By default it waits for new records. */
+  readonly follow?: boolean | undefined;
+  /** Stops the consumer after the current record. The call rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called if unconsumed records were trimmed, or the log was recreated. The consumer then continues with the oldest
+   * record. Without this callback, the call rejects with the error.
+   */
+  readonly onGap?: ((error: RefusedError) => void) | undefined;
+  /** Called once per outage or lost lock. The consumer then queues for its lock again. */
+  readonly onOutage?: ((error: Error) => void) | undefined;
+}
+
+/** What a consumer's handler receives with each record. */
+export interface ConsumerContext {
+  /** The consumer's lock. */
+  readonly lock: LockHandle;
+  /** Aborted when the lock is lost. Another instance may then receive the same record. */
+  readonly signal: AbortSignal;
+  /**
+   * Commits the position after this record in one transaction with up to 126 `writes`, which therefore take effect
+   * exactly once. Errors count the position as operation 1.
+   *
+   * If a write is refused, nothing is committed, and the handler may call `commit` again. If it returns instead, the
+   * consumer fails with that refusal.
+   */
+  commit(writes?: readonly Write[]): Promise<void>;
+}
+
+/** Processes one record. If it returns without calling `commit`, the consumer commits the position alone. */
+export type RecordHandler = (record: LogRecord, context: ConsumerContext) => unknown;
+
+export interface Consumer {
+  readonly client: Client;
+  readonly log: string;
+  readonly key: string;
+  readonly action: string;
+  readonly handler: RecordHandler;
+  readonly options: ConsumeOptions;
+}
+
+export class ConsumerRun {
+  readonly #consumer: Consumer;
+  readonly #lock: LockHandle;
+  /** The revision of the stored position; 0 if there is none. */
+  #revision = 0;
+
+  constructor(consumer: Consumer, lock: LockHandle) {
+    this.#consumer = consumer;
+    this.#lock = lock;
+  }
+
+  /** Calls `onProgress` whenever a record is committed. */
+  async run(onProgress: () => void): Promise<void> {
+    const { controller, unlink } = linkedController(this.#consumer.options.signal, this.#lock.signal);
+    try {
+      for await (const record of this.#records(controller.signal)) {
+        await this.#process(record);
+        onProgress();
+      }
+    } finally {
+      unlink();
+    }
+  }
+
+  async *#records(signal: AbortSignal): AsyncGenerator<LogRecord, void, undefined> {
+    const { client, log, options } = this.#consumer;
+    for (;;) {
+      const { cursor } = await this.#resume();
+      try {
+        return yield* client.tail(log, { from: cursor, follow: options.follow ?? true, signal });
+      } catch (error) {
+        const isGap = error instanceof RefusedError && ['trimmed-away', 'no-such-log'].includes(error.reason);
+        if (!isGap) throw error;
+        await sleep(client.clock, RETRY_PAUSE_MS);
+      }
+    }
+  }
+
+  /** Reads the stored position, and replaces it if it is absent or not valid in the current log. */
+  async #resume(): Promise<Position> {
+    const { client, log, key, action, options } = this.#consumer;
+    const entry = await client.kv.get(key);
+    this.#revision = entry?.revision ?? 0;
+    if (entry === null) return this.#store(await positionAt(client, log, options.from ?? 'start'));
+    const stored = parsePosition(entry);
+    if (stored === null) throw foreignValueError(entry, action);
+    const located = await locate(client, log, stored);
+    if (located.state !== 'ok') {
+      const error = gapError(action, stored, located);
+      if (!options.onGap) throw error;
+      options.onGap(error);
+    }
+    return located.position === stored ? stored : this.#store(located.position);
+  }
+
+  async #store(position: Position, writes: readonly Write[] = []): Promise<Position> {
+    const { client, key, options } = this.#consumer;
+    const lock = this.#lock;
+    const put = { put: key, value: formatPosition(position, lock.token), ifRevision: this.#revision };
+    this.#revision = await writeWithRetry(client, [put, ...writes], { lock, signal: options.signal });
+    return position;
+  }
+
+  async #process(record: LogRecord): Promise<void> {
+    const { handler, action } = this.#consumer;
+    const lock = this.#lock;
+    // After a pause, the deadline passes before the signal is aborted.
+    if (!lock.held) throw new LockLostError(`${action}: lock "${lock.name}" (token ${lock.token}) is lost`);
+    let lastCommit: Promise<unknown> | null = null;
+    let mayCommit = true;
+    let isHandling = true;
+    const commit = async (writes: readonly Write[] = []): Promise<void> => {
+      if (!mayCommit || !isHandling)
+        throw new UsageError(
+          `${action}: record ${record.offset} is already committed, or its handler has ended`,
+        );
+      mayCommit = false;
+      lastCommit = Array.isArray(writes)
+        ? this.#store(positionAfter(record), writes)
+        : Promise.reject(new UsageError(`${action}: writes is not an array`));
+      await lastCommit.catch((error: unknown) => {
+        mayCommit = true;
+        throw error;
+      });
+    };
+    try {
+      await handler(record, { lock, signal: lock.signal, commit });
+      await (lastCommit ?? commit());
+    } finally {
+      isHandling = false;
+    }
+  }
+}
+
+function gapError(action: string, stored: Position, { state, position }: Located): RefusedError {
+  const { offset } = parseCursor(stored.cursor);
+  const remedy = 'seek the consumer to continue';
+  if (state === 'log-replaced') {
+    const message = `${action}: its offset ${offset} is in an earlier log of this name; ${remedy}`;
+    return new RefusedError(message, CODES.notFound, 'no-such-log');
+  }
+  const lost = `records ${offset} to ${parseCursor(position.cursor).offset - 1}`;
+  return new RefusedError(`${action}: ${lost} were trimmed unread; ${remedy}`, CODES.trimmed, 'trimmed-away');
+}

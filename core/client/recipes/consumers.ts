@@ -1,0 +1,184 @@
+/** Named log consumers. Each has a lock, which admits one instance at a time, and a key with its position. */
+
+import { CODES } from '../../base/codes.ts';
+import { RefusedError, UsageError } from '../../base/errors.ts';
+import type { LogInfo } from '../../state-machine/commands.ts';
+import type { Client } from '../client.ts';
+import { cursorAt } from '../data/log-record.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { checkFunction, checkName, checkOffset, checkSignal, formatValue } from '../options/arguments.ts';
+import { knownOptions } from '../options/validate-names.ts';
+import {
+  formatPosition,
+  locate,
+  type Position,
+  parseCursor,
+  parsePosition,
+  positionAt,
+} from './consumer-position.ts';
+import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer-run.ts';
+import { CONSUMERS, lockName } from './layout.ts';
+import { isRetryable, RETRY_PAUSE_MS, releaseQuietly, sleep, whileIdle, writeWithRetry } from './steps.ts';
+
+/** A consumer and its progress. */
+export interface ConsumerInfo {
+  /** The name of the log. */
+  readonly log: string;
+  /** The name of the consumer. */
+  readonly name: string;
+  /** The lock that its running instance holds. */
+  readonly lock: string;
+  /** The offset of the next record to consume. */
+  readonly offset: number;
+  /** The number of records that it has not consumed, including trimmed ones. */
+  readonly lag: number;
+  /** Any state but `ok` is a gap: unconsumed records were trimmed, or the log was recreated or deleted. */
+  readonly state: 'ok' | 'trimmed' | 'log-replaced' | 'log-deleted';
+}
+
+const checkOptions = knownOptions<ConsumeOptions>("{ from: 'end' }", {
+  from: 'value',
+  follow: 'switch',
+  ttlMs: 'value',
+  holder: 'value',
+  signal: 'value',
+  onQueued: 'value',
+  onGap: 'value',
+  onOutage: 'value',
+});
+
+function checkConsume(handler: RecordHandler, options: ConsumeOptions, action: string): void {
+  if (typeof handler !== 'function') throw new UsageError(`${action}: the handler is not a function`);
+  checkOptions(options, action);
+  checkSignal(options.signal, action);
+  checkFunction(options.onGap, 'onGap', action);
+  checkFunction(options.onOutage, 'onOutage', action);
+  if (![undefined, 'start', 'end'].includes(options.from))
+    throw new UsageError(`${action}: from is ${formatValue(options.from)}, neither "start" nor "end"`);
+}
+
+const lockPrefix = (log: string): string => `${log}.consumer.`;
+
+function names(log: string, name: string, action: string): { readonly lock: string; readonly key: string } {
+  checkName(log, action);
+  return { lock: lockName(name, action, { prefix: lockPrefix(log) }), key: `${CONSUMERS}${log}@${name}` };
+}
+
+/** Log consumers that remember their position, available as `client.consumers`. */
+export class Consumers {
+  readonly #client: Client;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  /**
+   * Calls `handler` for each record of a log, in order and at least once, starting at the position of the consumer
+   * `name`. One instance of a consumer runs at a time, and the others wait. After its first response from the cluster,
+   * the call continues through outages. The names of the log and the consumer may have 54 characters together.
+   *
+   * If the handler throws, the call rejects with that error, and the next instance receives the same record. If the
+   * error is due to an outage or the loss of the lock, the call queues again instead.
+   *
+   * @throws RefusedError with reason no-such-log or trimmed-away; see `onGap`
+   */
+  async consume(
+    log: string,
+    name: string,
+    handler: RecordHandler,
+    options: ConsumeOptions = {},
+  ): Promise<void> {
+    const action = `Cannot consume "${log}" as "${name}"`;
+    const { key, lock: consumerLock } = names(log, name, action);
+    checkConsume(handler, options, action);
+    const client = this.#client;
+    const { ttlMs, holder, signal, onQueued, onOutage } = options;
+    // Report a wrong address or log name now, instead of retrying or waiting for the lock.
+    await positionAt(client, log, 'end');
+    let isInOutage = false;
+    const onProgress = (): void => {
+      isInOutage = false;
+    };
+    for (; ; await sleep(client.clock, RETRY_PAUSE_MS)) {
+      let lock: LockHandle | null = null;
+      try {
+        lock = await client.lock(consumerLock, { ttlMs, holder, signal, onQueued });
+        return await new ConsumerRun({ client, log, key, action, handler, options }, lock).run(onProgress);
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!isRetryable(error) && (lock === null || lock.held)) throw error;
+        if (!isInOutage) onOutage?.(error as Error);
+        isInOutage = true;
+      } finally {
+        if (lock !== null) await releaseQuietly(lock);
+      }
+    }
+  }
+
+  /** Lists the consumers of one log or of all, with their lag. */
+  async list(log?: string): Promise<ConsumerInfo[]> {
+    if (log !== undefined) checkName(log, `Cannot list the consumers of "${log}"`);
+    const { entries } = await this.#client.kv.snapshot(log === undefined ? CONSUMERS : `${CONSUMERS}${log}@`);
+    if (entries.length === 0) return [];
+    // The logs are read second, so that no position is beyond the end of its log.
+    const logs = new Map((await this.#client.logs.list()).map((info) => [info.name, info]));
+    const consumers: ConsumerInfo[] = [];
+    for (const entry of entries) {
+      const [logName = '', name] = entry.key.slice(CONSUMERS.length).split('@');
+      const position = parsePosition(entry);
+      if (name === undefined || position === null) continue;
+      const { offset } = parseCursor(position.cursor);
+      const info = logs.get(logName);
+      const state = info === undefined ? 'log-deleted' : await this.#state(info, position);
+      const lag =
+        info === undefined ? 0 : Math.max(0, info.count - (state === 'log-replaced' ? info.start : offset));
+      consumers.push({ log: logName, name, lock: lockPrefix(logName) + name, offset, lag, state });
+    }
+    return consumers;
+  }
+
+  async #state(log: LogInfo, position: Position): Promise<ConsumerInfo['state']> {
+    const { id, offset } = parseCursor(position.cursor);
+    if (id === log.id) return offset < log.start ? 'trimmed' : 'ok';
+    try {
+      return (await locate(this.#client, log.name, position)).state;
+    } catch (error) {
+      if (error instanceof RefusedError && error.reason === 'no-such-log') return 'log-deleted';
+      throw error;
+    }
+  }
+
+  /**
+   * Sets the offset of the next record to consume, creating the consumer if necessary.
+   *
+   * @throws RefusedError with reason lock-is-held if an instance is running, or bad-range if the log has no such offset
+   */
+  async seek(log: string, name: string, to: number | 'start' | 'end'): Promise<void> {
+    const action = `Cannot seek consumer "${name}" of "${log}" to ${formatValue(to)}`;
+    const { key, lock: consumerLock } = names(log, name, action);
+    if (to !== 'start' && to !== 'end') checkOffset(to, 'the offset', action);
+    const client = this.#client;
+    const { cursor, next: start, count } = await client.read(log, { limit: 0 });
+    const offset = to === 'start' ? start : to === 'end' ? count : to;
+    if (offset < start || offset > count)
+      throw new RefusedError(
+        `${action}: the offset must be ${start} to ${count}`,
+        CODES.badRequest,
+        'bad-range',
+      );
+    const position = { cursor: cursorAt(offset, parseCursor(cursor).identity), checksum: null };
+    await whileIdle(client, consumerLock, (lock) =>
+      writeWithRetry(client, [{ put: key, value: formatPosition(position, lock.token) }], { lock }),
+    );
+  }
+
+  /**
+   * Deletes a consumer's position. Deleting a log does not delete its consumers.
+   *
+   * @throws RefusedError with reason lock-is-held if an instance is running, or no-such-key
+   */
+  async delete(log: string, name: string): Promise<void> {
+    const { key, lock: consumerLock } = names(log, name, `Cannot delete consumer "${name}" of "${log}"`);
+    await whileIdle(this.#client, consumerLock, (lock) => this.#client.kv.delete(key, { lock }));
+  }
+}

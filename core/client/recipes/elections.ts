@@ -1,0 +1,186 @@
+/**
+ * Leader election. The leader is the holder of the lock with the election's name, and publishes its value in an
+ * ephemeral key. A client that takes only the lock is therefore a valid candidate.
+ */
+
+import { RefusedError } from '../../base/errors.ts';
+import type { KvEntry } from '../../wire/client-messages.ts';
+import type { Client } from '../client.ts';
+import { cancellableIterator } from '../data/cancellable-iterator.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { findLock } from '../lock/lock-list.ts';
+import { checkValue } from '../options/arguments.ts';
+import type { LockOptions } from '../options/types.ts';
+import { knownOptions } from '../options/validate-names.ts';
+import type { Reader } from '../request/reader.ts';
+import { ELECTIONS, lockName, parseValue } from './layout.ts';
+import { checkObserveOptions, type ObserveOptions, Observer, POLL_MS } from './observer.ts';
+import { releaseQuietly, sleep, writeWithRetry } from './steps.ts';
+
+/** The options of `elections.campaign`, as for `client.lock`. */
+export type CampaignOptions = Pick<
+  LockOptions,
+  'ttlMs' | 'waitMs' | 'try' | 'signal' | 'onQueued' | 'holder'
+>;
+
+/** The leader of an election. */
+export interface Leader {
+  /** The name of the election. */
+  readonly name: string;
+  /** The leader's value, such as its address. Null if it holds the election's lock without publishing a value. */
+  readonly value: string | null;
+  /** The leader's fencing token, which increases with every new leader. */
+  readonly token: number;
+}
+
+/** What an observer knows. The state is `unknown` while the observer cannot reach the cluster. */
+export type ElectionState =
+  | { readonly type: 'leader'; readonly leader: Leader }
+  | { readonly type: 'none' }
+  | { readonly type: 'unknown' };
+
+/** An election that this client has won. */
+export interface Leadership {
+  /** The election's lock. Pass it to writes that only the leader may make. */
+  readonly lock: LockHandle;
+  /** The fencing token of this leader. */
+  readonly token: number;
+  /** Aborted when leadership is lost; see `LockHandle.signal`. */
+  readonly signal: AbortSignal;
+  /** Publishes a new value without a new election. */
+  proclaim(value: string): Promise<void>;
+  /** Passes leadership to the next candidate. Throws as `LockHandle.release` does. */
+  resign(): Promise<void>;
+  /** Resigns, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+const checkOptions = knownOptions<CampaignOptions>('{ ttlMs: 10_000 }', {
+  ttlMs: 'value',
+  waitMs: 'value',
+  try: 'switch',
+  signal: 'value',
+  onQueued: 'value',
+  holder: 'value',
+});
+
+function parseLeader(entry: KvEntry): Leader | null {
+  const stored = parseValue<Leader>(entry, { value: 'string', token: 'number' });
+  return stored && { name: entry.key.slice(ELECTIONS.length), value: stored.value, token: stored.token };
+}
+
+/** Leader election, available as `client.elections`. */
+export class Elections {
+  readonly #client: Client;
+  readonly #reader: Reader;
+
+  constructor(client: Client, reader: Reader) {
+    this.#client = client;
+    this.#reader = reader;
+  }
+
+  /**
+   * Waits in FIFO order to become the leader, and then publishes `value` to observers. Throws as `client.lock` and
+   * `proclaim` do.
+   */
+  async campaign(name: string, value: string, options: CampaignOptions = {}): Promise<Leadership> {
+    const action = `Cannot campaign in election "${name}"`;
+    checkValue(value, action);
+    checkOptions(options, action);
+    const { ttlMs, waitMs, signal, onQueued, holder } = options;
+    const acquire = { ttlMs, waitMs, signal, onQueued, holder, try: options.try };
+    const lock = await this.#client.lock(lockName(name, action), acquire);
+    try {
+      await this.proclaim(lock, value);
+      signal?.throwIfAborted();
+    } catch (error) {
+      await releaseQuietly(lock);
+      throw error;
+    }
+    return {
+      lock,
+      token: lock.token,
+      signal: lock.signal,
+      proclaim: (next) => this.proclaim(lock, next),
+      resign: () => lock.release(),
+      [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
+    };
+  }
+
+  /**
+   * Publishes the value of a leader that acquired the election's lock with `client.lock`. Does nothing if the cluster
+   * version is too low for ephemeral keys.
+   *
+   * @throws LockLostError if the lock is no longer held
+   */
+  async proclaim(lock: LockHandle, value: string): Promise<void> {
+    checkValue(value, `Cannot proclaim in election "${lock.name}"`);
+    const json = JSON.stringify({ value, token: lock.token });
+    try {
+      await writeWithRetry(this.#client, [{ put: ELECTIONS + lock.name, value: json, bound: true }], {
+        lock,
+      });
+    } catch (error) {
+      if (!(error instanceof RefusedError && ['version-too-low', 'malformed'].includes(error.reason)))
+        throw error;
+    }
+  }
+
+  /**
+   * Returns the current leader, or null if there is none. A dead leader is reported for at most its TTL, or twice that
+   * across a failover.
+   */
+  async leader(name: string): Promise<Leader | null> {
+    const key = ELECTIONS + lockName(name, `Cannot read election "${name}"`);
+    for (let previous: Leader | null = null; ; await sleep(this.#client.clock, POLL_MS)) {
+      const entry = await this.#client.kv.get(key);
+      const leader: Leader | null = (entry && parseLeader(entry)) ?? (await this.#holder(name));
+      // A new holder may be about to publish its value, so read once more.
+      if (leader?.value !== null) return leader;
+      if (previous !== null) return previous.token === leader.token ? leader : null;
+      previous = leader;
+    }
+  }
+
+  /**
+   * Yields the election's current state, and then each change. It continues through outages, and may skip a leader that
+   * lasts only briefly.
+   */
+  observe(name: string, options: ObserveOptions = {}): AsyncGenerator<ElectionState, void, undefined> {
+    return cancellableIterator(options?.signal, (signal) => this.#observe(name, options, signal));
+  }
+
+  async *#observe(
+    name: string,
+    options: ObserveOptions,
+    signal: AbortSignal,
+  ): AsyncGenerator<ElectionState, void, undefined> {
+    const action = `Cannot observe election "${name}"`;
+    const key = ELECTIONS + lockName(name, action);
+    checkObserveOptions(options, action);
+    let previous: Leader | null = null;
+    const derive = async (entries: readonly KvEntry[], step: AbortSignal): Promise<ElectionState> => {
+      const entry = entries.find((each) => each.key === key);
+      const leader = (entry && parseLeader(entry)) ?? (await this.#holder(name, step));
+      // A new holder may be about to publish its value, so report it at the next poll.
+      const isPending = leader?.value === null && leader.token !== previous?.token;
+      previous = leader;
+      return leader === null || isPending ? { type: 'none' } : { type: 'leader', leader };
+    };
+    yield* new Observer(this.#reader, this.#client.clock, key, options.timeoutMs).states(derive, signal);
+  }
+
+  /** Lists the leaders that have published a value, sorted by election. */
+  async list(): Promise<Leader[]> {
+    const { entries } = await this.#client.kv.snapshot(ELECTIONS);
+    return entries.flatMap((entry) => parseLeader(entry) ?? []);
+  }
+
+  /** The holder of the election's lock. An expired grant stays in the lock table until another client waits. */
+  async #holder(name: string, signal?: AbortSignal): Promise<Leader | null> {
+    const [grant] = (await findLock(this.#reader, name, signal))?.grants ?? [];
+    return grant?.mode === 'exclusive' && grant.remainingMs > 0
+      ? { name, value: null, token: grant.token }
+      : null;
+  }
+}

@@ -1,0 +1,96 @@
+/** The stored record of a periodic job, and the listing that is derived from it. */
+
+import type { KvEntry } from '../../wire/client-messages.ts';
+import { hasShape, JOBS, parseValue, type Shape } from './layout.ts';
+import type { AttemptedPeriod } from './periods.ts';
+
+/** One attempt at a periodic job. Times are in milliseconds since 1970, by the clock of its node. */
+export interface JobRun {
+  /** The start of the period, such as `2026-12-26T00:00:00`: local time if the period exceeds an hour, or else UTC. */
+  readonly period: string;
+  /** Counts the attempts in the period from 1. */
+  readonly attempt: number;
+  /** The machine that ran it. */
+  readonly node: string;
+  /** The fencing token of the job's lock. */
+  readonly token: number;
+  /** When it started. */
+  readonly startedAt: number;
+  /** When it ended; null if it is running or lost. */
+  readonly finishedAt: number | null;
+  /** A run is `lost` if its node died or lost the lock before recording a result. */
+  readonly status: 'running' | 'succeeded' | 'failed' | 'lost';
+  /** 0 after a success. After a failure, the error's `exitCode`, or else 1. Null if it is running or lost. */
+  readonly exitCode: number | null;
+}
+
+/** A periodic job that has run at least once. Times are in milliseconds since 1970. */
+export interface JobInfo {
+  /** The name of the job. */
+  readonly name: string;
+  /** The length of the period at the last run. */
+  readonly everyMs: number;
+  /** The time zone at the last run. */
+  readonly timeZone: string;
+  /** The last attempt. */
+  readonly lastRun: JobRun;
+  /** When the last successful run ended, or null. */
+  readonly lastSuccessAt: number | null;
+  /** When the job becomes overdue unless it succeeds again. */
+  readonly overdueAt: number;
+  /** True after `overdueAt`, and if the last success is as far in the future, which means that a clock is wrong. */
+  readonly overdue: boolean;
+}
+
+export interface JobRecord extends Pick<JobInfo, 'everyMs' | 'timeZone' | 'lastRun' | 'lastSuccessAt'> {
+  readonly overdueAfterMs: number;
+  readonly firstRunAt: number;
+  readonly periods: readonly AttemptedPeriod[];
+}
+
+const RECORD: Shape = {
+  everyMs: 'number',
+  timeZone: 'string',
+  overdueAfterMs: 'number',
+  firstRunAt: 'number',
+  lastSuccessAt: 'number|null',
+};
+const RUN: Shape = {
+  period: 'string',
+  attempt: 'number',
+  node: 'string',
+  token: 'number',
+  startedAt: 'number',
+  finishedAt: 'number|null',
+  status: 'string',
+  exitCode: 'number|null',
+};
+const PERIOD: Shape = { start: 'number', end: 'number', attempts: 'number', succeeded: 'boolean' };
+
+export const runningKey = (key: string): string => `${key}@running`;
+
+export function parseJobRecord(entry: KvEntry): JobRecord | null {
+  const record = parseValue<JobRecord>(entry, RECORD);
+  if (record === null || !hasShape(record.lastRun, RUN) || !Array.isArray(record.periods)) return null;
+  return record.periods.every((period) => hasShape(period, PERIOD)) ? record : null;
+}
+
+export function listJobs(entries: readonly KvEntry[], nowMs: number): JobInfo[] {
+  const keys = new Set(entries.map(({ key }) => key));
+  return entries.flatMap((entry) => {
+    const record = parseJobRecord(entry);
+    if (record === null) return [];
+    const { everyMs, timeZone, lastRun, lastSuccessAt, overdueAfterMs } = record;
+    const isLost = lastRun.status === 'running' && !keys.has(runningKey(entry.key));
+    const since = lastSuccessAt ?? record.firstRunAt;
+    return {
+      name: entry.key.slice(JOBS.length),
+      everyMs,
+      timeZone,
+      lastRun: isLost ? { ...lastRun, status: 'lost' as const } : lastRun,
+      lastSuccessAt,
+      overdueAt: since + overdueAfterMs,
+      overdue: Math.abs(nowMs - since) > overdueAfterMs,
+    };
+  });
+}

@@ -1,0 +1,50 @@
+/**
+ * Where the recipes store their state. Clients in other languages use the same lock names, keys and JSON values, so
+ * these are a stored format (docs/internals/recipes.md).
+ */
+
+import { UsageError } from '../../base/errors.ts';
+import { NAME_BYTES_MAX } from '../../base/limits.ts';
+import type { KvEntry } from '../../wire/client-messages.ts';
+import { checkName } from '../options/arguments.ts';
+
+export const ELECTIONS = '_bramble/elections/';
+export const SERVICES = '_bramble/services/';
+export const CONSUMERS = '_bramble/consumers/';
+export const JOBS = '_bramble/jobs/';
+
+/** Validates the name of a recipe, and returns the name of its lock. */
+export function lockName(name: string, action: string, { prefix = '', suffix = '' } = {}): string {
+  checkName(name, action);
+  const lock = prefix + name + suffix;
+  if (lock.length <= NAME_BYTES_MAX) return lock;
+  throw new UsageError(
+    `${action}: the name is too long; its lock "${lock}" would have more than ${NAME_BYTES_MAX} characters`,
+    'bad-name',
+  );
+}
+
+/** For each required field, its allowed types. */
+export type Shape = Readonly<Record<string, 'string' | 'number' | 'boolean' | 'object' | 'number|null'>>;
+
+export function hasShape(value: unknown, shape: Shape): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return Object.entries(shape).every(([field, types]) => {
+    const actual = (value as Record<string, unknown>)[field];
+    return types.split('|').includes(actual === null ? 'null' : typeof actual);
+  });
+}
+
+/** Returns null if the value is not such an object. Any client may write any value to a key. */
+export function parseValue<T>({ value }: KvEntry, shape: Shape): T | null {
+  try {
+    const parsed: unknown = JSON.parse(value);
+    return hasShape(parsed, shape) ? (parsed as T) : null;
+  } catch {
+    return null;
+  }
+}
+
+export function foreignValueError({ key }: KvEntry, action: string): UsageError {
+  return new UsageError(`${action}: key "${key}" has a value that no recipe wrote; delete it`, 'bad-value');
+}

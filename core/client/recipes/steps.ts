@@ -1,0 +1,82 @@
+/** The steps that the recipes share: retries, writes that survive an unknown outcome, and scoped locks. */
+
+import { UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
+import type { Clock } from '../../base/ports.ts';
+import { whenAborted } from '../callbacks.ts';
+import type { Client } from '../client.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import type { Write } from '../options/types.ts';
+import { afterDoubt } from '../request/indefinite-errors.ts';
+
+export const RETRY_PAUSE_MS = 250;
+/** How long a write is retried. The limit matters if locks still work but writes fail, as with full disks. */
+const WRITE_RETRY_MS = 60_000;
+
+export function isRetryable(error: unknown): error is UnavailableError | UnknownOutcomeError {
+  return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
+}
+
+export function sleep(clock: Clock, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(delayMs, resolve));
+}
+
+/** Returns a controller that is also aborted by any of `signals`. Call `unlink` when it is no longer needed. */
+export function linkedController(...signals: readonly (AbortSignal | undefined)[]): {
+  readonly controller: AbortController;
+  readonly unlink: () => void;
+} {
+  const controller = new AbortController();
+  const unsubscribers = signals.flatMap((signal) => {
+    if (signal?.aborted) controller.abort(signal.reason);
+    return signal ? [whenAborted(signal, () => controller.abort(signal.reason))] : [];
+  });
+  const unlink = (): void => {
+    for (const unsubscribe of unsubscribers) unsubscribe();
+  };
+  return { controller, unlink };
+}
+
+/** Releases a lock whose writes were all fenced or conditional, so that a failed release affects no result. */
+export function releaseQuietly(lock: LockHandle): Promise<void> {
+  return lock.release().catch(() => {});
+}
+
+/** Runs `use` under a lock, or fails with `lock-is-held`. */
+export async function whileIdle(
+  client: Client,
+  name: string,
+  use: (lock: LockHandle) => Promise<unknown>,
+): Promise<void> {
+  const lock = await client.lock(name, { try: true });
+  try {
+    await use(lock);
+  } finally {
+    await releaseQuietly(lock);
+  }
+}
+
+/**
+ * Commits a transaction, retrying through outages, and returns the revision of its first write.
+ *
+ * The transaction must be safe to repeat: either `first` has `ifRevision` and a value that no other write has, or all
+ * writes are idempotent.
+ */
+export async function writeWithRetry(
+  client: Client,
+  [first, ...rest]: readonly [Extract<Write, { put: string }>, ...Write[]],
+  { lock, signal }: { readonly lock?: LockHandle; readonly signal?: AbortSignal | undefined } = {},
+): Promise<number> {
+  const giveUpAt = client.clock.now() + WRITE_RETRY_MS;
+  for (let isIndefinite = false; ; await sleep(client.clock, RETRY_PAUSE_MS)) {
+    try {
+      return (await client.write([first, ...rest], { lock })).results[0] as number;
+    } catch (error) {
+      isIndefinite ||= error instanceof UnknownOutcomeError;
+      if (isRetryable(error) && client.clock.now() < giveUpAt && !signal?.aborted) continue;
+      if (!isIndefinite) throw error;
+      const entry = await client.kv.get(first.put).catch(() => null);
+      if (entry?.value === first.value) return entry.revision;
+      throw afterDoubt(error);
+    }
+  }
+}

@@ -1,0 +1,142 @@
+import test from 'ava';
+import type { Client, ConsumeOptions, RecordHandler } from '#core/index.ts';
+import { startNode } from '../../support/nodes.ts';
+import { inCluster, reasonOf } from '../../support/simulated.ts';
+
+const KEY = '_bramble/consumers/jobs@worker';
+
+async function createLog(client: Client, records: string): Promise<void> {
+  await client.logs.create('jobs');
+  for (const record of records) await client.append('jobs', record);
+}
+
+/** Consumes the rest of the log, and returns it. */
+async function drain(client: Client, options: ConsumeOptions = {}): Promise<string> {
+  let all = '';
+  const collect: RecordHandler = ({ text }) => {
+    all += text;
+  };
+  await client.consumers.consume('jobs', 'worker', collect, { follow: false, ...options });
+  return all;
+}
+
+const progress = async (client: Client): Promise<string[]> =>
+  (await client.consumers.list()).map(({ offset, lag, state }) => `${offset} ${lag} ${state}`);
+
+test('a consumer resumes at the record whose handler failed, and can seek', async (t) => {
+  await inCluster(async ({ a, b }) => {
+    await createLog(a, 'abcd');
+    const failing: RecordHandler = ({ text }) => (text === 'c' ? Promise.reject(new Error('bad record')) : null);
+    await t.throwsAsync(a.consumers.consume('jobs', 'worker', failing), { message: 'bad record' });
+    t.deepEqual(await progress(b), ['2 2 ok']);
+    t.is(await drain(b), 'cd');
+    await b.consumers.seek('jobs', 'worker', 1);
+    t.is(await drain(b), 'bcd');
+    t.is(await reasonOf(b.consumers.seek('jobs', 'worker', 5)), 'bad-range');
+    await b.consumers.delete('jobs', 'worker');
+    t.is(await drain(b, { from: 'end' }), '');
+    await a.append('jobs', 'e');
+    t.is(await drain(b, { from: 'end' }), 'e');
+  });
+});
+
+test('writes are committed once although an instance pauses in its handler and the leader dies', async (t) => {
+  await inCluster(async ({ cluster, a, pause }) => {
+    await createLog(a, 'abcdef');
+    await a.logs.create('out');
+    const [pi1, pi2] = [startNode(cluster, 'pi1'), startNode(cluster, 'pi2')];
+    const stop = new AbortController();
+    const handled: string[] = [];
+    let resume = (): void => {};
+    const handler: RecordHandler = async ({ text, data }, { commit }) => {
+      handled.push(text ?? '');
+      if (handled.length === 2) resume = pi1.pause();
+      if (handled.length === 2) await pause(5_000);
+      if (text === 'e') cluster.leader?.kill();
+      await commit([{ append: 'out', data }]);
+    };
+    const start = ({ client }: typeof pi1) =>
+      reasonOf(client.consumers.consume('jobs', 'worker', handler, { signal: stop.signal }));
+    const first = start(pi1);
+    await pause(1_000);
+    const second = start(pi2);
+    await pause(6_000);
+    resume();
+    await pause(6_000);
+    t.is(await reasonOf(a.consumers.seek('jobs', 'worker', 0)), 'lock-is-held');
+    stop.abort('stopped');
+    t.deepEqual(await Promise.all([first, second]), ['stopped', 'stopped']);
+    t.is(handled.join(''), 'abbcdef');
+    t.is((await a.read('out')).records.map(({ text }) => text).join(''), 'abcdef');
+  });
+});
+
+test('a refused commit does not advance the position, unless the handler commits again', async (t) => {
+  await inCluster(async ({ a }) => {
+    await createLog(a, 'ab');
+    const handler: RecordHandler = async ({ text }, { commit }) => {
+      await commit([{ delete: 'absent' }]).catch(() => (text === 'a' ? commit() : null));
+    };
+    t.is(await reasonOf(a.consumers.consume('jobs', 'worker', handler)), 'no-such-key');
+    t.deepEqual(await progress(a), ['1 1 ok']);
+  });
+});
+
+test('a commit whose response is lost for longer than the timeout is applied once', async (t) => {
+  await inCluster(async ({ cluster, a, pause }) => {
+    await createLog(a, 'ab');
+    const { client } = startNode(cluster, 'pi1');
+    const dropResponses = (change: 1 | -1): void => {
+      for (const { node } of cluster.servers) cluster.network.cut(node, 'pi1', change);
+    };
+    let calls = 0;
+    const handler: RecordHandler = (_record, { commit }) => {
+      if (calls++ === 0) {
+        dropResponses(1);
+        void pause(12_000).then(() => dropResponses(-1));
+      }
+      return commit([{ add: 'count' }]);
+    };
+    await client.consumers.consume('jobs', 'worker', handler, { follow: false, ttlMs: 60_000 });
+    t.deepEqual([calls, (await a.kv.get('count'))?.value], [2, '2']);
+  });
+});
+
+test('a trimmed, recreated or deleted log is a gap, which only onGap passes', async (t) => {
+  await inCluster(async ({ a }) => {
+    const gaps: string[] = [];
+    const onGap = ({ reason }: { reason: string }): void => void gaps.push(reason);
+    await createLog(a, 'abcd');
+    await a.consumers.seek('jobs', 'worker', 'start');
+    await a.logs.trim('jobs', 2);
+    t.deepEqual(await progress(a), ['0 4 trimmed']);
+    await t.throwsAsync(drain(a), { message: /records 0 to 1 were trimmed/ });
+    t.is(await drain(a, { onGap }), 'cd');
+    await a.logs.delete('jobs');
+    t.deepEqual(await progress(a), ['4 0 log-deleted']);
+    t.is(await reasonOf(drain(a, { onGap })), 'no-such-log');
+    await createLog(a, 'vwxyz');
+    t.deepEqual(await progress(a), ['4 5 log-replaced']);
+    await t.throwsAsync(drain(a), { message: /earlier log of this name/ });
+    t.is(await drain(a, { onGap }), 'vwxyz');
+    t.deepEqual(gaps, ['trimmed-away', 'no-such-log']);
+  });
+});
+
+test('a position from before a restore is valid if the log has the same previous record', async (t) => {
+  await inCluster(async ({ a }) => {
+    await createLog(a, 'ab');
+    await drain(a);
+    const fromBackup = (await a.kv.get(KEY))?.value.replace(/@[\w.]+/, '@0ld.7') ?? '';
+    await a.append('jobs', 'c');
+    await a.kv.put(KEY, fromBackup);
+    t.deepEqual(await progress(a), ['2 1 ok']);
+    t.is(await drain(a), 'c');
+    for (const records of ['x', 'xyz']) {
+      await a.logs.delete('jobs');
+      await createLog(a, records);
+      await a.kv.put(KEY, fromBackup);
+      t.is(await reasonOf(drain(a)), 'no-such-log');
+    }
+  });
+});
