@@ -18,11 +18,19 @@ import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { KeyWatch } from './kv-watch.ts';
-import { type KvSnapshot, readSnapshot } from './listing.ts';
+import { type KvSnapshot, readSnapshot, scanPages } from './listing.ts';
 import { type KeyChange, keySteps, performTransaction, validateChange } from './transaction.ts';
 
 function checkPrefix(prefix: string, action: string): void {
   if (prefix !== '') checkKey(prefix, action);
+}
+
+function checkListing(prefix: string, options: SnapshotOptions): void {
+  const action = `Cannot list "${prefix}"`;
+  checkPrefix(prefix, action);
+  CHECK_OPTIONS.snapshot(options, action);
+  checkSignal(options.signal, action);
+  checkFunction(options.onProgress, 'onProgress', action);
 }
 
 /** The key-value store, available as `client.kv`. */
@@ -138,17 +146,28 @@ export class KeyValues {
    *   can report it
    */
   async snapshot(prefix = '', options: SnapshotOptions = {}): Promise<KvSnapshot> {
-    const action = `Cannot list "${prefix}"`;
-    checkPrefix(prefix, action);
-    CHECK_OPTIONS.snapshot(options, action);
-    checkSignal(options.signal, action);
-    checkFunction(options.onProgress, 'onProgress', action);
+    checkListing(prefix, options);
     return readSnapshot(this.#reader, prefix, options);
   }
 
   /** Iterates over the entries of a `snapshot`, sorted by key. The first `next()` reads all of them. */
   async *list(prefix = '', options: SnapshotOptions = {}): AsyncGenerator<KvEntry, void, undefined> {
     yield* (await this.snapshot(prefix, options)).entries;
+  }
+
+  /**
+   * Streams the keys that begin with `prefix` in pages, in constant memory. Applied in order, the pages yield a
+   * `snapshot`. They are sorted by key, unless the server loses its view, as in a leader change. Corrections of earlier
+   * entries may then follow, in which a deletion has the value null.
+   *
+   * @throws RefusedError with reason history-trimmed if the servers have compacted those corrections
+   */
+  async *scan(
+    prefix = '',
+    options: SnapshotOptions = {},
+  ): AsyncGenerator<readonly KvChange[], void, undefined> {
+    checkListing(prefix, options);
+    yield* scanPages(this.#reader, prefix, options);
   }
 
   /**

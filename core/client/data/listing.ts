@@ -4,8 +4,8 @@
  * The server pins its state for each listing id (server/service/listings.ts). A new leader does not have that state,
  * and servers of older releases pin none. A page of keys then has a different revision than the earlier pages, and the
  * client applies the changes between the two revisions to what it has read. If those changes are compacted, or the
- * server refuses a page of logs or locks, the listing restarts. So no entry is returned before the last page has
- * arrived.
+ * server refuses a page of logs or locks, the listing restarts. So a snapshot returns no entry before the last page
+ * has arrived.
  */
 
 import { CODES } from '../../base/codes.ts';
@@ -57,37 +57,62 @@ export async function listing<T>(
 }
 
 export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOptions): Promise<KvSnapshot> {
-  const { stale = false, signal, onProgress } = options;
-  const about = { action: `Cannot list "${prefix}"` };
-  return listing(reader, about, async (listingId) => {
+  return listing(reader, { action: `Cannot list "${prefix}"` }, async (listingId) => {
     const entries = new Map<string, KvEntry>();
-    let revision: number | null = null;
-    let characters = 0;
-    for (let after = '', more = true; more; ) {
-      const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
-      const page = await reader.readWithExtensions(about, body, { listing: listingId }, 'kv-entries', signal);
-      for (const entry of page.entries) {
-        entries.set(entry.key, entry);
-        characters += entry.key.length + entry.value.length;
-      }
-      onProgress?.(characters);
-      more = page.more && page.entries.length > 0;
-      after = page.entries.at(-1)?.key ?? after;
-      // A stale page may be older than the pages before. Either way the changes bring both to the later revision.
-      const since = Math.min(revision ?? page.revision, page.revision);
-      revision = Math.max(revision ?? 0, page.revision);
-      for await (const change of changesBetween(reader, about, { prefix, since, until: revision, signal })) {
-        const { key, value } = change;
-        if (value === null) entries.delete(key);
-        else if (key <= after || !more) entries.set(key, { ...change, value });
+    let revision = 0;
+    for await (const page of readPages(reader, listingId, prefix, options)) {
+      revision = page.revision;
+      for (const change of page.changes) {
+        if (change.value === null) entries.delete(change.key);
+        else entries.set(change.key, change as KvEntry);
       }
     }
     // Only created keys are out of order, so the sort takes little more than one pass.
-    return {
-      revision: revision ?? 0,
-      entries: [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
-    };
+    return { revision, entries: [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1)) };
   });
+}
+
+/** Yields each page as it arrives. Unlike a snapshot, a scan cannot restart. */
+export async function* scanPages(
+  reader: Reader,
+  prefix: string,
+  options: SnapshotOptions,
+): AsyncGenerator<readonly KvChange[], void, undefined> {
+  let clusters: number | null = null;
+  for await (const { changes } of readPages(reader, reader.nextListing(), prefix, options)) {
+    clusters ??= reader.clusters;
+    if (clusters !== reader.clusters)
+      throw refusal({ action: `Cannot list "${prefix}"` }, CODES.trimmed, 'history-trimmed');
+    yield changes;
+  }
+}
+
+/** Yields each page's entries, followed by the changes that bring all entries so far to `revision`. */
+async function* readPages(
+  reader: Reader,
+  listingId: number,
+  prefix: string,
+  { stale = false, signal, onProgress }: SnapshotOptions,
+): AsyncGenerator<{ readonly changes: readonly KvChange[]; readonly revision: number }, void, undefined> {
+  const about = { action: `Cannot list "${prefix}"` };
+  let revision: number | null = null;
+  let characters = 0;
+  for (let after = '', more = true; more; ) {
+    const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
+    const page = await reader.readWithExtensions(about, body, { listing: listingId }, 'kv-entries', signal);
+    for (const { key, value } of page.entries) characters += key.length + value.length;
+    onProgress?.(characters);
+    more = page.more && page.entries.length > 0;
+    after = page.entries.at(-1)?.key ?? after;
+    // A stale page may be older than the pages before. Either way the changes bring both to the later revision.
+    const since = Math.min(revision ?? page.revision, page.revision);
+    revision = Math.max(revision ?? 0, page.revision);
+    const changes: KvChange[] = [...page.entries];
+    for await (const change of changesBetween(reader, about, { prefix, since, until: revision, signal })) {
+      if (change.key <= after || !more) changes.push(change);
+    }
+    yield { changes, revision };
+  }
 }
 
 interface Range {
