@@ -11,7 +11,9 @@ test('options without servers are completed from the variables of the command li
 
 test('a variable cannot disable encryption against the options', (t) => {
   t.deepEqual(withEnvironment({ servers: ['pi1'] }, { BRAMBLE_INSECURE: '1' }), { servers: ['pi1'] });
-  t.throws(() => withEnvironment({ insecure: false }, { BRAMBLE_INSECURE: '1' }), { message: /no encryption key/ });
+  t.throws(() => withEnvironment({ insecure: false }, { BRAMBLE_INSECURE: '1' }), {
+    message: /no encryption key/,
+  });
 });
 
 test('an invalid variable is named', (t) => {

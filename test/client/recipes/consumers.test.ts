@@ -26,7 +26,8 @@ const progress = async (client: Client): Promise<string[]> =>
 test('a consumer resumes at the record whose handler failed, and can seek', async (t) => {
   await inCluster(async ({ a, b }) => {
     await createLog(a, 'abcd');
-    const failing: RecordHandler = ({ text }) => (text === 'c' ? Promise.reject(new Error('bad record')) : null);
+    const failing: RecordHandler = ({ text }) =>
+      text === 'c' ? Promise.reject(new Error('bad record')) : null;
     await t.throwsAsync(a.consumers.consume('jobs', 'worker', failing), { message: 'bad record' });
     t.deepEqual(await progress(b), ['2 2 ok']);
     t.is(await drain(b), 'cd');

@@ -22,7 +22,10 @@ test('an observer follows campaigns, new values and resignations of its own elec
     t.is(await reasonOf(b.elections.campaign('db', 'pi2', { try: true })), 'lock-is-held');
     t.deepEqual(await b.elections.leader('db'), { name: 'db', value: 'pi1', token: first.token });
     await first.proclaim('pi1:5432');
-    t.deepEqual((await b.elections.list()).map(({ value }) => value), ['pi1:5432', 'other']);
+    t.deepEqual(
+      (await b.elections.list()).map(({ value }) => value),
+      ['pi1:5432', 'other'],
+    );
     await pause(10_000);
     await first.resign();
     await pause(100);

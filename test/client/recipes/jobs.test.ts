@@ -13,7 +13,11 @@ const outcome = (call: Promise<JobResult<unknown>>): Promise<string> =>
   );
 
 /** Calls a job that succeeds, from one node for each of the times in turn. */
-async function callAt(cluster: Cluster, times: readonly string[], options: JobOptions = DAILY): Promise<string[]> {
+async function callAt(
+  cluster: Cluster,
+  times: readonly string[],
+  options: JobOptions = DAILY,
+): Promise<string[]> {
   const outcomes: string[] = [];
   for (const time of times) {
     const { client } = startNode(cluster, 'pi', time);
@@ -28,18 +32,28 @@ test('a run that crosses midnight counts for the day on which it was called', as
     const nodes = ['pi1', 'pi2'].map((name) => startNode(cluster, name, '2027-01-10T23:59:50Z'));
     const calls = nodes.map(({ client }) => outcome(client.jobs.once('backup', DAILY, () => pause(20_000))));
     t.deepEqual((await Promise.all(calls)).sort(), ['ran 1', 'succeeded']);
-    t.deepEqual(await callAt(cluster, ['2027-01-11T00:00:11Z', '2027-01-10T23:59:58Z']), ['ran 1', 'succeeded']);
+    t.deepEqual(await callAt(cluster, ['2027-01-11T00:00:11Z', '2027-01-10T23:59:58Z']), [
+      'ran 1',
+      'succeeded',
+    ]);
   });
 });
 
 test('waiting nodes repeat a failed run a bounded number of times, and the job becomes overdue', async (t) => {
   await inCluster(async ({ cluster }) => {
     const fail = (): Promise<never> => Promise.reject(Object.assign(new Error('no disk'), { exitCode: 7 }));
-    const calls = [1, 2, 3, 4].map((n) => outcome(startNode(cluster, `pi${n}`).client.jobs.once('backup', DAILY, fail)));
+    const calls = [1, 2, 3, 4].map((n) =>
+      outcome(startNode(cluster, `pi${n}`).client.jobs.once('backup', DAILY, fail)),
+    );
     t.deepEqual((await Promise.all(calls)).sort(), ['Error', 'Error', 'Error', 'attempts-exhausted']);
     const listAt = async (time: string) => (await startNode(cluster, 'admin', time).client.jobs.list())[0];
     const lastRun = { period: '2027-01-10T00:00:00', attempt: 3, status: 'failed', exitCode: 7 };
-    t.like(await listAt('2027-01-11T14:00:00Z'), { name: 'backup', lastRun, lastSuccessAt: null, overdue: false });
+    t.like(await listAt('2027-01-11T14:00:00Z'), {
+      name: 'backup',
+      lastRun,
+      lastSuccessAt: null,
+      overdue: false,
+    });
     t.like(await listAt('2027-01-11T16:00:00Z'), { overdue: true });
     await callAt(cluster, ['2027-01-11T16:00:00Z']);
     t.like(await listAt('2027-01-11T17:00:00Z'), { lastRun: { node: 'pi', exitCode: 0 }, overdue: false });
@@ -88,10 +102,21 @@ test('a success is recorded after an outage that outlasts the lock', async (t) =
 
 test('a wrong clock neither repeats a period nor blocks the job', async (t) => {
   await inCluster(async ({ cluster }) => {
-    const days = ['1970-01-01', '2027-01-10', '2038-01-19', '2027-01-11', '2027-01-10', '2027-01-09', '2106-02-07'];
+    const days = [
+      '1970-01-01',
+      '2027-01-10',
+      '2038-01-19',
+      '2027-01-11',
+      '2027-01-10',
+      '2027-01-09',
+      '2106-02-07',
+    ];
     const expected = ['ClockError', 'ran 1', 'ran 1', 'ran 1', 'succeeded', 'superseded', 'ClockError'];
     t.deepEqual(await callAt(cluster, days), expected);
-    await callAt(cluster, Array.from({ length: 16 }, (_, index) => `2027-02-${10 + index}`));
+    await callAt(
+      cluster,
+      Array.from({ length: 16 }, (_, index) => `2027-02-${10 + index}`),
+    );
     t.deepEqual(await callAt(cluster, ['2027-01-10']), ['ClockError']);
   });
 });
@@ -99,13 +124,27 @@ test('a wrong clock neither repeats a period nor blocks the job', async (t) => {
 test('with a time zone, a daily job runs on the days on which daylight saving time changes', async (t) => {
   await inCluster(async ({ cluster }) => {
     // 00:30 in London on 28 and 29 March is the same day in UTC. 01:30 occurs twice on 31 October.
-    const times = ['2027-03-28T00:30+00:00', '2027-03-29T00:30+01:00', '2027-10-31T01:30+01:00', '2027-10-31T01:30+00:00'];
+    const times = [
+      '2027-03-28T00:30+00:00',
+      '2027-03-29T00:30+01:00',
+      '2027-10-31T01:30+01:00',
+      '2027-10-31T01:30+00:00',
+    ];
     const london = { timeZone: 'Europe/London' };
-    t.deepEqual(await callAt(cluster, times, { ...DAILY, ...london }), ['ran 1', 'ran 1', 'ran 1', 'succeeded']);
+    t.deepEqual(await callAt(cluster, times, { ...DAILY, ...london }), [
+      'ran 1',
+      'ran 1',
+      'ran 1',
+      'succeeded',
+    ]);
     const repeatedHour = ['2028-10-29T01:30+01:00', '2028-10-29T01:30+00:00'];
     t.deepEqual(await callAt(cluster, repeatedHour, { everyMs: 3_600_000, ...london }), ['ran 1', 'ran 1']);
     const sundayAndMonday = ['2029-01-01T12:00Z', '2029-01-07T23:59Z', '2029-01-08T00:00Z'];
-    t.deepEqual(await callAt(cluster, sundayAndMonday, { everyMs: 7 * DAILY.everyMs }), ['ran 1', 'succeeded', 'ran 1']);
+    t.deepEqual(await callAt(cluster, sundayAndMonday, { everyMs: 7 * DAILY.everyMs }), [
+      'ran 1',
+      'succeeded',
+      'ran 1',
+    ]);
   });
 });
 
@@ -114,7 +153,11 @@ test('calls that queued behind a hung run do not run their past periods', async 
     const { jobs } = startNode(cluster, 'pi1').client;
     const calls: Promise<string>[] = [];
     for (let minute = 0; minute < 3; minute++, await pause(60_000))
-      calls.push(outcome(jobs.once('poll', { everyMs: 60_000, ttlMs: 60_000 }, () => pause(minute === 0 ? 150_000 : 0))));
+      calls.push(
+        outcome(
+          jobs.once('poll', { everyMs: 60_000, ttlMs: 60_000 }, () => pause(minute === 0 ? 150_000 : 0)),
+        ),
+      );
     t.deepEqual(await Promise.all(calls), ['ran 1', 'superseded', 'ran 1']);
   });
 });

@@ -15,7 +15,10 @@ test('a watch follows instances that register, die, pause and deregister', async
     await pi1.client.services.register('web', 'pi1');
     await pause(100);
     const second = await pi2.client.services.register('web', 'pi2');
-    t.deepEqual((await a.services.list()).map(({ address }) => address), ['pi1', 'pi2', 'other']);
+    t.deepEqual(
+      (await a.services.list()).map(({ address }) => address),
+      ['pi1', 'pi2', 'other'],
+    );
     pi1.kill();
     await pause(2_100);
     const resume = pi2.pause();
