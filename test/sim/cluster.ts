@@ -4,7 +4,7 @@
 import { CLIENT_BOOTS_MAX, SEGMENT_BYTES } from '#core/base/limits.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
-import { Client, type ClientOptions } from '#core/client/client.ts';
+import { Client } from '#core/client/client.ts';
 import { createEndpoint } from '#core/transport/endpoint.ts';
 import { clientKeyRing, newClusterKey } from '#core/wire/keys.ts';
 import { settle } from '#sim/cli/run-seed.ts';
@@ -92,27 +92,23 @@ export class Cluster {
     return this.servers.filter((server) => server !== this.leader);
   }
 
-  /** The ports of a client on the host `life.name`. */
-  clientPorts(life: Life, clock: DriftingClock): Pick<ClientOptions, 'endpoint' | 'clock' | 'entropy'> {
-    const entropy = this.prng.fork();
+  /** A client on a machine of its own; `run` is what it does. */
+  client(run: (client: Client) => Promise<void>, servers = this.addresses): { readonly isDone: boolean } {
+    const { events, prng, network } = this;
+    const host = `client-${++this.#clients}`;
+    const life = new Life(host);
+    const clock = new DriftingClock(events, life, { rate: 1, origin: 0 });
+    const entropy = prng.fork();
     const endpoint = createEndpoint({
       clock,
       entropy,
       logger: SILENT_LOGGER,
       crypto: simulatedCrypto,
       role: 'client' as const,
-      socket: this.network.bind(`10.1.0.${++this.#clients}:10000`, life.name, life),
+      socket: network.bind(`10.1.0.${this.#clients}:10000`, host, life),
       keys: clientKeyRing(simulatedCrypto, this.key),
     });
-    return { endpoint, clock, entropy };
-  }
-
-  /** Starts a client on its own machine, and calls `run` with it. */
-  client(run: (client: Client) => Promise<void>, servers = this.addresses): { readonly isDone: boolean } {
-    const { events } = this;
-    const life = new Life(`client-${this.#clients + 1}`);
-    const clock = new DriftingClock(events, life, { rate: 1, origin: 0 });
-    const client = new Client({ ...this.clientPorts(life, clock), servers });
+    const client = new Client({ endpoint, clock, entropy, servers });
     const running = { isDone: false };
     events.soon(life, () => {
       void run(client).then(() => {
