@@ -5,19 +5,22 @@
 
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findProgram, programPath } from '../../core/node/programs.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const { FEED_HOST: host = '127.0.0.1', FEED_PORT = '8080' } = process.env;
 const port = Number(FEED_PORT);
 const site = process.env.FEED_URL ?? `http://${host}:${port}`;
-const hasProxy = findProgram('haproxy') !== null;
+// On Debian, an ordinary user's PATH lacks the sbin directories.
+const haproxy = [...(process.env.PATH ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin']
+  .map((directory) => join(directory, 'haproxy'))
+  .find(existsSync);
+const hasProxy = haproxy !== undefined;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -111,7 +114,7 @@ function startParts(access: NodeJS.ProcessEnv): void {
   const env = { ...environment, FEED_LISTEN, FEED_WEB_1, FEED_WEB_2 };
   const args = ['-db', '-q', '-f', join(import.meta.dirname, 'haproxy.cfg')];
   keep('haproxy', () =>
-    spawn(programPath('haproxy'), args, { env, detached: true, stdio: ['ignore', 'ignore', 'inherit'] }),
+    spawn(haproxy, args, { env, detached: true, stdio: ['ignore', 'ignore', 'inherit'] }),
   );
 }
 
