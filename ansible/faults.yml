@@ -1,34 +1,34 @@
 ---
-# A guided demonstration: breaks the cluster on purpose, shows how it goes on, and lets it heal. Every fault ends by
-# itself, even if this playbook is stopped. At a terminal it waits for Enter between the steps.
+# A guided demonstration: injects faults, shows that the cluster continues, and lets it recover. Every fault expires by itself,
+# even if this playbook is interrupted. At a terminal, it waits for Enter between the steps.
 #
 #   ansible-playbook faults.yml
 
-- name: Break things and see what happens
+- name: Demonstrate faults
   hosts: bramble
   become: true
   any_errors_fatal: true
-  gather_subset: ["!all", network]
+  gather_facts: false
   tasks:
-    - name: Refuse a cluster that cannot lose a node
+    - name: Check that the cluster can lose a node
       ansible.builtin.assert:
         that: groups['bramble'] | length > 2
-        fail_msg: This needs three nodes or more. With fewer, one that fails stops the whole cluster.
+        fail_msg: This needs three nodes or more. With fewer, one failure stops the whole cluster.
         quiet: true
       run_once: true
 
-    - name: Look at the nodes
+    - name: Check the nodes
       ansible.builtin.include_role:
         name: bramble
         tasks_from: preflight
 
-    - name: Begin with a cluster that is whole
+    - name: Check that the cluster is healthy
       ansible.builtin.include_role:
         name: bramble
         tasks_from: ready
       run_once: true
 
-    - name: Show one fault after the other
+    - name: Inject one fault at a time
       ansible.builtin.include_role:
         name: bramble
         tasks_from: fault
@@ -37,21 +37,21 @@
       loop:
         - fault: partition
           where: a follower
-          expect: A follower is cut off. The others are still a majority, and the work goes on.
+          expect: A follower is partitioned. The others still have a quorum, so writes continue.
         - fault: partition
           where: the leader
-          expect: The leader is cut off. The others elect a new one; the old one steps down by itself.
+          expect: The leader is partitioned. The others elect a new one; the old one steps down by itself.
         - fault: pause
           where: the leader
-          expect: The leader stands still, as when its disk or its kernel hangs. Another takes over.
+          expect: The leader stalls, as if its disk or kernel hung. Another server takes over.
         - fault: kill
           where: the leader
-          expect: The leader is killed. Another takes over, and systemd starts the killed one again.
+          expect: The leader is killed. Another server takes over, and systemd restarts the killed one.
       loop_control:
         loop_var: bramble_fault
         label: "{{ bramble_fault.fault }} on {{ bramble_fault.where }}"
 
-    - name: Now under recorded work that is judged afterwards
+    - name: Check linearizability under faults
       ansible.builtin.include_role:
         name: bramble
         tasks_from: verdict

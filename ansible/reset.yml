@@ -1,49 +1,49 @@
 ---
-# Takes bramble off the nodes again, with all data and keys there, and the monitoring that site.yml brought. A Prometheus, a
-# Grafana or a time server that was there before stays as it was. What was installed for the machine itself stays, too: chrony,
-# and on a Raspberry Pi the settings of kernel, watchdog and swap.
+# Removes bramble from the nodes with its data, keys and local backups, and everything else that site.yml added.
+# What a node had before stays as it was.
 #
-#   ansible-playbook reset.yml                  the whole cluster; asks first
-#   ansible-playbook reset.yml --limit pi4      one node, which leaves the cluster before; then take it out of the inventory
+#   ansible-playbook reset.yml                  the whole cluster, after a confirmation
+#   ansible-playbook reset.yml --limit pi4      one node, which first leaves the cluster; then remove it from the inventory
 
-- name: Look at what is there, and ask
+- name: Confirm the reset
   hosts: bramble:monitoring
   become: true
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: See whose the monitoring is
+    - name: Inspect the monitoring
       ansible.builtin.include_role:
         name: monitoring
         tasks_from: look
         public: true
 
-    - name: Ask before anything is deleted
+    - name: Ask for confirmation
       ansible.builtin.pause:
         prompt: |-
-          This deletes for good:
+          This permanently deletes:
           {% for host in ansible_play_hosts_all %}
-            {{ host }}: bramble with its data and keys{{ reset_monitoring[host] }}
+            {{ host }}: bramble with its data, keys and /var/backups/bramble{{ reset_monitoring[host] }}
           {% endfor %}
-          Type yes to go on
+          Type yes to continue
       register: reset_answer
       run_once: true
       when: reset_confirmed is not defined
       vars:
         reset_monitoring: >-
-          {% set words = {} %}{% for host in ansible_play_hosts_all %}{% set brought = hostvars[host].monitoring_found | dict2items
+          {% set labels = {} %}{% for host in ansible_play_hosts_all %}{% set parts = hostvars[host].monitoring_found | dict2items
           | selectattr('value', 'eq', 'installed') | map(attribute='key') | map('extract', {'exporter': 'node_exporter',
-          'prometheus': 'Prometheus with its data', 'grafana': 'Grafana with its data'}) | list %}{% set _ = words.update({host:
-          (', ' ~ brought | join(', ')) if brought else ''}) %}{% endfor %}{{ words }}
+          'prometheus': 'Prometheus with its data', 'alertmanager': 'Alertmanager',
+          'grafana': 'Grafana with its data'}) | list %}{% set _ = labels.update({host:
+          (', ' ~ parts | join(', ')) if parts else ''}) %}{% endfor %}{{ labels }}
 
-    - name: Go on only if this is wanted
+    - name: Stop unless confirmed
       ansible.builtin.assert:
-        that: (reset_confirmed | default(reset_answer.user_input | default(''))) == 'yes'
-        fail_msg: Nothing was changed.
+        that: reset_confirmed | default(reset_answer.user_input | default('no', true)) | string | trim | lower in ['yes', 'true']
+        fail_msg: Nothing was changed. Without a terminal, add -e reset_confirmed=yes.
         quiet: true
       run_once: true
 
-- name: Take the cluster down
+- name: Remove the cluster
   hosts: bramble:monitoring
   become: true
   gather_facts: false
@@ -61,12 +61,17 @@
         name: bramble
         tasks_from: remove
 
-    - name: Remove the monitoring that site.yml brought
+    - name: Remove the monitoring that site.yml installed
       ansible.builtin.include_role:
         name: monitoring
         tasks_from: remove
 
-    - name: Take bramble's settings out of time and journal
+    - name: Remove the settings for a Raspberry Pi
+      ansible.builtin.include_role:
+        name: raspberrypi
+        tasks_from: remove
+
+    - name: Remove the remaining settings and packages
       ansible.builtin.include_role:
         name: base
         tasks_from: remove

@@ -1,22 +1,22 @@
 ---
-# Undoes upgrade.yml: wherever the build that came last is installed, the one before it comes back, on one node
-# after the other. Possible until the cluster version was raised.
+# Undoes upgrade.yml, one node at a time: each node that has the latest build returns to its previous one.
+# This is possible until the cluster version is raised.
 #
 #   ansible-playbook rollback.yml
 
-- name: Look at all nodes before anything is changed
+- name: Check all nodes before anything changes
   hosts: bramble
   become: true
   any_errors_fatal: true
-  gather_subset: ["!all", network]
+  gather_facts: false
   tasks:
     - name: Check the nodes
       ansible.builtin.include_role:
         name: bramble
         tasks_from: preflight
 
-    # An upgrade that was broken off may have come to one node or to none; the one before it stays.
-    - name: Find what came last
+    # An interrupted upgrade may have reached one node or none. The upgrade before it must stay.
+    - name: Find the latest build
       ansible.builtin.set_fact:
         bramble_from: >-
           {{ bramble_all | map(attribute='next') | select | first
@@ -24,20 +24,20 @@
       vars:
         bramble_all: "{{ groups['bramble'] | map('extract', hostvars, 'bramble_found') }}"
 
-    - name: Refuse to go back with a part of the nodes
+    - name: Check that every upgraded node has its previous package
       ansible.builtin.assert:
         that: bramble_found.build != bramble_from or bramble_found.previous != ''
-        fail_msg: "{{ inventory_hostname }} has {{ bramble_found.version }} and does not know of a version before it."
+        fail_msg: "{{ inventory_hostname }} has {{ bramble_found.version }} and no previous package to return to."
         quiet: true
 
-- name: Go back on one node after the other
+- name: Roll back one node at a time
   hosts: bramble
   become: true
   any_errors_fatal: true
   gather_facts: false
   serial: 1
   tasks:
-    - name: Take the node back
+    - name: Roll back the node
       ansible.builtin.include_role:
         name: bramble
         tasks_from: rollback

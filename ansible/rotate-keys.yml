@@ -1,42 +1,42 @@
 ---
-# Gives the cluster a new key while it works on. Takes three runs, so that your programs can change over in between:
+# Rotates the cluster key without downtime. It takes three runs, so that your programs can switch keys in between:
 #
-#   ansible-playbook rotate-keys.yml    the servers accept a new key beside the old one
-#   ansible-playbook rotate-keys.yml    all use the new one; give keys/client.key to your programs
-#   ansible-playbook rotate-keys.yml    the old one no longer counts
+#   ansible-playbook rotate-keys.yml    the servers accept a new key in addition to the old one
+#   ansible-playbook rotate-keys.yml    the servers use the new key; give keys/client.key to your programs
+#   ansible-playbook rotate-keys.yml    the old key is revoked
 #
-# If a run stops on the way, site.yml brings it to its end.
+# If a run is interrupted, site.yml completes it.
 
-- name: Take the next step towards a new key
+- name: Take the next step of the key rotation
   hosts: bramble
   become: true
   any_errors_fatal: true
-  gather_subset: ["!all", network]
+  gather_facts: false
   tasks:
     - name: Check the nodes
       ansible.builtin.include_role:
         name: bramble
         tasks_from: preflight
 
-    - name: Check that the cluster is whole
+    - name: Check that the cluster is healthy
       ansible.builtin.include_role:
         name: bramble
         tasks_from: ready
       run_once: true
 
-    - name: Take the step
+    - name: Rotate the keys on the controller
       ansible.builtin.include_role:
         name: bramble
         tasks_from: rotate
 
-- name: Bring it to the nodes
+- name: Distribute the keys
   ansible.builtin.import_playbook: site.yml
 
-- name: Say what comes next
+- name: Report the next step
   hosts: bramble
   gather_facts: false
   tasks:
-    - name: Say what comes next
+    - name: Print the instructions
       ansible.builtin.debug:
-        msg: "{{ bramble_step.stdout_lines | default(['This was a rehearsal.']) }}"
+        msg: "{{ bramble_step.stdout_lines | default(['Check mode changes no keys.']) }}"
       run_once: true

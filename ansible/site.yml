@@ -1,29 +1,39 @@
 ---
-# Makes the cluster what the inventory says, and changes nothing where it is so already. Run it again after
-# each change of the inventory: new nodes join, and those that are gone from it leave.
+# Makes the cluster match the inventory, and changes nothing where it already does. Run it again after each change to
+# the inventory: new nodes join, and removed nodes leave.
 #
 #   ansible-playbook site.yml [--check]
 
-- name: Look at all nodes before anything is changed
+- name: Check the inventory
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Check that the inventory has nodes
+      ansible.builtin.assert:
+        that: groups['bramble'] | default([]) | length > 0
+        fail_msg: >-
+          The inventory ({{ ansible_inventory_sources | join(', ') }}) has no hosts in the group bramble. If Ansible printed a
+          warning above, the file is missing or has a syntax error. inventory.example shows the format.
+        quiet: true
+
+- name: Check all hosts before anything changes
   hosts: bramble:monitoring
   become: true
   any_errors_fatal: true
-  gather_subset: ["!all", network]
+  gather_facts: false
   tasks:
-    - name: Refuse a part of the cluster
-      ansible.builtin.assert:
-        that: groups['bramble'] | difference(ansible_play_hosts_all) | length == 0
-        fail_msg: "The cluster is set up as a whole: run this without --limit."
-        quiet: true
-      run_once: true
-
     - name: Check the nodes
       ansible.builtin.include_role:
         name: bramble
         tasks_from: preflight
       when: inventory_hostname in groups['bramble']
 
-- name: Set up the machines
+    - name: Check the monitoring
+      ansible.builtin.include_role:
+        name: monitoring
+        tasks_from: preflight
+
+- name: Set up the operating system
   hosts: bramble:monitoring
   become: true
   any_errors_fatal: true
@@ -32,7 +42,7 @@
     - base
     - raspberrypi
   tasks:
-    - name: Let Prometheus see the machine
+    - name: Set up node_exporter
       ansible.builtin.include_role:
         name: monitoring
         tasks_from: exporter
@@ -45,13 +55,13 @@
   roles:
     - bramble
   tasks:
-    - name: Look at the power supply of a Raspberry Pi
+    - name: Check the power supply of a Raspberry Pi
       ansible.builtin.include_role:
         name: raspberrypi
         tasks_from: power
       when: raspberrypi_model.stdout is search('Raspberry Pi')
 
-- name: Watch it
+- name: Set up the monitoring
   hosts: bramble:monitoring
   become: true
   gather_facts: false

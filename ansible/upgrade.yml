@@ -1,14 +1,13 @@
 ---
-# Brings a new version to one node after the other while the cluster works on. Stops at the first node that
-# does not come back, and says why; rollback.yml then undoes it.
+# Performs a rolling upgrade. Stops at the first node that does not become ready, and reports why. rollback.yml undoes it.
 #
 #   npm run build && ansible-playbook upgrade.yml
 
-- name: Look at all nodes before anything is changed
+- name: Check all nodes before anything changes
   hosts: bramble
   become: true
   any_errors_fatal: true
-  gather_subset: ["!all", network]
+  gather_facts: false
   tasks:
     - name: Check the nodes
       ansible.builtin.include_role:
@@ -17,13 +16,13 @@
       vars:
         bramble_needs_package: true
 
-    - name: Check that the cluster is whole
+    - name: Check that the cluster is healthy
       ansible.builtin.include_role:
         name: bramble
         tasks_from: ready
       run_once: true
 
-- name: Upgrade one node after the other
+- name: Upgrade one node at a time
   hosts: bramble
   become: true
   any_errors_fatal: true

@@ -140,6 +140,13 @@ export const ALERTS: readonly Alert[] = [
     summary:
       'An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline',
   },
+  {
+    name: 'BrambleBackupTooOld',
+    severity: 'warning',
+    expression: `${expr.backupAge} > on (cluster) group_left () ${expr.backupAgeMax}`,
+    forSeconds: 900,
+    summary: 'Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup',
+  },
 ];
 
 /**

@@ -20,14 +20,28 @@ export function rulesFile(options?: Parameters<typeof ruleGroups>[0]): string {
   return opening + stringify(ruleGroups(options), { lineWidth: 0 });
 }
 
+/** The Ansible role needs its own copy, because an installed collection cannot follow a link out of its folder. */
+const ROLE_FILES = join(here, '..', 'ansible', 'roles', 'monitoring', 'files');
+
+const HANDWRITTEN = [
+  'grafana/provisioning/dashboards/bramble.yaml',
+  'grafana/provisioning/datasources/bramble.yaml',
+  'prometheus/prometheus.yml',
+];
+
 /** Every generated file, by its path. */
 function generatedFiles(): Map<string, string> {
-  return new Map([
+  const generated: [string, string][] = [
     ...Object.entries(DASHBOARDS).map(([name, dashboard]): [string, string] => [
-      join(here, 'grafana', 'dashboards', 'bramble', `${name}.json`),
+      `grafana/dashboards/bramble/${name}.json`,
       json(dashboard),
     ]),
-    [join(here, 'prometheus', 'rules', 'bramble.yml'), rulesFile()],
+    ['prometheus/rules/bramble.yml', rulesFile()],
+  ];
+  const copied = HANDWRITTEN.map((path): [string, string] => [path, readFileSync(join(here, path), 'utf8')]);
+  return new Map([
+    ...generated.map(([path, text]) => [join(here, path), text] as const),
+    ...[...generated, ...copied].map(([path, text]) => [join(ROLE_FILES, path), text] as const),
   ]);
 }
 

@@ -28,6 +28,8 @@ export const NODE_SCOPE: Scope = { ...CLUSTER_SCOPE, matchers: 'cluster="$cluste
 
 export const ALERT_SCOPE: Scope = { matchers: '', window: '5m', period: '15m', interval: '5s' };
 
+/** An owner's Prometheus also has node_exporter series of other machines. These matchers select bramble's targets. */
+const OWN_MACHINES = 'job=~"node|bramble-nodes",cluster!="",node!=""';
 const DISKS = 'device=~"mmcblk[0-9]+|sd[a-z]+|vd[a-z]+|nvme[0-9]+n[0-9]+"';
 /** The file systems of the OS and of bramble's data. Others, such as a full media disk, are ignored. */
 const OWN_DISKS = 'fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"';
@@ -44,8 +46,10 @@ export function withMissingNodes({ matchers }: Scope, expression: string): strin
 
 /** The building blocks of expressions within one scope. */
 function promqlFor({ matchers, window, period, interval }: Scope) {
-  const series = (name: SeriesName, extraMatchers = ''): string =>
-    `${name}{${[matchers, extraMatchers].filter((part) => part !== '').join(',')}}`;
+  const series = (name: SeriesName, extraMatchers = ''): string => {
+    const scope = matchers === '' && name.startsWith('node_') ? OWN_MACHINES : matchers;
+    return `${name}{${[scope, extraMatchers].filter((part) => part !== '').join(',')}}`;
+  };
   const rate = (name: SeriesName, extraMatchers = ''): string =>
     `rate(${series(name, extraMatchers)}[${window}])`;
   const byCluster = (aggregate: string, inner: string): string => `${aggregate} by (cluster) (${inner})`;
@@ -322,6 +326,14 @@ function faultExpressions(promql: Promql) {
   };
 }
 
+/** Every node makes backups of the whole cluster, so the newest one counts. */
+function backupExpressions({ series, byCluster }: Promql) {
+  return {
+    backupAge: `time() - max by (cluster, location) (${series('bramble_backup_last_success_timestamp_seconds')})`,
+    backupAgeMax: byCluster('min', series('bramble_backup_max_age_seconds')),
+  };
+}
+
 /** All expressions within one scope. */
 export function expressions(scope: Scope) {
   const promql = promqlFor(scope);
@@ -336,5 +348,6 @@ export function expressions(scope: Scope) {
     ...machineExpressions(promql),
     ...gatewayExpressions(promql),
     ...faultExpressions(promql),
+    ...backupExpressions(promql),
   };
 }

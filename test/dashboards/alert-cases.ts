@@ -54,6 +54,25 @@ function table(name: string, used: readonly string[]): Record<string, string> {
   return { ...each('bramble_table_used', used, label), ...each('bramble_table_limit', limits, label) };
 }
 
+/** The backup metrics of a node whose backups may be a minute old. */
+function backups(id: string, location: string, timestamps: string): Record<string, string> {
+  return {
+    [`bramble_backup_last_success_timestamp_seconds${exporter(id, `,location="${location}"`)}`]: timestamps,
+    [`bramble_backup_max_age_seconds${exporter(id)}`]: always(60),
+  };
+}
+
+/** A machine with a full disk, a wrong clock, a hot CPU and under-voltage. */
+function unhealthy(labels: string): Record<string, string> {
+  return {
+    [`node_filesystem_avail_bytes{${labels},fstype="ext4",mountpoint="/"}`]: always(1),
+    [`node_filesystem_size_bytes{${labels},fstype="ext4",mountpoint="/"}`]: always(100),
+    [`node_timex_sync_status{${labels}}`]: always(0),
+    [`node_thermal_zone_temp{${labels},type="cpu-thermal"}`]: always(90),
+    [`node_hwmon_in_lcrit_alarm_volts{${labels}}`]: always(1),
+  };
+}
+
 export const ALERT_CASES: readonly AlertCase[] = [
   {
     alert: 'BrambleNoLeader',
@@ -505,4 +524,29 @@ export const ALERT_CASES: readonly AlertCase[] = [
     at: '60s',
     expectedAlerts: [],
   },
+  {
+    alert: 'BrambleBackupTooOld',
+    when: 'local backups continue, but no node has copied one for too long',
+    series: { ...backups('n1', 'local', '0+5x400'), ...backups('n1', 'remote', always(0)) },
+    at: '20m',
+    expectedAlerts: [
+      { labels: { ...cluster, location: 'remote' }, summary: 'Cluster c has no recent remote backup' },
+    ],
+  },
+  {
+    alert: 'BrambleBackupTooOld',
+    when: 'the backups of one node fail, and those of another continue',
+    series: { ...backups('n1', 'local', always(0)), ...backups('n2', 'local', '0+5x400') },
+    at: '20m',
+    expectedAlerts: [],
+  },
+  ...['BrambleStorageNearlyFull', 'BrambleClockUnsynchronised', 'BrambleTooHot', 'BrambleUnderVoltage'].map(
+    (alert) => ({
+      alert,
+      when: 'the same Prometheus scrapes unhealthy machines that are not bramble nodes',
+      series: { ...unhealthy('job="node",instance="nas"'), ...unhealthy('job="k3s",cluster="k",node="k1"') },
+      at: '20m',
+      expectedAlerts: [],
+    }),
+  ),
 ];

@@ -1,4 +1,4 @@
-// The playbooks and roles by ansible-lint's strictest rules, which include those for YAML.
+// Checks the playbooks and roles with ansible-lint's strictest profile, which includes yamllint.
 
 import { fileURLToPath } from 'node:url';
 import test from 'ava';

@@ -1,5 +1,5 @@
-// A cluster's life by the playbooks of ansible/, as a person runs them, on nodes with systemd that are reached by ssh: set up,
-// upgraded, taken back, grown, shrunk, repaired, broken on purpose, and removed. Each test goes on where the one before ended.
+// Runs a cluster's life cycle with the playbooks, on systemd nodes over SSH: setup, upgrade, rollback, membership changes,
+// repair, fault injection and removal. Each test continues from the state that the previous one left.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import { type Client, connect } from '#core/index.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
-import { Deployment, type Played } from '../support/nodes/deployment.ts';
+import { Deployment, problems } from '../support/nodes/deployment.ts';
 import { eventually } from '../support/processes.ts';
 
 const PLAYBOOK_MS_MAX = 15 * 60_000;
@@ -36,7 +36,7 @@ test.before(async (t) => {
   const bed = await Bed.open(teardown);
   const nodes = [bed.node(1), bed.node(2), bed.node(3), bed.node(4)] as const;
   const deployment = new Deployment(teardown, bed);
-  // What is broken ends at once, as a program for another processor would.
+  // The broken version exits at once, like a binary for another architecture.
   const broken = join(deployment.folder, 'broken');
   writeFileSync(broken, '#!/bin/sh\necho "this version is broken" >&2\nexit 1\n', { mode: 0o755 });
   await deployment.package(FIRST);
@@ -55,11 +55,6 @@ test.beforeEach((t) => {
 test.after.always(async () => {
   for (const undo of undos.reverse()) await undo();
 });
-
-/** What Ansible said, without what went well: for a failed assertion. */
-function words({ output }: Played): string {
-  return output.replace(/^(?:ok|skipping|included): .*\n/gm, '').slice(-6_000);
-}
 
 /** Waits until exactly these are members, vote and can be reached. */
 async function untilMembers({ deployment }: Stage, wanted: readonly string[]): Promise<void> {
@@ -83,21 +78,21 @@ async function versions({ bed }: Stage, nodes: readonly TestNode[]): Promise<str
   return shown.map((line) => line.trim().split('\t')[1] ?? '');
 }
 
-test.serial('site.yml: makes a cluster out of three fresh nodes', async (t) => {
+test.serial('site.yml: creates a cluster from three fresh nodes', async (t) => {
   const { bed, deployment, nodes } = t.context;
-  const rehearsed = await deployment.play('site.yml', '--check');
-  t.is(rehearsed.code, 0, words(rehearsed));
+  const checked = await deployment.play('site.yml', '--check');
+  t.is(checked.code, 0, problems(checked));
   t.not((await bed.ssh(nodes[0], 'test -e /usr/bin/bramble')).code, 0, '--check changes nothing');
 
   const played = await deployment.play('site.yml');
-  t.is(played.code, 0, words(played));
+  t.is(played.code, 0, problems(played));
   const { code, stdout } = await deployment.start(['status']).ended;
   t.log(stdout.toString());
   t.is(code, 0);
   await untilMembers(t.context, ['pi1', 'pi2', 'pi3']);
   t.is(await bed.on(nodes[0], 'stat -c %a:%U /etc/bramble/cluster.key'), '600:bramble\n');
 
-  // The gateway answers on the node alone, and its agent tells how it is.
+  // The gateway listens only on loopback, and the agent reports its health.
   const ask = (port: number, path: string): string =>
     `exec 3<>/dev/tcp/127.0.0.1/${port}; printf 'GET ${path} HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3`;
   t.regex(await bed.on(nodes[0], `bash -c "${ask(7780, '/v1/kv')}"`), /401 Unauthorized/);
@@ -115,11 +110,11 @@ test.serial('site.yml: makes a cluster out of three fresh nodes', async (t) => {
 
 test.serial('site.yml: changes nothing the second time', async (t) => {
   const played = await t.context.deployment.play('site.yml');
-  t.is(played.code, 0, words(played));
+  t.is(played.code, 0, problems(played));
   t.deepEqual(played.changed, { pi1: 0, pi2: 0, pi3: 0 }, played.output.replace(/^ok: .*\n/gm, ''));
 });
 
-/** Appends one record after the other until told to stop, and then says what became of them. */
+/** Appends records sequentially until `over` returns true, and returns the outcomes. */
 async function appendUntil(client: Client, log: string, over: () => boolean) {
   const acknowledged: { text: string; offset: number }[] = [];
   const failed: string[] = [];
@@ -138,20 +133,20 @@ async function appendUntil(client: Client, log: string, over: () => boolean) {
   return { acknowledged, failed, slowestMs };
 }
 
-test.serial('upgrade.yml: no request fails while one node after the other gets a new version', async (t) => {
+test.serial('upgrade.yml: no request fails during a rolling upgrade', async (t) => {
   const { deployment, nodes } = t.context;
   const { servers, clientKey: keyFile } = deployment;
   const client = await connect({ servers, keyFile, timeoutMs: 60_000 });
   t.teardown(() => client.close());
   await client.logs.create('upgrade');
-  const rehearsed = await deployment.play('upgrade.yml', '--check', '-e', `bramble_version=${NEXT}`);
-  t.is(rehearsed.code, 0, words(rehearsed));
+  const checked = await deployment.play('upgrade.yml', '--check', '-e', `bramble_version=${NEXT}`);
+  t.is(checked.code, 0, problems(checked));
   let over = false;
   const appended = appendUntil(client, 'upgrade', () => over);
   const played = await deployment.play('upgrade.yml', '-e', `bramble_version=${NEXT}`);
   over = true;
   const { acknowledged, failed, slowestMs } = await appended;
-  t.is(played.code, 0, words(played));
+  t.is(played.code, 0, problems(played));
   t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [NEXT, NEXT, NEXT]);
   const isNew = async ({ address }: TestNode): Promise<boolean> => {
     const { stdout } = await deployment.start(['status', '--json', '--servers', `${address}:7700`]).ended;
@@ -167,17 +162,17 @@ test.serial('upgrade.yml: no request fails while one node after the other gets a
   t.deepEqual(
     records.map(({ text, offset }) => ({ text, offset })),
     acknowledged,
-    'each stands there once',
+    'each record is stored exactly once',
   );
 });
 
 test.serial(
-  'upgrade.yml: brings another build of the same version; rollback.yml takes all nodes back in one run',
+  'upgrade.yml: installs another build of the same version; rollback.yml reverts all nodes in one run',
   async (t) => {
     const { deployment } = t.context;
     const play = async (playbook: string): Promise<void> => {
       const played = await deployment.play(playbook, '-e', `bramble_version=${NEXT}`);
-      t.is(played.code, 0, words(played));
+      t.is(played.code, 0, problems(played));
     };
     // The builds differ in what they can write.
     const supported = async (): Promise<unknown> => {
@@ -195,18 +190,18 @@ test.serial(
 );
 
 test.serial(
-  'upgrade.yml: stops at the first node that does not come back; rollback.yml repairs it',
+  'upgrade.yml: stops at the first node that does not become ready; rollback.yml repairs it',
   async (t) => {
     const { deployment, nodes } = t.context;
     const broken = ['-e', `bramble_version=${BROKEN}`, '-e', 'bramble_patience=5'];
     const stopped = await deployment.play('upgrade.yml', ...broken);
     t.not(stopped.code, 0);
-    t.regex(stopped.output, /pi1 did not come back/);
-    t.regex(stopped.output, /this version is broken/, 'it says why');
+    t.regex(stopped.output, /pi1 is not ready/);
+    t.regex(stopped.output, /this version is broken/, 'it reports the cause');
     t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [BROKEN, NEXT, NEXT]);
 
     const repaired = await deployment.play('rollback.yml');
-    t.is(repaired.code, 0, words(repaired));
+    t.is(repaired.code, 0, problems(repaired));
     t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [NEXT, NEXT, NEXT]);
     await untilMembers(t.context, ['pi1', 'pi2', 'pi3']);
     // Refused until the leader has heard from every server what it supports.
@@ -225,7 +220,7 @@ test.serial('site.yml: a fourth node joins, and then one leaves, as the inventor
   const stays = [one, two, four];
   deployment.describe(stays);
   const played = await deployment.play('site.yml', '-e', `bramble_version=${NEXT}`);
-  t.is(played.code, 0, words(played));
+  t.is(played.code, 0, problems(played));
   await untilMembers(t.context, ['pi1', 'pi2', 'pi4']);
   await bed.cutPower(three);
 });
@@ -238,7 +233,7 @@ test.serial('site.yml: a node that has lost its disk comes back', async (t) => {
   await bed.wipe(two);
   await bed.start(two);
   const played = await deployment.play('site.yml', '-e', `bramble_version=${NEXT}`);
-  t.is(played.code, 0, words(played));
+  t.is(played.code, 0, problems(played));
   await untilMembers(t.context, ['pi1', 'pi2', 'pi4']);
 });
 
@@ -252,12 +247,12 @@ async function query({ nodes }: Stage, expression: string): Promise<Record<strin
 }
 
 test.serial(
-  'faults.yml: the cluster lives through it; a fault is seen in Prometheus, and does not outlive its agent',
+  'faults.yml: the cluster survives; a fault is visible in Prometheus, and does not outlive its agent',
   async (t) => {
     const { bed, deployment, nodes } = t.context;
     const [, two] = nodes;
     const played = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s');
-    t.is(played.code, 0, words(played));
+    t.is(played.code, 0, problems(played));
     t.regex(played.output, /Linearizable: nothing/);
 
     const agents = { BRAMBLE_AGENTS: `${two.address}:7710`, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };
@@ -279,7 +274,7 @@ test.serial(
   },
 );
 
-/** By how much longer the way to pi1 is than the way to pi4, in ms, as the node's agent tells. */
+/** The round-trip time to pi1 minus that to pi4, as the node's agent reports them. */
 async function detourMs(node: TestNode): Promise<number> {
   const metrics = await (await fetch(`http://${node.address}:7710/metrics`)).text();
   const [there, other] = ['pi1', 'pi4'].map((peer) => {
@@ -291,7 +286,7 @@ async function detourMs(node: TestNode): Promise<number> {
 
 // The nodes get kernels of their own, which have netem and lack nft.
 test.serial(
-  'faults.yml by netem: linearizable; a delay is felt, and does not outlive its agent',
+  'faults.yml with netem: linearizable; a delay is measurable, and does not outlive its agent',
   async (t) => {
     t.timeout(3 * PLAYBOOK_MS_MAX, 'each process starts slowly on these kernels');
     const { bed, deployment, nodes } = t.context;
@@ -300,16 +295,16 @@ test.serial(
     t.teardown(() => bed.restartAs([one, two, four], 'container'));
 
     const shown = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s');
-    t.is(shown.code, 0, words(shown));
+    t.is(shown.code, 0, problems(shown));
     t.regex(shown.output, / tc +\S+ +\S+ is not heard by the others/, 'the agent says that it is not nft');
     t.regex(shown.output, /Linearizable: nothing/);
 
     const agents = { BRAMBLE_AGENTS: `${two.address}:7710`, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };
-    const way = ['--node', 'pi2', '--peer', 'pi1', '--direction', 'out'];
-    const delay = ['fault', 'add', 'delay', ...way, '--delay', '400ms', '--ttl', '10m'];
+    const path = ['--node', 'pi2', '--peer', 'pi1', '--direction', 'out'];
+    const delay = ['fault', 'add', 'delay', ...path, '--delay', '400ms', '--ttl', '10m'];
     const { code, stderr } = await deployment.start(delay, { environment: agents }).ended;
     t.is(code, 0, stderr);
-    await eventually(async () => (await detourMs(two)) > 250, 'the way to pi1 is longer');
+    await eventually(async () => (await detourMs(two)) > 250, 'the latency to pi1 rises');
     await bed.on(two, 'systemctl kill --signal=KILL --kill-who=main bramble-agent');
     await eventually(
       async () => !(await bed.on(two, '/usr/sbin/tc qdisc show dev eth0')).includes('netem'),
@@ -323,7 +318,7 @@ test.serial('reset.yml: leaves nothing of bramble', async (t) => {
   const [one, two, , four] = nodes;
   await untilMembers(t.context, ['pi1', 'pi2', 'pi4']);
   const played = await deployment.play('reset.yml', '-e', 'reset_confirmed=yes');
-  t.is(played.code, 0, words(played));
+  t.is(played.code, 0, problems(played));
   const left = [
     'find / -xdev -path /proc -prune -o -path /sys -prune -o -name "*bramble*" -print',
     'getent passwd bramble bramble-agent',

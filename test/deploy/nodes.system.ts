@@ -1,11 +1,11 @@
-// The test bed itself: what the tests of the deployment rest on.
+// Tests the test bed that the deployment tests depend on.
 
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Bed } from '../support/nodes/bed.ts';
 
 test('test nodes: run systemd, keep their disk without power, lose it when wiped, and leave nothing', async (t) => {
-  t.timeout(20 * 60_000, 'the image is made first, where there is none');
+  t.timeout(20 * 60_000, 'the image may have to be built first');
   const undos: (() => Promise<void> | void)[] = [];
   const bed = await Bed.open({ teardown: (undo) => void undos.push(undo) });
   const close = async (): Promise<void> => {
@@ -20,7 +20,7 @@ test('test nodes: run systemd, keep their disk without power, lose it when wiped
   await bed.on(one, 'echo kept > /var/lib/mark');
 
   await bed.cutPower(one);
-  t.is((await bed.ssh(one, 'true')).code, 255, 'nobody answers');
+  t.is((await bed.ssh(one, 'true')).code, 255, 'the node is unreachable');
   await bed.start(one);
   t.is(await bed.on(one, 'cat /var/lib/mark'), 'kept\n');
 

@@ -1,5 +1,5 @@
-// Single tasks of the playbooks: what they find on a node, what they refuse, and what they decide. The nodes' state is
-// made up, so the tasks change nothing on this machine.
+// Tests single tasks of the playbooks: what they detect, refuse and decide. The nodes' state is synthetic, so the
+// tasks change nothing on this machine.
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -40,11 +40,12 @@ const FOUND = {
   running: true,
   key: createHash('sha256').update(KEY).digest('hex'),
   begun: true,
+  missing: '',
   config: {},
   outdated: { server: false, agent: false },
 };
 
-/** Runs tasks for nodes in the given states. Returns what Ansible says about each node, on one line. */
+/** Runs tasks for nodes in the given states. Returns Ansible's messages about each node, on one line. */
 async function play(
   t: ExecutionContext,
   options: {
@@ -96,7 +97,7 @@ async function play(
   };
 }
 
-test('preflight.yml: refuses what would cost a node its place in the cluster, and says what to do', async (t) => {
+test('preflight.yml: refuses an inventory that would break a member, and names the remedy', async (t) => {
   t.timeout(5 * 60_000);
   const nodes = {
     well: { ...FOUND, config: { node: 'well', cluster: 'bramble' } },
@@ -113,26 +114,26 @@ test('preflight.yml: refuses what would cost a node its place in the cluster, an
     forwarded: { ...FOUND, address: '203.0.113.7', addresses: '192.168.1.12 fd00::12' },
   };
   const tasks = [{ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'preflight' } }];
-  const said = await play(t, { nodes, tasks });
-  for (const node of ['fresh', 'waiting']) t.notRegex(said(node), /FAILED/, node);
-  t.regex(said('twin'), /192\.168\.1\.11 is also the address of well/);
-  t.regex(said('itself'), /cannot reach itself at 127\.0\.0\.1.*Set bramble_address/);
-  t.regex(said('forwarded'), /does not have that address.*It has 192\.168\.1\.12\./);
-  t.regex(said('renamed'), /is pi3 in its cluster.*reset\.yml --limit renamed/);
-  t.regex(said('elsewhere'), /belongs to the cluster \\?"other/);
-  t.regex(said('stranger'), /another cluster key.*ansible stranger --become -m fetch/);
-  t.regex(said('narrow'), /The system is armhf/);
+  const report = await play(t, { nodes, tasks });
+  for (const node of ['fresh', 'waiting']) t.notRegex(report(node), /FAILED/, node);
+  t.regex(report('twin'), /192\.168\.1\.11 is also the address of well/);
+  t.regex(report('itself'), /cannot reach itself at 127\.0\.0\.1.*Set bramble_address/);
+  t.regex(report('forwarded'), /does not have that address.*It has 192\.168\.1\.12\./);
+  t.regex(report('renamed'), /is pi3 in its cluster.*reset\.yml --limit renamed/);
+  t.regex(report('elsewhere'), /belongs to the cluster \\?"other/);
+  t.regex(report('stranger'), /another cluster key.*ansible stranger --become -m fetch/);
+  t.regex(report('narrow'), /no package for the architecture armhf/);
   const space = [{ 'ansible.builtin.set_fact': { bramble_cluster: 'my cluster' } }, ...tasks];
   t.regex(
     (await play(t, { nodes: { pi1: FOUND }, tasks: space }))('pi1'),
     /bramble_cluster is .*my cluster.*must be/,
   );
-  t.notRegex(said('narrow'), /npm run build/, 'there is no package that a build could make');
+  t.notRegex(report('narrow'), /npm run build/, 'there is no package that a build could make');
   const alone = await play(t, { nodes: { pi1: FOUND, pi2: FOUND }, tasks, limit: 'pi1' });
   t.regex(alone('pi1'), /without --limit/);
 });
 
-test('configure.yml: a server that still waits for its cluster gets the nodes as they are now', async (t) => {
+test('configure.yml: a server that still waits for its cluster gets the current peer list', async (t) => {
   t.timeout(5 * 60_000);
   const configure = tasksOf('configure.yml').find((task) => task.vars?.bramble_server_config);
   const peers = ['pi1=192.168.1.11:7700', 'pi2=10.0.0.12:7700', 'gone=192.168.1.19:7700'];
@@ -141,6 +142,8 @@ test('configure.yml: a server that still waits for its cluster gets the nodes as
   const vars = {
     ...configure?.vars,
     bramble_at: '{{ ansible_host }}:7700',
+    bramble_id: '{{ inventory_hostname }}',
+    bramble_ids: ['pi1', 'pi2'],
     bramble_members: [],
     bramble_servers: '192.168.1.11:7700,192.168.1.12:7700',
   };
@@ -150,14 +153,14 @@ test('configure.yml: a server that still waits for its cluster gets the nodes as
     'ansible.builtin.debug': { msg: '{{ bramble_server_config }}' },
     vars: { ...vars, ...more },
   };
-  const said = await play(t, { nodes, tasks: [debug] });
-  t.regex(said('pi1'), /"pi1=192.168.1.11:7700", "pi2=192.168.1.12:7700"/);
-  t.notRegex(said('pi1'), /advertise/);
-  t.regex(said('pi2'), /gone=/, 'what a server began with stays as it is');
-  t.regex(said('pi2'), /"advertise": "192.168.1.12:7700"/, 'it has moved since');
+  const report = await play(t, { nodes, tasks: [debug] });
+  t.regex(report('pi1'), /"pi1=192.168.1.11:7700", "pi2=192.168.1.12:7700"/);
+  t.notRegex(report('pi1'), /advertise/);
+  t.regex(report('pi2'), /gone=/, 'a member keeps its initial peer list');
+  t.regex(report('pi2'), /"advertise": "192.168.1.12:7700"/, 'it has moved since');
 });
 
-test('preflight.yml: refuses to move so many servers that they would not find each other again', async (t) => {
+test('preflight.yml: refuses to change the addresses of a majority at once', async (t) => {
   t.timeout(5 * 60_000);
   const tasks = [{ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'preflight' } }];
   const at = (node: string, listen: string) => ({ ...FOUND, config: { node, listen } });
@@ -172,7 +175,7 @@ test('preflight.yml: refuses to move so many servers that they would not find ea
   for (const node of ['pi1', 'pi2', 'pi3']) t.notRegex(few(node), /FAILED/);
 });
 
-test('preflight.yml: a member stays where it is when its default route changes', async (t) => {
+test('preflight.yml: a member keeps its address when its default route changes', async (t) => {
   t.timeout(5 * 60_000);
   const tell = { 'ansible.builtin.debug': { msg: 'is at {{ bramble_at }}.' } };
   const tasks = [{ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'preflight' } }, tell];
@@ -186,16 +189,16 @@ test('preflight.yml: a member stays where it is when its default route changes',
     },
     pi2: { ...FOUND, address: 'pi2.local', addresses: '192.168.1.12', config: listen('192.168.1.12') },
   };
-  const said = await play(t, { nodes, tasks });
-  t.regex(said('pi1'), /is at 192\.168\.1\.11:7700\./);
-  t.regex(said('pi2'), /is at 192\.168\.1\.12:7700\./);
+  const report = await play(t, { nodes, tasks });
+  t.regex(report('pi1'), /is at 192\.168\.1\.11:7700\./);
+  t.regex(report('pi2'), /is at 192\.168\.1\.12:7700\./);
 });
 
-test('rollback.yml: after an upgrade that was broken off no node goes back further than to where it was', async (t) => {
+test('rollback.yml: after an interrupted upgrade, no node goes back more than one version', async (t) => {
   t.timeout(5 * 60_000);
   const playbook = readFileSync(join(ROLES, '../rollback.yml'), 'utf8');
   const [{ tasks: first }] = parse(playbook) as [{ tasks: readonly Task[] }];
-  const find = first.find(({ name }) => name === 'Find what came last');
+  const find = first.find(({ name }) => name === 'Find the latest build');
   const [decide] = tasksOf('rollback.yml');
   const one = { ...FOUND, next: '', current: '2', previous: '1', version: '2', build: 'two', since: 'a' };
   const tell = { 'ansible.builtin.debug': { msg: 'back to {{ bramble_back | default("", true) }}.' } };
@@ -206,49 +209,99 @@ test('rollback.yml: after an upgrade that was broken off no node goes back furth
     pi2: { ...one, version: '3', build: '', next: 'three' },
     pi3: one,
   };
-  const said = await play(t, { nodes, tasks });
-  t.regex(said('pi1'), /back to previous\./);
-  t.regex(said('pi2'), /back to current\./);
-  t.regex(said('pi3'), /back to \./);
-  // The way back was broken off at pi1, when its package was there.
+  const report = await play(t, { nodes, tasks });
+  t.regex(report('pi1'), /back to previous\./);
+  t.regex(report('pi2'), /back to current\./);
+  t.regex(report('pi3'), /back to \./);
+  // The rollback was interrupted on pi1 after its package was installed.
   const later = { pi1: { ...nodes.pi1, version: '2', build: '' }, pi2: one, pi3: nodes.pi1 };
   const again = await play(t, { nodes: later, tasks });
   t.regex(again('pi1'), /back to previous\./);
   t.regex(again('pi2'), /back to \./);
 });
 
-test('upgrade.yml: an upgrade counts as the last one also where this machine’s clock was set back', async (t) => {
+test('upgrade.yml: an upgrade sorts last even if the controller’s clock was set back', async (t) => {
   t.timeout(5 * 60_000);
   const [{ block }] = tasksOf('upgrade.yml') as unknown as [{ block: readonly Task[] }];
-  const task = block.find(({ name }) => name === 'Remember when that was') as Task & {
+  const task = block.find(({ name }) => name === 'Record the time of the upgrade') as Task & {
     readonly 'ansible.builtin.copy': { readonly content: string };
   };
   const { name, vars, 'ansible.builtin.copy': file } = task;
   const tasks = [{ name, vars, 'ansible.builtin.debug': { msg: `it was ${file.content.trim()}.` } }];
   // Later than any date.
-  const said = await play(t, { nodes: { pi1: FOUND, pi2: { ...FOUND, since: 'a' } }, tasks });
-  t.regex(said('pi1'), /it was a\+\./);
-  t.regex(said('pi2'), /it was a\+\./);
+  const report = await play(t, { nodes: { pi1: FOUND, pi2: { ...FOUND, since: 'a' } }, tasks });
+  t.regex(report('pi1'), /it was a\+\./);
+  t.regex(report('pi2'), /it was a\+\./);
   const usual = await play(t, { nodes: { pi1: FOUND, pi2: { ...FOUND, since: '1999-y' } }, tasks });
   t.regex(usual('pi2'), /it was 2\d{3}-\d\d-\d\dT[\d:]{8}Z\./);
 });
 
-test('base: sets the clock of a node that lives in the past, and of no other', async (t) => {
+test('base: advances a clock that is far behind, unless it is synchronized', async (t) => {
   t.timeout(5 * 60_000);
-  const { 'ansible.builtin.command': _, ...task } = tasksOf('main.yml', 'base')[0] as Task &
+  const { 'ansible.builtin.command': _, ...task } = tasksOf('main.yml', 'base')[1] as Task &
     Record<string, object>;
-  const vars = { ansible_facts: { date_time: { epoch: '{{ nodes[inventory_hostname].epoch }}' } } };
-  const now = Math.round(Date.now() / 1_000);
-  const nodes = { past: { epoch: now - 40_000_000 }, well: { epoch: now - 60 } };
-  const said = await play(t, {
+  const vars = { base_survey: { stdout_lines: '{{ nodes[inventory_hostname].lines }}' } };
+  const behind = (seconds: number): string => `epoch ${Math.round(Date.now() / 1_000) - seconds}`;
+  const nodes = {
+    past: { lines: [behind(40_000_000)] },
+    close: { lines: [behind(60)] },
+    synchronized: { lines: ['clock synchronized', behind(40_000_000)] },
+  };
+  const report = await play(t, {
     nodes,
     tasks: [{ ...task, 'ansible.builtin.debug': { msg: 'is set' }, vars }],
   });
-  t.regex(said('past'), /is set/);
-  t.is(said('well'), '');
+  t.regex(report('past'), /is set/);
+  t.deepEqual([report('close'), report('synchronized')], ['', '']);
 });
 
-test('faults.yml: begins only where the cluster can lose a node', async (t) => {
+test('preflight.yml: refuses an operating system that is too old or not based on Debian', async (t) => {
+  t.timeout(5 * 60_000);
+  const system = (distribution: string, version: string, os_family = 'Debian') => ({
+    os_family,
+    distribution,
+    distribution_version: version,
+    distribution_major_version: version.split('.')[0],
+  });
+  const refused = {
+    jammy: system('Ubuntu', '22.04'),
+    bullseye: system('Debian', '11'),
+    fedora: system('Fedora', '42', 'RedHat'),
+  };
+  const accepted = {
+    noble: system('Ubuntu', '24.04'),
+    trixie: system('Debian', '13'),
+    testing: system('Debian', 'n/a'),
+  };
+  const check = { ...tasksOf('preflight.yml', 'base')[1], vars: { ansible_facts: '{{ bramble_found }}' } };
+  const report = await play(t, { nodes: { ...refused, ...accepted }, tasks: [check] });
+  for (const node of Object.keys(refused)) t.regex(report(node), /not supported.*Ubuntu 24\.04/);
+  for (const node of Object.keys(accepted)) t.is(report(node), '');
+});
+
+test('monitoring: refuses the port of another program, and does not record it as the owner’s Grafana', async (t) => {
+  t.timeout(5 * 60_000);
+  const server = createServer((_, response) => response.end('a git server')).listen(0, '127.0.0.1');
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  // An earlier release has already made that mistake.
+  const marks = temporaryFolder(t);
+  writeFileSync(join(marks, 'grafana'), 'owner');
+  const vars = {
+    monitoring_marks: marks,
+    monitoring_parts: ['grafana'],
+    monitoring_grafana_port: (server.address() as AddressInfo).port,
+  };
+  const include = (name: string) => ({
+    'ansible.builtin.include_role': { name: 'monitoring', tasks_from: name },
+    vars,
+  });
+  const show = { 'ansible.builtin.debug': { msg: 'found {{ monitoring_found.grafana }}' } };
+  const report = await play(t, { nodes: { pi1: FOUND }, tasks: [include('look'), show, include('check')] });
+  t.regex(report('pi1'), /found none.*other than Grafana listens on port.*monitoring_grafana_port/);
+});
+
+test('faults.yml: runs only if the cluster can lose a node', async (t) => {
   t.timeout(5 * 60_000);
   const [{ tasks }] = parse(readFileSync(join(ROLES, '../faults.yml'), 'utf8')) as [
     { tasks: readonly Task[] },
@@ -258,61 +311,37 @@ test('faults.yml: begins only where the cluster can lose a node', async (t) => {
   t.is((await play(t, { nodes: { pi1: FOUND, pi2: FOUND, pi3: FOUND }, tasks: first }))('pi1'), '');
 });
 
-test('look.yml: tells monitoring that site.yml brought from what an earlier release or the owner did', (t) => {
+test('survey.py: distinguishes the monitoring of site.yml, of the first release and of the owner', (t) => {
   const folder = temporaryFolder(t);
-  const cmd = tasksOf('look.yml', 'monitoring')[0]?.['ansible.builtin.shell']?.cmd as string;
-  const script = cmd
-    .replaceAll('{{ monitoring_marks }}', join(folder, 'marks'))
-    .replace(/\/(?=etc|var)/g, `${folder}/`);
-  // No package and no service of this machine counts.
-  mkdirSync(join(folder, 'bin'));
-  for (const name of ['python3', 'dpkg-query']) {
-    writeFileSync(join(folder, 'bin', name), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
-  }
+  const source = readFileSync(join(ROLES, 'monitoring/files/survey.py'), 'utf8');
+  const input = source.replace(/\/(?=etc|var)/g, `${folder}/`);
   const put = (path: string, content: string): void => {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), content);
+    writeFileSync(join(folder, path), content, { mode: 0o755 });
   };
-  const look = (): unknown => {
-    const env = { ...process.env, PATH: `${join(folder, 'bin')}:${process.env.PATH}` };
-    return JSON.parse(execFileSync('sh', ['-c', script], { env, encoding: 'utf8' }));
+  // Hides this machine's packages and services. Nothing listens on port 0.
+  for (const name of ['systemctl', 'dpkg-query']) put(`bin/${name}`, '#!/bin/sh\nexit 1\n');
+  const ports = { exporter: 0, prometheus: 0, alertmanager: 0, grafana: 0 };
+  const found = (): string => {
+    const env = { PATH: `${join(folder, 'bin')}:${process.env.PATH}` };
+    const request = JSON.stringify({ marks: join(folder, 'marks'), ports });
+    const output = execFileSync('python3', ['-', request], { env, input, encoding: 'utf8' });
+    return Object.values(JSON.parse(output).found).join(' ');
   };
-  t.deepEqual(look(), { exporter: 'none', prometheus: 'none', grafana: 'none' });
+  t.is(found(), 'none none none none');
   put('var/lib/grafana/grafana.db', 'dashboards');
   put('etc/prometheus/prometheus.yml', 'scrape_configs:\n');
-  t.deepEqual(look(), { exporter: 'none', prometheus: 'owner', grafana: 'owner' });
+  t.is(found(), 'none owner none owner');
   put('etc/default/prometheus', '# Written by Ansible, role monitoring.\n');
   put('etc/default/grafana-server', 'BRAMBLE_DASHBOARDS=/var/lib/grafana/dashboards\n');
   put('etc/bramble/agent.json', '{}');
-  t.deepEqual(look(), { exporter: 'inherited', prometheus: 'inherited', grafana: 'inherited' });
-  for (const name of ['exporter', 'prometheus', 'grafana']) put(`marks/${name}`, 'installed');
-  t.deepEqual(look(), { exporter: 'installed', prometheus: 'installed', grafana: 'installed' });
+  put('bin/dpkg-query', '#!/bin/sh\ncase "$*" in *exporter) echo installed ;; esac\n');
+  t.is(found(), 'inherited inherited none inherited');
+  for (const name of Object.keys(ports)) put(`marks/${name}`, 'installed');
+  t.is(found(), 'installed installed installed installed');
 });
 
-test('grafana.yml: the key of its packages is fetched by this machine, not by the node', async (t) => {
-  t.timeout(5 * 60_000);
-  const server = createServer(({ url }, response) => response.end(`${url}\n`)).listen(0, '127.0.0.1');
-  t.teardown(() => server.close());
-  await once(server, 'listening');
-  const folder = temporaryFolder(t);
-  const task = tasksOf('grafana-package.yml', 'monitoring').find(({ name }) => name.includes('key'));
-  const moved = JSON.parse(JSON.stringify(task).replace('/etc/apt/keyrings', folder));
-  // The node would have to go through a proxy that is not there.
-  const environment = { http_proxy: 'http://127.0.0.1:1' };
-  const bring = async (packages: string, exists: boolean): Promise<string> => {
-    const more = { monitoring_grafana_packages: packages, monitoring_grafana_files: { stat: { exists } } };
-    const vars = { ...moved.vars, ...more };
-    return (await play(t, { nodes: { pi1: FOUND }, tasks: [{ ...moved, vars, environment }] }))('pi1');
-  };
-  const key = (): string => readFileSync(join(folder, 'grafana.asc'), 'utf8');
-  await bring(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, false);
-  t.is(key(), '/gpg-full.key\n');
-  t.regex(await bring('http://127.0.0.1:1', false), /Failed lookup url/, 'a first run needs a connection');
-  t.notRegex(await bring('http://127.0.0.1:1', true), /FAILED/, 'a later one does not');
-  t.is(key(), '/gpg-full.key\n');
-});
-
-test('rotate-keys.yml: three steps from one key to another, none before all nodes have taken the last', async (t) => {
+test('rotate-keys.yml: takes three steps, each only after all nodes have completed the previous one', async (t) => {
   t.timeout(10 * 60_000);
   const folder = temporaryFolder(t);
   const keys = join(folder, 'keys');
@@ -323,14 +352,14 @@ test('rotate-keys.yml: three steps from one key to another, none before all node
   const configure = tasksOf('configure.yml').find(({ vars }) => vars?.bramble_server_config);
   const show = {
     'ansible.builtin.debug': { msg: '{{ bramble_server_config }}' },
-    vars: { ...configure?.vars, bramble_at: ADDRESS, bramble_beginning: {} },
+    vars: { ...configure?.vars, bramble_id: 'pi1', bramble_at: ADDRESS, bramble_bootstrap: {} },
   };
   /** With a node that has these keys; how its server is configured then, and what is in the folder. */
   const step = async (key: string, second: string) => {
     const node = { ...FOUND, key: sum(key), second: second === '' ? '' : sum(second) };
     const role = { 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'rotate', public: true } };
-    const said = await play(t, { folder, nodes: { pi1: node }, tasks: [role, show] });
-    return `${/FAILED.*site\.yml first|previousKeyFile/.exec(said('pi1'))?.[0]}: ${readdirSync(keys).sort().join(' ')}`;
+    const report = await play(t, { folder, nodes: { pi1: node }, tasks: [role, show] });
+    return `${/FAILED.*site\.yml first|previousKeyFile/.exec(report('pi1'))?.[0]}: ${readdirSync(keys).sort().join(' ')}`;
   };
   t.is(await step(KEY, ''), 'previousKeyFile: client.key cluster.key next.key observer.key');
   const next = read('next.key');
@@ -341,38 +370,44 @@ test('rotate-keys.yml: three steps from one key to another, none before all node
   t.is(await step(next, KEY), 'undefined: cluster.key');
 });
 
-test('ready.yml: names the node that is missing, not the one that was asked', async (t) => {
+test('ready.yml: names the missing node, not the one that it queried', async (t) => {
   t.timeout(5 * 60_000);
   const [block] = tasksOf('ready.yml') as unknown as readonly { rescue: readonly Task[] }[];
-  const fail = block?.rescue.find(({ name }) => name === 'Stop and say why');
+  const fail = block?.rescue.find(({ name }) => name === 'Report the cause');
   const member = (id: string, more: object) => ({ id, voter: true, reachable: true, ...more });
   const members = [member('pi1', {}), member('pi2', { reachable: false }), member('old', { voter: false })];
   const asked = {
     bramble_ready: { status: 200 },
     bramble_quorum: { rc: 0, stdout: JSON.stringify({ leader: 'pi1', members }) },
   };
-  const silent = {
+  const unready = {
     bramble_ready: { status: -1, msg: 'refused' },
-    bramble_last_words: { stdout: 'its words' },
+    bramble_journal: { stdout: 'its last line' },
   };
   const nodes = {
     pi1: asked,
-    pi2: silent,
+    pi2: unready,
     pi3: { ...asked, bramble_quorum: { rc: 5, stderr: 'no leader' } },
   };
-  const names = ['bramble_ready', 'bramble_quorum', 'bramble_last_words'];
+  const names = ['bramble_ready', 'bramble_quorum', 'bramble_journal'];
   const state = Object.fromEntries(names.map((name) => [name, `{{ nodes[inventory_hostname].${name} }}`]));
-  const vars = { bramble_waits_for: '{{ inventory_hostname }}', ...state, ...fail?.vars };
-  const said = await play(t, { nodes, tasks: [{ ...fail, vars }] });
+  const vars = {
+    bramble_waits_for: '{{ inventory_hostname }}',
+    bramble_ids: Object.keys(nodes),
+    bramble_port: 7700,
+    ...state,
+    ...fail?.vars,
+  };
+  const report = await play(t, { nodes, tasks: [{ ...fail, vars }] });
   t.regex(
-    said('pi1'),
-    /cluster is not whole.*reached: pi2.*vote yet: old.*site.yml has run: pi3.*lacks: old/,
+    report('pi1'),
+    /not healthy.*Unreachable: pi2.*firewall.*UDP port 7700.*learners: old.*has run: pi3.*inventory: old/,
   );
-  t.regex(said('pi2'), /pi2 did not come back.*refused.*its words.*run the same playbook/);
-  t.regex(said('pi3'), /cannot ask the cluster: no leader/);
+  t.regex(report('pi2'), /pi2 is not ready.*refused.*its last line.*run the same playbook/);
+  t.regex(report('pi3'), /cannot query the cluster: no leader/);
 });
 
-test('power.yml: passes on what doctor says of a weak supply, and nothing else', async (t) => {
+test('power.yml: reports doctor’s under-voltage finding and nothing else', async (t) => {
   t.timeout(5 * 60_000);
   const printing = (findings: readonly object[]): string =>
     findings.map((finding) => `echo '${JSON.stringify(finding)}'`).join('\n');
@@ -388,24 +423,23 @@ test('power.yml: passes on what doctor says of a weak supply, and nothing else',
   }
   const apply = { environment: { PATH: `${bin}/{{ inventory_hostname }}:${process.env.PATH}` } };
   const tasks = [{ 'ansible.builtin.include_role': { name: 'raspberrypi', tasks_from: 'power', apply } }];
-  const said = await play(t, { nodes: { weak: FOUND, strong: FOUND, broken: FOUND }, tasks });
-  t.regex(said('weak'), /The power supply has had undervoltage since boot: use the board.*power supply/);
-  t.notRegex(said('weak'), /FAILED|not synchronized/);
-  t.deepEqual([said('strong'), said('broken')], ['', '']);
+  const report = await play(t, { nodes: { weak: FOUND, strong: FOUND, broken: FOUND }, tasks });
+  t.regex(report('weak'), /The power supply has had undervoltage since boot: use the board.*power supply/);
+  t.notRegex(report('weak'), /FAILED|not synchronized/);
+  t.deepEqual([report('strong'), report('broken')], ['', '']);
 });
 
-/** What the first task of preflight.yml finds on a node whose files lie in `root`. */
+/** What the first task of survey.yml finds on a node whose files are in `root`. */
 async function look(t: ExecutionContext, root: string, startedSecondsAgo: number) {
-  const [first] = tasksOf('preflight.yml');
-  const script = (first?.['ansible.builtin.shell']?.cmd ?? '').replace(
-    /\/(?=etc\/|var\/|usr\/)/g,
-    `${root}/`,
-  );
+  const [first] = tasksOf('survey.yml');
+  const script = (first?.['ansible.builtin.shell']?.cmd ?? '')
+    .replace(/\{\{.*?\}\}/g, '')
+    .replace(/\/(?=etc\/|var\/|usr\/)/g, `${root}/`);
   const bin = join(root, 'bin');
   mkdirSync(bin, { recursive: true });
   const uptime = Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]);
   const began = Math.round((uptime - startedSecondsAgo) * 1e6);
-  // The clock was wrong when the server began.
+  // The clock was wrong when the server started.
   const systemctl = `case "$*" in *Monotonic*) echo ${began} ;; *Timestamp*) echo @86400 ;; esac`;
   for (const [name, body] of Object.entries({ systemctl, dpkg: 'echo arm64', 'dpkg-query': ':' })) {
     writeFileSync(join(bin, name), `#!/bin/sh\n${body}\n`);
@@ -417,7 +451,7 @@ async function look(t: ExecutionContext, root: string, startedSecondsAgo: number
   return JSON.parse(stdout.toString()) as typeof FOUND;
 }
 
-test('preflight.yml: tells a server that began before its files changed, whatever its clock said then', async (t) => {
+test('survey.yml: detects a server that started before its files changed, even with a wrong clock', async (t) => {
   const root = temporaryFolder(t);
   for (const folder of ['etc/bramble', 'var/lib/bramble/wal', 'var/lib/bramble/store']) {
     mkdirSync(join(root, folder), { recursive: true });

@@ -1,4 +1,4 @@
-// The units and the package as systemd and dpkg see them.
+// Checks the units with systemd-analyze, and the package with dpkg.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { temporaryFolder } from '../support/processes.ts';
 
 const UNITS = 'deploy/systemd';
 
-/** How open a unit leaves the machine, 0 to 10, by `systemd-analyze security`. */
+/** A unit's exposure from 0 to 10, according to `systemd-analyze security`. */
 function exposure(unit: string): number {
   const said = execFileSync('systemd-analyze', ['security', '--offline=true', join(UNITS, unit)], {
     encoding: 'utf8',
@@ -28,6 +28,11 @@ test('bramble-agent.service: systemd rates its exposure at 3.0 or less', (t) => 
   const level = exposure('bramble-agent.service');
   t.log(`exposure ${level}`);
   t.true(level <= 3);
+});
+
+test("bramble-agent.service: allows the firmware's devices of both old and new kernels, and no others", (t) => {
+  const unit = readFileSync(join(UNITS, 'bramble-agent.service'), 'utf8');
+  t.deepEqual(unit.match(/(?<=^DeviceAllow=)\S+/gm), ['/dev/vcio_gencmd', '/dev/vcio']);
 });
 
 test('bramble-gateway.service: systemd rates its exposure at 2.0 or less', (t) => {

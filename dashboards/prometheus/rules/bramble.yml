@@ -75,7 +75,7 @@ groups:
           summary: Node {{ $labels.node }} drops {{ $value | humanize }} datagrams per second because its socket buffer is full
           runbook: dashboards/RUNBOOK.md#brambleudpdrops
       - alert: BrambleUnderVoltage
-        expr: max by (cluster, node) (bramble_pi_throttled{condition="under-voltage"} or ceil(node_hwmon_in_lcrit_alarm_volts{})) > 0 or sum by (cluster, node) (increase(bramble_pi_throttled_total{condition="under-voltage"}[5m])) > 0
+        expr: max by (cluster, node) (bramble_pi_throttled{condition="under-voltage"} or ceil(node_hwmon_in_lcrit_alarm_volts{job=~"node|bramble-nodes",cluster!="",node!=""})) > 0 or sum by (cluster, node) (increase(bramble_pi_throttled_total{condition="under-voltage"}[5m])) > 0
         for: 0s
         labels:
           severity: warning
@@ -83,7 +83,7 @@ groups:
           summary: Node {{ $labels.node }} reports under-voltage
           runbook: dashboards/RUNBOOK.md#brambleundervoltage
       - alert: BrambleTooHot
-        expr: max by (cluster, node) (node_thermal_zone_temp{type="cpu-thermal"}) > 80
+        expr: max by (cluster, node) (node_thermal_zone_temp{job=~"node|bramble-nodes",cluster!="",node!="",type="cpu-thermal"}) > 80
         for: 120s
         labels:
           severity: warning
@@ -91,7 +91,7 @@ groups:
           summary: Node {{ $labels.node }} is at {{ $value | humanize }} °C and is throttling
           runbook: dashboards/RUNBOOK.md#brambletoohot
       - alert: BrambleClockUnsynchronised
-        expr: max by (cluster, node) (node_timex_sync_status{}) == 0
+        expr: max by (cluster, node) (node_timex_sync_status{job=~"node|bramble-nodes",cluster!="",node!=""}) == 0
         for: 900s
         labels:
           severity: warning
@@ -99,7 +99,7 @@ groups:
           summary: The clock of node {{ $labels.node }} is not synchronised
           runbook: dashboards/RUNBOOK.md#brambleclockunsynchronised
       - alert: BrambleStorageNearlyFull
-        expr: max by (cluster, node) (bramble_disk_space_state{}) > 0 or min by (cluster, node) (node_filesystem_avail_bytes{fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"} / node_filesystem_size_bytes{fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"}) < 0.1
+        expr: max by (cluster, node) (bramble_disk_space_state{}) > 0 or min by (cluster, node) (node_filesystem_avail_bytes{job=~"node|bramble-nodes",cluster!="",node!="",fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"} / node_filesystem_size_bytes{job=~"node|bramble-nodes",cluster!="",node!="",fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"}) < 0.1
         for: 60s
         labels:
           severity: warning
@@ -138,3 +138,11 @@ groups:
         annotations:
           summary: An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline
           runbook: dashboards/RUNBOOK.md#bramblefaultoverdue
+      - alert: BrambleBackupTooOld
+        expr: time() - max by (cluster, location) (bramble_backup_last_success_timestamp_seconds{}) > on (cluster) group_left () min by (cluster) (bramble_backup_max_age_seconds{})
+        for: 900s
+        labels:
+          severity: warning
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup
+          runbook: dashboards/RUNBOOK.md#bramblebackuptooold

@@ -1,4 +1,4 @@
-// A program that is run to its end, and a line of shell on a node, by ssh.
+// Runs a program to completion, and builds SSH command lines for test nodes.
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -10,15 +10,15 @@ export interface Answer {
   readonly stderr: string;
 }
 
-/** What came of a program. One that takes longer than `patienceMs` is ended, and its code is 255. */
+/** Returns a program's exit code and output. After `timeoutMs`, it is killed and the code is 255. */
 export async function answerOf(
   program: string,
   args: readonly string[],
-  patienceMs = 2 * WAIT_TIMEOUT_MS,
+  timeoutMs = 2 * WAIT_TIMEOUT_MS,
 ): Promise<Answer> {
   try {
     const { stdout, stderr } = await promisify(execFile)(program, [...args], {
-      timeout: patienceMs,
+      timeout: timeoutMs,
       maxBuffer: 64 * 1024 * 1024,
     });
     return { code: 0, stdout, stderr };
@@ -28,10 +28,7 @@ export async function answerOf(
   }
 }
 
-/**
- * What `ssh` needs to get to a test node without a question. The time to connect includes the exchange of keys, which takes
- * seconds on a slow kernel; a client that gave up and began again would only keep it busy.
- */
+/** Options for a non-interactive login. The timeout is long because the key exchange takes seconds on a slow kernel. */
 export function sshOptions(key: string, knownHosts: string): string[] {
   return [
     ...['-i', key, '-o', `UserKnownHostsFile=${knownHosts}`],
@@ -39,7 +36,7 @@ export function sshOptions(key: string, knownHosts: string): string[] {
   ];
 }
 
-/** What ssh is to run, so that root runs this line of shell. */
+/** The remote command that runs a shell line as root. */
 export function asRoot(line: string): string {
   return `sudo sh -c '${line.replaceAll("'", "'\\''")}'`;
 }

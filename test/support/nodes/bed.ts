@@ -1,6 +1,5 @@
-// A small network of nodes with Debian, systemd and ssh for tests of what is deployed, and this machine
-// as the controller on it. Needs root, mmdebstrap, and systemd-nspawn or user-mode Linux. Whatever becomes of
-// the test, nothing of it stays: see world.sh.
+// A small network of Debian nodes with systemd and SSH for deployment tests, with this machine as the controller.
+// Needs root, mmdebstrap, and systemd-nspawn or user-mode Linux. However a test ends, nothing is left: see world.sh.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -25,7 +24,7 @@ export interface TestNode {
   readonly address: string;
 }
 
-/** On this machine's kernel, or each on one of its own, which has netem. */
+/** A container shares this machine's kernel. A user-mode Linux node has its own, which includes netem. */
 export type NodeKind = 'container' | 'uml';
 
 export class Bed {
@@ -35,7 +34,7 @@ export class Bed {
   readonly #t: Teardown;
   readonly #image: string;
   readonly #number: number;
-  /** The world's first process. */
+  /** The PID of the world's init process. */
   readonly #first: number;
   readonly #running = new Map<string, Running>();
 
@@ -61,7 +60,7 @@ export class Bed {
     return new Bed(t, folder, image, number, first);
   }
 
-  /** What its network's link and its nodes' control groups are called, or begin with. */
+  /** The name of the network interface, and the prefix of the nodes' cgroups. */
   get name(): string {
     return `bramble-test${this.#number}`;
   }
@@ -76,7 +75,7 @@ export class Bed {
     return { name: `pi${index}`, address: `${SUBNET}.${this.#number}.${10 + index}` };
   }
 
-  /** Powers a node on, and waits until it can be logged into. Its disk stays when it comes back as another kind. */
+  /** Boots a node and waits for SSH. It keeps its disk when it restarts as another kind. */
   async start(node: TestNode, kind: NodeKind = 'container'): Promise<void> {
     const script = fileURLToPath(new URL('node.sh', import.meta.url));
     const key = readFileSync(`${this.sshKey}.pub`, 'utf8').trim();
@@ -106,7 +105,7 @@ export class Bed {
     );
   }
 
-  /** As when the plug is pulled: no process of the node does anything any more. */
+  /** Kills all processes of the node at once. */
   async cutPower(node: TestNode): Promise<void> {
     const script = `/run/nodes/${node.name}/cut-power`;
     const { code, stderr } = await answerOf('nsenter', [...this.#inside('-m', '-p'), 'sh', script]);
@@ -121,14 +120,14 @@ export class Bed {
     await Promise.all(nodes.map((node) => this.start(node, kind)));
   }
 
-  /** Takes away the disk of a node without power; its next start is the first of a new card. */
+  /** Erases the disk of a node that is off. Its next boot is that of a new SD card. */
   async wipe(node: TestNode): Promise<void> {
     const remove = `umount --recursive --lazy /run/nodes/${node.name}/root && rm -rf /run/nodes/${node.name}`;
     const { code, stderr } = await answerOf('nsenter', [...this.#inside('-m', '-p'), 'sh', '-c', remove]);
     if (code !== 0) throw new Error(`${node.name} cannot be wiped: ${stderr}`);
   }
 
-  /** What `ssh` needs to get to the nodes without a question. */
+  /** Options for a non-interactive login. */
   get sshOptions(): string[] {
     return sshOptions(this.sshKey, this.knownHosts);
   }
@@ -138,7 +137,7 @@ export class Bed {
     return answerOf('ssh', [...this.sshOptions, `pi@${node.address}`, asRoot(line)]);
   }
 
-  /** The same, for what has to succeed. */
+  /** The same, but throws if the line fails. */
   async on(node: TestNode, line: string): Promise<string> {
     const { code, stdout, stderr } = await this.ssh(node, line);
     if (code !== 0) throw new Error(`on ${node.name}, "${line}" ended with ${code}: ${stdout}${stderr}`);
@@ -150,7 +149,7 @@ export class Bed {
   }
 }
 
-/** A process group of its own, so that Ctrl-C in the terminal does not keep it from cleaning up. */
+/** Starts a program in its own process group, so that Ctrl-C does not interrupt its cleanup. */
 function run(program: string, args: readonly string[], stdin: boolean): Running {
   const options = { detached: true, env: cleanEnvironment() };
   const command = program.endsWith('.sh') ? ['sh', program] : [program];

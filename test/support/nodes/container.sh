@@ -1,5 +1,5 @@
 #!/bin/sh
-# A node on this machine's kernel, by systemd-nspawn: starts in seconds.
+# Runs a node in systemd-nspawn, on this machine's kernel. It boots in seconds.
 #
 # container.sh DISK GROUP NAME ADDRESS: called by node.sh.
 set -eu
@@ -15,7 +15,7 @@ if ! [ -e "/run/netns/$name" ]; then
   ip -n "$name" route add default via "${address%.*}.1"
 fi
 
-# A control group for each node: in a shared one, systemd of one would find processes of another.
+# Each node needs its own cgroup, or its systemd would see the processes of the others.
 for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup/memory \
   /sys/fs/cgroup/cpu /sys/fs/cgroup/cpuacct /sys/fs/cgroup/pids; do
   [ -e "$hierarchy/cgroup.procs" ] || continue
@@ -23,9 +23,16 @@ for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified /s
   echo $$ >"$hierarchy/$group-$name/cgroup.procs"
 done
 
-# By the numbers of processes in the world; nspawn ends with the node's first process.
-echo "pkill -KILL -P $$" >"$disk/cut-power"
 export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
-exec systemd-nspawn --quiet --boot --directory="$disk/root" --machine="$name" --register=no --keep-unit \
-  --network-namespace-path="/run/netns/$name" --capability=CAP_NET_ADMIN --console=pipe \
-  --link-journal=no --resolv-conf=off --timezone=off
+# nspawn exits with 133 when the node reboots.
+status=133
+while [ "$status" = 133 ]; do
+  systemd-nspawn --quiet --boot --directory="$disk/root" --machine="$name" --register=no --keep-unit \
+    --network-namespace-path="/run/netns/$name" --capability=CAP_NET_ADMIN --console=pipe \
+    --link-journal=no --resolv-conf=off --timezone=off &
+  # Kills the node's init, by its PID in the world. nspawn then exits.
+  echo "pkill -KILL -P $!" >"$disk/cut-power"
+  status=0
+  wait $! || status=$?
+done
+exit "$status"

@@ -1,5 +1,5 @@
-// The file system that test nodes start from. Making it takes a minute or two and Debian's packages, so it is kept
-// outside of the repository and made again only when its recipe changes.
+// The root file system of test nodes. Building it takes a minute or two and downloads Debian packages, so it is cached
+// outside the repository and rebuilt only when image.sh changes.
 
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -9,15 +9,15 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 const RECIPE = fileURLToPath(new URL('image.sh', import.meta.url));
-const CACHE = '/var/cache/bramble-test';
+export const CACHE = '/var/cache/bramble-test';
 
-/** Its folder, which nodes never write to. */
+/** Returns its folder, which nodes never write to. */
 export async function nodeImage(): Promise<string> {
   const digest = createHash('sha256').update(readFileSync(RECIPE)).digest('hex').slice(0, 12);
   const folder = join(CACHE, `nodes-${digest}`);
   if (existsSync(folder)) return folder;
   mkdirSync(CACHE, { recursive: true });
-  // Two test runs at the same time: the second waits, and then finds what the first has made.
+  // A concurrent test run waits for the lock, and then finds the finished image.
   const lock = join(CACHE, 'lock');
   const make = `[ -d "$1" ] || sh "$0" "$1"`;
   await promisify(execFile)('flock', [lock, 'sh', '-c', make, RECIPE, folder], {

@@ -1,14 +1,14 @@
 #!/bin/sh
-# Runs one node with systemd in the world (world.sh), until it is powered off or killed. Its disk is a
-# layer over the image and stays for the next start.
+# Runs one node in the world (world.sh) until it is powered off or killed. Its disk is an overlay on the image, and
+# persists across boots.
 #
-# node.sh KIND IMAGE GROUP NAME ADDRESS KEY: KIND is container or uml, the script beside this one that
-# starts it. KEY is the public key that may log in as the user pi.
+# node.sh KIND IMAGE GROUP NAME ADDRESS KEY: KIND is container or uml, and names the script that boots the node.
+# KEY is the public key that may log in as the user pi.
 set -eu
 kind=$1 image=$2 group=$3 name=$4 address=$5 key=$6
 disk=/run/nodes/$name
 root=$disk/root
-# A node keeps its hardware address when it comes back as another kind, so that its neighbours reach it at once.
+# A node keeps its MAC address when it restarts as another kind, so that its peers' ARP caches stay valid.
 export MAC="02:00:00:00:00:${address##*.}"
 
 if ! [ -d "$disk" ]; then
@@ -19,7 +19,7 @@ if ! [ -d "$disk" ]; then
   mkdir -p "$root/home/pi/.ssh"
   echo "$key" >"$root/home/pi/.ssh/authorized_keys"
   cp "${0%/*}/python/sitecustomize.py" "$root"/etc/python3.*/
-  # A node has no way out, so apt must take its lists for fresh.
+  # A node has no internet access, so apt must consider its package lists fresh.
   touch "$root/var/lib/apt/periodic/update-success-stamp" "$root/var/lib/apt/lists"
 fi
 

@@ -1,6 +1,6 @@
 #!/bin/sh
-# The first process of a node with a kernel of its own (uml.sh): what the node writes goes to its own disk,
-# over the machine's files, which stay as they are. Then systemd takes over.
+# The init process of a user-mode Linux node (uml.sh). It mounts the node's own disk as an overlay on the host's files,
+# and then starts systemd.
 set -eu
 mount -t proc proc /proc
 modprobe overlay

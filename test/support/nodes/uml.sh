@@ -1,7 +1,6 @@
 #!/bin/sh
-# A node with a kernel of its own, by user-mode Linux: slower, but it has netem whatever this machine's
-# kernel lacks. (It lacks nft for IP itself.) It may have been a container before. What it writes goes to a disk that
-# only this kernel mounts, so if it becomes a container again, it has the files that it had as one.
+# Runs a node in user-mode Linux. That is slower than a container, but has netem (and lacks nft for IP). Its writes go
+# to a disk that only this kernel mounts, so a node that becomes a container again has its earlier files.
 #
 # uml.sh DISK GROUP NAME ADDRESS: called by node.sh.
 set -eu
@@ -16,20 +15,19 @@ if ! [ -e "$disk/written" ]; then
   truncate --size=4G "$disk/written"
   mke2fs -q -t ext4 "$disk/written"
 fi
-# What it had as a container still answers for its address.
+# The network namespace of an earlier container would still respond at this address.
 ip netns delete "$name" 2>/dev/null || true
 ip link show "$name-uml" >/dev/null 2>&1 || ip tuntap add "$name-uml" mode tap
 ip link set "$name-uml" master nodes up
 
-# On one processor: each system call goes to and fro between two processes, which takes far longer from one
-# processor to another.
+# Pinned to one CPU: each system call switches between two processes, which is much slower across CPUs.
 pin="taskset --cpu-list $((${address##*.} % $(nproc)))"
 $pin true 2>/dev/null || pin=
 
-# It keeps its memory in a file, which goes with the world.
+# The kernel keeps its memory in a file, which disappears with the world.
 export TMPDIR="$disk"
 echo "pkill -KILL -g $$" >"$disk/cut-power"
-# Without gro=1 much data over TCP crawls. The masked services would take most of the start, and no test needs them here.
+# Without gro=1, bulk TCP is very slow. The masked services would dominate the boot time, and no test needs them here.
 exec setsid $pin linux.uml mem=768M umid="$name" uml_dir="$disk" con=null con0=null,fd:1 con1=null \
   root=/dev/root rootfstype=hostfs rootflags="$root" ro ubd0="$disk/written" init=/run/init \
   vec0:transport=tap,ifname="$name-uml",gro=1,mac="$MAC" ADDRESS="$address" quiet \

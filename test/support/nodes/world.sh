@@ -1,15 +1,15 @@
 #!/bin/sh
-# The place that test nodes live in: namespaces of its own for mounts, network and processes. Its first
-# process only waits for the end of stdin. The test holds the other end, so however the test ends, the
-# kernel then kills every process in here, and mounts, networks and files go with them.
+# Creates the mount, network and PID namespaces that test nodes run in. Their init process only waits for the end of
+# stdin. The test holds the other end, so however it ends, the kernel kills every process inside and removes the mounts,
+# networks and files.
 #
-# world.sh SUBNET: a free number N is found for the network SUBNET.N.0/24, on which this machine is .1.
-# Prints "N PID" once it is ready: PID is the first process, to enter by nsenter.
+# world.sh SUBNET: finds a free number N for the network SUBNET.N.0/24, in which this machine is .1.
+# Prints "N PID" when it is ready. PID is the init process, for nsenter.
 set -eu
 
 if [ "${1-}" = inside ]; then
   mount --make-rprivate /
-  # Also hides /run/netns and nspawn's own files from the machine, and the other way round.
+  # Also separates /run/netns and nspawn's files from the machine's.
   mount -t tmpfs -o mode=755 bramble-test /run
   mkdir -p /run/netns /run/lock
   ip link set lo up
@@ -33,7 +33,7 @@ read -r _ <"$ready"
 rm "$ready"
 first=$(ps -o pid= --ppid "$outer" | tr -d ' ')
 
-# Not the lowest, so that the next world is not taken for what this one has left.
+# Does not start at the lowest number, so that a new world is not mistaken for the remains of an old one.
 number=$((first % 250))
 tries=0
 until ip link add "bramble-test$number" type veth peer name uplink netns "$first" 2>/dev/null; do
@@ -47,7 +47,7 @@ ip link set "bramble-test$number" up
 echo "$number $first"
 
 wait "$outer" || true
-# The kernel removes the network a moment later, and the nodes' empty control groups not at all.
+# The kernel removes the interface only after a delay, and never removes the nodes' empty cgroups.
 ip link delete "bramble-test$number" 2>/dev/null || true
 for group in /sys/fs/cgroup/bramble-test"$number"-* /sys/fs/cgroup/*/bramble-test"$number"-*; do
   [ -d "$group" ] || continue

@@ -1,8 +1,8 @@
 ---
-- name: Restart chrony
-  ansible.builtin.systemd:
-    name: chrony
-    state: restarted
+- name: Restart the time service # noqa: command-instead-of-module
+  ansible.builtin.shell:
+    cmd: for unit in chrony systemd-timesyncd; do if systemctl --quiet is-active $unit; then systemctl restart $unit; fi; done
+  changed_when: true
 
 - name: Restart journald
   ansible.builtin.systemd:

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The bramble authors
-  description: What every node needs, whatever it runs
+  description: Time synchronization and journal limits for every host
   license: MIT
   min_ansible_version: "2.14"
   platforms:

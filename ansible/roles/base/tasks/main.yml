@@ -1,31 +1,57 @@
 ---
-# Without a time server in reach a Pi begins in the past, and apt refuses lists of packages that are younger than it.
-- name: Set a clock that is far off by this machine's
-  ansible.builtin.command:
-    cmd: date --utc --set "@{{ now().timestamp() | int }}"
-    creates: /etc/chrony/chrony.conf
-  when: (ansible_facts.date_time.epoch | int - now().timestamp()) | abs > 3600
-
-- name: See who keeps the time, and who limits the journal
+- name: Inspect the time service and the journal
   ansible.builtin.shell:
     cmd: |
-      for name in ntp ntpsec openntpd; do
-        dpkg-query --show --showformat '${db:Status-Status}' $name 2>/dev/null | grep -qx installed && echo "clock $name"
+      installed() { dpkg-query --show --showformat '${db:Status-Status}' "$1" 2>/dev/null | grep -qx installed; }
+      for name in ntp ntpsec openntpd ntpd-rs linuxptp; do
+        installed $name && echo "time other"
       done
-      # An earlier release wrote the whole file.
-      grep -qs 'Jump to the right time as often' /etc/chrony/chrony.conf && echo "chrony managed"
-      grep -Eqs '^ *(sourcedir|confdir) ' /etc/chrony/chrony.conf || ! test -e /etc/chrony/chrony.conf || echo "chrony closed"
+      if installed chrony; then
+        # The first release wrote the whole of chrony.conf.
+        if grep -qs -e 'Jump to the right time as often' -e '^# Written by Ansible, role base' /etc/chrony/chrony.conf; then
+          echo "time chrony-managed"
+        elif grep -Eqs '^ *sourcedir +/etc/chrony/sources.d' /etc/chrony/chrony.conf; then echo "time chrony"
+        else echo "time other"
+        fi
+      fi
+      installed systemd-timesyncd && echo "time timesyncd"
+      test "$(timedatectl show --property=NTPSynchronized --value 2>/dev/null)" = yes && echo "clock synchronized"
       systemd-analyze cat-config systemd/journald.conf 2>/dev/null \
-        | awk '/^# \// { own = /\/(bramble|size)\.conf$/ } /^ *SystemMaxUse=./ && !own { print "journal limited" }'
-      # By default the journal takes a tenth of its file system.
+        | awk '/^# \// { own = /\/bramble\.conf$/ } /Ansible managed/ && file ~ /\/size\.conf$/ { own = 1 } /^# \// { file = $2 }
+               /^ *SystemMaxUse=./ && !own { print "journal limited" }'
+      # By default, the journal takes a tenth of its file system.
       test "$(df --output=size --block-size=1M /var/log | tail -n 1)" -lt 2000 && echo "journal small"
-      true
-  register: base_look
+      grep -qs 'Ansible managed' /etc/systemd/journald.conf.d/size.conf && echo "legacy journal"
+      echo "epoch $(date +%s)"
+  register: base_survey
   changed_when: false
   check_mode: false
 
-- name: Keep the time
+# A Pi that reaches no time server boots in the past, and apt rejects package lists from the future.
+- name: Advance a clock that is more than an hour behind the controller's
+  ansible.builtin.command:
+    cmd: date --utc --set "@{{ now().timestamp() | int }}"
+  changed_when: true
+  when:
+    - "'clock synchronized' not in base_survey.stdout_lines"
+    - now().timestamp() - base_survey.stdout_lines[-1].split()[1] | int > 3600
+
+- name: Configure time synchronization
   ansible.builtin.include_tasks: time.yml
 
-- name: Limit the journal
-  ansible.builtin.include_tasks: journal.yml
+# Adds no limit if the owner has set one, or if the logs are on a small file system such as log2ram's.
+- name: Configure the journal
+  ansible.builtin.include_tasks: drop-in.yml
+  vars:
+    base_drop_in:
+      path: /etc/systemd/journald.conf.d/bramble.conf
+      section: "[Journal]"
+      lines: "{{ base_journal_settings }}"
+      notify: Restart journald
+
+- name: Remove the first release's journal limit
+  ansible.builtin.file:
+    path: /etc/systemd/journald.conf.d/size.conf
+    state: absent
+  notify: Restart journald
+  when: "'legacy journal' in base_survey.stdout_lines"

@@ -1,47 +1,52 @@
 ---
-# A Pi has no clock that runs without power, so chrony sets the time by a jump after each boot. Nothing in
-# bramble waits for the right time; logs and metrics are easier to read with it.
-- name: Install chrony
-  ansible.builtin.apt:
-    name: chrony
-    install_recommends: false
-    update_cache: true
-    cache_valid_time: 86400
-  register: base_chrony
-  when: not base_look.stdout is search('^clock ', multiline=true)
+# A node keeps the time service that it has. Replacing systemd-timesyncd would lose the owner's time servers, and on
+# Trixie also the clock that it saves between boots.
 
-- name: Set up the chrony of an earlier release
+- name: Install systemd-timesyncd on a node without a time service
+  when: base_time_service == 'none'
+  block:
+    - name: Install systemd-timesyncd
+      ansible.builtin.include_tasks: packages.yml
+      vars:
+        base_packages: [systemd-timesyncd]
+
+    - name: Start systemd-timesyncd
+      ansible.builtin.systemd:
+        name: systemd-timesyncd
+        state: started
+      when: not ansible_check_mode
+
+# Both services add these servers to the ones that they already have.
+- name: Add the time servers to systemd-timesyncd
+  ansible.builtin.include_tasks: drop-in.yml
+  vars:
+    base_drop_in:
+      path: /etc/systemd/timesyncd.conf.d/bramble.conf
+      section: "[Time]"
+      lines: "{{ base_time_server_list | map('regex_replace', '^', 'NTP=') }}"
+      notify: Restart the time service
+  when: base_time_service in ['none', 'timesyncd']
+
+- name: Add the time servers to chrony
+  ansible.builtin.include_tasks: drop-in.yml
+  vars:
+    base_drop_in:
+      path: /etc/chrony/sources.d/bramble.sources
+      lines: "{{ base_time_server_list | map('regex_replace', '^(.+)$', 'pool \\1 iburst') }}"
+      notify: Restart the time service
+  when: base_time_service == 'chrony'
+
+- name: Update the chrony.conf that the first release wrote
   ansible.builtin.template:
     src: chrony.conf.j2
     dest: /etc/chrony/chrony.conf
     owner: root
     group: root
     mode: "0644"
-  notify: Restart chrony
-  when: "'chrony managed' in base_look.stdout_lines"
+  notify: Restart the time service
+  when: base_time_service == 'chrony-managed'
 
-# chrony reads them beside its own. A rehearsal ends where the package would have made the folder.
-- name: Name the time servers
-  ansible.builtin.copy:
-    content: |
-      # Written by Ansible, role base.
-      {% for server in base_time_servers %}
-      pool {{ server }} iburst
-      {% endfor %}
-    dest: /etc/chrony/sources.d/bramble.sources
-    owner: root
-    group: root
-    mode: "0644"
-  notify: Restart chrony
-  when: >-
-    base_time_servers | length > 0 and base_chrony is not skipped and not (ansible_check_mode and base_chrony is changed)
-    and not base_look.stdout is search('^chrony ', multiline=true)
-
-- name: Say which time servers are not used
+- name: Report unused time servers
   ansible.builtin.debug:
-    msg: >-
-      {{ inventory_hostname }} keeps its own {{ 'chrony.conf, which reads no other files' if 'chrony closed' in base_look.stdout_lines
-      else 'time service' }}; bramble_time_servers is not used there.
-  when: >-
-    base_time_servers | length > 0 and 'chrony managed' not in base_look.stdout_lines
-    and base_look.stdout is search('^(clock |chrony closed)', multiline=true)
+    msg: "{{ inventory_hostname }} has its own time configuration, so bramble_time_servers does not apply there."
+  when: base_time_service == 'other' and base_time_server_list | length > 0

@@ -1,41 +1,123 @@
 ---
 argument_specs:
   main:
-    short_description: A server and its agent on each node, and the members of their cluster
+    short_description: The server, agent, gateway and backup timer on each node, and the cluster's membership
     options:
+      bramble_group:
+        description: The inventory group of the cluster's nodes, for use in your own playbook. bramble's playbooks need the group `bramble`.
+        type: str
       bramble_cluster:
-        description: The cluster's name.
+        description: The cluster's name. It cannot change after the cluster has formed.
+        type: str
+      bramble_name:
+        description: >-
+          The node's member ID: 1 to 32 of a-z, 0-9 and -. By default, its inventory name up to the first dot, so that `node1.local`
+          becomes `node1`. It cannot change while the node has data.
+        type: str
+      bramble_address:
+        description: >-
+          The IPv4 address at which other nodes and clients reach this node. By default, ansible_host if that is an address. Otherwise
+          a member keeps its address, and a new node takes the one that SSH reached.
         type: str
       bramble_port:
-        description: The servers' UDP port.
+        description: The servers' UDP port, for both peers and clients.
         type: int
       bramble_agent_port:
-        description: The agents' TCP port.
+        description: The agents' TCP port, for metrics, fault injection and the console.
         type: int
-      bramble_address:
-        description: Where the other nodes and the clients reach this one.
-        type: str
       bramble_gateway_listen:
-        description: The address and the TCP port of the gateways, for HTTP.
+        description: >-
+          The address and TCP port of each node's HTTP gateway. `0.0.0.0:7780` opens it to the network, for clients with an API token
+          from tokens.json.
         type: str
       bramble_gateway_certificate:
-        description: The gateways' certificate on the controller, in PEM; empty for plain HTTP.
+        description: The gateways' TLS certificate, a PEM file on the controller. Without it they serve plain HTTP.
         type: str
       bramble_gateway_certificate_key:
-        description: The key of that certificate on the controller, in PEM.
+        description: The private key of that certificate, a PEM file on the controller.
         type: str
       bramble_fault_injection:
-        description: Whether the servers play faults themselves; kill, pause and partition need only the agents' token.
+        description: >-
+          Let the servers inject disk faults, and network faults that the kernel lacks. Kill, pause and partition need only the agent token.
         type: bool
       bramble_keys:
-        description: The folder on the controller for the cluster's keys.
+        description: >-
+          The controller's folder for the cluster's keys, tokens and passwords. By default, `keys` next to the inventory. Keep a backup of it.
         type: path
       bramble_version:
-        description: The version to install where there is none, and to upgrade to.
+        description: The version that site.yml installs on new nodes and upgrade.yml upgrades to. By default, that of the checkout or collection.
         type: str
       bramble_packages:
-        description: The folder on the controller with the packages.
+        description: >-
+          The controller's folder with the Debian packages. By default, `dist` in the checkout, or next to the inventory for an installed
+          collection.
         type: path
       bramble_patience:
-        description: How many seconds a node may take until it is ready.
+        description: How many times to poll, a second apart, until a node is ready or the cluster is healthy.
         type: int
+      bramble_backup:
+        description: Back up the cluster on this node with a systemd timer.
+        type: bool
+      bramble_backup_schedule:
+        description: When backups run, as a systemd calendar expression in the node's time zone. Put a time of day in quotes.
+        type: str
+      bramble_backup_jitter:
+        description: The maximum random delay of each backup, as a systemd time span. It keeps the nodes from backing up at once.
+        type: str
+      bramble_backup_keep:
+        description: How many backups each node keeps, both locally and at bramble_backup_copy_to.
+        type: int
+      bramble_backup_folder:
+        description: The node's folder for backups. If it already exists, the user `bramble` must be able to write to it.
+        type: str
+      bramble_backup_copy_to:
+        description: An SFTP destination that receives each backup, as `USER@HOST:FOLDER`. It must accept `backup-ssh.key.pub` from bramble_keys.
+        type: str
+      bramble_backup_copy_port:
+        description: The SSH port of bramble_backup_copy_to.
+        type: int
+      bramble_backup_max_age_hours:
+        description: The age of the cluster's newest backup at which the alert BrambleBackupTooOld fires.
+        type: float
+      bramble_backup_metrics_folder:
+        description: The folder of node_exporter's textfile collector, which receives the backup metrics.
+        type: str
+  reboot:
+    short_description: Options of reboot.yml
+    options:
+      reboot_upgrade:
+        description: Upgrade the operating system's packages before each reboot. Changed configuration files are kept.
+        type: bool
+      reboot_nodes:
+        description: The inventory names of the nodes to reboot, as a list or a comma-separated string. By default, all.
+        type: raw
+      reboot_allow_outage:
+        description: Also reboot a cluster of one or two nodes, which is unavailable meanwhile.
+        type: bool
+      reboot_timeout:
+        description: How many seconds to wait for a node to accept SSH again.
+        type: int
+  restore:
+    short_description: Options of restore.yml
+    options:
+      restore_from:
+        description: The backup file, on the controller unless restore_from_node is set. Required.
+        type: str
+      restore_from_node:
+        description: The inventory name of the node that has the file restore_from.
+        type: str
+      restore_confirmed:
+        description: Set to `yes` to skip the confirmation prompt.
+        type: raw
+  remove:
+    short_description: Options of reset.yml
+    options:
+      reset_confirmed:
+        description: Set to `yes` to skip the confirmation prompt.
+        type: raw
+  verdict:
+    short_description: Options of faults.yml
+    options:
+      bramble_chaos:
+        description: The duration of the final chaos scenario. By default, 20s.
+        type: str

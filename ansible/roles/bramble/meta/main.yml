@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The bramble authors
-  description: The lock and log server with its agent, and the members of its cluster
+  description: The bramble server, agent, gateway and backups, and the membership of the cluster
   license: MIT
   min_ansible_version: "2.14"
   platforms:

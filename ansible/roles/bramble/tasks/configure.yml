@@ -1,5 +1,5 @@
 ---
-- name: Bring the key that counts as well while the key changes
+- name: Copy the second key of a rotation
   ansible.builtin.copy:
     src: "{{ bramble_second }}"
     dest: /etc/bramble/second.key
@@ -9,9 +9,9 @@
   no_log: true
   when: bramble_second != ''
 
-- name: Bring the keys
+- name: Copy the keys
   ansible.builtin.copy:
-    src: "{{ bramble_keys }}/{{ item.name }}"
+    src: "{{ bramble_keys_path }}/{{ item.name }}"
     dest: "/etc/bramble/{{ item.name }}"
     owner: "{{ item.owner }}"
     group: "{{ item.owner }}"
@@ -24,7 +24,7 @@
     - { name: client.key, owner: root }
   register: bramble_new_keys
 
-- name: Configure server and agent
+- name: Configure the server and the agent
   ansible.builtin.copy:
     content: "{{ item.content | to_nice_json }}\n"
     dest: "/etc/bramble/{{ item.name }}"
@@ -39,31 +39,31 @@
   register: bramble_new_config
   vars:
     bramble_server_config: >-
-      {{ {'node': inventory_hostname, 'listen': bramble_at, 'cluster': bramble_cluster,
+      {{ {'node': bramble_id, 'listen': bramble_at, 'cluster': bramble_cluster,
           'keyFile': '/etc/bramble/cluster.key', 'allowFaultInjection': bramble_fault_injection | bool}
          | combine({'previousKeyFile': '/etc/bramble/second.key'} if bramble_second != '' else {})
-         | combine(bramble_beginning) | combine(bramble_told_address) }}
-    # A server takes its address from its own line in `peers`, which stays as it was when the node moves.
-    bramble_told_address: >-
-      {{ {'advertise': bramble_at} if 'peers' in bramble_beginning
-         and inventory_hostname ~ '=' ~ bramble_at not in bramble_beginning.peers else {} }}
+         | combine(bramble_bootstrap) | combine(bramble_advertise) }}
+    # A server takes its address from its own entry in `peers`, which does not change when the node moves.
+    bramble_advertise: >-
+      {{ {'advertise': bramble_at} if 'peers' in bramble_bootstrap
+         and bramble_id ~ '=' ~ bramble_at not in bramble_bootstrap.peers else {} }}
     bramble_agent_config:
-      node: "{{ inventory_hostname }}"
-      listen: "{{ bramble_address }}:{{ bramble_agent_port }}"
+      node: "{{ bramble_id | string }}"
+      listen: "{{ bramble_at.split(':')[0] }}:{{ bramble_agent_port | int }}"
       server: "{{ bramble_at }}"
       agents: "{{ bramble_agents | split(',') }}"
       keyFile: /etc/bramble/observer.key
       tokenFile: /etc/bramble/agent.token
-    # Read only while the node's disk is empty, so what it began with stays as it is. A new node beside a
-    # cluster asks to be let in; without a cluster all nodes form one together. One that still waits for that gets
-    # the nodes as they are now: it may be waiting for one that is gone from the inventory.
-    bramble_beginning: >-
+    # A server reads `peers` or `join` only while its data directory is empty, so a member keeps the value that it started with.
+    # A new node joins an existing cluster; without one, all nodes form it together. A server that still waits for that gets the
+    # current list, because it may be waiting for a node that has left the inventory.
+    bramble_bootstrap: >-
       {{ {'join': bramble_found.config.join} if bramble_found.begun and 'join' in bramble_found.config
          else {'peers': bramble_found.config.peers} if bramble_found.begun and 'peers' in bramble_found.config
          else {'join': bramble_members | map(attribute='address')} if bramble_members | length > 0
-         else {'peers': groups['bramble'] | map('regex_replace', '$', '') | zip(bramble_servers | split(',')) | map('join', '=')} }}
+         else {'peers': bramble_ids | zip(bramble_servers | split(',')) | map('join', '=')} }}
 
-- name: Forget a key that counts no more
+- name: Remove a revoked key
   ansible.builtin.file:
     path: /etc/bramble/second.key
     state: absent

@@ -1,8 +1,8 @@
 ---
-# Puts `bramble_package` on the node. Restarts nothing. It stays there as current.deb, and the one before it as
-# previous.deb, so that the node can go back without help.
+# Installs `bramble_package` and restarts nothing. The node keeps it as current.deb, and the one before it as previous.deb,
+# so that a rollback needs nothing from the controller.
 
-- name: Make room for packages
+- name: Create the package cache
   ansible.builtin.file:
     path: "{{ bramble_cache }}"
     state: directory
@@ -10,7 +10,7 @@
     group: root
     mode: "0755"
 
-- name: Bring the package
+- name: Copy the package
   ansible.builtin.copy:
     src: "{{ bramble_package }}"
     dest: "{{ bramble_cache }}/next.deb"
@@ -18,14 +18,14 @@
     group: root
     mode: "0644"
 
-- name: Install it
+- name: Install the package
   ansible.builtin.include_tasks: unpack.yml
   vars:
     bramble_file: next.deb
-    bramble_brings: "{{ bramble_version }}"
+    bramble_file_version: "{{ bramble_version }}"
   when: not ansible_check_mode
 
-- name: Keep it, and the one before it
+- name: Keep this package and the previous one
   ansible.builtin.command:
     cmd: "mv {{ bramble_cache }}/{{ item.from }} {{ bramble_cache }}/{{ item.to }}"
     removes: "{{ bramble_cache }}/{{ item.from }}"

@@ -1,11 +1,11 @@
 ---
-# Takes this node out of a cluster that goes on without it.
+# Removes this node from a cluster that continues without it.
 
-- name: Read where the others are, and the name under which they know this node
+- name: Read the node's member ID and its peers
   ansible.builtin.slurp:
     src: /etc/bramble/agent.json
   register: bramble_agent_file
-  # A reset that was broken off has taken it along already.
+  # An interrupted reset may have deleted the file already.
   failed_when: false
 
 - name: Leave the cluster
@@ -16,7 +16,7 @@
   environment:
     BRAMBLE_SERVERS: >-
       {{ bramble_agent_found.agents
-         | map('regex_replace', ':.*', ':' ~ bramble_port) | join(',') }}
+         | map('regex_replace', ':.*', ':' ~ bramble_port | int) | join(',') }}
     BRAMBLE_KEY_FILE: /etc/bramble/client.key
   when: bramble_agent_file.content is defined
   throttle: 1

@@ -1,15 +1,12 @@
 ---
-# Needs what preflight.yml found out, on all nodes of the group.
+- name: Run the preflight checks unless the playbook already has
+  ansible.builtin.include_tasks: preflight.yml
+  when: not bramble_checked | default(false)
 
-- name: Make the keys on this machine
-  ansible.builtin.include_tasks:
-    file: keys.yml
-    apply:
-      delegate_to: localhost
-      become: false
-  run_once: true
+- name: Create the keys
+  ansible.builtin.include_tasks: keys.yml
 
-- name: Ask the cluster for its members
+- name: Query the cluster's members
   ansible.builtin.command:
     cmd: bramble status --json --timeout 10s
   environment: "{{ bramble_client }}"
@@ -19,59 +16,88 @@
   check_mode: false
   when: bramble_found.running
 
-- name: Remember them
+- name: Record the members
   ansible.builtin.set_fact:
-    bramble_members: "{{ bramble_answers | selectattr('leader') | map(attribute='members') | first | default([]) }}"
+    bramble_members: "{{ bramble_responses | selectattr('leader') | map(attribute='members') | first | default([]) }}"
+    # The node changes from here on, so a later use of this role must inspect it again.
+    bramble_checked: false
   vars:
-    bramble_answers: >-
-      {{ groups['bramble'] | map('extract', hostvars, 'bramble_status') | selectattr('rc', 'defined')
+    bramble_responses: >-
+      {{ bramble_nodes | map('extract', hostvars, 'bramble_status') | selectattr('rc', 'defined')
          | selectattr('rc', 'eq', 0) | map(attribute='stdout') | map('from_json') }}
+
+# The agent injects partitions with nft and delays with tc.
+- name: Install the tools that bramble runs
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: packages
+  vars:
+    base_packages: "{{ bramble_found.missing.split() }}"
+  when: bramble_found.missing != ''
+
+- name: Open the firewall
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: firewall
+  vars:
+    base_firewall:
+      profile: bramble
+      ports: >-
+        {{ [bramble_port | int ~ '/udp', bramble_agent_port | int ~ '/tcp']
+           + ([] if bramble_gateway_at is match('127[.]|localhost|.::1') else [bramble_gateway_port ~ '/tcp']) }}
+      peers: "{{ bramble_addresses }}"
+      clients: true
+      address: "{{ bramble_at.split(':')[0] }}"
+  when: bramble_open_firewall | default(false) | bool
 
 - name: Install bramble
   ansible.builtin.include_tasks: install.yml
   when: bramble_found.version == ''
 
-- name: Say that upgrades are for upgrade.yml
+- name: Report an available upgrade
   ansible.builtin.debug:
     msg: >-
-      {{ inventory_hostname }} stays at {{ bramble_found.version }}; upgrade.yml brings
-      {{ bramble_version if bramble_version != bramble_found.version else 'the new build' }}, one node after the other.
+      {{ inventory_hostname }} stays at {{ bramble_found.version }}. upgrade.yml installs
+      {{ bramble_version if bramble_version != bramble_found.version else 'the new build' }}, one node at a time.
   when: bramble_found.version != '' and bramble_build not in ['', bramble_found.build]
 
-# On a node without the package a rehearsal ends here: there is no user yet to own a file.
+# Without the package, check mode ends here, because the users that own the files do not exist yet.
 - name: Configure and start bramble
   when: bramble_found.version != '' or not ansible_check_mode
   block:
     - name: Configure bramble
       ansible.builtin.include_tasks: configure.yml
 
-    - name: Remember whose server has to restart
+    - name: Record whether the server must restart
       ansible.builtin.set_fact:
         bramble_outdated: >-
           {{ bramble_found.running and (bramble_found.outdated.server
              or bramble_new_keys.results[0] is changed or bramble_new_config.results[0] is changed) }}
 
-    # A cluster that has not formed yet does so only when all know the same nodes: none can wait for the others.
-    - name: Start server and agent
+    # A cluster forms only when all servers have the same peer list, so before that they all restart at once.
+    - name: Start the server and the agent
       ansible.builtin.systemd:
         name: "{{ item }}"
         state: "{{ 'restarted' if item == 'bramble' and bramble_outdated and not bramble_found.begun else 'started' }}"
         enabled: true
       loop: [bramble, bramble-agent]
 
-- name: Set up the gateway
-  ansible.builtin.include_tasks: gateway.yml
+- name: Bring the cluster in line with the inventory
   when: not ansible_check_mode
+  block:
+    - name: Set up the gateway
+      ansible.builtin.include_tasks: gateway.yml
 
-- name: Let nodes in and out
-  ansible.builtin.include_tasks: members.yml
-  when: not ansible_check_mode and bramble_members | length > 0
-  run_once: true
+    - name: Update the membership
+      ansible.builtin.include_tasks: members.yml
+      when: bramble_members | length > 0
+      run_once: true
 
-- name: Restart what runs with an old configuration
-  ansible.builtin.include_tasks: restart-all.yml
-  when: not ansible_check_mode
+    - name: Restart services whose configuration changed
+      ansible.builtin.include_tasks: restart-all.yml
 
-- name: Wait until all nodes are ready
-  ansible.builtin.include_tasks: ready.yml
-  when: not ansible_check_mode
+    - name: Wait until all nodes are ready
+      ansible.builtin.include_tasks: ready.yml
+
+    - name: Set up or remove the backup timer
+      ansible.builtin.include_tasks: "{{ 'backup.yml' if bramble_backup | bool else 'backup-remove.yml' }}"

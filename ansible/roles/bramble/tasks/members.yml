@@ -1,38 +1,38 @@
 ---
-# Runs on one node, for all: the members are to be the nodes of the inventory. New ones come before old ones
-# go, so that the cluster is never weaker than it has to be.
+# Runs on one node, and makes the membership match the inventory. It adds members before it removes any, so that
+# fault tolerance never drops further than necessary.
 
 - name: Compare the members with the inventory
   ansible.builtin.set_fact:
-    bramble_new: "{{ groups['bramble'] | difference(bramble_members | map(attribute='id')) | sort }}"
-    # Also those that have another address now.
-    bramble_told: "{{ bramble_wanted | difference(bramble_present) | sort }}"
-    bramble_gone: "{{ bramble_members | map(attribute='id') | difference(groups['bramble']) | sort }}"
+    bramble_new: "{{ bramble_ids | difference(bramble_members | map(attribute='id')) | sort }}"
+    # New members, and members whose address changed.
+    bramble_to_add: "{{ bramble_wanted | difference(bramble_present) | sort }}"
+    bramble_gone: "{{ bramble_members | map(attribute='id') | difference(bramble_ids) | sort }}"
   vars:
-    bramble_wanted: "{{ groups['bramble'] | zip(bramble_servers | split(',')) | map('join', '=') }}"
+    bramble_wanted: "{{ bramble_ids | zip(bramble_servers | split(',')) | map('join', '=') }}"
     bramble_present: "{{ bramble_members | map(attribute='id') | zip(bramble_members | map(attribute='address')) | map('join', '=') }}"
 
-- name: Refuse another cluster's inventory
+- name: Refuse the inventory of another cluster
   ansible.builtin.assert:
     that: bramble_gone | length * 2 <= bramble_members | length
     fail_msg: >-
       Most of the cluster's members ({{ bramble_members | map(attribute='id') | join(', ') }}) are not in this inventory
-      ({{ groups['bramble'] | join(', ') }}). Is it the right one? To shrink a cluster take away fewer nodes at a time.
+      ({{ bramble_ids | join(', ') }}). Check that it is the right inventory. To shrink a cluster, remove fewer nodes at a time.
     quiet: true
 
-- name: Let new nodes in, and say where the others are now
+- name: Add new members and update changed addresses
   ansible.builtin.command:
     cmd: "bramble members add {{ item }}"
   environment: "{{ bramble_client }}"
-  loop: "{{ bramble_told }}"
+  loop: "{{ bramble_to_add }}"
   register: bramble_added
-  # A new server must have asked first, and asks every second.
+  # A new server must first request to join, which it does every second.
   until: bramble_added.rc == 0
   retries: 30
   delay: 1
   changed_when: true
 
-- name: Wait until they have caught up and vote
+- name: Wait until the new members have caught up and vote
   ansible.builtin.command:
     cmd: bramble status --json
   environment: "{{ bramble_client }}"
@@ -41,11 +41,11 @@
   until: >-
     bramble_promoted.rc == 0 and bramble_new | difference((bramble_promoted.stdout | from_json).members
     | selectattr('voter') | map(attribute='id')) | length == 0
-  retries: "{{ bramble_patience }}"
+  retries: "{{ bramble_patience | int }}"
   delay: 1
   when: bramble_new | length > 0
 
-- name: Let nodes go that the inventory no longer has
+- name: Remove members that are not in the inventory
   ansible.builtin.command:
     cmd: "bramble members remove {{ item }}"
   environment: "{{ bramble_client }}"
@@ -56,7 +56,7 @@
   delay: 1
   changed_when: true
 
-- name: Say what became of them
+- name: Report the removed members
   ansible.builtin.debug:
-    msg: "{{ item }} is no member any more. Its server still runs, but no client uses it: switch the node off, or flash it anew."
+    msg: "{{ item }} is no longer a member. Its server still runs, but no client uses it. Power the node off or reflash it."
   loop: "{{ bramble_gone }}"

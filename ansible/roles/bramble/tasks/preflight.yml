@@ -1,150 +1,132 @@
 ---
-# Changes nothing. Leaves `bramble_found`, what there is on the node, `bramble_build`, the checksum of the package
-# for it, and `bramble_at`, the node's address, for the tasks and nodes that come later.
+# Refuses what cannot work, and changes nothing. Sets the facts of survey.yml, and `bramble_build`: the checksum of the
+# package for this node.
 
-- name: See what there is
-  ansible.builtin.shell:
-    cmd: |
-      version=$(dpkg-query --show --showformat '${db:Status-Status} ${Version}' bramble 2>/dev/null)
-      config=$(cat /etc/bramble/server.json 2>/dev/null)
-      key=$(sha256sum /etc/bramble/cluster.key 2>/dev/null)
-      second=$(sha256sum /etc/bramble/second.key 2>/dev/null)
-      running=$(systemctl is-active --quiet bramble && echo true || echo false)
-      case $version in "installed "*) version=${version#* } ;; *) version= ;; esac
-      # A server that waits for its cluster to form has no more than the head of a log.
-      begun=$(cd /var/lib/bramble 2>/dev/null && { find wal -type f -size +200c; find snapshots store damaged-* -type f; } 2>/dev/null \
-        | grep -q . && echo true || echo false)
-      # A program that began before its files were as they are still works with the old ones. When that was is counted back
-      # from now: a board without a clock may have begun at another time.
-      outdated() {
-        began=$(systemctl show --property=ExecMainStartTimestampMonotonic --value "$1")
-        shift
-        read -r up idle </proc/uptime
-        since=$(($(date +%s%2N) - ${up%.*}${up#*.} + ${began:-0} / 10000))
-        test "${began:-0}" -gt 0 && find "$@" -newerct "@$((since / 100)).$((since / 10 % 10))9" 2>/dev/null | grep -q . \
-          && echo true || echo false
-      }
-      program=$(readlink -f /usr/bin/bramble)
-      server=$(outdated bramble "$program" /etc/bramble/server.json /etc/bramble/cluster.key /etc/bramble/second.key)
-      agent=$(outdated bramble-agent "$program" /etc/bramble/agent.json /etc/bramble/observer.key /etc/bramble/agent.token)
-      cd /var/cache/bramble 2>/dev/null
-      # A package that was installed in another way is not the one that is kept here.
-      current=$(dpkg-deb --field current.deb Version 2>/dev/null)
-      if test "$current" = "$version"; then
-        build=$(sha256sum current.deb 2>/dev/null)
-      fi
-      previous=$(dpkg-deb --field previous.deb Version 2>/dev/null)
-      # Only there while a package is being installed, or since that was broken off.
-      next=$(sha256sum next.deb 2>/dev/null)
-      since=$(cat since 2>/dev/null)
-      printf '{"architecture":"%s","version":"%s","build":"%s","previous":"%s","since":"%s","key":"%s","running":%s,' \
-        "$(dpkg --print-architecture)" "$version" "${build%% *}" "$previous" "$since" "${key%% *}" "$running"
-      printf '"begun":%s,"current":"%s","next":"%s","second":"%s",' "$begun" "$current" "${next%% *}" "${second%% *}"
-      printf '"addresses":"%s",' "$(hostname -I)"
-      printf '"outdated":{"server":%s,"agent":%s},"config":%s}' "$server" "$agent" "${config:-{\}}"
-  register: bramble_look
-  changed_when: false
-  check_mode: false
+- name: Check the operating system
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: preflight
 
-# sudo would take the variable away.
-- name: See at which address ssh reached the node
-  ansible.builtin.command:
-    cmd: printenv SSH_CONNECTION
-  become: false
-  register: bramble_connection
-  changed_when: false
-  failed_when: false
-  check_mode: false
+- name: Check the types of the variables
+  ansible.builtin.validate_argument_spec:
+    argument_spec: "{{ (lookup('ansible.builtin.file', role_path ~ '/meta/argument_specs.yml') | from_yaml).argument_specs.main.options }}"
 
-- name: Remember what there is
-  ansible.builtin.set_fact:
-    bramble_found: "{{ bramble_look.stdout | from_json }}"
+- name: Inspect the node
+  ansible.builtin.include_tasks: survey.yml
 
-- name: Remember the node's address
-  ansible.builtin.set_fact:
-    bramble_at: "{{ bramble_address }}:{{ bramble_port }}"
-
-- name: Look at the package for it
+- name: Read the package's checksum
   ansible.builtin.stat:
     path: "{{ bramble_package }}"
     checksum_algorithm: sha256
+    follow: true
+    get_attributes: false
+    get_mime: false
   delegate_to: localhost
   become: false
+  vars:
+    ansible_become: false
   register: bramble_package_file
 
-- name: Remember which build it is, and whether the node had another address before
+- name: Record the build, and whether the node's address has changed
   ansible.builtin.set_fact:
     bramble_build: "{{ bramble_package_file.stat.checksum | default('') }}"
-    bramble_moved: "{{ bramble_found.begun and bramble_found.config.listen | default(bramble_at) != bramble_at }}"
+    bramble_moved: "{{ bramble_has_identity and bramble_found.config.listen | default(bramble_at) != bramble_at }}"
+    bramble_checked: true
+  vars:
+    bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
 
-- name: Refuse what cannot work
+- name: Check the inventory against the node
   ansible.builtin.assert:
     that: bramble_problems | length == 0
     fail_msg: "{{ bramble_problems }}"
     quiet: true
   vars:
-    bramble_problems: "{{ bramble_checks | rejectattr('fine') | map(attribute='otherwise') }}"
+    bramble_problems: "{{ bramble_checks | rejectattr('ok') | map(attribute='otherwise') }}"
     bramble_checks:
-      - fine: "{{ groups['bramble'] | difference(ansible_play_hosts_all) | length == 0 }}"
-        otherwise: "This is for the cluster as a whole: run it without --limit."
-      - fine: "{{ inventory_hostname is match('[a-z0-9-]{1,32}$') }}"
-        otherwise: The name must be 1 to 32 of a-z, 0-9 and -.
-      - fine: "{{ bramble_cluster is string and bramble_cluster is match('[A-Za-z0-9._-]{1,64}$') }}"
-        otherwise: bramble_cluster is {{ bramble_cluster | to_json }}; it must be a text of 1 to 64 of A-Z, a-z, 0-9, ., _ and -.
-      - fine: "{{ ansible_facts.distribution_major_version is version('12', '>=') }}"
-        otherwise: This needs Debian 12 or Raspberry Pi OS Bookworm, or later.
-      - fine: "{{ bramble_found.architecture in bramble_architectures }}"
+      - ok: "{{ inventory_hostname in bramble_nodes }}"
         otherwise: >-
-          The system is {{ bramble_found.architecture }}, and there is no package for it. On a Raspberry Pi install the
-          64-bit system.
-      # A server keeps its name and its cluster: it would not start with others, and the others neither after the next reboot.
-      - fine: "{{ not bramble_found.begun or bramble_found.config.node | default(inventory_hostname) == inventory_hostname }}"
+          {{ inventory_hostname }} is not in the inventory group "{{ bramble_group }}". Add it, or set bramble_group to the group of
+          the cluster's nodes.
+      - ok: "{{ bramble_nodes | difference(ansible_play_batch) | length == 0 }}"
+        otherwise: This play must include all nodes of the cluster at once. Run it without --limit and without serial.
+      - ok: "{{ bramble_found.root | default(true) }}"
+        otherwise: "The role needs root. Add become: true to the play."
+      - ok: "{{ bramble_id is match('[a-z0-9-]{1,32}$') }}"
+        otherwise: The member ID "{{ bramble_id }}" is invalid. Set bramble_name for this node to 1 to 32 of a-z, 0-9 and -.
+      - ok: "{{ bramble_peers | selectattr('bramble_id', 'eq', bramble_id) | list | length == 0 }}"
+        otherwise: Another node also has the member ID "{{ bramble_id }}". Set bramble_name for one of them.
+      - ok: "{{ bramble_cluster is string and bramble_cluster is match('[A-Za-z0-9._-]{1,64}$') }}"
+        otherwise: bramble_cluster is {{ bramble_cluster | to_json }}; it must be a string of 1 to 64 of A-Z, a-z, 0-9, ., _ and -.
+      - ok: "{{ [bramble_port, bramble_agent_port] | map('int') | reject('in', range(1024, 65536)) | list | length == 0 }}"
+        otherwise: bramble_port and bramble_agent_port are {{ bramble_port }} and {{ bramble_agent_port }}; both must be 1024 to 65535.
+      - ok: "{{ bramble_gateway_port | int in range(1, 65536) }}"
+        otherwise: bramble_gateway_listen is "{{ bramble_gateway_listen }}"; it must be an address and a port, such as 0.0.0.0:7780.
+      - ok: "{{ bramble_found.architecture in bramble_architectures }}"
+        otherwise: There is no package for the architecture {{ bramble_found.architecture }}. On a Raspberry Pi, install the 64-bit system.
+      # A server refuses to start on data that belongs to another member ID or cluster name.
+      - ok: "{{ not bramble_has_identity or bramble_found.config.node | default(bramble_id) == bramble_id }}"
         otherwise: >-
-          The node at {{ bramble_address }} is {{ bramble_found.config.node | default('') }} in its cluster, and keeps that
-          name with its data. Mend the names and addresses in the inventory; or, to make it {{ inventory_hostname }}, let
-          reset.yml --limit {{ inventory_hostname }} empty it first.
-      - fine: "{{ not bramble_found.begun or bramble_found.config.cluster | default(bramble_cluster) == bramble_cluster }}"
+          The node at {{ bramble_ip }} is {{ bramble_found.config.node | default('') }} in its cluster, and its data keeps that ID.
+          Fix the names and addresses in the inventory. To make it {{ bramble_id }}, first erase it with
+          reset.yml --limit {{ inventory_hostname }}.
+      - ok: "{{ not bramble_has_identity or bramble_found.config.cluster | default(bramble_cluster) == bramble_cluster }}"
         otherwise: >-
-          The node belongs to the cluster "{{ bramble_found.config.cluster | default('') }}", which keeps its name;
+          The node belongs to the cluster "{{ bramble_found.config.cluster | default('') }}", which cannot be renamed, but
           bramble_cluster is "{{ bramble_cluster }}".
-      - fine: "{{ bramble_address is match('[0-9]+[.][0-9]+[.][0-9]+[.][0-9]+$') }}"
-        otherwise: bramble_address is "{{ bramble_address }}"; it must be the node's IPv4 address.
-      - fine: "{{ bramble_address is not match('127[.]') and (bramble_found.addresses is not defined or bramble_address in bramble_own_addresses) }}"
+      - ok: "{{ bramble_ip is match('[0-9]+[.][0-9]+[.][0-9]+[.][0-9]+$') }}"
+        otherwise: bramble_address is "{{ bramble_ip }}"; it must be the node's IPv4 address. A host name belongs in ansible_host.
+      - ok: "{{ bramble_ip is not match('127[.]') and (bramble_found.addresses is not defined or bramble_ip in bramble_own_addresses) }}"
         otherwise: >-
-          The other nodes cannot reach {{ inventory_hostname }} at {{ bramble_address }}: {{
-          'that is each machine itself' if bramble_address is match('127[.]') else 'the node does not have that address' }}.
-          Set bramble_address for it in the inventory, to the address at which the other nodes reach it. It has {{
+          The other nodes cannot reach {{ inventory_hostname }} at {{ bramble_ip }}: {{
+          'that is a loopback address' if bramble_ip is match('127[.]') else 'the node does not have that address' }}.
+          Set bramble_address for it to the address at which the other nodes reach it. It has {{
           bramble_own_addresses | join(', ') or 'no address' }}.
-      # The servers know each other by their old addresses, and only a majority can agree on new ones.
-      - fine: "{{ not bramble_moved or bramble_movers | length == 1 or bramble_movers | length * 2 < groups['bramble'] | length }}"
+      # The servers know each other by their old addresses, and only a majority can commit new ones.
+      - ok: "{{ not bramble_moved or bramble_movers | length == 1 or bramble_movers | length * 2 < bramble_nodes | length }}"
         otherwise: >-
-          The addresses or ports of {{ bramble_movers | join(', ') }} have changed, and so many at once would never find each
-          other again. Let the nodes have their old addresses as well, and change one of them in the inventory for each run.
-      - fine: "{{ bramble_twins | length == 0 }}"
-        otherwise: "{{ bramble_address }} is also the address of {{ bramble_twins | join(', ') }} in the inventory."
-      - fine: "{{ bramble_found.key == '' or (bramble_keys ~ '/cluster.key') is file }}"
+          The addresses or ports of {{ bramble_movers | join(', ') }} have changed, which would cost the cluster its quorum.
+          Give the nodes their old addresses as well, and change one of them in the inventory for each run.
+      - ok: "{{ bramble_twins | length == 0 }}"
+        otherwise: "{{ bramble_ip }} is also the address of {{ bramble_twins | join(', ') }} in the inventory."
+      - ok: "{{ bramble_found.key == '' or (bramble_keys_path ~ '/cluster.key') is file }}"
         otherwise: >-
-          The node has a cluster's key, but {{ bramble_keys }} has none, and a new one would shut all clients out. Copy that
-          folder from the machine that set the cluster up; if that is lost: {{ bramble_fetch }}
-      - fine: "{{ bramble_found.key in [''] + bramble_sums or (bramble_keys ~ '/cluster.key') is not file }}"
+          The node has a cluster key, but {{ bramble_keys_path }} has none, and a new key would lock out all clients. Copy that
+          folder from the machine that set up the cluster. If it is lost, run: {{ bramble_fetch }}
+      - ok: "{{ bramble_found.key in [''] + bramble_sums or (bramble_keys_path ~ '/cluster.key') is not file }}"
         otherwise: >-
-          The node has another cluster key than {{ bramble_keys }}, and would lose the other nodes with that one. If the node
-          is right, move the folder away and get its key: {{ bramble_fetch }}. If it was in another cluster before, empty it
-          there by apt purge bramble.
-      - fine: "{{ bramble_build != '' or (bramble_found.version != '' and not bramble_needs_package | default(false))
-          or bramble_found.architecture not in bramble_architectures }}"
-        otherwise: There is no {{ bramble_package }}; make it by npm run build.
+          The node has another cluster key than {{ bramble_keys_path }}, and replacing it would cut the node off from its peers.
+          If the node's key is right, move the folder away and run: {{ bramble_fetch }}. If the node belonged to another cluster,
+          erase it with apt purge bramble.
+      - ok: >-
+          {{ bramble_build != '' or (bramble_found.version != '' and not bramble_needs_package | default(false))
+             or bramble_found.architecture not in bramble_architectures }}
+        otherwise: >-
+          {{ bramble_package }} does not exist. Build it with npm run build, or set bramble_packages to the folder that has it.
+      - ok: "{{ not bramble_backup | bool or bramble_found.schedule | default(true) }}"
+        otherwise: >-
+          bramble_backup_schedule is {{ bramble_backup_schedule | to_json }} and bramble_backup_jitter is {{ bramble_backup_jitter | to_json }}.
+          They must be a systemd calendar expression such as daily or "03:00" (in quotes), and a time span such as 1h.
+      - ok: "{{ bramble_backup_keep | int >= 1 and bramble_backup_max_age_hours | float > 0 }}"
+        otherwise: "bramble_backup_keep and bramble_backup_max_age_hours must be positive. To disable backups, set bramble_backup: false."
+      - ok: "{{ bramble_backup_folder is match('/[^\"%]+$') and bramble_backup_folder is not match('/var/lib/bramble(/|$)') }}"
+        otherwise: bramble_backup_folder is "{{ bramble_backup_folder }}"; it must be an absolute path outside the server's data directory.
+      - ok: "{{ bramble_backup_target is match('$|[A-Za-z0-9_][^@: ]*@[^@:/ ]+:[^\"]*$') }}"
+        otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER, such as backup@nas.local:bramble.
     bramble_architectures: [arm64, amd64]
-    bramble_movers: >-
-      {{ ansible_play_hosts_all | intersect(groups['bramble']) | map('extract', hostvars)
-         | selectattr('bramble_moved', 'defined') | selectattr('bramble_moved') | map(attribute='inventory_hostname') | sort }}
-    bramble_twins: >-
-      {{ ansible_play_hosts_all | intersect(groups['bramble']) | difference([inventory_hostname]) | map('extract', hostvars)
-         | selectattr('bramble_at', 'defined') | selectattr('bramble_at', 'eq', bramble_at)
-         | map(attribute='inventory_hostname') | sort }}
-    # While the key changes a node may still have the one before.
+    bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
+    bramble_surveyed: "{{ ansible_play_batch | intersect(bramble_nodes) | sort }}"
+    bramble_movers: "{{ bramble_surveyed | map('extract', hostvars) | selectattr('bramble_moved') | map(attribute='inventory_hostname') }}"
+    bramble_peers: >-
+      {% set peers = [] %}{% for host in bramble_surveyed if host != inventory_hostname %}{% set _ = peers.append(
+      {'host': host, 'bramble_id': hostvars[host].bramble_id, 'bramble_at': hostvars[host].bramble_at}) %}{% endfor %}{{ peers }}
+    bramble_twins: "{{ bramble_peers | selectattr('bramble_at', 'eq', bramble_at) | map(attribute='host') }}"
+    # During a rotation, a node may still have the previous key.
     bramble_sums: "{{ query('ansible.builtin.file', *bramble_own, rstrip=false) | map('hash', 'sha256') }}"
-    bramble_own: "{{ [bramble_keys ~ '/cluster.key', bramble_keys ~ '/previous.key'] | select('file') }}"
-    # The other keys derive from it, and the agents' token is made anew.
+    bramble_own: "{{ [bramble_keys_path ~ '/cluster.key', bramble_keys_path ~ '/previous.key'] | select('file') }}"
+    # The other keys derive from the cluster key, and the tokens are recreated.
     bramble_fetch: >-
-      ansible {{ inventory_hostname }} --become -m fetch -a 'src=/etc/bramble/cluster.key dest={{ bramble_keys }}/ flat=true'
+      ansible {{ inventory_hostname }} --become -m fetch -a 'src=/etc/bramble/cluster.key dest={{ bramble_keys_path }}/ flat=true'
+
+- name: Check the ports and firewalls
+  ansible.builtin.include_tasks: network.yml
+  when: bramble_found.active is defined

@@ -1,15 +1,14 @@
 ---
-# Restarts `bramble_node` and waits until it is as before. A server that is told to stop hands the
-# leadership over first.
+# Restarts `bramble_node` and waits for it. A leader transfers its leadership when it is stopped.
 
-# The end is waited for, else the old agent could still say that the node is ready. The start is not: one that cannot start
-# would hold systemctl up, and the wait below has a limit. In one command, so that nothing can come between.
-- name: Restart server and agent # noqa: command-instead-of-module
+# Waits for the stop, because the old agent could still report the node as ready. Does not wait for the start, because a
+# server that cannot start would block systemctl. One command does both, so that an interruption cannot leave the node down.
+- name: Restart the server and the agent # noqa: command-instead-of-module
   ansible.builtin.shell:
     cmd: systemctl stop bramble bramble-agent && systemctl start --no-block bramble bramble-agent
   changed_when: true
 
-# The version before may have no gateway.
+# An older version may have no gateway.
 - name: Restart the gateway # noqa: command-instead-of-module
   ansible.builtin.shell:
     cmd: |
@@ -18,5 +17,5 @@
       systemctl start --no-block bramble-gateway || true
   changed_when: true
 
-- name: Wait until the node is ready and the quorum complete
+- name: Wait until the node is ready and the cluster is healthy
   ansible.builtin.include_tasks: ready.yml

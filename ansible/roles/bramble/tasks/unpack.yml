@@ -1,14 +1,14 @@
 ---
-# Installs `bramble_file` of the packages on the node, whose version is `bramble_brings`.
+# Installs the cached package `bramble_file`, whose version is `bramble_file_version`.
 
-- name: Install the package
+- name: Run the installation
   ansible.builtin.apt:
     deb: "{{ bramble_cache }}/{{ bramble_file }}"
     allow_downgrade: true
 
-# To apt a package of the same version is what there is already.
+# apt skips a package whose version is already installed.
 - name: Install another build of the same version
   ansible.builtin.command:
     cmd: "dpkg --install {{ bramble_cache }}/{{ bramble_file }}"
   changed_when: true
-  when: bramble_brings == bramble_found.version
+  when: bramble_file_version == bramble_found.version

@@ -1,19 +1,19 @@
 ---
-# Brings the package to this node if another build is there. Runs on one node after the other.
+# Installs the package if the node has another build. Runs on one node at a time.
 
-- name: Bring the node to the new version
+- name: Upgrade the node
   when: bramble_found.build != bramble_build
   vars:
     bramble_advice: >-
-      The nodes after it were not touched. `ansible-playbook rollback.yml` takes {{ inventory_hostname }} back to
+      The remaining nodes were not upgraded. rollback.yml returns {{ inventory_hostname }} to
       {{ bramble_found.version }}.
   block:
     - name: Install the new version
       ansible.builtin.include_tasks: install.yml
 
-    # By this machine's clock: rollback.yml undoes what came last. Where the clock was set back since an earlier upgrade, a moment
-    # after that one.
-    - name: Remember when that was
+    # rollback.yml undoes the latest upgrade by this time, which comes from the controller. If the controller's clock was set back,
+    # the value still sorts after all earlier ones.
+    - name: Record the time of the upgrade
       ansible.builtin.copy:
         content: "{{ bramble_now if bramble_now > bramble_latest else bramble_latest ~ '+' }}\n"
         dest: "{{ bramble_cache }}/since"
@@ -25,11 +25,11 @@
         bramble_all: "{{ ansible_play_hosts_all | map('extract', hostvars, 'bramble_found') }}"
         bramble_latest: "{{ bramble_all | map(attribute='since') | max }}"
 
-    - name: Restart, and wait for the node
+    - name: Restart the node and wait for it
       ansible.builtin.include_tasks: restart.yml
       when: not ansible_check_mode
 
-# The package is there since a run that was broken off, and what runs is still the program before it.
-- name: Restart, and wait for the node, where that is still to do
+# The package is installed, but the old process still runs.
+- name: Complete an interrupted upgrade
   ansible.builtin.include_tasks: restart.yml
   when: bramble_found.build == bramble_build and bramble_found.outdated.server and not ansible_check_mode

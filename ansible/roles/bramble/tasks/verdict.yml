@@ -1,12 +1,12 @@
 ---
-# The scenario needs nothing of the servers: its faults are the kernel's.
-- name: Let clients work while the leader is cut off one way and then the other, and check what they were told
+# The kernel injects this scenario's faults, so it does not need bramble_fault_injection.
+- name: Run clients during one-way partitions of the leader, and check their history
   ansible.builtin.command:
     cmd: "bramble chaos one-way-partition --duration {{ bramble_chaos | default('20s') }}"
   environment: "{{ bramble_client }}"
   register: bramble_verdict
   changed_when: false
 
-- name: Tell the verdict
+- name: Report the verdict
   ansible.builtin.debug:
     msg: "{{ bramble_verdict.stdout_lines }}"

@@ -1,25 +1,62 @@
 ---
-# Computed; not for the inventory. `bramble_found` and `bramble_at` come from preflight.yml.
-bramble_package: "{{ bramble_packages }}/bramble_{{ bramble_version }}_{{ bramble_found.architecture }}.deb"
+# Internal. survey.yml sets the facts `bramble_found`, `bramble_id` and `bramble_at`.
+
+# The repository that contains this role, or '' in an installed collection.
+bramble_checkout: "{{ (role_path ~ '/../../..') | realpath if (role_path ~ '/../../../agent/package.json') is file else '' }}"
+bramble_own_version: >-
+  {{ (lookup('ansible.builtin.file', bramble_checkout ~ '/agent/package.json') | from_json).version if bramble_checkout
+     else (lookup('ansible.builtin.file', role_path ~ '/../../MANIFEST.json') | from_json).collection_info.version
+     if (role_path ~ '/../../MANIFEST.json') is file
+     else (lookup('ansible.builtin.file', role_path ~ '/../../galaxy.yml') | from_yaml).version }}
+
+# Paths on the controller may be relative or start with ~.
+bramble_base: "{{ playbook_dir if bramble_checkout else inventory_dir }}"
+bramble_keys_path: "{{ [bramble_base, bramble_keys | trim | expanduser] | path_join | realpath }}"
+bramble_package: >-
+  {{ [bramble_base, bramble_packages | trim | expanduser] | path_join | realpath
+  }}/bramble_{{ bramble_version | trim }}_{{ bramble_found.architecture }}.deb
 bramble_cache: /var/cache/bramble
-# Empty where the node is in no cluster yet, or has lost the address that it had there.
+
+bramble_nodes: "{{ groups[bramble_group] | default([]) }}"
+bramble_ids: >-
+  {% set ids = [] %}{% for host in bramble_nodes %}{% set _ = ids.append(hostvars[host].bramble_id | default(host)) %}{% endfor %}{{ ids }}
+bramble_wanted_id: >-
+  {{ (bramble_name | default('', true) | string | trim
+      or (inventory_hostname if inventory_hostname is match('[0-9.]+$') else inventory_hostname.split('.')[0])
+      | lower | regex_replace('[._]', '-')) | string }}
+
+# The address in the inventory, else the one that the node has in its cluster, else the one that SSH reached.
+bramble_ip: >-
+  {{ bramble_address | default('', true) | trim
+     or ([ansible_ssh_host | default(''), ansible_host | default(inventory_hostname)] | map('trim') | select('match', '[0-9.]+$') | list
+         + [bramble_member_address, bramble_reached_address, (ansible_facts.default_ipv4 | default({})).address | default('')]
+         + bramble_own_addresses) | select('match', '[0-9.]+$') | first | default('') }}
+# Empty if the node is in no cluster yet, or no longer has the address that it had there.
 bramble_member_address: >-
-  {{ bramble_configured_address if bramble_found.begun and bramble_configured_address
-     in bramble_own_addresses else '' }}
+  {{ bramble_configured_address if bramble_found.begun and bramble_configured_address in bramble_own_addresses else '' }}
 bramble_configured_address: "{{ bramble_found.config.listen | default('') | regex_replace(':.*', '') }}"
-bramble_own_addresses: "{{ (bramble_found.addresses | default(bramble_configured_address)).split() | select('search', '[.]') }}"
-# SSH_CONNECTION: the client's address and port, then the node's.
+bramble_own_addresses: "{{ (bramble_found.addresses | default(bramble_configured_address)).split() | select('search', '[.]') | list }}"
+# SSH_CONNECTION has the client's address and port, then the node's. A .local name often resolves to IPv6.
 bramble_reached_address: "{{ (bramble_connection.stdout | default('', true)).split(' ')[2] | default('') }}"
-bramble_servers: "{{ groups['bramble'] | map('extract', hostvars, 'bramble_at') | join(',') }}"
-bramble_agents: >-
-  {{ groups['bramble'] | map('extract', hostvars, 'bramble_at')
-     | map('regex_replace', ':.*', ':' ~ bramble_agent_port) | join(',') }}
-# For `bramble` on a node, as root: a client's rights, and all servers, so that it finds the leader on any node.
+
+bramble_addresses: "{{ bramble_nodes | map('extract', hostvars, 'bramble_at') | map('regex_replace', ':.*', '') | list }}"
+bramble_servers: "{{ bramble_nodes | map('extract', hostvars, 'bramble_at') | join(',') }}"
+bramble_agents: "{{ bramble_addresses | map('regex_replace', '$', ':' ~ bramble_agent_port | int) | join(',') }}"
+# The environment for `bramble` as root on a node. It lists all servers, so that the command finds the leader.
 bramble_client:
   BRAMBLE_SERVERS: "{{ bramble_servers }}"
   BRAMBLE_KEY_FILE: /etc/bramble/client.key
   BRAMBLE_AGENTS: "{{ bramble_agents }}"
   BRAMBLE_AGENT_TOKEN_FILE: /etc/bramble/agent.token
-# The key that servers accept beside cluster.key while it changes (rotate-keys.yml); empty: none. Both files are there only
-# where that was stopped half way, and then no server has the one before yet.
-bramble_second: "{{ [bramble_keys ~ '/next.key', bramble_keys ~ '/previous.key'] | select('file') | first | default('') }}"
+# The key that servers accept in addition to cluster.key during a rotation, or ''. Both files exist only after an
+# interrupted step, and then no server has previous.key yet.
+bramble_second: "{{ [bramble_keys_path ~ '/next.key', bramble_keys_path ~ '/previous.key'] | select('file') | first | default('') }}"
+
+# bramble_gateway_listen as HOST:PORT, also if it has only one of the two.
+bramble_gateway_at: >-
+  {{ bramble_gateway_listen | default('127.0.0.1', true) | string | trim | regex_replace('^([0-9]+)$', '127.0.0.1:\1')
+     | regex_replace('^([^:]+)$', '\1:7780') }}
+bramble_gateway_port: "{{ bramble_gateway_at.rsplit(':', 1)[1] }}"
+
+bramble_backup_target: "{{ bramble_backup_copy_to | default('', true) | trim }}"
+bramble_backup_state: /var/lib/bramble-backup

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The bramble authors
-  description: Prometheus, node_exporter and Grafana with the dashboards and alerts of bramble
+  description: Prometheus, Alertmanager, node_exporter and Grafana with bramble's dashboards and alerts
   license: MIT
   min_ansible_version: "2.14"
   platforms:

@@ -1,7 +1,7 @@
 ---
-# On the controller: what a Prometheus or Grafana needs that Ansible does not reach.
+# Runs on the controller. Writes the files for a Prometheus or Grafana that Ansible does not manage.
 
-- name: Make the folders
+- name: Create the folders
   ansible.builtin.file:
     path: "{{ monitoring_elsewhere }}/{{ item }}"
     state: directory
@@ -12,45 +12,44 @@
   ansible.builtin.include_tasks: targets.yml
   vars:
     monitoring_targets_folder: "{{ monitoring_elsewhere }}/prometheus"
-  when: monitoring_prometheus_url != ''
+  when: monitoring_other_prometheus != ''
 
 - name: Compute the lines for prometheus.yml
   ansible.builtin.command:
     argv: "{{ monitoring_editor }}"
-    chdir: "{{ role_path }}/../../.."
     stdin: ""
   register: monitoring_lines
   changed_when: false
   check_mode: false
 
-- name: Write alerts and the lines for prometheus.yml
+- name: Write the alert rules and the lines for prometheus.yml
   ansible.builtin.copy:
     content: "{{ item.content }}"
     dest: "{{ monitoring_elsewhere }}/prometheus/{{ item.name }}"
     mode: "0644"
   loop:
-    - { name: rules.yml, content: "{{ lookup('ansible.builtin.file', monitoring_files ~ '/prometheus/rules/bramble.yml', rstrip=false) }}" }
+    - { name: rules.yml, content: "{{ lookup('ansible.builtin.file', monitoring_files_path ~ '/prometheus/rules/bramble.yml', rstrip=false) }}" }
     - { name: lines-for-prometheus.yml, content: "{{ monitoring_lines.stdout }}\n" }
   loop_control:
     label: "{{ item.name }}"
-  when: monitoring_prometheus_url != ''
+  when: monitoring_other_prometheus != ''
 
-- name: Write dashboards and datasource
+- name: Write the dashboards and the datasource
   ansible.builtin.copy:
-    src: "{{ monitoring_files }}/grafana/"
+    src: "{{ monitoring_files_path }}/grafana/"
     dest: "{{ monitoring_elsewhere }}/grafana/"
     mode: "0644"
     directory_mode: "0755"
-  when: monitoring_grafana_url != ''
+  when: monitoring_other_grafana != ''
 
-- name: Say what to do with them
+- name: Explain how to install the files
   ansible.builtin.debug:
-    msg: "{{ monitoring_words | select | list }}"
+    msg: "{{ monitoring_steps | select | list }}"
   vars:
-    monitoring_words:
+    monitoring_steps:
       - >-
-        {{ 'For the Prometheus at ' ~ monitoring_prometheus_url ~ ': copy ' ~ monitoring_elsewhere ~ '/prometheus to '
-           ~ monitoring_beside ~ ' there, and add lines-for-prometheus.yml to its prometheus.yml.' if monitoring_prometheus_url else '' }}
+        {{ 'For the Prometheus at ' ~ monitoring_other_prometheus ~ ': copy ' ~ monitoring_elsewhere ~ '/prometheus to '
+           ~ monitoring_beside ~ ' there, and add lines-for-prometheus.yml to its prometheus.yml.' if monitoring_other_prometheus else '' }}
       - >-
-        {{ 'For the Grafana at ' ~ monitoring_grafana_url ~ ': import the dashboards in ' ~ monitoring_elsewhere
-           ~ '/grafana/dashboards/bramble, and add a Prometheus datasource with the uid bramble-prometheus.' if monitoring_grafana_url else '' }}
+        {{ 'For the Grafana at ' ~ monitoring_other_grafana ~ ': import the dashboards in ' ~ monitoring_elsewhere
+           ~ '/grafana/dashboards/bramble, and add a Prometheus datasource with the uid bramble-prometheus.' if monitoring_other_grafana else '' }}

@@ -1,18 +1,28 @@
 ---
-# On every node, before bramble comes: its own files would look like those of an earlier release.
+# site.yml runs this before the role bramble, so that the first backup finds the textfile collector's folder.
 
-- name: See whose the monitoring is
+- name: Inspect the host unless the preflight has
   ansible.builtin.include_tasks: look.yml
+  when: monitoring_state is not defined
 
-- name: Note whose node_exporter it is
-  ansible.builtin.include_tasks: mark.yml
+- name: Install node_exporter
+  ansible.builtin.include_tasks: install.yml
   vars:
     monitoring_part: exporter
 
-- name: Install node_exporter
-  ansible.builtin.apt:
-    name: prometheus-node-exporter
-    install_recommends: false
-    update_cache: true
-    cache_valid_time: 86400
-  when: monitoring_found.exporter != 'owner'
+- name: Configure and start node_exporter
+  when: monitoring_found.exporter != 'owner' and not ansible_check_mode
+  block:
+    # Does nothing if the owner has added other flags.
+    - name: Set node_exporter's port
+      ansible.builtin.replace:
+        path: /etc/default/prometheus-node-exporter
+        regexp: ^ARGS="(?:--web\.listen-address=:\d+)?"$
+        replace: ARGS="{{ '' if monitoring_exporter_port | int == 9100 else '--web.listen-address=:' ~ monitoring_exporter_port | int }}"
+      register: monitoring_exporter_settings
+      when: monitoring_found.exporter != 'inherited' or monitoring_exporter_port | int != 9100
+
+    - name: Start node_exporter
+      ansible.builtin.systemd:
+        name: prometheus-node-exporter
+        state: "{{ 'restarted' if monitoring_exporter_settings.changed else 'started' }}"

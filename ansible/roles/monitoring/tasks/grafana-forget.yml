@@ -1,5 +1,5 @@
 ---
-- name: Remove datasource and dashboards
+- name: Remove the datasource and the dashboards
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
@@ -8,17 +8,13 @@
     - /etc/grafana/provisioning/dashboards/bramble.yaml
     - /usr/local/share/bramble-dashboards
     - /var/lib/grafana/dashboards/bramble
+    - /etc/systemd/system/grafana-server.service.d/bramble.conf
+    - /etc/default/bramble-grafana
   notify: Restart Grafana
+  when: monitoring_state.has_grafana_service
 
-- name: Look for its settings
-  ansible.builtin.stat:
-    path: /etc/default/grafana-server
-  register: monitoring_grafana_settings
-
-- name: Remove what Grafana was told of bramble
+- name: Remove an earlier release's environment variables
   ansible.builtin.lineinfile:
     path: /etc/default/grafana-server
     regexp: ^BRAMBLE_(PROMETHEUS_URL|DASHBOARDS)=
     state: absent
-  when: monitoring_grafana_settings.stat.exists
-  notify: Restart Grafana

@@ -1,37 +1,84 @@
 ---
-# Grafana comes from its makers' packages, since Debian has none.
+# Debian has no Grafana package. Unless the host already uses Grafana's repository, it is added only for the duration of the
+# installation, because apt refuses to work when two files name one repository with different keys.
 
-- name: See whether Grafana is there
-  ansible.builtin.stat:
-    path: /usr/share/grafana
-  register: monitoring_grafana_files
+- name: Inspect Grafana's version and apt's sources
+  ansible.builtin.shell: # noqa: risky-shell-pipe
+    cmd: |
+      version=$(dpkg-query --show --showformat '${db:Status-Status} ${Version}' grafana 2>/dev/null | sed -n 's/^installed //p')
+      if test -z "$version"; then echo install
+      elif {{ 'true' if monitoring_grafana_pin else 'false' }} && dpkg --compare-versions "$version" lt {{ monitoring_grafana_pin | quote }}
+      then echo upgrade
+      fi
+      cd /etc/apt
+      # Earlier releases left grafana.list behind, and wrote no pin.
+      if test -n "$version" && ! test -e preferences.d/bramble-grafana && test "$(cat sources.list.d/grafana.list 2>/dev/null)" \
+        = {{ ('deb [signed-by=/etc/apt/keyrings/grafana.asc] ' ~ monitoring_grafana_packages ~ ' stable main') | quote }}; then
+        echo legacy
+        legacy=/grafana.list
+      fi
+      grep -Els {{ ('^[^#]*' ~ monitoring_grafana_packages | regex_replace('^https?:|/+$', '') | replace('.', '[.]')) | quote }} \
+        sources.list sources.list.d/*.list sources.list.d/*.sources | grep -v -e /bramble-grafana.list -e "${legacy:-^$}" | grep -q . \
+        && echo configured
+      true
+  register: monitoring_grafana_survey
+  changed_when: false
+  check_mode: false
 
-# The file of all its keys: gpg.key lacks the one in use since December 2025 (https://github.com/grafana/grafana/pull/116093).
-# This machine fetches it: Ansible 2.14 does not know how to by https on a node with Python 3.12 or later. Where Grafana is
-# installed, an old key will do until there is a connection.
-- name: Bring the key of Grafana's packages
-  ansible.builtin.copy:
-    content: "{{ monitoring_key }}"
-    dest: /etc/apt/keyrings/grafana.asc
-    owner: root
-    group: root
-    mode: "0644"
-  when: monitoring_key != ''
+- name: Remove an earlier release's apt source # noqa: deprecated-command-syntax
+  ansible.builtin.shell:
+    cmd: |
+      rm /etc/apt/sources.list.d/grafana.list
+      grep -qrs keyrings/grafana.asc /etc/apt/sources.list /etc/apt/sources.list.d || rm -f /etc/apt/keyrings/grafana.asc
+  changed_when: true
+  when: "'legacy' in monitoring_grafana_survey.stdout_lines and monitoring_grafana_is_ours"
+
+- name: Pin Grafana's version
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: drop-in
   vars:
-    monitoring_key: >-
-      {{ lookup('ansible.builtin.url', monitoring_grafana_packages ~ '/gpg-full.key', split_lines=false,
-         errors='warn' if monitoring_grafana_files.stat.exists else 'strict') or '' }}
+    base_drop_in:
+      path: /etc/apt/preferences.d/bramble-grafana
+      lines: "{{ ['Package: grafana', 'Pin: version ' ~ (monitoring_grafana_pin or '*'), 'Pin-Priority: 990'] }}"
+  when: monitoring_grafana_is_ours
 
-- name: Add Grafana's packages
-  ansible.builtin.copy:
-    content: "deb [signed-by=/etc/apt/keyrings/grafana.asc] {{ monitoring_grafana_packages }} stable main\n"
-    dest: /etc/apt/sources.list.d/grafana.list
-    owner: root
-    group: root
-    mode: "0644"
+- name: Install or upgrade Grafana
+  when: >-
+    not ansible_check_mode and ('install' in monitoring_grafana_survey.stdout_lines
+    or 'upgrade' in monitoring_grafana_survey.stdout_lines and monitoring_grafana_is_ours)
+  block:
+    # gpg.key lacks the key in use since December 2025 (https://github.com/grafana/grafana/pull/116093). The controller
+    # downloads the file, because Ansible 2.14 cannot use HTTPS on a host with Python 3.12 or later.
+    - name: Add Grafana's repository
+      ansible.builtin.copy:
+        content: >-
+          {{ lookup('ansible.builtin.url', monitoring_grafana_packages ~ '/gpg-full.key', split_lines=false) if item is search('asc$')
+             else 'deb [signed-by=/usr/share/keyrings/bramble-grafana.asc] ' ~ monitoring_grafana_packages ~ ' stable main' }}
+        dest: "{{ item }}"
+        owner: root
+        group: root
+        mode: "0644"
+      loop: "{{ monitoring_grafana_source }}"
+      when: "'configured' not in monitoring_grafana_survey.stdout_lines"
 
-- name: Install Grafana
-  ansible.builtin.apt:
-    name: grafana
-    update_cache: "{{ not monitoring_grafana_files.stat.exists }}"
-  when: not ansible_check_mode
+    - name: Install Grafana
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: packages
+      vars:
+        base_packages: ["grafana{{ '=' ~ monitoring_grafana_pin if monitoring_grafana_pin else '' }}"]
+        base_package_lists_age: 0
+  rescue:
+    - name: Explain the failed installation
+      ansible.builtin.fail:
+        msg: >-
+          {{ ansible_failed_result.msg | default('') }} The controller and {{ inventory_hostname }} must both reach
+          {{ monitoring_grafana_packages }}, which must have monitoring_grafana_version ({{ monitoring_grafana_version }}).
+          To continue without Grafana, set monitoring_grafana to false.
+  always:
+    - name: Remove Grafana's repository again
+      ansible.builtin.file:
+        path: "{{ item }}"
+        state: absent
+      loop: "{{ monitoring_grafana_source | reverse | list }}"

@@ -1,81 +1,115 @@
 ---
-# Grafana reads its datasource and dashboards from files. In a Grafana of the owner's these are the only files that
-# bramble adds.
+# Grafana reads its datasource and dashboards from files. These are all that bramble adds to an owner's Grafana.
 
-- name: Note whose Grafana it is
+- name: Check the host
+  ansible.builtin.include_tasks: check.yml
+  vars:
+    monitoring_parts: [grafana]
+
+- name: Record who installed Grafana
   ansible.builtin.include_tasks: mark.yml
   vars:
     monitoring_part: grafana
 
-- name: Install Grafana
-  ansible.builtin.include_tasks: grafana-package.yml
+- name: Install and configure Grafana
   when: monitoring_found.grafana != 'owner'
+  block:
+    - name: Configure the service
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: drop-in
+      vars:
+        base_drop_in:
+          path: /etc/systemd/system/grafana-server.service.d/bramble.conf
+          section: "[Service]"
+          lines: >-
+            {{ ['EnvironmentFile=-/etc/default/bramble-grafana']
+               + ([] if monitoring_grafana_port | int == 3000 else ['Environment=GF_SERVER_HTTP_PORT=' ~ monitoring_grafana_port | int]) }}
+          notify: Restart Grafana
 
-- name: See whether Grafana runs as a service # noqa: command-instead-of-module
-  ansible.builtin.command:
-    cmd: systemctl cat grafana-server
-  register: monitoring_service
-  changed_when: false
-  failed_when: false
-  check_mode: false
+    # Grafana reads this only when it creates its database. The lookup creates the file with mode 0600.
+    - name: Set the admin password of a new Grafana
+      ansible.builtin.copy:
+        content: |
+          GF_SECURITY_ADMIN_PASSWORD="{{ lookup('ansible.builtin.password', monitoring_password_file, length=24,
+                                                chars=['ascii_letters', 'digits']) | regex_replace('(["\\\\$`])', '\\\\\\1') }}"
+        dest: /etc/default/bramble-grafana
+        owner: root
+        group: root
+        mode: "0600"
+      no_log: true
+      when: not monitoring_state.has_grafana_data and not ansible_check_mode
 
-- name: Refuse a Grafana that is set up in another way
-  ansible.builtin.assert:
-    that: monitoring_service.rc == 0 or monitoring_found.grafana != 'owner'
-    fail_msg: >-
-      {{ inventory_hostname }} has a Grafana of your own, or its data, but no service grafana-server. Set monitoring_grafana_url
-      to its address, and site.yml writes the dashboards for it on this machine; or set monitoring_grafana to false.
-    quiet: true
+    - name: Install Grafana's package
+      ansible.builtin.include_tasks: grafana-package.yml
 
-- name: Tell Grafana where Prometheus and the dashboards are
-  ansible.builtin.lineinfile:
-    path: /etc/default/grafana-server
-    regexp: "^{{ item.name }}="
-    line: "{{ item.name }}={{ item.value }}"
-    create: true
-    owner: root
-    group: root
-    mode: "0644"
-  loop:
-    - { name: BRAMBLE_PROMETHEUS_URL, value: "{{ monitoring_prometheus_url or 'http://localhost:9090' }}" }
-    - { name: BRAMBLE_DASHBOARDS, value: "{{ monitoring_dashboards }}" }
-  notify: Restart Grafana
+- name: Provision Grafana
+  when: not ansible_check_mode or monitoring_state.has_grafana_service
+  block:
+    - name: Create the provisioning folders
+      ansible.builtin.command:
+        argv: [install, -d, -m, "0755", "/etc/grafana/provisioning/{{ item }}"]
+        creates: /etc/grafana/provisioning/{{ item }}
+      loop: [datasources, dashboards]
 
-- name: Bring the dashboards
-  ansible.builtin.copy:
-    src: "{{ monitoring_files }}/grafana/dashboards/"
-    dest: "{{ monitoring_dashboards }}/"
-    owner: root
-    group: root
-    mode: "0644"
-    directory_mode: "0755"
-  notify: Restart Grafana
+    - name: Copy the dashboards
+      ansible.builtin.copy:
+        src: "{{ monitoring_files_path }}/grafana/dashboards/"
+        dest: "{{ monitoring_dashboards }}/"
+        owner: root
+        group: root
+        mode: "0644"
+        directory_mode: "0755"
 
-- name: Make the folders that Grafana reads at its start
-  ansible.builtin.file:
-    path: "/etc/grafana/provisioning/{{ item }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-  loop: [datasources, dashboards]
+    - name: Look for the datasource of an earlier release
+      ansible.builtin.command:
+        argv: [python3, "-", "{{ monitoring_found.grafana }}"]
+        stdin: "{{ lookup('ansible.builtin.file', 'datasource.py') }}"
+      register: monitoring_old_datasource
+      changed_when: false
+      check_mode: false
 
-# Grafana refuses to start with two default datasources.
-- name: Bring the datasource and the way to the dashboards
-  ansible.builtin.copy:
-    content: "{{ monitoring_text if monitoring_found.grafana != 'owner' else monitoring_text | replace('isDefault: true', 'isDefault: false') }}"
-    dest: "/etc/grafana/provisioning/{{ item }}/bramble.yaml"
-    owner: root
-    group: root
-    mode: "0644"
-  loop: [datasources, dashboards]
-  vars:
-    monitoring_text: "{{ lookup('ansible.builtin.file', monitoring_files ~ '/grafana/provisioning/' ~ item ~ '/bramble.yaml', rstrip=false) }}"
-  notify: Restart Grafana
+    - name: Write the provisioning files
+      ansible.builtin.include_tasks: grafana-provision.yml
+      vars:
+        monitoring_migration: "{{ monitoring_old_datasource.stdout }}"
 
-- name: Start Grafana
-  ansible.builtin.systemd:
-    name: grafana-server
-    state: started
-    enabled: true
-  when: monitoring_found.grafana != 'owner' and not ansible_check_mode
+    - name: Remove an earlier release's environment variables
+      ansible.builtin.lineinfile:
+        path: /etc/default/grafana-server
+        regexp: ^BRAMBLE_(PROMETHEUS_URL|DASHBOARDS)=
+        state: absent
+
+    - name: Start Grafana
+      ansible.builtin.systemd:
+        name: grafana-server
+        state: started
+        enabled: true
+        daemon_reload: true
+      when: monitoring_found.grafana != 'owner'
+
+# The deletion must not stay in the file, or it would also hit a datasource that the owner later gives that name.
+- name: Complete the migration of the datasource
+  when: not ansible_check_mode and monitoring_old_datasource.stdout == 'rename' and monitoring_state.has_grafana_data
+  block:
+    - name: Restart Grafana for the migration # noqa: command-instead-of-module
+      ansible.builtin.command:
+        cmd: systemctl try-restart grafana-server
+      changed_when: true
+
+    - name: Wait until Grafana has deleted the old datasource
+      ansible.builtin.command:
+        argv: [python3, "-", "{{ monitoring_found.grafana }}"]
+        stdin: "{{ lookup('ansible.builtin.file', 'datasource.py') }}"
+      register: monitoring_migrated
+      changed_when: false
+      until: monitoring_migrated.stdout == 'none'
+      retries: 30
+      delay: 2
+      ignore_errors: true
+
+    - name: Write the provisioning files without the deletion
+      ansible.builtin.include_tasks: grafana-provision.yml
+      vars:
+        monitoring_migration: none
+      when: monitoring_migrated is succeeded

@@ -1,37 +1,29 @@
 ---
-# Whose the monitoring on this node is. Changes nothing. Leaves `monitoring_found`, for each of exporter, prometheus and grafana:
+# Changes nothing. Sets the fact `monitoring_found`, which has one of these values for each of exporter, prometheus,
+# alertmanager and grafana:
 #
-#   none        there is none
-#   installed   site.yml brought it, and reset.yml removes it with its data
-#   inherited   a release before this one managed it, and did not note whether it had been there before: site.yml goes on
-#               managing it, reset.yml leaves it
-#   owner       it was there before: bramble adds files of its own, and changes nothing else
+#   none        The host does not have it.
+#   installed   site.yml installed it, and reset.yml removes it with its data.
+#   inherited   The first release managed it without recording who installed it. site.yml manages it, and reset.yml leaves it.
+#   owner       It was there before. bramble only adds its own files.
+#
+# `monitoring_state` has the rest of survey.py's result.
 
-- name: See whose the monitoring is
-  ansible.builtin.shell:
-    cmd: |
-      answers() { python3 -c 'import socket, sys; socket.create_connection(("127.0.0.1", int(sys.argv[1])), 2)' "$1" 2>/dev/null; }
-      tell() { printf '%s"%s":"%s"' "$comma" "$1" "$2"; comma=,; }
-      whose() {
-        name=$1 package=$2 port=$3 earlier=$4 data=$5
-        if test -e "{{ monitoring_marks }}/$name"; then tell "$name" "$(cat "{{ monitoring_marks }}/$name")"
-        elif test "$earlier" = yes; then tell "$name" inherited
-        elif dpkg-query --show --showformat '${db:Status-Status}' "$package" 2>/dev/null | grep -qx installed \
-          || test -n "$(find $data -type f 2>/dev/null | head -n 1)" || answers "$port"; then tell "$name" owner
-        else tell "$name" none
-        fi
-      }
-      has() { grep -qs "$1" "$2" && echo yes || echo no; }
-      printf '{'
-      whose exporter prometheus-node-exporter 9100 "$(test -e /etc/bramble/agent.json && echo yes)" /nothing
-      whose prometheus prometheus 9090 "$(has '^# Written by Ansible, role monitoring' /etc/default/prometheus)" \
-        '/etc/prometheus /var/lib/prometheus'
-      whose grafana grafana 3000 "$(has '^BRAMBLE_DASHBOARDS=' /etc/default/grafana-server)" '/etc/grafana /var/lib/grafana'
-      printf '}'
-  register: monitoring_look
+- name: Inspect the monitoring on the host
+  ansible.builtin.command:
+    argv: [python3, "-", "{{ {'marks': monitoring_marks, 'ports': monitoring_ports} | to_json }}"]
+    stdin: "{{ lookup('ansible.builtin.file', 'survey.py') }}"
+  register: monitoring_survey
   changed_when: false
   check_mode: false
+  vars:
+    monitoring_ports:
+      exporter: "{{ monitoring_exporter_port }}"
+      prometheus: "{{ monitoring_prometheus_port }}"
+      alertmanager: "{{ monitoring_alertmanager_port }}"
+      grafana: "{{ monitoring_grafana_port }}"
 
-- name: Remember whose it is
+- name: Record the result
   ansible.builtin.set_fact:
-    monitoring_found: "{{ monitoring_look.stdout | from_json }}"
+    monitoring_state: "{{ monitoring_survey.stdout | from_json }}"
+    monitoring_found: "{{ (monitoring_survey.stdout | from_json).found }}"

@@ -1,21 +1,85 @@
 ---
-- name: See whose the monitoring is
-  ansible.builtin.include_tasks: look.yml
+- name: Run the preflight checks unless the playbook already has
+  ansible.builtin.include_tasks: preflight.yml
+  when: monitoring_address is not defined
 
-- name: Note whose Prometheus it is
-  ansible.builtin.include_tasks: mark.yml
+- name: Set up node_exporter unless the playbook already has
+  ansible.builtin.include_tasks: exporter.yml
+  when: monitoring_exporter_settings is not defined
+
+- name: Open the firewall
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: firewall
   vars:
-    monitoring_part: prometheus
-  when: monitoring_here and monitoring_prometheus_url == ''
+    base_firewall: "{{ monitoring_profile }}"
+  loop:
+    - profile: bramble-metrics
+      peers: "{{ monitoring_host_addresses }}"
+      # A Prometheus outside the inventory connects from the clients' network.
+      clients: "{{ monitoring_other_prometheus != '' }}"
+      address: "{{ monitoring_address }}"
+      ports: >-
+        {{ [monitoring_exporter_port | int ~ '/tcp']
+           + ([monitoring_alertmanager_cluster_port | int ~ '/tcp', monitoring_alertmanager_cluster_port | int ~ '/udp']
+              if 'alertmanager' in monitoring_wanted and monitoring_hosts | length > 1 else []) }}
+    # A monitoring host outside the cluster also scrapes the agents.
+    - profile: bramble-agent
+      peers: "{{ monitoring_hosts | difference(monitoring_nodes) | map('extract', hostvars, 'monitoring_address') | list }}"
+      ports: "{{ [monitoring_agent_port | int ~ '/tcp'] if monitoring_hosts | difference(monitoring_nodes) else [] }}"
+    # The ports of the owner's own Prometheus and Grafana stay as they are.
+    - profile: bramble-monitoring
+      clients: true
+      peers: "{{ monitoring_nodes | map('extract', hostvars, 'monitoring_address') | list }}"
+      address: "{{ monitoring_address }}"
+      ports: >-
+        {{ monitoring_wanted | select('in', ['prometheus', 'grafana'])
+           | reject('in', monitoring_found | dict2items | selectattr('value', 'eq', 'owner') | map(attribute='key') | list)
+           | map('extract', monitoring_state.ports) | map('regex_replace', '$', '/tcp') | list }}
+  loop_control:
+    loop_var: monitoring_profile
+    label: "{{ monitoring_profile.profile }}"
+  when: bramble_open_firewall | default(false) | bool
+
+- name: Set up Alertmanager
+  ansible.builtin.include_tasks: alertmanager.yml
+  when: "'alertmanager' in monitoring_wanted"
+
+- name: Stop an Alertmanager that is no longer wanted
+  ansible.builtin.systemd:
+    name: prometheus-alertmanager
+    state: stopped
+    enabled: false
+  when: "'alertmanager' not in monitoring_wanted and monitoring_found.alertmanager == 'installed'"
 
 - name: Set up Prometheus
   ansible.builtin.include_tasks:
     file: "prometheus-{{ 'beside' if monitoring_found.prometheus == 'owner' else 'own' }}.yml"
-  when: monitoring_here and monitoring_prometheus_url == ''
+  when: "'prometheus' in monitoring_wanted"
 
 - name: Set up Grafana
   ansible.builtin.include_tasks: grafana.yml
-  when: monitoring_here and monitoring_grafana | bool and monitoring_grafana_url == ''
+  when: "'grafana' in monitoring_wanted"
+
+# These go in the environment, because an older agent would reject unknown configuration keys.
+- name: Give the console the URLs of Prometheus and Grafana
+  ansible.builtin.copy:
+    content: |
+      {% if monitoring_other_prometheus or monitoring_hosts %}
+      BRAMBLE_PROMETHEUS={{ monitoring_other_prometheus or monitoring_url ~ hostvars[monitoring_nearest].monitoring_state.ports.prometheus }}
+      {% endif %}
+      {% if monitoring_other_grafana or (monitoring_hosts and monitoring_grafana | bool) %}
+      BRAMBLE_GRAFANA={{ monitoring_other_grafana or monitoring_url ~ hostvars[monitoring_nearest].monitoring_state.ports.grafana }}
+      {% endif %}
+    dest: /etc/bramble/monitoring.env
+    owner: root
+    group: bramble-agent
+    mode: "0640"
+  vars:
+    monitoring_nearest: "{{ inventory_hostname if monitoring_here else monitoring_hosts[0] }}"
+    monitoring_url: "http://{{ hostvars[monitoring_nearest].monitoring_address }}:"
+  notify: Restart the agent
+  when: inventory_hostname in monitoring_nodes and (bramble_found.version != '' or bramble_new_config is defined) and not ansible_check_mode
 
 - name: Write the files for a Prometheus or Grafana elsewhere
   ansible.builtin.include_tasks:
@@ -23,5 +87,7 @@
     apply:
       delegate_to: localhost
       become: false
+      vars:
+        ansible_become: false
   run_once: true
-  when: monitoring_prometheus_url != '' or monitoring_grafana_url != ''
+  when: monitoring_other_prometheus != '' or monitoring_other_grafana != ''

@@ -1,18 +1,13 @@
 ---
-# Notes whose `monitoring_part` is, before anything is installed or written: a later run could not tell any more.
+# Records who installed `monitoring_part` before anything changes, because a later run could no longer tell.
 
-- name: Make the folder of marks
-  ansible.builtin.file:
-    path: "{{ monitoring_marks }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
-- name: Note whose it is
-  ansible.builtin.copy:
-    content: "{{ 'installed' if monitoring_found[monitoring_part] == 'none' else monitoring_found[monitoring_part] }}"
-    dest: "{{ monitoring_marks }}/{{ monitoring_part }}"
-    owner: root
-    group: root
-    mode: "0644"
+- name: Record who installed {{ monitoring_part }}
+  ansible.builtin.shell:
+    cmd: >-
+      test "$(cat {{ monitoring_mark_file }} 2>/dev/null)" = {{ monitoring_mark }}
+      || { mkdir -p {{ monitoring_marks }} && printf {{ monitoring_mark }} | tee {{ monitoring_mark_file }}; }
+  register: monitoring_marked
+  changed_when: monitoring_marked.stdout != ''
+  vars:
+    monitoring_mark: "{{ monitoring_found[monitoring_part] | replace('none', 'installed') }}"
+    monitoring_mark_file: "{{ monitoring_marks }}/{{ monitoring_part }}"

@@ -1,38 +1,23 @@
 ---
-- name: Read the configuration of Prometheus
-  ansible.builtin.slurp:
-    src: /etc/prometheus/prometheus.yml
-  register: monitoring_config
-  failed_when: false
+- name: Remove bramble's lines from the configuration
+  ansible.builtin.include_tasks: prometheus-edit.yml
+  vars:
+    monitoring_removes: true
+  when: monitoring_state.has_prometheus_config
 
-- name: Take bramble's lines out of it
-  ansible.builtin.command:
-    argv: "{{ monitoring_editor + ['--remove'] }}"
-    chdir: "{{ role_path }}/../../.."
-    stdin: "{{ monitoring_config.content | b64decode }}"
-    stdin_add_newline: false
-    strip_empty_ends: false
-  delegate_to: localhost
-  become: false
-  register: monitoring_without_bramble
-  changed_when: false
-  check_mode: false
-  when: monitoring_config.content is defined
-
-- name: Write it back
+- name: Write the configuration
   ansible.builtin.copy: # noqa: risky-file-permissions
-    content: "{{ monitoring_without_bramble.stdout }}"
+    content: "{{ monitoring_edited.stdout }}"
     dest: /etc/prometheus/prometheus.yml
-  when: monitoring_config.content is defined
+    follow: true
+  when: monitoring_state.has_prometheus_config
   notify: Reload Prometheus
 
-- name: Remove bramble's alerts and targets
+- name: Remove bramble's rules and targets
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
-  loop:
-    - "{{ monitoring_beside }}"
-    - /etc/prometheus/rules/bramble.yml
-    - "/etc/prometheus/targets/agents-{{ monitoring_cluster }}.yml"
-    - "/etc/prometheus/targets/nodes-{{ monitoring_cluster }}.yml"
+  loop: >-
+    {{ [monitoring_beside] + ([] if monitoring_found.prometheus == 'owner' else ['/etc/prometheus/rules/bramble.yml',
+       '/etc/prometheus/targets/agents-' ~ monitoring_cluster ~ '.yml', '/etc/prometheus/targets/nodes-' ~ monitoring_cluster ~ '.yml']) }}
   notify: Reload Prometheus

@@ -1,17 +1,16 @@
 ---
-# A Prometheus that site.yml brought, and manages as a whole.
+# Manages the whole of a Prometheus that site.yml installed.
 
 - name: Install Prometheus
-  ansible.builtin.apt:
-    name: prometheus
-    install_recommends: false
-  register: monitoring_packages
+  ansible.builtin.include_tasks: install.yml
+  vars:
+    monitoring_part: prometheus
 
-# A rehearsal ends where the package would have brought the folders for what follows.
-- name: Set up Prometheus
-  when: not (ansible_check_mode and monitoring_packages is changed)
+# Without the package, check mode ends here, because the folders do not exist yet.
+- name: Configure and start Prometheus
+  when: not ansible_check_mode or 'prometheus' in monitoring_state.packages
   block:
-    - name: Make the folders of rules and targets
+    - name: Create the folders for rules and targets
       ansible.builtin.file:
         path: "/etc/prometheus/{{ item }}"
         state: directory
@@ -25,33 +24,48 @@
       vars:
         monitoring_targets_folder: /etc/prometheus/targets
 
-    - name: Bring alerts
+    - name: Copy the alert rules
       ansible.builtin.copy:
-        src: "{{ monitoring_files }}/prometheus/rules/bramble.yml"
+        src: "{{ monitoring_files_path }}/prometheus/rules/bramble.yml"
         dest: /etc/prometheus/rules/bramble.yml
         owner: root
         group: root
         mode: "0644"
         validate: promtool check rules %s
-      notify: Reload Prometheus
+      register: monitoring_rules
 
-    - name: Bring the configuration
+    - name: Write Prometheus's configuration
       ansible.builtin.copy:
-        src: "{{ monitoring_files }}/prometheus/prometheus.yml"
+        content: |
+          {{ lookup('ansible.builtin.file', monitoring_files_path ~ '/prometheus/prometheus.yml') }}
+          {% if 'alertmanager' in monitoring_wanted %}
+
+          alerting:
+            alertmanagers:
+              - static_configs:
+                  - targets: ["127.0.0.1:{{ monitoring_alertmanager_port | int }}"]
+          {% endif %}
         dest: /etc/prometheus/prometheus.yml
         owner: root
         group: root
         mode: "0644"
         validate: promtool check config --syntax-only %s
-      notify: Reload Prometheus
+      register: monitoring_prometheus_config
 
-    - name: Limit what Prometheus keeps
+    - name: Set Prometheus's port and retention
       ansible.builtin.copy:
         content: |
           # Written by Ansible, role monitoring.
-          ARGS="--storage.tsdb.retention.size={{ monitoring_retention_size }}"
+          ARGS="--storage.tsdb.retention.size={{ monitoring_retention_size }} --web.listen-address=:{{ monitoring_prometheus_port | int }}"
         dest: /etc/default/prometheus
         owner: root
         group: root
         mode: "0644"
-      notify: Restart Prometheus
+      register: monitoring_prometheus_settings
+
+    - name: Start Prometheus
+      ansible.builtin.systemd:
+        name: prometheus
+        state: >-
+          {{ 'restarted' if monitoring_prometheus_settings.changed
+             else 'reloaded' if monitoring_rules.changed or monitoring_prometheus_config.changed else 'started' }}

@@ -1,46 +1,76 @@
 ---
-# Removes what site.yml brought. What was there before stays, and so does what an earlier release may have found there.
+# Removes what site.yml installed. What was there before stays, and so does what the first release may have found there.
 
-- name: Remove the packages that site.yml brought, with their data
+- name: Purge the packages that site.yml installed
   ansible.builtin.apt:
-    name: "{{ monitoring_brought | map('extract', monitoring_names) | list }}"
+    name: "{{ monitoring_installed | map('extract', monitoring_names) | list }}"
     state: absent
     purge: true
-  when: monitoring_brought | length > 0
+  when: monitoring_installed | length > 0
 
-- name: Remove their files
-  ansible.builtin.file:
-    path: "{{ item.path }}"
-    state: absent
-  loop:
-    - { part: prometheus, path: /etc/prometheus }
-    - { part: prometheus, path: /var/lib/prometheus }
-    - { part: grafana, path: /etc/grafana }
-    - { part: grafana, path: /var/lib/grafana }
-    - { part: grafana, path: /etc/apt/sources.list.d/grafana.list }
-    - { part: grafana, path: /etc/apt/keyrings/grafana.asc }
-  loop_control:
-    label: "{{ item.path }}"
-  when: item.part in monitoring_brought
+# The Prometheus packages share their folders and their user, also with the owner's exporters.
+- name: Remove their files and users
+  ansible.builtin.shell: # noqa: command-instead-of-module risky-shell-pipe
+    cmd: |
+      {% if 'prometheus' in monitoring_installed %}
+      rm -rf /etc/prometheus/rules/bramble.yml /etc/prometheus/targets/agents-*.yml /etc/prometheus/targets/nodes-*.yml \
+        /var/lib/prometheus/metrics2
+      rmdir /etc/prometheus/rules /etc/prometheus/targets 2>/dev/null
+      {% endif %}
+      {% if 'alertmanager' in monitoring_installed %}
+      rm -rf /var/lib/prometheus/alertmanager
+      {% endif %}
+      {% if 'grafana' in monitoring_installed %}
+      cd /etc/apt
+      # Earlier releases left grafana.list behind, and wrote no pin.
+      if ! test -e preferences.d/bramble-grafana && grep -qs 'signed-by=/etc/apt/keyrings/grafana.asc' sources.list.d/grafana.list; then
+        rm -f sources.list.d/grafana.list
+        grep -qrs keyrings/grafana.asc sources.list sources.list.d || rm -f keyrings/grafana.asc
+      fi
+      rm -rf /etc/grafana /var/lib/grafana /var/log/grafana /etc/default/bramble-grafana preferences.d/bramble-grafana \
+        /etc/systemd/system/grafana-server.service.d/bramble.conf /etc/systemd/system/multi-user.target.wants/grafana-server.service
+      rmdir /etc/systemd/system/grafana-server.service.d 2>/dev/null
+      userdel grafana 2>/dev/null
+      {% endif %}
+      {% if monitoring_found.prometheus in ['none', 'installed'] %}
+      if ! dpkg-query --show --showformat '${db:Status-Status}\n' 'prometheus*' 2>/dev/null | grep -qx installed; then
+        find /var/lib/prometheus /var/log/prometheus /etc/prometheus -depth -type d -empty -delete 2>/dev/null
+        test -e /var/lib/prometheus || { userdel prometheus; groupdel prometheus; } 2>/dev/null
+      fi
+      {% endif %}
+      true
+  changed_when: true
+  when: monitoring_installed | length > 0
 
-- name: Take bramble out of the Prometheus that stays
+- name: Remove bramble from the Prometheus that stays
   ansible.builtin.include_tasks: prometheus-forget.yml
   when: monitoring_found.prometheus in ['owner', 'inherited']
 
-- name: Take bramble out of the Grafana that stays
+- name: Remove bramble from the Grafana that stays
   ansible.builtin.include_tasks: grafana-forget.yml
   when: monitoring_found.grafana in ['owner', 'inherited']
 
-- name: Forget what site.yml brought
-  ansible.builtin.file:
-    path: "{{ monitoring_marks }}"
-    state: absent
+- name: Remove the records of who installed what
+  ansible.builtin.command:
+    argv: "{{ ['rm', '-f'] + monitoring_names.keys() | map('regex_replace', '^', monitoring_marks ~ '/') | list }}"
+    removes: "{{ monitoring_marks }}"
 
-- name: Say how to delete what an earlier release may have brought
+- name: Close the firewall
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: firewall
+  vars:
+    base_firewall: { profile: "{{ monitoring_profile }}", ports: [] }
+  loop: [bramble-metrics, bramble-agent, bramble-monitoring]
+  loop_control:
+    loop_var: monitoring_profile
+  when: monitoring_state.has_ufw
+
+- name: Explain how to delete what the first release may have installed
   ansible.builtin.debug:
     msg: >-
-      {{ inventory_hostname }} keeps {{ monitoring_inherited | map('extract', monitoring_names) | join(', ') }} with all data, since
-      it may have been yours before bramble came. To delete it: sudo apt purge {{ monitoring_inherited
+      {{ inventory_hostname }} keeps {{ monitoring_inherited | map('extract', monitoring_names) | join(', ') }} with all data, because
+      it may predate bramble. To delete it: sudo apt purge {{ monitoring_inherited
       | map('extract', monitoring_names) | join(' ') }} && sudo rm -rf {{ monitoring_inherited
       | map('extract', {'exporter': '', 'prometheus': '/etc/prometheus /var/lib/prometheus', 'grafana': '/etc/grafana /var/lib/grafana'})
       | select | join(' ') }}

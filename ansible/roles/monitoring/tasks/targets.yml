@@ -1,18 +1,15 @@
 ---
-# Prometheus reads a change of these by itself.
-- name: List the targets
+# Prometheus reloads these files by itself.
+- name: Write the target lists
   ansible.builtin.copy:
     content: "{{ monitoring_targets | from_yaml | to_nice_json }}\n"
-    dest: "{{ monitoring_targets_folder }}/{{ item.name }}-{{ monitoring_cluster }}.yml"
+    dest: "{{ monitoring_targets_folder }}/{{ item }}-{{ monitoring_cluster }}.yml"
     mode: "0644"
-  loop:
-    - { name: agents, port: "{{ monitoring_agent_port }}" }
-    - { name: nodes, port: "9100" }
-  loop_control:
-    label: "{{ item.name }}"
+  loop: [agents, nodes]
   vars:
     monitoring_targets: >-
-      [{% for host in groups['bramble'] %}
-      {"targets": ["{{ hostvars[host].bramble_at | regex_replace(':.*', '') }}:{{ item.port }}"],
-       "labels": {"cluster": "{{ monitoring_cluster }}", "node": "{{ host }}"}},
+      [{% for host in monitoring_nodes %}
+      {"targets": ["{{ hostvars[host].bramble_at | regex_replace(':.*', '') }}:{{
+                       monitoring_agent_port | int if item == 'agents' else hostvars[host].monitoring_state.ports.exporter }}"],
+       "labels": {"cluster": "{{ monitoring_cluster }}", "node": "{{ hostvars[host].bramble_id | default(host) }}"}},
       {% endfor %}]

@@ -1,14 +1,41 @@
 ---
-# Computed; not for the inventory. `monitoring_found` comes from look.yml.
-monitoring_here: "{{ inventory_hostname in groups['monitoring'] | default([]) }}"
-# A file for each part of the monitoring that site.yml brought to the node.
+# Internal. look.yml sets the facts `monitoring_found` and `monitoring_state`.
+monitoring_nodes: "{{ groups[bramble_group | default('bramble')] | default([]) }}"
+monitoring_hosts: "{{ groups[monitoring_group] | default([]) }}"
+monitoring_here: "{{ inventory_hostname in monitoring_hosts }}"
+monitoring_other_prometheus: "{{ monitoring_prometheus_url | default('', true) | trim }}"
+monitoring_other_grafana: "{{ monitoring_grafana_url | default('', true) | trim }}"
+monitoring_receivers: "{{ monitoring_alerts | default({}, true) }}"
+# The parts that this host needs.
+monitoring_wanted: >-
+  {{ ['exporter']
+     + (['prometheus'] if monitoring_here and not monitoring_other_prometheus else [])
+     + (['alertmanager'] if monitoring_here and monitoring_receivers else [])
+     + (['grafana'] if monitoring_here and monitoring_grafana | bool and not monitoring_other_grafana else []) }}
+monitoring_host_addresses: "{{ monitoring_hosts | map('extract', hostvars, 'monitoring_address') | list }}"
+
+# Holds a file for each part that says who installed it.
 monitoring_marks: /var/lib/bramble-site
-# For alerts and targets beside an owner's own.
+# Holds bramble's rules and targets in an owner's Prometheus.
 monitoring_beside: /etc/prometheus/bramble
 monitoring_dashboards: "{{ '/usr/local/share/bramble-dashboards' if monitoring_found.grafana == 'owner' else '/var/lib/grafana/dashboards' }}"
-monitoring_editor: [node_modules/.bin/node, deploy/monitoring/main.ts, --folder, "{{ monitoring_beside }}"]
-# On this machine, for a Prometheus or Grafana that site.yml does not manage.
+monitoring_editor: ["{{ ansible_playbook_python }}", "{{ role_path }}/files/prometheus_config.py", --folder, "{{ monitoring_beside }}"]
+
+# Paths on the controller may be relative or start with ~, as in the role bramble.
+monitoring_base: "{{ playbook_dir if (role_path ~ '/../../../agent/package.json') is file else inventory_dir }}"
+monitoring_files_path: "{{ [monitoring_base, monitoring_files | expanduser] | path_join }}"
+monitoring_password_file: "{{ [monitoring_base, monitoring_keys | trim | expanduser, 'grafana.password'] | path_join | realpath }}"
+# Receives the files for a Prometheus or Grafana that Ansible does not manage.
 monitoring_elsewhere: "{{ inventory_dir }}/monitoring"
-monitoring_names: { exporter: prometheus-node-exporter, prometheus: prometheus, grafana: grafana }
-monitoring_brought: "{{ monitoring_found | dict2items | selectattr('value', 'eq', 'installed') | map(attribute='key') | list }}"
+
+monitoring_grafana_pin: "{{ monitoring_grafana_version | default('', true) | string | trim | regex_replace('^(v|latest$)', '') }}"
+monitoring_grafana_is_ours: "{{ monitoring_found.grafana | default('none') in ['none', 'installed'] }}"
+monitoring_grafana_source: [/usr/share/keyrings/bramble-grafana.asc, /etc/apt/sources.list.d/bramble-grafana.list]
+
+monitoring_names:
+  exporter: prometheus-node-exporter
+  prometheus: prometheus
+  alertmanager: prometheus-alertmanager
+  grafana: grafana
+monitoring_installed: "{{ monitoring_found | dict2items | selectattr('value', 'eq', 'installed') | map(attribute='key') | list }}"
 monitoring_inherited: "{{ monitoring_found | dict2items | selectattr('value', 'eq', 'inherited') | map(attribute='key') | list }}"

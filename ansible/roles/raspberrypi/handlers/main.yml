@@ -1,4 +1,4 @@
 ---
-- name: Start systemd anew
+- name: Re-execute systemd
   ansible.builtin.systemd:
     daemon_reexec: true

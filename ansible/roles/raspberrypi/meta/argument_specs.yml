@@ -1,11 +1,11 @@
 ---
 argument_specs:
   main:
-    short_description: Kernel command line, watchdog, swap, and warnings about power and cards
+    short_description: Kernel command line, hardware watchdog and swap of a Raspberry Pi
     options:
       raspberrypi_model_file:
-        description: The file of the device tree that holds the board's name.
+        description: The device tree file that holds the board's model name.
         type: path
       raspberrypi_boot:
-        description: Where the boot partition is mounted.
+        description: The mount point of the boot partition.
         type: path

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The bramble authors
-  description: What only a Raspberry Pi needs; does nothing on other machines
+  description: Settings for a Raspberry Pi; does nothing on other machines
   license: MIT
   min_ansible_version: "2.14"
   platforms:

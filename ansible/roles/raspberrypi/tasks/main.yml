@@ -1,5 +1,5 @@
 ---
-- name: Ask the board what it is
+- name: Read the board's model
   ansible.builtin.command:
     cmd: "cat {{ raspberrypi_model_file }}"
   register: raspberrypi_model
@@ -7,6 +7,6 @@
   failed_when: false
   check_mode: false
 
-- name: Set up the Raspberry Pi
+- name: Configure the Raspberry Pi
   ansible.builtin.include_tasks: pi.yml
   when: raspberrypi_model.stdout is search('Raspberry Pi')

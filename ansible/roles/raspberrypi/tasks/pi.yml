@@ -1,88 +1,93 @@
 ---
-# Ubuntu has it in a folder for each kernel; a board that boots over the network may have none.
-- name: Find the kernel's command line
-  ansible.builtin.stat:
-    path: "{{ raspberrypi_boot }}/{{ item }}"
-  loop: [current/cmdline.txt, cmdline.txt]
-  loop_control:
-    label: "{{ item }}"
-  register: raspberrypi_cmdlines
+# Each setting applies only where neither the owner nor the operating system has made a choice.
 
-# Pressure stall information tells of a card that cannot keep up; Pi kernels have it switched off.
-- name: Switch pressure information on in the kernel's command line
-  ansible.builtin.replace:
-    path: "{{ raspberrypi_cmdline_file }}"
-    regexp: '\A(?!.*\bpsi=1\b)([^\n]+?)[ \t]*$'
-    replace: '\1 psi=1'
-  register: raspberrypi_cmdline
-  when: raspberrypi_cmdline_file != ''
-  vars:
-    raspberrypi_cmdline_file: "{{ raspberrypi_cmdlines.results | selectattr('stat.exists') | map(attribute='stat.path') | first | default('') }}"
-
-- name: Make the folders of systemd's and of the swap's settings
-  ansible.builtin.file:
-    path: "{{ item }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-  loop: [/etc/systemd/system.conf.d, /etc/rpi/swap.conf.d]
-  register: raspberrypi_folders
-
-# The board's watchdog counts to 15 seconds at most. It restarts a node whose kernel hangs.
-- name: Let the hardware restart a node that hangs
-  ansible.builtin.copy:
-    content: |
-      [Manager]
-      RuntimeWatchdogSec=15s
-    dest: /etc/systemd/system.conf.d/watchdog.conf
-    owner: root
-    group: root
-    mode: "0644"
-  notify: Start systemd anew
-  when: not (ansible_check_mode and raspberrypi_folders is changed)
-
-# Trixie reads this file, Bookworm has dphys-swapfile.
-- name: Swap to compressed memory and not to the card
-  ansible.builtin.copy:
-    content: |
-      [Main]
-      Mechanism=zram
-    dest: /etc/rpi/swap.conf.d/zram.conf
-    owner: root
-    group: root
-    mode: "0644"
-  register: raspberrypi_swap
-  when: not (ansible_check_mode and raspberrypi_folders is changed)
-
-- name: Find the older way to swap to the card
-  ansible.builtin.stat:
-    path: /etc/dphys-swapfile
-  register: raspberrypi_swapfile
-
-- name: Swap no longer to the card
-  ansible.builtin.systemd:
-    name: dphys-swapfile
-    state: stopped
-    enabled: false
-  when: raspberrypi_swapfile.stat.exists
-
-- name: Look at the disk that holds the data
+- name: Inspect the kernel command line, the watchdog, swap and the data disk
   ansible.builtin.shell:
-    cmd: findmnt --noheadings --output SOURCE --target /var/lib/bramble || findmnt --noheadings --output SOURCE --target /var/lib
-  register: raspberrypi_disk
+    cmd: |
+      # Ubuntu has cmdline.txt in a folder for each kernel. A board that boots over the network may have none.
+      for file in {{ raspberrypi_boot | quote }}/current/cmdline.txt {{ raspberrypi_boot | quote }}/cmdline.txt; do
+        test -e "$file" && echo "cmdline $file" && break
+      done
+      grep -Eqs '(^| )psi=' "$file" && echo "psi set"
+      sets() { key=$1; shift; grep -Els "^ *$key *=" "$@" | grep -v -e /00-bramble -e "${except:-^$}" | grep -q .; }
+      sets RuntimeWatchdogSec /etc/systemd/system.conf /etc/systemd/system.conf.d/*.conf /usr/lib/systemd/system.conf.d/*.conf \
+        && echo "watchdog set"
+      test -e /etc/watchdog.conf && echo "watchdog set"
+      # Earlier releases wrote zram.conf, which overrides the owner's drop-ins because it sorts last.
+      if test "$(cat /etc/rpi/swap.conf.d/zram.conf 2>/dev/null)" = "$(printf '[Main]\nMechanism=zram')"; then
+        except=/zram.conf
+        echo "swap legacy"
+      fi
+      sets Mechanism /etc/rpi/swap.conf /etc/rpi/swap.conf.d/*.conf && echo "swap set"
+      test -d /etc/rpi && echo "swap configurable"
+      test -e /etc/dphys-swapfile && systemctl --quiet is-enabled dphys-swapfile && echo "swap file"
+      { findmnt --noheadings --output SOURCE --target /var/lib/bramble || findmnt --noheadings --output SOURCE --target /var/lib; } \
+        | grep -q mmcblk && echo "sd card"
+      true
+  register: raspberrypi_survey
   changed_when: false
   check_mode: false
 
-- name: Say what the hardware needs
-  ansible.builtin.debug:
-    msg: "{{ raspberrypi_words }}"
-  when: raspberrypi_words | length > 0
+- name: Apply the settings
   vars:
-    raspberrypi_words: >-
-      {{ (['The data lies on an SD card, which stalls and wears out: an SSD is better (HARDWARE.md).']
-          if 'mmcblk' in raspberrypi_disk.stdout else [])
-         + (['There is no cmdline.txt in ' ~ raspberrypi_boot ~ ': the dashboards cannot tell how long the node waits for its card.']
-            if raspberrypi_cmdlines.results | rejectattr('stat.exists') | length == 2 else [])
-         + (['Restart this node when it suits you: a setting of the kernel or the swap counts from then on.']
-            if raspberrypi_cmdline is changed or raspberrypi_swap is changed else []) }}
+    raspberrypi_has: "{{ raspberrypi_survey.stdout_lines }}"
+    raspberrypi_cmdline: "{{ raspberrypi_has | select('match', 'cmdline ') | map('regex_replace', '^cmdline ', '') | first | default('') }}"
+  block:
+    # Pressure stall information shows when the disk cannot keep up. Raspberry Pi kernels disable it by default.
+    - name: Add psi=1 to the kernel command line
+      ansible.builtin.replace:
+        path: "{{ raspberrypi_cmdline }}"
+        regexp: '\A([^\r\n]*[^\s])'
+        replace: '\1 psi=1'
+      register: raspberrypi_psi
+      when: raspberrypi_cmdline != '' and 'psi set' not in raspberrypi_has
+
+    - name: Record the change of the kernel command line # noqa: no-handler
+      ansible.builtin.shell:
+        cmd: install -d {{ raspberrypi_psi_record | dirname }} && echo {{ raspberrypi_cmdline | quote }} >{{ raspberrypi_psi_record }}
+      changed_when: true
+      when: raspberrypi_psi.changed
+
+    # The watchdog resets a board whose kernel hangs. The hardware supports at most 15 seconds.
+    - name: Enable the hardware watchdog
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: drop-in
+      vars:
+        base_drop_in:
+          path: "{{ raspberrypi_watchdog_file }}"
+          section: "[Manager]"
+          lines: "{{ [] if 'watchdog set' in raspberrypi_has else ['RuntimeWatchdogSec=15s'] }}"
+          notify: Re-execute systemd
+
+    - name: Remove an earlier release's swap setting
+      ansible.builtin.file:
+        path: /etc/rpi/swap.conf.d/zram.conf
+        state: absent
+      when: "'swap legacy' in raspberrypi_has"
+
+    # Trixie reads this file. Bookworm uses dphys-swapfile, which stays as the owner has it.
+    - name: Swap to compressed memory instead of the SD card
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: drop-in
+      vars:
+        base_drop_in:
+          path: "{{ raspberrypi_swap_file }}"
+          section: "[Main]"
+          lines: "{{ ['Mechanism=zram'] if 'swap configurable' in raspberrypi_has and 'swap set' not in raspberrypi_has else [] }}"
+
+    - name: Report advice about the hardware
+      ansible.builtin.debug:
+        msg: "{{ raspberrypi_advice | selectattr('applies') | map(attribute='text') }}"
+      when: raspberrypi_advice | selectattr('applies') | list | length > 0
+      vars:
+        raspberrypi_advice:
+          - applies: "{{ 'sd card' in raspberrypi_has }}"
+            text: The data is on an SD card, which stalls and wears out. An SSD is better; see HARDWARE.md.
+          - applies: "{{ 'swap file' in raspberrypi_has }}"
+            text: "The node swaps to a file, which can stall the server. To stop that: sudo systemctl disable --now dphys-swapfile"
+          - applies: "{{ raspberrypi_cmdline == '' }}"
+            text: "{{ raspberrypi_boot }} has no cmdline.txt. Without psi=1, the dashboards cannot show I/O pressure."
+          - applies: "{{ raspberrypi_psi.changed or base_drop_in_written.changed }}"
+            text: A kernel or swap setting takes effect after the next reboot. reboot.yml reboots one node at a time.

@@ -1,8 +1,8 @@
 ---
-# Runs after bramble is installed: the program alone knows how to ask the firmware of each board and kernel.
+# Runs after bramble is installed, because `bramble doctor` knows how to query the firmware of each board and kernel.
 
-# doctor writes a little to the disk, so a rehearsal leaves it out. Its exit code also tells of other things than power.
-- name: Let bramble ask the firmware
+# doctor writes to the disk, so check mode skips it. Its exit code also covers problems other than power.
+- name: Query the firmware
   ansible.builtin.command:
     cmd: bramble doctor --json
   register: raspberrypi_doctor
@@ -10,7 +10,7 @@
   failed_when: false
   when: not ansible_check_mode
 
-- name: Say that the power supply is too weak
+- name: Report under-voltage
   ansible.builtin.debug:
     msg: "The power {{ item.text }}: {{ item.remedy }}."
   loop: >-

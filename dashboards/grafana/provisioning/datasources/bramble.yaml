@@ -2,7 +2,7 @@
 apiVersion: 1
 
 datasources:
-  - name: Prometheus
+  - name: bramble
     uid: bramble-prometheus
     type: prometheus
     access: proxy

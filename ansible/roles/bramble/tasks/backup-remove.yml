@@ -1,0 +1,13 @@
+---
+# Removes the timer and its metrics. The backups stay.
+
+- name: Remove the backup timer # noqa: command-instead-of-module
+  ansible.builtin.shell:
+    cmd: |
+      systemctl --quiet disable --now bramble-backup.timer
+      systemctl stop bramble-backup
+      systemctl reset-failed bramble-backup 2>/dev/null
+      rm -rf {{ bramble_backup_metrics_folder | quote }}/bramble-backup.prom {{ bramble_backup_state }} /etc/bramble/backup* \
+        /var/lib/systemd/timers/stamp-bramble-backup.timer /etc/systemd/system/bramble-backup.*
+      systemctl daemon-reload
+    removes: /etc/systemd/system/bramble-backup.service

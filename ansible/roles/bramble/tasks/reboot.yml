@@ -1,0 +1,42 @@
+---
+# Reboots this node, and waits until the cluster is healthy again. Runs on one node at a time.
+
+- name: Check that the cluster can lose this node
+  ansible.builtin.include_tasks: ready.yml
+  vars:
+    bramble_advice: "{{ inventory_hostname }} was not rebooted. Fix the cluster, then run the playbook again."
+
+# An upgrade can stall the disk and restart services, so the leadership moves before it as well as before the reboot.
+- name: Upgrade the operating system
+  when: reboot_upgrade | bool
+  block:
+    - name: Move the leadership away before the upgrade
+      ansible.builtin.include_tasks: step-down.yml
+
+    - name: Upgrade all packages
+      ansible.builtin.apt:
+        upgrade: dist
+        update_cache: true
+
+- name: Move the leadership away
+  ansible.builtin.include_tasks: step-down.yml
+
+- name: Reboot and explain a failure
+  vars:
+    bramble_advice: The remaining nodes were not rebooted. Fix this one, then continue with -e reboot_nodes=NAME,NAME.
+  block:
+    - name: Reboot the node
+      ansible.builtin.reboot:
+        reboot_timeout: "{{ reboot_timeout | int }}"
+        connect_timeout: 20
+  rescue:
+    - name: Explain the failed reboot
+      ansible.builtin.fail:
+        msg: >-
+          {{ inventory_hostname }} did not come back: {{ ansible_failed_result.msg | default('') }}.
+          Check its power, its boot disk, and whether DHCP gave it another address. {{ bramble_advice }}
+
+- name: Wait until the cluster is healthy
+  ansible.builtin.include_tasks: ready.yml
+  vars:
+    bramble_advice: The remaining nodes were not rebooted. Fix this one, then continue with -e reboot_nodes=NAME,NAME.

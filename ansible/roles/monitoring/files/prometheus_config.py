@@ -1,0 +1,102 @@
+"""Adds bramble's lines to an owner's prometheus.yml, or removes them. Runs on the controller, from stdin to stdout.
+
+Prometheus has no drop-in folder, so the lines go into the file itself, between two markers. Every other byte stays the same.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+import sys
+
+import yaml
+
+BEGIN = "# bramble: site.yml wrote these lines, and reset.yml takes them out"
+END = "# bramble: end"
+
+
+class ConfigError(Exception):
+    """The file has a form that this script cannot extend."""
+
+
+def job(name: str, targets: str) -> list[str]:
+    return [
+        f"- job_name: {name}",
+        # The agent's own labels equal the target's.
+        "  honor_labels: true",
+        # Injected faults last only seconds.
+        "  scrape_interval: 5s",
+        "  scrape_timeout: 4s",
+        "  file_sd_configs:",
+        f"    - files: [{targets}-*.yml]",
+    ]
+
+
+def without_bramble(text: str, folder: str) -> str:
+    marked = rf"^[ \t]*{re.escape(BEGIN)}\r?\n.*?{re.escape(END)}\r?\n"
+    return re.sub(marked, "", text, flags=re.MULTILINE | re.DOTALL).replace(f"{folder}/rules.yml, ", "")
+
+
+def with_bramble(text: str, folder: str, alertmanager: str) -> str:
+    text = without_bramble(text, folder)
+    text = insert(text, ["rule_files"], [f"- {folder}/rules.yml"])
+    text = insert(text, ["scrape_configs"], job("bramble", f"{folder}/agents") + job("bramble-nodes", f"{folder}/nodes"))
+    if alertmanager:
+        text = insert(text, ["alerting", "alertmanagers"], ["- static_configs:", f'    - targets: ["{alertmanager}"]'])
+    return text
+
+
+def insert(text: str, path: list[str], items: list[str]) -> str:
+    """Adds items to the list at `path`. Missing keys go between the markers too."""
+    try:
+        node = yaml.compose(text, yaml.SafeLoader)
+    except yaml.YAMLError as error:
+        raise ConfigError(f"it is not valid YAML: {error}") from error
+    key = None
+    while path and isinstance(node, yaml.MappingNode):
+        pair = next((pair for pair in node.value if pair[0].value == path[0]), None)
+        if pair is None:
+            break
+        (key, node), path = pair, path[1:]
+    lines = [f"{'  ' * depth}{name}:" for depth, name in enumerate(path)] + ["  " * len(path) + item for item in items]
+    newline = "\r\n" if "\r\n" in text else "\n"
+
+    def block_at(index: int, column: int) -> str:
+        # Marked blocks must not nest.
+        if opening := re.search(rf"^ *{re.escape(BEGIN)}\r?\n\Z", text[:index], re.MULTILINE):
+            index = opening.start()
+        return text[:index] + "".join(f"{' ' * column}{line}{newline}" for line in [BEGIN, *lines, END]) + text[index:]
+
+    if node is None:
+        return block_at(0, 0)
+    start = node.start_mark
+    if isinstance(node, yaml.MappingNode if path else yaml.SequenceNode):
+        if not node.flow_style:
+            return block_at(start.index - start.column, start.column)
+        if len(lines) == 1:
+            return f"{text[: start.index + 1]}{lines[0][2:]}, {text[start.index + 1 :]}"
+    if key is None:
+        raise ConfigError("its top level is not a mapping with one key per line")
+    line_end = text.find("\n", key.end_mark.index)
+    if node.value != "" or line_end == -1:
+        found = text[start.index : node.end_mark.index]
+        raise ConfigError(f"{key.value} must have one item per line, but it is {found or 'empty at the end of the file'}")
+    return block_at(line_end + 1, key.start_mark.column + 2)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--folder", required=True, help="the folder with the rules and targets on Prometheus's host")
+    parser.add_argument("--alertmanager", default="", help="HOST:PORT of an Alertmanager to add")
+    parser.add_argument("--remove", action="store_true", help="remove bramble's lines")
+    options = parser.parse_args()
+    whole = sys.stdin.buffer.read().decode()
+    text = whole.removeprefix("\ufeff")
+    try:
+        result = without_bramble(text, options.folder) if options.remove else with_bramble(text, options.folder, options.alertmanager)
+    except ConfigError as error:
+        sys.exit(f"Cannot add bramble to prometheus.yml: {error}")
+    sys.stdout.buffer.write((whole[: len(whole) - len(text)] + result).encode())
+
+
+main()

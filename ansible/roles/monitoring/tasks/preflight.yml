@@ -1,0 +1,64 @@
+---
+# Refuses what cannot work, and changes nothing. Sets the facts of look.yml, and `monitoring_address`.
+
+- name: Check the operating system
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: preflight
+  when: bramble_at is not defined
+
+- name: Check the types of the variables
+  ansible.builtin.validate_argument_spec:
+    argument_spec: "{{ (lookup('ansible.builtin.file', role_path ~ '/meta/argument_specs.yml') | from_yaml).argument_specs.main.options }}"
+
+- name: Find the node's address unless the role bramble already has
+  ansible.builtin.include_role:
+    name: bramble
+    tasks_from: survey
+  when: inventory_hostname in monitoring_nodes and bramble_at is not defined
+
+- name: Check that the play includes all hosts
+  ansible.builtin.assert:
+    that: monitoring_nodes | length > 0 and (monitoring_nodes + monitoring_hosts) | difference(ansible_play_batch) | length == 0
+    fail_msg: >-
+      The role monitoring must run on all cluster nodes and monitoring hosts at once, such as with hosts: bramble:monitoring, and
+      without --limit or serial. If the nodes' group is not called bramble, set bramble_group.
+    quiet: true
+
+# The message names no value, because the values are secrets.
+- name: Check monitoring_alerts
+  ansible.builtin.assert:
+    that:
+      - monitoring_receivers is mapping
+      - monitoring_receivers.keys() | reject('in', ['ntfy', 'ntfy_token', 'webhook', 'email']) | list | length == 0
+      - "'ntfy_token' not in monitoring_receivers or 'ntfy' in monitoring_receivers"
+      - monitoring_receivers.ntfy | default('http://a/b') | trim is match('https?://[^/ ]+/[^/ ]')
+      - monitoring_receivers.webhook | default('http://a') | trim is match('https?://[^/ ]')
+      - monitoring_email is mapping and 'to' in monitoring_email and 'smarthost' in monitoring_email
+      - monitoring_email.keys() | reject('in', ['to', 'smarthost', 'from', 'username', 'password', 'require_tls']) | list | length == 0
+      - monitoring_hosts | length > 0
+    fail_msg: >-
+      monitoring_alerts must be a dictionary such as {ntfy: "https://ntfy.sh/TOPIC"}, {webhook: URL} or
+      {email: {to: ADDRESS, smarthost: "HOST:587"}}, and the group {{ monitoring_group }} must have a host. See docs/operations/alerting.md.
+    quiet: true
+  vars:
+    monitoring_email: "{{ monitoring_receivers.email | default({'to': '', 'smarthost': ''}) }}"
+  when: monitoring_alerts | default({}, true) != {}
+
+- name: Inspect the host
+  ansible.builtin.include_tasks: look.yml
+
+- name: Check the host
+  ansible.builtin.include_tasks: check.yml
+  vars:
+    monitoring_parts: "{{ monitoring_wanted }}"
+
+- name: Check that the owner's prometheus.yml can be extended
+  ansible.builtin.include_tasks: prometheus-edit.yml
+  when: "'prometheus' in monitoring_wanted and monitoring_found.prometheus == 'owner'"
+
+- name: Record the host's address
+  ansible.builtin.set_fact:
+    monitoring_address: >-
+      {{ [bramble_at | default('') | regex_replace(':.*', ''), bramble_address | default('', true), ansible_host | default(''),
+          (ansible_facts.default_ipv4 | default({})).address | default('')] | select('match', '[0-9.]+$') | first | default('') }}

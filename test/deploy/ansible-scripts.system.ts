@@ -1,0 +1,208 @@
+// Tests the Python scripts of the roles, and the contents of the built collection.
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import test from 'ava';
+import { parse } from 'yaml';
+import { nodeCrypto } from '#core/node/crypto.ts';
+import { deriveKey, type Key, parseKeyFile } from '#core/wire/keys.ts';
+import { identityOfCheckout } from '../../deploy/build/identity.ts';
+import { parseTokens } from '../../gateway/tokens.ts';
+import { PLAYBOOKS } from '../support/nodes/deployment.ts';
+import { temporaryFolder } from '../support/processes.ts';
+
+/** The system's Python has PyYAML, because Ansible needs it. */
+function python(script: string, args: readonly string[], input = ''): string {
+  const { status, stdout, stderr } = spawnSync('/usr/bin/python3', [script, ...args], {
+    input,
+    encoding: 'utf8',
+  });
+  if (status !== 0) throw new Error(stderr);
+  return stdout;
+}
+
+const scriptOf = (role: string, name: string): string => join(PLAYBOOKS, 'roles', role, 'files', name);
+
+function put(root: string, path: string, content: string): void {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), content, { mode: 0o755 });
+}
+
+/** A copy of a script that finds /etc and /var under `root`. */
+function rootedScript(root: string, role: string, name: string): string {
+  put(root, name, readFileSync(scriptOf(role, name), 'utf8').replace(/\/(?=etc\/|var\/)/g, `${root}/`));
+  return join(root, name);
+}
+
+test('keys.py derives the same keys as bramble, keeps existing files, and rotates in three steps', (t) => {
+  const folder = join(temporaryFolder(t), 'keys');
+  const run = (action: string): string => python(scriptOf('bramble', 'keys.py'), [action, folder]);
+  const text = (name: string): string => readFileSync(join(folder, name), 'utf8');
+  const checkDerived = (): void => {
+    const key = parseKeyFile(text('cluster.key')) as Key;
+    for (const role of ['client', 'observer', 'gateway'] as const) {
+      t.deepEqual(parseKeyFile(text(`${role}.key`)), deriveKey({ crypto: nodeCrypto, key, role }));
+    }
+  };
+  run('create');
+  checkDerived();
+  t.is(parseTokens(text('tokens.json'), 'tokens.json').size, 1);
+  for (const name of ['', ...readdirSync(folder)]) t.is(statSync(join(folder, name)).mode & 0o077, 0);
+  t.is(run('create'), '');
+
+  const first = text('cluster.key');
+  run('rotate');
+  const second = text('next.key');
+  run('rotate');
+  t.is(run('create'), 'client.key\nobserver.key\ngateway.key\n');
+  t.deepEqual([text('cluster.key'), text('previous.key')], [second, first]);
+  checkDerived();
+  t.regex(run('rotate'), /revoked/);
+  t.false(readdirSync(folder).includes('previous.key'));
+});
+
+const DEBIAN = `# my global config
+alerting:
+  alertmanagers:
+  - static_configs:
+    - targets: ['elsewhere:9093']
+
+rule_files:
+  # - "first_rules.yml"
+
+scrape_configs:
+  # The job name is added as a label ✓
+  - job_name: 'prometheus'
+    static_configs:
+      - targets: ['localhost:9090']
+`;
+
+const CONFIGS = {
+  "Debian's default": DEBIAN,
+  'unindented items':
+    'scrape_configs:\n- job_name: weather\n  static_configs: [{targets: ["localhost:9999"]}]\n',
+  'rules in flow style': DEBIAN.replace(/rule_files:\n.*\n/, "rule_files: ['rules/*.yml']\n"),
+  'a comment after the key': DEBIAN.replace('scrape_configs:', 'scrape_configs: # all of them'),
+  'CRLF and a BOM': `\ufeff${DEBIAN.replaceAll('\n', '\r\n')}`,
+  'an empty alerting section': 'alerting:\nglobal: {scrape_interval: 1m}\n',
+  'no final newline': '---\nglobal: {scrape_interval: 1m}',
+  'an empty file': '',
+};
+
+function edit(text: string, ...args: string[]): string {
+  return python(scriptOf('monitoring', 'prometheus_config.py'), ['--folder', '/b', ...args], text);
+}
+
+for (const [name, text] of Object.entries(CONFIGS)) {
+  test(`prometheus_config.py adds its lines and removes them without a trace: ${name}`, (t) => {
+    const before = parse(text) ?? {};
+    const changed = edit(text, '--alertmanager', 'here:9093');
+    const after = parse(changed);
+    t.deepEqual(after.rule_files, ['/b/rules.yml', ...(before.rule_files ?? [])]);
+    t.like(after.scrape_configs, [{ job_name: 'bramble' }, { job_name: 'bramble-nodes' }]);
+    t.deepEqual(after.scrape_configs.slice(2), before.scrape_configs ?? []);
+    t.deepEqual(after.alerting.alertmanagers, [
+      { static_configs: [{ targets: ['here:9093'] }] },
+      ...(before.alerting?.alertmanagers ?? []),
+    ]);
+    t.is(edit(changed, '--alertmanager', 'here:9093'), changed);
+    t.is(edit(changed, '--remove'), text);
+  });
+}
+
+test('prometheus_config.py names what it cannot extend', (t) => {
+  t.throws(() => edit('scrape_configs: []\n'), {
+    message: /scrape_configs must have one item per line.*\[\]/,
+  });
+  t.throws(() => edit('- a\n- b\n'), { message: /top level is not a mapping/ });
+  t.throws(() => edit('a: [\n'), { message: /not valid YAML/ });
+});
+
+test('datasource.py migrates only a datasource that bramble created', (t) => {
+  const root = temporaryFolder(t);
+  const script = rootedScript(root, 'monitoring', 'datasource.py');
+  const decide = (origin: string): string => python(script, [origin]).trim();
+  const provisioned = 'datasources:\n  - name: Prometheus\n';
+  t.is(decide('installed'), 'none');
+  put(root, 'etc/grafana/provisioning/datasources/bramble.yaml', provisioned);
+  t.deepEqual([decide('installed'), decide('owner')], ['rename', 'keep'], 'without a database');
+  put(root, 'var/lib/grafana/grafana.db', '');
+  using database = new DatabaseSync(join(root, 'var/lib/grafana/grafana.db'));
+  database.exec("CREATE TABLE data_source AS SELECT 1 AS org_id, 'Prometheus' AS name, 'mine' AS uid");
+  t.deepEqual([decide('installed'), decide('owner')], ['none', 'none']);
+  database.exec("UPDATE data_source SET uid = 'bramble-prometheus'");
+  t.is(decide('owner'), 'rename');
+  put(root, 'etc/grafana/provisioning/datasources/mine.yml', provisioned);
+  t.is(decide('owner'), 'none');
+});
+
+test('backup.py keeps older backups when a new one cannot be restored, and never deletes foreign files', (t) => {
+  const root = temporaryFolder(t);
+  const kept = ['c-n1-29990101T000000Z.backup', 'c-n1-b-20200101T000000Z.backup', 'notes.txt'];
+  const old = 'c-n1-20200101T000000Z.backup';
+  for (const name of [...kept, old]) put(root, `backups/${name}`, '');
+  const folder = join(root, 'backups');
+  const config = { prefix: 'c-n1', servers: 's', key_file: 'k', data: folder, folder, keep: 2, state: root };
+  put(
+    root,
+    'config',
+    JSON.stringify({ ...config, copy_to: '', copy_port: 22, ssh_key: '', max_age_seconds: 60 }),
+  );
+  const backUp = (restore: string) => {
+    put(root, 'bin/bramble', `#!/bin/sh\nif [ $1 = backup ]; then echo data >"$2"; else ${restore}; fi\n`);
+    const env = { PATH: `${root}/bin:${process.env.PATH}` };
+    return spawnSync('python3', [scriptOf('bramble', 'backup.py'), join(root, 'config')], {
+      env,
+      encoding: 'utf8',
+    });
+  };
+  const metrics = (): string => readFileSync(join(root, 'bramble-backup.prom'), 'utf8');
+  t.regex(backUp('echo damaged >&2; exit 4').stderr, /Cannot restore the new backup: damaged/);
+  t.deepEqual(readdirSync(folder).sort(), [old, ...kept]);
+  t.regex(metrics(), /\{location="local"\} 0$/m);
+  t.is(backUp('true').status, 0);
+  const [newest, ...rest] = readdirSync(folder).sort();
+  t.not(newest, old);
+  t.deepEqual(rest, kept);
+  t.regex(metrics(), /\{location="local"\} \d{10}$/m);
+});
+
+test('every default of a role has a description in its argument specs', (t) => {
+  for (const role of readdirSync(join(PLAYBOOKS, 'roles'))) {
+    const read = (path: string) => parse(readFileSync(join(PLAYBOOKS, 'roles', role, path), 'utf8'));
+    const entries: { options: object }[] = Object.values(read('meta/argument_specs.yml').argument_specs);
+    const options = Object.assign({}, ...entries.map((entry) => entry.options));
+    for (const name of Object.keys(read('defaults/main.yml'))) t.truthy(options[name]?.description, name);
+  }
+});
+
+test("the collection installs from a git URL, has bramble's version, and leaves out the operator's secrets", (t) => {
+  const root = temporaryFolder(t);
+  const source = join(root, 'repository', 'ansible');
+  cpSync(PLAYBOOKS, source, { recursive: true });
+  rmSync(join(source, 'keys'), { recursive: true, force: true });
+  for (const path of ['keys/cluster.key', 'inventory.yml', 'group_vars/all.yml'])
+    put(source, path, 'secret: 1\n');
+  const run = (line: string): string =>
+    execFileSync('sh', ['-ec', line], { cwd: root, encoding: 'utf8', stdio: 'pipe' });
+  run(
+    `cd repository; git init -q; git add -A; git -c user.name=test -c user.email=test@example.org commit -qm test`,
+  );
+  run(`ansible-galaxy collection install git+file://${root}/repository -p collections`);
+  const installed = join(root, 'collections/ansible_collections/bramble/cluster');
+  const { collection_info } = JSON.parse(readFileSync(join(installed, 'MANIFEST.json'), 'utf8'));
+  t.is(
+    collection_info.version,
+    identityOfCheckout().version,
+    'ansible/galaxy.yml must have the same version',
+  );
+  t.is(run("grep -rl 'secret: 1' collections || find collections -type l"), '');
+  const playbooks = readdirSync(join(installed, 'playbooks')).map((name) => name.replaceAll('_', '-'));
+  const all = readdirSync(installed).filter((name) => name.endsWith('.yml'));
+  t.deepEqual(playbooks.sort(), all.sort());
+  const check =
+    'ANSIBLE_COLLECTIONS_PATH=collections ansible-playbook -i node, --list-tasks bramble.cluster.site';
+  t.regex(run(check), /monitoring : Set up Grafana/);
+});
