@@ -5,25 +5,33 @@
  * unexpected exception).
  */
 
+import type { Output } from './io/output.ts';
 import { findCommand, moveFlagsAfterCommand, parseArguments, unknownCommand } from './parsing/arguments.ts';
 import type { Context, Surroundings } from './parsing/command.ts';
 import { commandHelp, groupOverview, overview } from './parsing/help.ts';
 import { readTextFile } from './parsing/paths.ts';
 import { readSettings } from './parsing/read-settings.ts';
-import { EXIT, exitForError, wrongUsage } from './process/exit.ts';
+import type { Settings } from './parsing/settings.ts';
+import { EXIT, errorJson, exitForError, wrongUsage } from './process/exit.ts';
 import { refuseOnWindows } from './process/windows.ts';
 
-interface StdoutState {
+interface OutputState {
   /** Called when stdout closes. If null, the command ends instead. */
   onStdoutClosed: (() => void) | null;
   /** True if stdout could not be written. */
   failed: boolean;
+  /** Whether an error is reported as JSON. */
+  isJson: boolean;
 }
 
 export async function main(argv: readonly string[], surroundings: Surroundings): Promise<number> {
   const cleanups: (() => Promise<void> | void)[] = [];
   const { output } = surroundings;
-  const state: StdoutState = { onStdoutClosed: null, failed: false };
+  const state: OutputState = {
+    onStdoutClosed: null,
+    failed: false,
+    isJson: requestsJson(argv, surroundings),
+  };
   // A reader that closes stdout (`| head`) is not an error. The command closes its session and exits successfully.
   const closed = new Promise<number>((resolve) => {
     output.onClosed((failed) => {
@@ -39,7 +47,7 @@ export async function main(argv: readonly string[], surroundings: Surroundings):
   } catch (error) {
     const failure = exitForError(error);
     if (failure === null) throw error;
-    output.message(failure.message);
+    output.message(state.isJson ? JSON.stringify(errorJson(error, failure)) : failure.message);
     return failure.exit;
   } finally {
     await runCleanups(cleanups);
@@ -50,7 +58,7 @@ async function run(
   argv: readonly string[],
   surroundings: Surroundings,
   cleanups: (() => Promise<void> | void)[],
-  state: StdoutState,
+  state: OutputState,
 ): Promise<number> {
   const { commands, output } = surroundings;
   const first = argv[0];
@@ -81,8 +89,10 @@ async function run(
     environment: surroundings.environment,
     readFile: (path) => readTextFile(surroundings.folder, path),
   });
+  state.isJson = settings.switch('json');
   const context: Context = {
     ...surroundings,
+    output: commandOutput(output, settings),
     command,
     settings,
     positionals: parsed.positionals,
@@ -99,6 +109,23 @@ async function run(
     },
   };
   return command.run(context);
+}
+
+/** Detects --json for errors that occur before the settings are read. */
+function requestsJson(argv: readonly string[], { environment }: Surroundings): boolean {
+  const flag = argv.find((argument) => argument === '--json' || argument === '--');
+  return flag === '--json' || /^(1|true)$/i.test(environment.BRAMBLE_JSON ?? '');
+}
+
+/** Applies --quiet, which hides progress, and --json, under which each message on stderr is a JSON object. */
+function commandOutput(output: Output, settings: Settings): Output {
+  return {
+    ...output,
+    ...(settings.switch('quiet') ? { progress: () => {} } : {}),
+    ...(settings.switch('json')
+      ? { message: (message: string) => output.message(JSON.stringify({ message })) }
+      : {}),
+  };
 }
 
 async function help(words: readonly string[], surroundings: Surroundings): Promise<number> {

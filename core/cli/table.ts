@@ -1,11 +1,13 @@
-/** The command table of core, in the order in which help lists it. */
+/** The command table of core. Help lists commands that share their first word in this order. */
 
 import { BACKUP, RESTORE } from './commands/backup.ts';
 import { PING, STATUS } from './commands/cluster.ts';
 import { CLUSTER_VERSION_RAISE, CLUSTER_VERSION_SHOW } from './commands/cluster-version.ts';
+import { COMPLETION } from './commands/completion.ts';
 import { DOCTOR } from './commands/doctor.ts';
 import { KEY_DERIVE, KEY_NEW } from './commands/key.ts';
 import { KV_CAS, KV_DELETE, KV_GET, KV_LIST, KV_PUT, KV_WATCH } from './commands/kv.ts';
+import { KV_EXPORT, KV_IMPORT } from './commands/kv-transfer.ts';
 import { LEASE_ACQUIRE, LEASE_RELEASE, LEASE_RENEW } from './commands/lease.ts';
 import { ELECT, LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
 import { LOG_CREATE, LOG_DELETE, LOG_KEEP, LOG_LIST, LOG_TRIM } from './commands/log.ts';
@@ -42,6 +44,8 @@ export const COMMANDS: readonly Command[] = [
   KV_ADD,
   KV_LIST,
   KV_WATCH,
+  KV_EXPORT,
+  KV_IMPORT,
   WRITE,
   BACKUP,
   RESTORE,
@@ -54,5 +58,6 @@ export const COMMANDS: readonly Command[] = [
   KEY_NEW,
   KEY_DERIVE,
   DOCTOR,
+  COMPLETION,
   VERSION,
 ];

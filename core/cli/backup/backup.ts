@@ -64,7 +64,8 @@ export async function backUp(context: Context): Promise<number> {
     });
     const { index, logs, records } = copied;
     if (context.settings.switch('json')) await output.json({ file: path, index, logs, records });
-    else await output.line(`${path}: ${logs} logs with ${records} records, as of entry ${index}`);
+    else if (!context.settings.switch('quiet'))
+      await output.line(`${path}: ${logs} logs with ${records} records, as of entry ${index}`);
     return EXIT.fine;
   });
 }
@@ -87,7 +88,7 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
     await server.close();
   }
   if (settings.switch('json')) await output.json({ file: path, index, term, logs: logs.length, records });
-  else {
+  else if (!settings.switch('quiet')) {
     const copied = `${logs.length} logs with ${records} records`;
     await output.line(`${path}: ${copied}, as of entry ${index} of term ${term}`);
     await output.line(

@@ -3,8 +3,9 @@
 import { nodeCrypto, nodeEntropy } from '../../node/crypto.ts';
 import { KeyFileError, readKeyFile, writeKeyFile } from '../../node/keys-file.ts';
 import { deriveKey, type Key, type KeyRole, newClusterKey } from '../../wire/keys.ts';
+import { confirm } from '../io/report.ts';
 import type { Command } from '../parsing/command.ts';
-import { JSON_FLAG } from '../parsing/flags.ts';
+import { JSON_FLAG, QUIET_FLAG } from '../parsing/flags.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 
@@ -16,13 +17,17 @@ export const KEY_NEW: Command = {
     'Creates FILE with mode 0600, and never overwrites an existing file. The cluster key is for servers. Give clients a derived key (bramble key derive).',
   ],
   positionals: [{ name: 'FILE' }],
-  flags: [JSON_FLAG],
+  flags: [JSON_FLAG, QUIET_FLAG],
   examples: ['bramble key new cluster.key'],
-  async run({ positionals, folder, output, settings }) {
+  async run(context) {
+    const { positionals, folder } = context;
     const path = fromFolder(folder, positionals[0] as string);
     await write(path, newClusterKey(nodeEntropy));
-    if (settings.switch('json')) await output.json({ file: path, role: 'cluster' });
-    else output.message(`Created cluster key ${path}. Use it for servers only.`);
+    await confirm(
+      context,
+      { file: path, role: 'cluster' },
+      `Created cluster key ${path}. Use it for servers only.`,
+    );
     return EXIT.fine;
   },
 };
@@ -54,9 +59,11 @@ export const KEY_DERIVE: Command = {
       help: 'the key’s role: client, observer or gateway (required)',
     },
     JSON_FLAG,
+    QUIET_FLAG,
   ],
   examples: ['bramble key derive cluster.key --role client client.key'],
-  async run({ positionals, folder, output, settings }) {
+  async run(context) {
+    const { positionals, folder, output, settings } = context;
     const requestedRole = settings.text('role');
     const role = ROLES.find((candidate) => candidate === requestedRole);
     if (role === undefined) {
@@ -71,8 +78,7 @@ export const KEY_DERIVE: Command = {
     const key = deriveKey({ crypto: nodeCrypto, key: source.key, role });
     if (typeof key === 'string') throw wrongUsage(`Cannot derive from ${from}: ${key}`);
     await write(to, key);
-    if (settings.switch('json')) await output.json({ file: to, role });
-    else output.message(`Created ${role} key ${to}.`);
+    await confirm(context, { file: to, role }, `Created ${role} key ${to}.`);
     return EXIT.fine;
   },
 };

@@ -6,11 +6,11 @@ import { KEY_TTL_MAX_MS, VALUE_BYTES_MAX } from '../../base/limits.ts';
 import type { PutOptions, RevisionOptions } from '../../index.ts';
 import { CONNECTION_EXITS, retryNotice, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
-import { runForChange } from '../job/change-command.ts';
+import { acknowledge, notice } from '../io/report.ts';
 import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { parseLongDuration } from '../parsing/durations.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { CLIENT_FLAGS, RAW_FLAG, readRaw } from '../parsing/flags.ts';
 import { isUtf8Argument } from '../parsing/raw-arguments.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
@@ -45,16 +45,19 @@ export const KV_GET: Command = {
   positionals: [{ name: 'KEY' }],
   flags: [
     { name: 'stale', type: 'switch', help: 'read from any server; the result may be stale' },
+    RAW_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: EXITS,
-  examples: ['bramble kv get colour'],
+  examples: ['bramble kv get colour', 'bramble kv get motd --raw > motd.txt'],
   async run(context) {
+    const isRaw = readRaw(context);
     const key = readKey(context);
     return withClient(context, async (client) => {
       const entry = await client.kv.get(key, { stale: context.settings.switch('stale') });
       if (entry === null) throw new CommandError(`Key "${key}" not found`, EXIT.no);
-      await print(context, entry, entry.value);
+      if (isRaw) await context.output.write(entry.value);
+      else await print(context, entry, entry.value);
       return EXIT.fine;
     });
   },
@@ -131,7 +134,7 @@ export const KV_PUT: Command = {
           ),
         [CODES.comparisonFailed],
       );
-      await print(context, { key, value, revision }, String(revision));
+      await acknowledge(context, { key, value, revision }, revision);
       return EXIT.fine;
     });
   },
@@ -157,14 +160,29 @@ async function readValue(context: Context): Promise<string> {
 export const KV_DELETE: Command = {
   words: ['kv', 'delete'],
   family: 'client',
-  summary: 'Delete a key',
-  details: [FENCE_HELP],
+  summary: 'Delete a key, or all keys with a prefix',
+  details: [
+    'With --prefix, the command lists the matching keys and deletes them in transactions of 128 keys. A key created after the listing remains. The command succeeds even if no key matches.',
+    FENCE_HELP,
+  ],
   positionals: [{ name: 'KEY' }],
-  flags: [IF_REVISION, ...WRITE_FLAGS],
+  flags: [
+    { name: 'prefix', type: 'switch', help: 'delete all keys that begin with KEY', isFlagOnly: true },
+    {
+      name: 'force',
+      type: 'switch',
+      help: 'allow an empty prefix, which deletes every key',
+      isFlagOnly: true,
+    },
+    IF_REVISION,
+    ...WRITE_FLAGS,
+  ],
   exits: [...EXITS, EXIT.lockLost],
-  examples: ['bramble kv delete colour'],
+  examples: ['bramble kv delete colour', 'bramble kv delete --prefix app/'],
   async run(context) {
     const key = readKey(context);
+    if (context.settings.switch('prefix'))
+      return (await import('../transfer/keys.ts')).deleteKeys(context, key);
     const fence = readFence(context);
     return withClient(context, async (client) => {
       const deleted = await withNegativeResult(
@@ -174,7 +192,7 @@ export const KV_DELETE: Command = {
           ),
         [CODES.notFound, CODES.comparisonFailed],
       );
-      await print(context, { key, value: null, revision: deleted.revision }, String(deleted.revision));
+      await acknowledge(context, { key, value: null, revision: deleted.revision }, deleted.revision);
       return EXIT.fine;
     });
   },
@@ -216,7 +234,7 @@ export const KV_CAS: Command = {
           ),
         [CODES.comparisonFailed],
       );
-      await print(context, { key, value, revision }, String(revision));
+      await acknowledge(context, { key, value, revision }, revision);
       return EXIT.fine;
     });
   },
@@ -253,8 +271,10 @@ export const KV_LIST: Command = {
         isEmpty = false;
       }
       if (isEmpty && !context.settings.switch('json')) {
-        const notice = prefix === '' ? 'There are no keys.' : `No key begins with ${JSON.stringify(prefix)}.`;
-        context.output.message(notice);
+        notice(
+          context,
+          prefix === '' ? 'There are no keys.' : `No key begins with ${JSON.stringify(prefix)}.`,
+        );
       }
       return EXIT.fine;
     });
@@ -297,6 +317,7 @@ export const KV_WATCH: Command = {
     if (initial && since !== undefined) {
       throw wrongUsage('bramble kv watch: --initial and --since are mutually exclusive');
     }
+    const { runForChange } = await import('../job/change-command.ts');
     return withClient(
       context,
       async (client) => {

@@ -1,8 +1,10 @@
 /** `bramble log list | create | delete | trim`. */
 
-import type { KeepOptions } from '../../index.ts';
+import { RefusedError } from '../../base/errors.ts';
+import type { Client, ConsumerInfo, KeepOptions } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
+import { confirm } from '../io/report.ts';
 import { IDEMPOTENCY_KEY_FLAG, idempotencyOptions } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
@@ -11,10 +13,11 @@ import { EXIT, wrongUsage } from '../process/exit.ts';
 export const LOG_LIST: Command = {
   words: ['log', 'list'],
   family: 'client',
-  summary: 'List the logs and the lock that guards each',
+  summary: 'List the logs with their guards, retention and consumers',
   details: [
     'BYTES counts all records ever appended, including trimmed ones. On a server, DIR/files/NAME holds the whole log until the log has retention or is trimmed, and its newest segment after that.',
     'With --json, each line is {"log","guard","start","count","bytes","keep"}. count is the next offset. keep is the retention policy, and is absent if retention is unlimited.',
+    'If a log has consumers, the table gets a column with their lag: the number of records that each has not consumed. With --json, the log gets "consumers":[{"name","offset","lag","state"}]. An observer key cannot see consumers.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,
@@ -24,21 +27,55 @@ export const LOG_LIST: Command = {
     const { output, settings } = context;
     return withClient(context, async (client) => {
       const logs = await client.logs.list();
+      const consumersByLog = await listConsumers(client);
       if (settings.switch('json')) {
         for (const { name, guard, start, count, bytes, keep } of logs) {
-          await output.json({ log: name, guard, start, count, bytes, keep });
+          await output.json({
+            log: name,
+            guard,
+            start,
+            count,
+            bytes,
+            keep,
+            consumers: consumersByLog.get(name),
+          });
         }
         return EXIT.fine;
       }
-      const rows = [['LOG', 'GUARD', 'FIRST', 'NEXT', 'BYTES', 'KEEPS']];
+      const hasConsumers = logs.some(({ name }) => consumersByLog.has(name));
+      const rows = [
+        ['LOG', 'GUARD', 'FIRST', 'NEXT', 'BYTES', 'KEEPS', ...(hasConsumers ? ['CONSUMERS'] : [])],
+      ];
       for (const { name, guard, start, count, bytes, keep } of logs) {
-        rows.push([name, guard ?? '-', String(start), String(count), String(bytes), formatRetention(keep)]);
+        const row = [name, guard ?? '-', String(start), String(count), String(bytes), formatRetention(keep)];
+        if (hasConsumers) row.push(consumersByLog.get(name)?.map(formatConsumer).join(', ') ?? '-');
+        rows.push(row);
       }
       for (const line of columns(rows)) await output.line(line);
       return EXIT.fine;
     });
   },
 };
+
+type Consumer = Omit<ConsumerInfo, 'log' | 'lock'>;
+
+/** Consumer positions are keys, which an observer may not read. The logs are listed without them if that is refused. */
+async function listConsumers(client: Client): Promise<Map<string, Consumer[]>> {
+  const consumers = await client.consumers.list().catch((error: unknown) => {
+    if (error instanceof RefusedError && error.reason === 'not-allowed-for-this-key') return [];
+    throw error;
+  });
+  const byLog = new Map<string, Consumer[]>();
+  for (const { log, name, offset, lag, state } of consumers) {
+    if (!byLog.has(log)) byLog.set(log, []);
+    byLog.get(log)?.push({ name, offset, lag, state });
+  }
+  return byLog;
+}
+
+function formatConsumer({ name, lag, state }: Consumer): string {
+  return `${name} (lag ${lag}${state === 'ok' ? '' : `, ${state}`})`;
+}
 
 const RETENTION_FLAGS: readonly Flag[] = [
   {
@@ -93,16 +130,15 @@ export const LOG_KEEP: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble log keep audit --keep-size 20M --keep-days 30'],
   async run(context) {
-    const { output, settings, positionals } = context;
-    const name = positionals[0] as string;
+    const name = context.positionals[0] as string;
     const keep = readRetention(context) ?? {};
     return withClient(context, async (client) => {
       await client.logs.keep(name, keep, idempotencyOptions(context));
-      if (settings.switch('json')) await output.json({ log: name, keep });
-      else
-        output.message(
-          `${Object.keys(keep).length === 0 ? 'Removed' : 'Set'} the retention limits of log "${name}".`,
-        );
+      await confirm(
+        context,
+        { log: name, keep },
+        `${Object.keys(keep).length === 0 ? 'Removed' : 'Set'} the retention limits of log "${name}".`,
+      );
       return EXIT.fine;
     });
   },
@@ -127,7 +163,7 @@ export const LOG_CREATE: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble log create audit --guard audit', 'bramble log create readings --keep-days 30'],
   async run(context) {
-    const { output, settings, positionals } = context;
+    const { settings, positionals } = context;
     const name = positionals[0] as string;
     const guard = settings.text('guard');
     const keep = readRetention(context);
@@ -137,8 +173,11 @@ export const LOG_CREATE: Command = {
         ...(guard === null ? {} : { guard }),
         ...(keep === null ? {} : { keep }),
       });
-      if (settings.switch('json')) await output.json({ log: name, guard });
-      else output.message(`Created log "${name}"${guard === null ? '' : `, guarded by lock "${guard}"`}.`);
+      await confirm(
+        context,
+        { log: name, guard },
+        `Created log "${name}"${guard === null ? '' : `, guarded by lock "${guard}"`}.`,
+      );
       return EXIT.fine;
     });
   },
@@ -153,12 +192,10 @@ export const LOG_DELETE: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble log delete audit'],
   async run(context) {
-    const { output, settings, positionals } = context;
-    const name = positionals[0] as string;
+    const name = context.positionals[0] as string;
     return withClient(context, async (client) => {
       await client.logs.delete(name, idempotencyOptions(context));
-      if (settings.switch('json')) await output.json({ log: name, deleted: true });
-      else output.message(`Deleted log "${name}".`);
+      await confirm(context, { log: name, deleted: true }, `Deleted log "${name}".`);
       return EXIT.fine;
     });
   },
@@ -187,7 +224,7 @@ export const LOG_TRIM: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble log trim audit --before 1000'],
   async run(context) {
-    const { output, settings, positionals } = context;
+    const { settings, positionals } = context;
     const name = positionals[0] as string;
     const before = settings.number('before');
     if (before === null) {
@@ -195,8 +232,7 @@ export const LOG_TRIM: Command = {
     }
     return withClient(context, async (client) => {
       await client.logs.trim(name, before, idempotencyOptions(context));
-      if (settings.switch('json')) await output.json({ log: name, before });
-      else output.message(`Trimmed log "${name}" before offset ${before}.`);
+      await confirm(context, { log: name, before }, `Trimmed log "${name}" before offset ${before}.`);
       return EXIT.fine;
     });
   },

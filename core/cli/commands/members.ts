@@ -4,6 +4,7 @@ import { NODE_ID_PATTERN } from '../../base/limits.ts';
 import type { Client, ClusterStatus } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
+import { confirm } from '../io/report.ts';
 import { parseServerAddress } from '../parsing/addresses.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
@@ -115,9 +116,8 @@ async function findMember(client: Client, node: string): Promise<MemberStatus | 
   return (await client.status({ everyMember: true })).members.find(({ id }) => id === node);
 }
 
-async function reportResult({ output, settings }: Context, notice: string, json: object): Promise<number> {
-  if (settings.switch('json')) await output.json(json);
-  else output.message(notice);
+async function reportResult(context: Context, notice: string, json: object): Promise<number> {
+  await confirm(context, json, notice);
   return EXIT.fine;
 }
 

@@ -2,9 +2,11 @@
 
 import { PAGE_BYTES_MAX, PAGE_RECORDS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
 import { CONNECTION_EXITS, retryNotice, withClient } from '../client.ts';
-import { readInput } from '../io/input.ts';
+import { interactiveStdin, readInput } from '../io/input.ts';
+import type { Line } from '../io/json-lines.ts';
 import { splitLines } from '../io/lines.ts';
 import { recordJson, recordLine } from '../io/record-text.ts';
+import { acknowledge } from '../io/report.ts';
 import {
   FENCE_FLAGS,
   FENCE_HELP,
@@ -16,7 +18,7 @@ import {
 } from '../lock/fence.ts';
 import { retryThroughOutages } from '../outages.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { CLIENT_FLAGS, RAW_FLAG, readRaw } from '../parsing/flags.ts';
 import { rawArgumentBytes } from '../parsing/raw-arguments.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 
@@ -27,12 +29,19 @@ export const APPEND: Command = {
   details: [
     'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
     'With --lines, each line of stdin is appended as it arrives, including its newline, and each offset is printed. The command waits out outages. If the outcome of a line is unknown, it exits with 3. With --idempotency-key it retries that line instead, and rerunning the command within ten minutes appends no duplicates. If an outage lasts longer than that, the command reports the line that may be duplicated, continues, and exits with 3 at the end.',
+    'With --from-json, stdin has the lines of read --json, and each becomes a record with the same bytes and a new offset. Outages are handled as with --lines.',
     'A guarded log accepts only the fencing token of the current exclusive holder of its lock.',
     FENCE_HELP,
   ],
   positionals: [{ name: 'LOG' }, { name: 'TEXT', optional: true }],
   flags: [
     { name: 'lines', type: 'switch', help: 'append a record for each line of stdin' },
+    {
+      name: 'from-json',
+      type: 'switch',
+      help: 'append the records that read --json printed',
+      isFlagOnly: true,
+    },
     ...FENCE_FLAGS,
     IDEMPOTENCY_KEY_FLAG,
     ...CLIENT_FLAGS,
@@ -41,14 +50,21 @@ export const APPEND: Command = {
   examples: [
     'bramble append file_7 "hello" --lock files',
     './measure | bramble append file_7 --lines',
+    'bramble read file_7 --json | bramble append copy --from-json',
     'bramble lock files -- sh -c "date | bramble append file_7"',
   ],
   async run(context) {
     const { settings, positionals } = context;
     const log = positionals[0] as string;
     const fence = readFence(context);
+    if (settings.switch('from-json')) {
+      if (positionals[1] !== undefined || settings.source('lines') === 'flag')
+        throw wrongUsage('bramble append: --from-json, --lines and TEXT are mutually exclusive');
+      return appendLines(context, log, fence, jsonRecords(context));
+    }
     // BRAMBLE_LINES in the environment must not keep a record from being appended.
-    if (settings.switch('lines') && positionals[1] === undefined) return appendLines(context, log, fence);
+    if (settings.switch('lines') && positionals[1] === undefined)
+      return appendLines(context, log, fence, textRecords(context));
     if (settings.source('lines') === 'flag') {
       throw wrongUsage('bramble append: --lines and TEXT are mutually exclusive');
     }
@@ -64,30 +80,39 @@ export const APPEND: Command = {
     }
     return withClient(context, async (client) => {
       const result = await withFence(context, client, fence, (options) => client.append(log, data, options));
-      await printOffset(context, log, result.offset);
+      await acknowledge(context, { log, offset: result.offset }, result.offset);
       return EXIT.fine;
     });
   },
 };
 
-async function printOffset({ settings, output }: Context, log: string, offset: number): Promise<void> {
-  if (settings.switch('json')) await output.json({ log, offset });
-  else await output.line(String(offset));
+async function* textRecords({ stdin }: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+  let number = 0;
+  for await (const item of splitLines(stdin(), RECORD_BYTES_MAX)) yield { number: ++number, item };
+}
+
+async function* jsonRecords(context: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+  const { readJsonLines } = await import('../io/json-lines.ts');
+  const { RECORD_LINES } = await import('../transfer/formats.ts');
+  for await (const lines of readJsonLines(interactiveStdin(context), RECORD_LINES)) yield* lines;
 }
 
 /** Appends one record per line of stdin, sequentially, so that the log preserves their order. */
-function appendLines(context: Context, log: string, fence: FenceArguments | null): Promise<number> {
-  const { output, stdin } = context;
+function appendLines(
+  context: Context,
+  log: string,
+  fence: FenceArguments | null,
+  records: AsyncIterable<Line<Uint8Array>>,
+): Promise<number> {
+  const { output } = context;
   const { idempotencyKey } = idempotencyOptions(context);
   // Keep appending even if the reader of the offsets has closed stdout.
   context.outliveStdout();
   return withClient(
     context,
     async (client) => {
-      let lineNumber = 0;
       let exit: number = EXIT.fine;
-      for await (const line of splitLines(stdin(), RECORD_BYTES_MAX)) {
-        lineNumber += 1;
+      for await (const { number: lineNumber, item: line } of records) {
         const idempotency =
           idempotencyKey === undefined ? {} : { idempotencyKey: `${idempotencyKey}/${lineNumber}` };
         const write = () =>
@@ -99,7 +124,7 @@ function appendLines(context: Context, log: string, fence: FenceArguments | null
           hasIdempotencyKey: idempotencyKey !== undefined,
           onOutage: (error) => output.message(retryNotice(error)),
         });
-        await printOffset(context, log, result.offset);
+        await acknowledge(context, { log, offset: result.offset }, result.offset);
         if (!mayBeDuplicate) continue;
         output.message(
           `Line ${lineNumber} may be in the log twice: the outage outlasted its idempotency key.`,
@@ -120,6 +145,7 @@ const FROM: Flag = {
 };
 const LAST: Flag = {
   name: 'last',
+  short: 'n',
   type: 'integer',
   placeholder: 'N',
   help: 'start with the last N records',
@@ -132,7 +158,7 @@ const STALE: Flag = {
 };
 
 const RECORD_HELP =
-  'Prints each record verbatim, adding a newline if it lacks one. With --json, each line is {"log","offset","data"}, plus "encoding":"base64" if the data is not UTF-8.';
+  'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data"}, plus "encoding":"base64" if the data is not UTF-8.';
 
 export const READ: Command = {
   words: ['read'],
@@ -140,7 +166,7 @@ export const READ: Command = {
   summary: 'Print the records of a log in order',
   details: [RECORD_HELP],
   positionals: [{ name: 'LOG' }],
-  flags: [FROM, LAST, LIMIT, STALE, ...CLIENT_FLAGS],
+  flags: [FROM, LAST, LIMIT, STALE, RAW_FLAG, ...CLIENT_FLAGS],
   exits: CONNECTION_EXITS,
   examples: [
     'bramble read file_7 --from 10 --limit 5',
@@ -153,6 +179,7 @@ export const READ: Command = {
     const limit = settings.number('limit') ?? Number.POSITIVE_INFINITY;
     const stale = settings.switch('stale');
     const start = readStart(context);
+    const isRaw = readRaw(context);
     return withClient(context, async (client) => {
       let position: { readonly from?: number | string; readonly last?: number } = start;
       let next = start.from ?? 0;
@@ -168,7 +195,7 @@ export const READ: Command = {
         let bytes = 0;
         for (const record of page.records) {
           bytes += record.data.length;
-          await printRecord(context, record);
+          await printRecord(context, record, isRaw);
         }
         if (page.records.length === 0) break;
         position = { from: page.cursor };
@@ -204,23 +231,25 @@ export const TAIL: Command = {
   flags: [
     FROM,
     LAST,
-    { name: 'follow', type: 'switch', help: 'wait for new records, until Ctrl-C' },
+    { name: 'follow', short: 'f', type: 'switch', help: 'wait for new records, until Ctrl-C' },
+    RAW_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: CONNECTION_EXITS,
-  examples: ['bramble tail file_7 --last 10 --follow', 'bramble tail file_7 --from 100 --follow --json'],
+  examples: ['bramble tail file_7 -n 10 -f', 'bramble tail file_7 --from 100 --follow --json'],
   async run(context) {
     const { settings, positionals, output } = context;
     const log = positionals[0] as string;
     const follow = settings.switch('follow');
     const start = readStart(context);
+    const isRaw = readRaw(context);
     return withClient(
       context,
       async (client) => {
         // An outage does not end the command; Ctrl-C does.
         const onOutage = (error: Error) => output.message(retryNotice(error));
         for await (const record of client.tail(log, { ...start, follow, onOutage }))
-          await printRecord(context, record);
+          await printRecord(context, record, isRaw);
         return EXIT.fine;
       },
       { endless: follow },
@@ -234,8 +263,11 @@ const PAGE_RECORDS_FIRST = 16;
 async function printRecord(
   context: Context,
   record: { readonly log: string; readonly offset: number; readonly data: Uint8Array },
+  isRaw: boolean,
 ): Promise<void> {
-  if (context.settings.switch('json')) {
+  if (isRaw) {
+    await context.output.write(record.data);
+  } else if (context.settings.switch('json')) {
     await context.output.json(recordJson(record.log, record.offset, record.data));
   } else {
     await context.output.write(recordLine(record.data));

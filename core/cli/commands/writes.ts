@@ -59,7 +59,8 @@ export const WRITE: Command = {
     return withClient(context, async (client) => {
       const { results } = await withFence(context, client, fence, (options) => client.write(writes, options));
       if (context.settings.switch('json')) await context.output.json({ results });
-      else for (const result of results) await context.output.line(String(result));
+      else if (!context.settings.switch('quiet'))
+        for (const result of results) await context.output.line(String(result));
       return EXIT.fine;
     });
   },

@@ -13,18 +13,27 @@ export function openStdin(): NodeJS.ReadableStream {
   return fstatSync(0).isDirectory() ? createReadStream('', { fd: 0 }) : process.stdin;
 }
 
+/** Opens stdin, and tells a user at a terminal that the command is waiting for input. */
+export function interactiveStdin({
+  stdin,
+  output,
+}: Pick<Context, 'stdin' | 'output'>): NodeJS.ReadableStream {
+  const stream = stdin();
+  if ('isTTY' in stream && stream.isTTY === true)
+    output.message('Reading from the terminal; press Ctrl-D to finish.');
+  return stream;
+}
+
 /**
  * Reads stdin, stopping at the first chunk that exceeds `sizeMax` bytes so that the caller can detect oversized input.
  *
  * @throws CommandError (usage error) if stdin cannot be read to the end
  */
 export async function readInput(
-  { stdin, output }: Pick<Context, 'stdin' | 'output'>,
+  context: Pick<Context, 'stdin' | 'output'>,
   sizeMax: number,
 ): Promise<Uint8Array> {
-  const stream = stdin();
-  if ('isTTY' in stream && stream.isTTY === true)
-    output.message('Reading from the terminal; press Ctrl-D to finish.');
+  const stream = interactiveStdin(context);
   const parts: Buffer[] = [];
   let size = 0;
   try {

@@ -36,10 +36,14 @@ export async function* splitLines(
   if (size > 0) yield Buffer.concat(parts);
 }
 
-async function* readable(stream: NodeJS.ReadableStream): AsyncGenerator<Buffer, void, undefined> {
+/** Yields the chunks of an input, and reports a read error as a usage error. */
+export async function* readable(
+  stream: NodeJS.ReadableStream,
+  source = 'stdin',
+): AsyncGenerator<Buffer, void, undefined> {
   try {
     for await (const chunk of stream) yield chunk as Buffer;
   } catch (error) {
-    throw wrongUsage(`Cannot read stdin: ${(error as Error).message}`);
+    throw wrongUsage(`Cannot read ${source}: ${(error as Error).message}`);
   }
 }

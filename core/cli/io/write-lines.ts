@@ -1,10 +1,10 @@
 /** Parses the input of `bramble write`: one JSON object per line. The client validates the values. */
 
-import { parseJson } from '../../base/json.ts';
 import { RECORD_BYTES_MAX } from '../../base/limits.ts';
 import { VERBS, WRITE_FIELDS } from '../../client/options/schemas.ts';
 import type { Write } from '../../index.ts';
 import { wrongUsage } from '../process/exit.ts';
+import { parseObjectLine } from './json-lines.ts';
 import { decodeText } from './text.ts';
 
 /** Allows for JSON escapes, which take up to six bytes per character. */
@@ -30,13 +30,7 @@ export function parseWrites(bytes: Uint8Array): Write[] {
 }
 
 function parseWrite(line: string): Write {
-  if (!line.startsWith('{') || !line.endsWith('}')) {
-    const advice = line.startsWith('[')
-      ? 'convert an array to lines with jq -c ".[]"'
-      : 'each operation must be on exactly one line';
-    throw new Error(`expected a JSON object (${advice}): ${line.slice(0, 60)}`);
-  }
-  const write = parseJson(line) as Record<string, unknown>;
+  const write = parseObjectLine(line);
   const names = Object.keys(write);
   const verbs = VERBS.filter((verb) => names.includes(verb));
   const [verb] = verbs;

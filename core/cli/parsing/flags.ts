@@ -1,11 +1,15 @@
 /** The flags that several commands share. */
 
-import type { Flag } from './command.ts';
+import { wrongUsage } from '../process/exit.ts';
+import { name } from './arguments.ts';
+import type { Context, Flag } from './command.ts';
+
+export const HELP_FLAG: Flag = { name: 'help', short: 'h', type: 'switch', help: 'print this help' };
 
 export const JSON_FLAG: Flag = {
   name: 'json',
   type: 'switch',
-  help: 'print JSON on stdout, one object per line',
+  help: 'print JSON, one object per line: results on stdout, errors on stderr',
 };
 
 export const QUIET_FLAG: Flag = {
@@ -14,6 +18,20 @@ export const QUIET_FLAG: Flag = {
   type: 'switch',
   help: 'print no confirmations or progress; data, warnings and errors remain',
 };
+
+export const RAW_FLAG: Flag = {
+  name: 'raw',
+  type: 'switch',
+  help: 'print the stored bytes exactly, without adding a newline',
+  isFlagOnly: true,
+};
+
+/** Returns --raw, which overrides `json` from the environment or a file. */
+export function readRaw({ command, settings }: Pick<Context, 'command' | 'settings'>): boolean {
+  if (settings.switch('raw') && settings.source('json') === 'flag')
+    throw wrongUsage(`${name(command)}: --raw and --json are mutually exclusive`);
+  return settings.switch('raw');
+}
 
 export const CONFIG_FLAG: Flag = {
   name: 'config',

@@ -1,29 +1,28 @@
 /** Generates help from the command table: the list of commands, and a page for each command. */
 
 import { EXIT, EXIT_MEANINGS } from '../process/exit.ts';
-import { usageLine } from './arguments.ts';
+import { spellings, usageLine } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
-import { CLIENT_FLAGS } from './flags.ts';
+import { CLIENT_FLAGS, HELP_FLAG } from './flags.ts';
+import { groupCommands } from './groups.ts';
 import { camelCase, variableName } from './read-settings.ts';
 
 /** The usual width of a terminal, in characters. */
 const WIDTH = 80;
 
-const HELP_FLAG: Flag = { name: 'help', type: 'switch', help: 'print this help (also -h)' };
+/** Where the summaries begin in the overview. A longer synopsis gets its own line. */
+const SUMMARY_COLUMN = 26;
+
+export const TAGLINE = 'distributed locks, logs and key-value storage for small clusters';
 
 /** What `bramble` and `bramble help` print. */
 export function overview(commands: readonly Command[]): string {
-  const visible = commands.filter((command) => command.hidden !== true);
-  const usages = visible.map((command) => synopsis(command));
-  const column = Math.min(44, Math.max(...usages.map((usage) => usage.length))) + 2;
-  const lines = [
-    'bramble: distributed locks, logs and key-value storage for small clusters',
-    '',
-    'Commands:',
-  ];
-  visible.forEach((command, index) => {
-    lines.push(...row(usages[index] as string, command.summary, column));
-  });
+  const lines = [`bramble: ${TAGLINE}`];
+  for (const group of groupCommands(commands)) {
+    lines.push('', `${group.title}:`);
+    for (const command of group.commands)
+      lines.push(...row(synopsis(command), command.summary, SUMMARY_COLUMN));
+  }
   lines.push(
     '',
     'Run bramble COMMAND --help (or bramble help COMMAND) for details.',
@@ -70,54 +69,63 @@ function briefFlags({ flags }: Command): string[] {
   ];
 }
 
-/** A note that starts with a code replaces that code's general meaning. Other notes follow the table. */
-function exitCodes({ exits = [], exitNotes = [], flags, isBrief }: Command): string[] {
+function generalExits({ exits = [], flags }: Command): typeof EXIT_MEANINGS {
   const codes: number[] = [
     EXIT.fine,
     EXIT.usage,
     ...exits,
     ...(flags.length > 0 ? [EXIT.configuration] : []),
   ];
-  const general = EXIT_MEANINGS.filter(({ code }) => codes.includes(code));
-  if (isBrief === true) {
+  return EXIT_MEANINGS.filter(({ code }) => codes.includes(code));
+}
+
+/** An exit note that starts with a code replaces that code's general meaning. Other notes are returned separately. */
+export function exitMeanings(command: Command): { meanings: [number, string][]; notes: string[] } {
+  const meanings = new Map(generalExits(command).map(({ code, meaning }) => [code, meaning]));
+  const notes: string[] = [];
+  for (const note of (command.exitNotes ?? []).flatMap((text) => text.split(' · '))) {
+    const [, code, meaning] = /^(\d+) (.*?)\.?$/.exec(note) ?? [];
+    if (meaning === undefined) notes.push(note);
+    else meanings.set(Number(code), meaning);
+  }
+  return { meanings: [...meanings].sort(([left], [right]) => left - right), notes };
+}
+
+function exitCodes(command: Command): string[] {
+  if (command.isBrief === true) {
+    const general = generalExits(command);
     const rows = [general.slice(0, 5), general.slice(5)].map((group) =>
       group.map(({ code, brief }) => `${code} ${brief}`).join(' · '),
     );
-    return [...rows, ...exitNotes].flatMap((text) => wrap(text, 2));
+    return [...rows, ...(command.exitNotes ?? [])].flatMap((text) => wrap(text, 2));
   }
-  const meanings = new Map(general.map(({ code, meaning }) => [code, meaning]));
-  const extraNotes: string[] = [];
-  for (const note of exitNotes.flatMap((notes) => notes.split(' · '))) {
-    const [, code, meaning] = /^(\d+) (.*?)\.?$/.exec(note) ?? [];
-    if (meaning === undefined) extraNotes.push(note);
-    else meanings.set(Number(code), meaning);
-  }
-  const sorted = [...meanings].sort(([left], [right]) => left - right);
+  const { meanings, notes } = exitMeanings(command);
   return [
-    ...sorted.flatMap(([code, meaning]) => row(String(code), meaning, 6)),
-    ...extraNotes.flatMap((note) => wrap(note, 2)),
+    ...meanings.flatMap(([code, meaning]) => row(String(code), meaning, 6)),
+    ...notes.flatMap((note) => wrap(note, 2)),
   ];
 }
 
 /** Explains how to set flags in the environment and in a configuration file. */
-function settingSourcesNote({ flags }: Command): string {
+export function settingSourcesNote({ flags }: Command): string {
   const example = (flags.find(({ name }) => name === 'key-file') ?? flags[0]) as Flag;
   const variable = `You can also set a flag in the environment: --${example.name} is ${variableName(example)}`;
   if (!flags.some(({ name }) => name === 'config')) return `${variable}. The command line takes precedence.`;
   return `${variable} there, and "${camelCase(example.name)}" in the --config file. The command line overrides the environment, which overrides the file.`;
 }
 
-function synopsis(command: Command): string {
+export function synopsis(command: Command): string {
   return usageLine(command)
     .replace(/^bramble /, '')
     .replace(' [FLAGS]', '');
 }
 
-function flagSyntax(flag: Flag): string {
-  return flag.type === 'switch' ? `--${flag.name}` : `--${flag.name} ${flag.placeholder ?? 'VALUE'}`;
+export function flagSyntax(flag: Flag): string {
+  const names = spellings(flag).reverse().join(', ');
+  return flag.type === 'switch' ? names : `${names} ${flag.placeholder ?? 'VALUE'}`;
 }
 
-function flagText(flag: Flag): string {
+export function flagText(flag: Flag): string {
   const parts = [flag.help];
   if (flag.default !== undefined) parts.push(`default ${flag.default}`);
   if (flag.isFlagOnly === true) parts.push('command line only');

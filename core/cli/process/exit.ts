@@ -102,3 +102,9 @@ export function exitForError(error: unknown): { readonly exit: number; readonly 
 function refusalMessage(error: RefusedError): string {
   return error.reason === 'none' ? error.message : `${error.message} [${error.reason}]`;
 }
+
+/** What --json prints on stderr for an error that ends a command with `exit`. */
+export function errorJson(error: unknown, { exit, message }: { exit: number; message: string }): object {
+  const { code = null, reason = 'none' } = error instanceof BrambleError ? error : {};
+  return { error: message, exit, code, reason, definite: exit !== EXIT.unknown };
+}

@@ -39,7 +39,7 @@ test('main: accepts flags before and within a command’s name', async (t) => {
   const commands = [lock, probe({ words: ['lock', 'list'] }), probe({ words: ['kv', 'get'], flags: FLAGS })];
   await runCli(['lock', '--json', 'list'], { commands });
   t.deepEqual(lock.seen.context?.positionals, ['list']);
-  t.regex((await runCli(['--json'], { commands })).stderr, /unknown command "--json"/);
+  t.regex(JSON.parse((await runCli(['--json'], { commands })).stderr).error, /unknown command "--json"/);
   t.regex((await runCli(['kv', '--json'], { commands })).stderr, /missing subcommand; expected one of get/);
 });
 
@@ -77,7 +77,7 @@ for (const [what, words, message] of wrong) {
     const result = await runCli(words, { commands: [probe({ flags: FLAGS })] });
     t.is(result.exit, 2);
     t.is(result.stdout, '');
-    t.regex(result.stderr, message);
+    t.regex(result.stderr.startsWith('{') ? JSON.parse(result.stderr).error : result.stderr, message);
   });
 }
 

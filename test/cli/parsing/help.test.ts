@@ -40,13 +40,11 @@ test('help: a command’s own meaning of an exit code replaces the general one',
   t.regex(stdout, /\n {2}1 +not linearizable\n {2}2 +not a history\n {2}3 +\S.*\n {2}78 /);
 });
 
-test('help: each command that a person or a script calls takes --json', (t) => {
+test('help: every visible command that has a result accepts --json', (t) => {
   const without = COMMANDS.filter(({ flags }) => !flags.some(({ name }) => name === 'json'));
   t.deepEqual(
-    without
-      .filter(({ hidden }) => hidden !== true)
-      .map(({ words }) => words.join('help: every visible command accepts --json')),
-    [],
+    without.filter(({ hidden }) => hidden !== true).map(({ words }) => words.join(' ')),
+    ['completion'],
   );
 });
 
@@ -60,7 +58,7 @@ test('help: bramble alone, help and --help list every command but the hidden one
       'fits a terminal',
     );
     for (const command of COMMANDS) {
-      const listed = overview.stdout.includes(`\n  ${command.words.join(' ')} `);
+      const listed = new RegExp(`\\n  ${command.words.join(' ')}\\s`).test(overview.stdout);
       t.is(listed, command.hidden !== true, command.words.join(' '));
     }
   }

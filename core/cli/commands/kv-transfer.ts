@@ -1,0 +1,48 @@
+/** `bramble kv export` and `bramble kv import`. */
+
+import { CONNECTION_EXITS } from '../client.ts';
+import { FENCE_FLAGS, FENCE_HELP } from '../lock/fence.ts';
+import type { Command } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
+import { readKey } from './kv.ts';
+
+export const KV_EXPORT: Command = {
+  words: ['kv', 'export'],
+  family: 'client',
+  summary: 'Print keys and values as JSON Lines, for kv import',
+  details: [
+    'Prints {"key","value"} for each key that begins with PREFIX, sorted by key, as of one revision. If the leader changes during the export, later lines may correct earlier ones; the value null is a deletion.',
+    'An export has no revisions, TTLs or locks. Keys with a TTL and ephemeral keys are included, and become permanent when imported. bramble backup preserves TTLs and omits ephemeral keys.',
+  ],
+  positionals: [{ name: 'PREFIX', optional: true }],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble kv export app/ > app.jsonl'],
+  async run(context) {
+    const { exportKeys } = await import('../transfer/keys.ts');
+    return exportKeys(context, readKey(context));
+  },
+};
+
+export const KV_IMPORT: Command = {
+  words: ['kv', 'import'],
+  family: 'client',
+  summary: 'Write the keys of an export, from FILE or stdin',
+  details: [
+    'Each line is {"key":KEY,"value":TEXT}. "ttlMs":N gives the key a TTL, and the value null deletes it. "revision", as printed by kv list --json, is accepted, but keys get new revisions. Existing keys are overwritten, and other keys remain.',
+    'Lines are applied in order, in several transactions. After a failure, earlier lines remain applied, and the import can be repeated. FILE is validated before anything is written; stdin is applied as it arrives.',
+    FENCE_HELP,
+  ],
+  positionals: [{ name: 'FILE', optional: true }],
+  flags: [...FENCE_FLAGS, ...CLIENT_FLAGS],
+  exits: [...CONNECTION_EXITS, EXIT.lockLost],
+  examples: [
+    'bramble kv import app.jsonl',
+    'bramble kv export | bramble kv import --config other-cluster.json',
+  ],
+  async run(context) {
+    const { importKeys } = await import('../transfer/keys.ts');
+    return importKeys(context, context.positionals[0] ?? '-');
+  },
+};

@@ -1,0 +1,96 @@
+/**
+ * Applies any number of puts and deletions in order, in transactions that are as large as the limits allow.
+ *
+ * Invariant: after a failure, the first `applied` writes have taken effect. Later ones have not, unless the failure is
+ * indefinite.
+ */
+
+import { utf8Bytes } from '../../base/bytes.ts';
+import { CODES } from '../../base/codes.ts';
+import { RefusedError } from '../../base/errors.ts';
+import { BATCH_WRITES_MAX, RECORD_BYTES_MAX } from '../../base/limits.ts';
+import type { Client, WriteOptions } from '../../index.ts';
+import { type FenceArguments, withFence } from '../lock/fence.ts';
+import type { Context } from '../parsing/command.ts';
+
+export type KeyWrite =
+  | { readonly put: string; readonly value: string; readonly ttlMs?: number }
+  | { readonly delete: string };
+
+type Fenced = (write: (options: WriteOptions) => Promise<unknown>) => Promise<unknown>;
+
+export class BulkWriter {
+  applied = 0;
+  /** The applied deletions whose key did not exist. */
+  absent = 0;
+  readonly #client: Client;
+  readonly #fenced: Fenced;
+
+  constructor(client: Client, fenced: Fenced) {
+    this.#client = client;
+    this.#fenced = fenced;
+  }
+
+  async write(writes: readonly KeyWrite[], onProgress: () => void): Promise<void> {
+    for (const batch of batches(writes)) {
+      try {
+        await this.#fenced((options) => this.#client.write(batch, options));
+        this.applied += batch.length;
+      } catch (error) {
+        if (!(error instanceof RefusedError) || error.code === CODES.notHolder) throw error;
+        // A refused transaction has no effect. Single writes skip an absent key, locate the write that a limit refuses,
+        // and work on a cluster version without transactions.
+        for (const write of batch) await this.#writeOne(write);
+      }
+      onProgress();
+    }
+  }
+
+  async #writeOne(write: KeyWrite): Promise<void> {
+    const { kv } = this.#client;
+    try {
+      await this.#fenced((options) => {
+        if ('delete' in write) return kv.delete(write.delete, options);
+        const { put, value, ...ttl } = write;
+        return kv.put(put, value, { ...options, ...ttl });
+      });
+    } catch (error) {
+      if (!(error instanceof RefusedError) || error.reason !== 'no-such-key') throw error;
+      this.absent += 1;
+    }
+    this.applied += 1;
+  }
+}
+
+/** Calls `use` with a writer. A lock that the command has to acquire is held for all writes. */
+export function withBulkWriter<T>(
+  context: Context,
+  client: Client,
+  fence: FenceArguments | null,
+  use: (writer: BulkWriter) => Promise<T>,
+): Promise<T> {
+  if (fence?.token === null)
+    return withFence(context, client, fence, (options) =>
+      use(new BulkWriter(client, (write) => write(options))),
+    );
+  return use(new BulkWriter(client, (write) => withFence(context, client, fence, write)));
+}
+
+function* batches(writes: readonly KeyWrite[]): Generator<KeyWrite[], void, undefined> {
+  let batch: KeyWrite[] = [];
+  let [steps, sizeBytes] = [0, 0];
+  for (const write of writes) {
+    const writeSteps = 'ttlMs' in write ? 2 : 1;
+    // Each step carries the key.
+    const writeBytes =
+      'put' in write ? writeSteps * utf8Bytes(write.put) + utf8Bytes(write.value) : utf8Bytes(write.delete);
+    if (steps + writeSteps > BATCH_WRITES_MAX || sizeBytes + writeBytes > RECORD_BYTES_MAX) {
+      yield batch;
+      [batch, steps, sizeBytes] = [[], 0, 0];
+    }
+    batch.push(write);
+    steps += writeSteps;
+    sizeBytes += writeBytes;
+  }
+  if (batch.length > 0) yield batch;
+}

@@ -1,0 +1,116 @@
+/** Runs the commands that handle many keys: `kv export`, `kv import` and `kv delete --prefix`. */
+
+import { createReadStream, existsSync, statSync } from 'node:fs';
+import { escapeControls } from '../../base/printable.ts';
+import { withClient } from '../client.ts';
+import { interactiveStdin } from '../io/input.ts';
+import { readJsonLines } from '../io/json-lines.ts';
+import { confirm, notice } from '../io/report.ts';
+import { readFence } from '../lock/fence.ts';
+import type { Context } from '../parsing/command.ts';
+import { fromFolder } from '../parsing/paths.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+import { withBulkWriter } from './bulk-writer.ts';
+import { keyLines } from './formats.ts';
+
+/** These commands show their own progress. */
+const OWN_PROGRESS = { endless: true };
+
+const keys = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
+
+export function exportKeys(context: Context, prefix: string): Promise<number> {
+  const { output, settings } = context;
+  return withClient(
+    context,
+    async (client) => {
+      let count = 0;
+      output.progress('Exporting');
+      try {
+        for await (const page of client.kv.scan(prefix)) {
+          const lines = page.map(({ key, value }) => `${escapeControls(JSON.stringify({ key, value }))}\n`);
+          await output.write(lines.join(''));
+          count += page.length;
+          output.progress(`Exported ${keys(count)}`);
+        }
+      } catch (error) {
+        if (count > 0) output.message(`The export is incomplete after ${keys(count)}; run it again.`);
+        throw error;
+      }
+      if (!settings.switch('json')) notice(context, `Exported ${keys(count)}.`);
+      return EXIT.fine;
+    },
+    OWN_PROGRESS,
+  );
+}
+
+/** Reads stdin if `file` is `-`. */
+export async function importKeys(context: Context, file: string): Promise<number> {
+  const { output } = context;
+  const fence = readFence(context);
+  const path = file === '-' ? null : fromFolder(context.folder, file);
+  const format = keyLines(path === null ? 'stdin' : file);
+  const read = () =>
+    readJsonLines(path === null ? interactiveStdin(context) : createReadStream(path), format);
+  // A regular file can be read twice, so an invalid one changes nothing.
+  let total: number | null = null;
+  if (path !== null && (!existsSync(path) || statSync(path).isFile())) {
+    total = 0;
+    for await (const lines of read()) total += lines.length;
+  }
+  const ofTotal = total === null ? '' : ` of ${total}`;
+  return withClient(
+    context,
+    (client) =>
+      withBulkWriter(context, client, fence, async (writer) => {
+        const showProgress = (): void => output.progress(`Imported ${writer.applied}${ofTotal} keys`);
+        try {
+          for await (const lines of read())
+            await writer.write(
+              lines.map(({ item }) => item),
+              showProgress,
+            );
+        } catch (error) {
+          if (writer.applied > 0)
+            output.message(`The import stopped after ${keys(writer.applied)}; it is safe to run it again.`);
+          throw error;
+        }
+        await confirm(context, { imported: writer.applied }, `Imported ${keys(writer.applied)}.`);
+        return EXIT.fine;
+      }),
+    OWN_PROGRESS,
+  );
+}
+
+export function deleteKeys(context: Context, prefix: string): Promise<number> {
+  const { output, settings } = context;
+  for (const flag of ['if-revision', 'idempotency-key']) {
+    if (settings.source(flag) !== null)
+      throw wrongUsage(`bramble kv delete: --prefix and --${flag} are mutually exclusive`);
+  }
+  // An unset shell variable must not empty the store.
+  if (prefix === '' && !settings.switch('force'))
+    throw wrongUsage('bramble kv delete: an empty prefix matches every key; pass --force to confirm');
+  const fence = readFence(context);
+  return withClient(context, (client) =>
+    withBulkWriter(context, client, fence, async (writer) => {
+      // List first: deleting during the scan could compact the history that the scan depends on.
+      const found = new Set<string>();
+      for await (const page of client.kv.scan(prefix)) {
+        for (const { key, value } of page) {
+          if (value === null) found.delete(key);
+          else found.add(key);
+        }
+      }
+      const writes = Array.from(found, (key) => ({ delete: key }));
+      try {
+        await writer.write(writes, () => output.progress(`Deleted ${writer.applied} of ${keys(found.size)}`));
+      } catch (error) {
+        if (writer.applied > 0) output.message(`Stopped after ${writer.applied} of ${keys(found.size)}.`);
+        throw error;
+      }
+      const deleted = writer.applied - writer.absent;
+      await confirm(context, { prefix, deleted }, `Deleted ${keys(deleted)}.`);
+      return EXIT.fine;
+    }),
+  );
+}
