@@ -17,7 +17,7 @@ export BRAMBLE_INSECURE=1 BRAMBLE_SERVERS=127.0.0.1:7700,127.0.0.1:7701,127.0.0.
   bramble server --listen 127.0.0.1:$((7699 + n)) --data n$n \\
     --peers n1=127.0.0.1:7700,n2=127.0.0.1:7701,n3=127.0.0.1:7702 >n$n.log 2>&1 &
 done)
-bramble kv list --timeout ${WAIT_TIMEOUT_MS}ms`;
+bramble kv list --timeout ${WAIT_TIMEOUT_MS}ms >formed.log 2>&1`;
 
 const GATEWAY = `
 (bramble gateway >gateway.log 2>&1 &)

@@ -8,7 +8,7 @@ import { buildSite, serveSite } from '../../docs/tools/site/site.ts';
 import { openBrowser } from '../support/browser.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
-/** The build checks only that linked pages exist. This also checks anchors and pictures. */
+/** Checks links to pages and anchors, and pictures. */
 function deadLinks(folder: string): string[] {
   const read = (path: string): string => readFileSync(join(folder, path), 'utf8');
   const pages = new Map(globSync('**/*.html', { cwd: folder }).map((path) => [`/${path}`, read(path)]));
@@ -26,7 +26,6 @@ function deadLinks(folder: string): string[] {
 test('the site has no dead link, needs no other host, and its search finds a reason', async (t) => {
   const folder = temporaryFolder(t);
   await buildSite(folder);
-  t.deepEqual(deadLinks(folder), []);
 
   const server = await serveSite(folder, 0);
   t.teardown(() => server.close());
@@ -42,4 +41,5 @@ test('the site has no dead link, needs no other host, and its search finds a rea
   await page.locator('a.result').first().click();
   await page.waitForURL('**/reference/errors.html#waiter-not-heard');
   t.deepEqual([...hosts], ['127.0.0.1']);
+  t.deepEqual(deadLinks(folder), []);
 });

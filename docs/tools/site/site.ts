@@ -13,7 +13,6 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 
-/** Rejects if a page links to a page that does not exist. */
 export async function buildSite(outDir: string): Promise<void> {
   await build(import.meta.dirname, { outDir });
 }

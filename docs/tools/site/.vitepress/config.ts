@@ -13,6 +13,10 @@ const asIndex = (path: string): string => path.replace(/(^|\/)README\.md(?=#|$)/
 function adaptLinks(markdown: MarkdownRenderer): void {
   markdown.core.ruler.push('repository-links', ({ tokens, env }) => {
     const inline = tokens.flatMap(({ children }) => children ?? []);
+    for (const html of [...tokens, ...inline].filter(({ type }) => type.startsWith('html_'))) {
+      // Without `./`, Vite takes the path of a picture for the name of a package.
+      html.content = html.content.replace(/ (src|srcset)="(?![a-z]+:|[./])/g, ' $1="./');
+    }
     for (const [index, token] of inline.entries()) {
       const href = token.attrGet('href');
       if (token.type !== 'link_open' || href === null || /^[a-z]+:|^#/.test(href)) continue;
@@ -47,6 +51,8 @@ export default defineConfig({
   srcExclude: ['coverage/**', 'core/README.md', 'clients/python/README.md', 'test/fixtures/**'],
   cacheDir: join(ROOT, '.artifacts/docs-cache'),
   rewrites: asIndex,
+  // A dead link should not keep a reader from the site. test/docs/site.system.ts finds them, and dead anchors too.
+  ignoreDeadLinks: true,
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   markdown: {
     anchor: { slugify: slug },
