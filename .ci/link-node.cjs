@@ -40,6 +40,13 @@ if (fs.existsSync(pinned)) {
   }
 }
 
+// With node_modules/.bin in PATH, a checkout has the `bramble` command. npm links only the commands of dependencies.
+const command = path.join(bin, 'bramble');
+const isLinked = fs.lstatSync(command, { throwIfNoEntry: false }) !== undefined;
+if (process.platform !== 'win32' && fs.existsSync(bin) && !isLinked) {
+  fs.symlinkSync(path.join('..', '..', 'bin', 'bramble.cjs'), command);
+}
+
 // The npm scripts begin with `exec`, so that signals reach the program and not a shell. The Windows shell has no such
 // command, so this adds a substitute.
 if (process.platform === 'win32') {

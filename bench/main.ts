@@ -19,7 +19,7 @@ import { RESULTS, writeReport } from './write.ts';
 
 const USAGE = `Usage: npm run bench                      the main works, in under two minutes
        npm run bench -- --full            everything, in about twenty minutes; writes bench/results
-       npm run bench -- --report [FILE]   measures nothing: writes BENCHMARKS.md and its plots from the results, or FILE
+       npm run bench -- --report [FILE]   measures nothing: writes the report and its plots from the results, or FILE
 
   --only TEXT     only works with this in their id
   --seconds N     for each work and round

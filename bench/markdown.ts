@@ -1,4 +1,4 @@
-// BENCHMARKS.md, written from a run's results alone.
+// The detailed report, written from a run's results alone.
 
 import { bend, why } from './explain.ts';
 import { type Verdict, verdicts } from './goals.ts';
@@ -75,7 +75,7 @@ function profilesTable({ profiles }: Results): string {
   );
 }
 
-/** What the formula of core/PROTOCOL.md gives with the costs measured here. */
+/** What the formula of docs/internals/protocol.md gives with the costs measured here. */
 function groupsText(results: Results): string {
   const leader = figure(results, 'append-64', 'bramble', 'leaderMicroseconds')?.median;
   const follower = figure(results, 'append-64', 'bramble', 'followerMicroseconds')?.median;
@@ -83,7 +83,7 @@ function groupsText(results: Results): string {
   const one = 1e6 / leader;
   const many = 3e6 / (leader + 2 * follower);
   return (
-    `## Many groups, on paper\n\nBy the formula of [core/PROTOCOL.md](core/PROTOCOL.md#what-a-request-costs): an append costs the leader ${number(leader)} µs and a follower ${number(follower)} µs ` +
+    `## Many groups, on paper\n\nBy the formula of [the protocol page](../../docs/internals/protocol.md#request-cost): an append costs the leader ${number(leader)} µs and a follower ${number(follower)} µs ` +
     `with 64 clients, so one group does at most ${number(one)} a second on servers with a core each, and many groups ${number(many)}, ` +
     `${number(many / one)} times as many; with four cores each, as on a Pi, ${number((4 * many) / one)} times. Clients are not counted.`
   );

@@ -1,4 +1,4 @@
-// The written report: BENCHMARKS.md and its plots, from a run's results.
+// The written report and its plots, from a run's results.
 
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,8 @@ import type { Results } from './results.ts';
 import { WORKS } from './works.ts';
 
 const here = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-const FOLDER = 'bench/results';
+const FOLDER = '.artifacts/bench-report';
+export const REPORT = `${FOLDER}/report.md`;
 
 /** Where `--full` leaves its results, and `--report` looks for them. */
 export const RESULTS = here('./results/full.json');
@@ -22,7 +23,7 @@ export function reportFiles(results: Results): Map<string, string> {
     lines(`${curve.title}: operations a second`, curve, 'perSecond'),
   ]);
   return new Map([
-    ['BENCHMARKS.md', markdown(results, FOLDER)],
+    [REPORT, markdown(results, '.')],
     [`${FOLDER}/works.svg`, bars('Operations a second, median of the rounds', works, 'perSecond')],
     ...plots,
   ]);

@@ -1,4 +1,5 @@
-// The alert definitions. `build.ts` writes them as Prometheus rules, and RUNBOOK.md has a section for each.
+// The alert definitions. `build.ts` writes them as Prometheus rules, and docs/operations/runbook.md has a
+// section for each.
 
 import { ALERT_SCOPE, expressions } from './expressions.ts';
 
@@ -159,7 +160,7 @@ export function ruleGroups({ forSecondsMax = Number.POSITIVE_INFINITY } = {}) {
     expr: expression,
     for: `${Math.min(forSeconds, forSecondsMax)}s`,
     labels: { severity },
-    annotations: { summary, runbook: `dashboards/RUNBOOK.md#${name.toLowerCase()}` },
+    annotations: { summary, runbook: `docs/operations/runbook.md#${name.toLowerCase()}` },
   }));
   return { groups: [{ name: 'bramble', rules }] };
 }

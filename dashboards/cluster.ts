@@ -103,7 +103,7 @@ export const cluster = dashboard({
         stateTimeline({
           title: 'Alerts',
           description:
-            'Which alerts fired, when, and on which node. Red at the right edge is bad: look up the alert in dashboards/RUNBOOK.md.',
+            'Which alerts fired, when, and on which node. Red at the right edge is bad: look up the alert in docs/operations/runbook.md.',
           unit: 'none',
           width: 12,
           axisWidth: 200,

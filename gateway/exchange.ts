@@ -14,6 +14,7 @@ import { badRequest, Problem, problem } from './problem.ts';
 import { ReaderGone, type SlowReaders, StreamWriter } from './stream-writer.ts';
 import { quoteInput } from './validation.ts';
 
+/** All request bodies in flight. Beyond it, a request gets 503. */
 const BODIES_BYTES_MAX = 64 * 1_048_576;
 const REPLY_MS_MAX = 60_000;
 /** A download is written in chunks of at least this size. A smaller download is sent as a single reply. */

@@ -2,6 +2,7 @@
 
 import { problem } from './problem.ts';
 
+/** All large key listings in flight; a single one may be larger. Beyond it, a request gets 503. */
 const BYTES_MAX = 64 * 1_048_576;
 /** A listing of this size is never refused. */
 const SMALL_BYTES = 262_144;

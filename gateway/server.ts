@@ -19,8 +19,11 @@ import type { GatewayMetrics } from './metrics.ts';
 import { badRequest, type Problem, problem, problemOf } from './problem.ts';
 import { SlowReaders } from './stream-writer.ts';
 
+/** Open connections, including TLS handshakes. */
 export const CONNECTIONS_MAX = 2_048;
+/** Pipelined requests on one connection. Beyond it, the connection is closed. */
 const PIPELINED_MAX = 32;
+/** The time for the TLS handshake, and for the head of a request. */
 const HEADERS_MS_MAX = 10_000;
 /** Enough to upload a 1 MiB record over the slow Wi-Fi of a small board. */
 const REQUEST_MS_MAX = 60_000;

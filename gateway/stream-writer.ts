@@ -15,8 +15,11 @@ import type { Clock, Timer } from 'bramble';
 import { breakOff } from '../http/messages.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
+/** A reader that accepts no data for this many seconds is disconnected. */
 const STALLED_CHECKS_MAX = 20;
+/** The same, while more than BEHIND_BYTES_MAX is buffered. */
 const PRESSURE_CHECKS_MAX = 2;
+/** Output that is buffered for all slow readers together. */
 const BEHIND_BYTES_MAX = 96 * 1_048_576;
 
 /** The client disconnected, or was disconnected for being too slow. */

@@ -30,19 +30,25 @@ export interface RoutesOptions {
 const LAG_ENTRIES_MAX = 1_000;
 
 const READ_METHODS = ['GET', 'HEAD'];
-const METHODS: Readonly<Record<string, readonly string[]>> = {
-  '/': READ_METHODS,
-  '/playground': READ_METHODS,
-  '/metrics': READ_METHODS,
-  '/healthz': READ_METHODS,
-  '/readyz': READ_METHODS,
-  '/api/status': READ_METHODS,
-  '/api/node': READ_METHODS,
-  '/api/events': READ_METHODS,
-  '/api/recording': READ_METHODS,
-  '/api/faults': [...READ_METHODS, 'POST', 'DELETE'],
-  '/api/scenario': ['PUT'],
-  '/api/paused-holder': ['POST'],
+/** The routes by path and method, each with its description for the manual. HEAD works wherever GET does. */
+export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  '/': { GET: 'The console.' },
+  '/playground': { GET: 'The playground.' },
+  '/metrics': { GET: 'Metrics in the Prometheus text format.' },
+  '/healthz': { GET: '200 while the agent runs.' },
+  '/readyz': { GET: '200 if the server responds, knows a leader and has caught up; otherwise 503.' },
+  '/api/status': { GET: 'The whole cluster as JSON: nodes, links, locks and faults.' },
+  '/api/node': { GET: 'The report of this node, which the other agents poll.' },
+  '/api/events': { GET: 'The cluster as server-sent events. Resume with `Last-Event-ID` or `?after=`.' },
+  '/api/recording': { GET: 'The Raft traces for the election replay; with `?here=1`, of this node only.' },
+  '/api/faults': {
+    GET: 'Lists the active faults; with `?here=1`, of this node only.',
+    POST: 'Injects a fault, and returns it with its `id`.',
+    DELETE: 'Clears all faults; with `?here=1`, of this node only.',
+  },
+  '/api/faults/{id}': { DELETE: 'Clears one fault.' },
+  '/api/scenario': { PUT: 'Reports the progress of `bramble lab` or `bramble chaos`.' },
+  '/api/paused-holder': { POST: 'Requests that the lab pause the holder of a lock.' },
 };
 /** These paths reveal no lock or client names, so monitoring tools may use any host name. */
 const FOR_ANY_HOST = ['/metrics', '/healthz', '/readyz'];
@@ -55,8 +61,9 @@ export function routes(options: RoutesOptions): Route {
     // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of the first
     // release sends the token with every request.
     if (!isOwn && !(await options.authenticator.hasValidToken(request))) throw misdirected(host);
-    const methods = METHODS[path] ?? (ONE_FAULT.test(path) ? ['DELETE'] : null);
-    if (methods === null) throw notFound(`There is no ${path}`);
+    const route = AGENT_ROUTES[ONE_FAULT.test(path) ? '/api/faults/{id}' : path];
+    if (route === undefined) throw notFound(`There is no ${path}`);
+    const methods = Object.keys(route).flatMap((name) => (name === 'GET' ? READ_METHODS : name));
     // Check the method before the token: no token would make it valid.
     if (!methods.includes(method)) {
       const allow = methods.join(', ');

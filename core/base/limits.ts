@@ -7,12 +7,15 @@
 
 /** Names of logs and locks. Each is a valid file name on every system, never a hidden file and never a path. */
 export const NAME_PATTERN = /^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$/;
+/** The length of the name of a log or lock. */
 export const NAME_BYTES_MAX = 64;
 /** Keys: strings without control characters, line separators, lone surrogates, `[` and `]`. */
 export const KEY_PATTERN = /^[^\p{Cc}\p{Zl}\p{Zp}\p{Cs}[\]]{1,128}$/u;
-/** The keys and value size that servers accept below cluster version 4. */
+/** The keys that servers accept below cluster version 4. */
 export const OLD_KEY_PATTERN = /^[\x20-\x5a\x5c\x5e-\x7e]{1,128}$/;
+/** The size of a value below cluster version 4. */
 export const OLD_VALUE_BYTES_MAX = 2_048;
+/** Names of servers. */
 export const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
 /**
  * A server's IP address and port, as the configuration holds them. Host names are not allowed, nor any character that a
@@ -21,11 +24,15 @@ export const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
 export const ADDRESS_PATTERN =
   /^(?:\d{1,3}(?:\.\d{1,3}){3}|\[[0-9a-fA-F:.]{2,45}(?:%[0-9A-Za-z._-]{1,15})?\]):\d{1,5}$/;
 export const ADDRESS_BYTES_MAX = 300;
+/** Names of clusters. */
 export const CLUSTER_NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
+/** The length of a key. */
 export const KEY_CHARACTERS_MAX = 128;
+/** The size of a key in UTF-8. */
 export const KEY_BYTES_MAX = 4 * KEY_CHARACTERS_MAX;
-/** Enough for a TLS key with its certificate chain, or a configuration file. Larger data belongs in a log. */
+/** One value: enough for a TLS key with its certificate chain. Larger data belongs in a log. */
 export const VALUE_BYTES_MAX = 65_536;
+/** A record cannot be empty. */
 export const RECORD_BYTES_MIN = 1;
 /** A record must fit a message and a write batch, and the memory of a Raspberry Pi must hold many of them. */
 export const RECORD_BYTES_MAX = 1_048_576;
@@ -34,6 +41,7 @@ export const RECORD_BYTES_MAX = 1_048_576;
 
 /** The lock that guards the coursework's files. */
 export const FILES_LOCK = 'files';
+/** Logs in a cluster. */
 export const LOGS_MAX = 10_000;
 /**
  * A log with an age limit records its end offset this many times per retention period. An interval may have two marks
@@ -46,16 +54,19 @@ export const LOG_MARKS_MAX = 2 * LOG_MARKS_PER_AGE + 3;
  * change adds at most that much to a record's lifetime.
  */
 export const TIME_ENTRY_INTERVAL_MS = 3_600_000;
+/** Keys in a cluster. */
 export const KEYS_MAX = 100_000;
 /** The total size of all values. A Raspberry Pi with 2 GB can still write that into a snapshot. */
 export const VALUES_BYTES_MAX = 205_000_000;
+/** Client sessions in a cluster. */
 export const SESSIONS_MAX = 10_000;
 /** Named leases. From cluster version 5 they do not count as sessions. */
 export const LEASES_MAX = 10_000;
 /** Below version 5 a lease is a session, and the leader keeps this many sessions free of leases. */
 export const SESSIONS_RESERVED = 500;
-/** A lock exists only while a session holds it or waits for it. So this limit also limits the locks. */
+/** Locks that one session holds or awaits. A lock exists only while it is held or awaited. */
 export const GRANTS_PER_SESSION_MAX = 10_000;
+/** The length of the queue of one lock. */
 export const WAITERS_PER_LOCK_MAX = 10_000;
 /** The maximum number of holders of a semaphore. The leader scans them when one releases. */
 export const SLOTS_MAX = 1_000;
@@ -107,6 +118,7 @@ export const FIRST_ANSWER_BYTES = 200;
 export const FIRST_RESULT_BYTES = 8;
 /** Client ids that number their writes. One expires when it was not used for CLIENT_ID_KEPT_MS. */
 export const CLIENT_IDS_MAX = 20_000;
+/** How long a client id lasts without a write. */
 export const CLIENT_ID_KEPT_MS = 600_000;
 /**
  * A client id ends in this many random digits, which must match like its sender. A cluster that was wiped counts from 1
@@ -115,7 +127,7 @@ export const CLIENT_ID_KEPT_MS = 600_000;
 export const CLIENT_ID_SALT_DIGITS = 6;
 /** A client id keeps the responses to this many sequence numbers, up to the highest that it has used. */
 export const SEQUENCE_WINDOW = 8;
-/** A year. Anything longer is more likely a mistake in the unit. */
+/** The longest TTL of a key. Anything longer is more likely a mistake in the unit. */
 export const KEY_TTL_MAX_MS = 365 * 86_400_000;
 /** How many expired keys one entry deletes, so that no entry blocks the loop for long. */
 export const KEYS_EXPIRED_AT_ONCE = 512;
@@ -135,11 +147,13 @@ export const COUNTER_MAX = Number.MAX_SAFE_INTEGER;
 
 // --- time ------------------------------------------------------------------------------------------------------------
 
+/** The default TTL of a lock. */
 export const TTL_DEFAULT_MS = 2_000;
+/** The longest TTL of a lock. */
 export const TTL_MAX_MS = 3_600_000;
 /**
- * The published limit on the time without a leader. core/PROTOCOL.md derives it from the ceiling of the election
- * timeout.
+ * The published limit on the time without a leader. docs/internals/protocol.md derives it from the ceiling of
+ * the election timeout.
  */
 export const FAILOVER_BOUND_MS = 1_000;
 /**
@@ -168,6 +182,7 @@ export const STOP_GRACE_MS_MAX = 1_000;
 export const TTL_MIN_MS = FAILOVER_BOUND_MS / (1 - RENEW_FRACTION - KILL_GRACE_FRACTION);
 /** The stated clock drift ε: if the rates of two monotonic clocks differ by at most this, no lock has two holders. */
 export const CLOCK_DRIFT_MAX = 0.005;
+/** The leader ends the session of a client that is unresponsive for this long. */
 export const SESSION_TIMEOUT_MS = 30_000;
 /** A client that sends nothing else sends a keep-alive this often. */
 export const KEEP_ALIVE_MS = 10_000;

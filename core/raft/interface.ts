@@ -8,7 +8,7 @@ import type { HardState, LogEntry, ServerId } from './types.ts';
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
 
-/** All values are in milliseconds. core/PROTOCOL.md has the formula for them. */
+/** All values are in milliseconds. docs/internals/protocol.md has the formula for them. */
 export interface Timing {
   /**
    * T: a leader without contact to a majority for this long steps down (`#hasQuorum` in leadership.ts has an

@@ -1,6 +1,6 @@
 /**
- * The deferred-release hint in a request (PROTOCOL.md). It is carried in `answeredBelow`, which a session with a table
- * of open requests does not otherwise use. Servers without deferred release ignore it.
+ * The deferred-release hint in a request (docs/internals/protocol.md). It is carried in `answeredBelow`, which a
+ * session with a table of open requests does not otherwise use. Servers without deferred release ignore it.
  *
  *   0          this is a release, and the client will retry it until it has a final response
  *   1          no hint

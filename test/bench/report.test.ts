@@ -1,13 +1,13 @@
 // The written report says what a run's results say, and nothing else.
 
-import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import test from 'ava';
 import { bend } from '../../bench/explain.ts';
 import { verdicts } from '../../bench/goals.ts';
 import { partsOf } from '../../bench/profile.ts';
 import { goalsText } from '../../bench/report.ts';
 import { type Curve, type Metric, type Results, type Row, spread, summarize } from '../../bench/results.ts';
-import { RESULTS, reportFiles } from '../../bench/write.ts';
+import { REPORT, reportFiles } from '../../bench/write.ts';
 
 const row = (id: string, title: string, systems: Record<string, Partial<Record<Metric, number>>[]>): Row => ({
   id,
@@ -92,7 +92,7 @@ test('goalsText: if a run measured nothing to compare with, it says that no goal
 
 test('reportFiles: the report lists goals with their ratios, explains each unmet goal, and names what failed', (t) => {
   const files = reportFiles(results);
-  const page = files.get('BENCHMARKS.md') ?? '';
+  const page = files.get(REPORT) ?? '';
   t.true(page.includes('| 8,000 | 1,000 | 8× | ≥ 8 | met |'), page);
   t.true(page.includes('| 4,000 | 8,000 | 0.5× | ≥ 5 | **not met** |'));
   t.true(
@@ -110,25 +110,18 @@ test('reportFiles: the report lists goals with their ratios, explains each unmet
   for (const said of ['A <fast> one', 'etcd 3.4.23', '- loss: left out', '- failover: no leader'])
     t.true(page.includes(said), said);
   for (const [, plot] of page.matchAll(/\]\((.*\.svg)\)/g))
-    t.true(files.has(plot ?? ''), `${plot} is written`);
+    t.true(files.has(posix.join(posix.dirname(REPORT), plot ?? '')), `${plot} is written`);
   t.false(/NaN|undefined|Infinity/.test([...files.values()].join('')));
 });
 
 test('reportFiles: workloads with slow syncs have a goal, and a table that says how the disk was slowed', (t) => {
-  const page = reportFiles(results).get('BENCHMARKS.md') ?? '';
+  const page = reportFiles(results).get(REPORT) ?? '';
   t.true(page.includes('| 20 | 10 | 2× | ≥ 2.5 | **not met** |'), page);
   const [, slow = ''] = page.split('## On a slow disk');
   t.regex(slow, /by 15 ms, for both systems alike/);
   t.regex(slow, /\*\*one client, slow syncs\*\*<br>bramble \| 20 \|/);
   const without = { ...results, rows: results.rows.filter(({ id }) => id !== 'lock-1-slow') };
-  t.false(reportFiles(without).get('BENCHMARKS.md')?.includes('slow disk'));
-});
-
-test('BENCHMARKS.md: matches the results that are stored beside its plots', (t) => {
-  const measured = JSON.parse(readFileSync(RESULTS, 'utf8')) as Results;
-  for (const [path, text] of reportFiles(measured)) {
-    t.is(readFileSync(path, 'utf8'), text, `${path}: write it anew by npm run bench -- --report`);
-  }
+  t.false(reportFiles(without).get(REPORT)?.includes('slow disk'));
 });
 
 test('verdicts: a goal without figures is not judged, and a limit is met when it is just reached', (t) => {

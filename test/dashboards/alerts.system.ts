@@ -25,7 +25,7 @@ function promtoolTest({ alert, when, series, at, expectedAlerts }: AlertCase): o
         alertname: alert,
         exp_alerts: expectedAlerts.map(({ labels, summary }) => ({
           exp_labels: { ...labels, severity },
-          exp_annotations: { summary, runbook: `dashboards/RUNBOOK.md#${alert.toLowerCase()}` },
+          exp_annotations: { summary, runbook: `docs/operations/runbook.md#${alert.toLowerCase()}` },
         })),
       },
     ],

@@ -85,7 +85,7 @@ test('seriesIn: finds the names of series, and skips functions, labels and keywo
 });
 
 test('alerts: query only known metrics, and each has its section in the runbook', (t) => {
-  const runbook = read('RUNBOOK.md');
+  const runbook = read('..', 'docs', 'operations', 'runbook.md');
   const sections = [...runbook.matchAll(/^## (\w+)\n([\s\S]*?)(?=^## |(?![\s\S]))/gm)];
   t.deepEqual(
     sections.map(([, name]) => name),

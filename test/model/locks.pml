@@ -1,6 +1,6 @@
 /*
  * One lock, two clients and three servers, in every order in which requests, elections and clocks can meet.
- * README.md beside this file says how to run it, and what it leaves out.
+ * docs/internals/testing.md says how to run it, and what it leaves out.
  */
 
 /* The rules. WITHOUT names the one that is left out; 0 leaves out none. */

@@ -45,8 +45,10 @@ for (const rule of rules()) {
   });
 }
 
-test('DESIGN.md shows the counterexample that the model gives', async (t) => {
+test('the design document shows the counterexample that the model gives', async (t) => {
   const rule = rules().find(({ name }) => name === 'SENT') ?? null;
   const { steps, broken } = await check(rule);
-  t.true(readFileSync('DESIGN.md', 'utf8').includes([...steps, `broken: ${broken}`].join('\n')));
+  t.true(
+    readFileSync('docs/internals/design.md', 'utf8').includes([...steps, `broken: ${broken}`].join('\n')),
+  );
 });

@@ -1,14 +1,11 @@
-// The files of examples/gateway, and the programs in the Python client's manual.
+// The files of examples/gateway.
 
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import test from 'ava';
 import { jsonOf, Reading, sharedGateway } from '../support/gateways.ts';
 import { eventually, freePort, startProgram } from '../support/processes.ts';
-import { PYTHON_PACKAGE, pythonFolder, startPython } from '../support/python.ts';
 import { EXAMPLES, ReverseProxy } from './proxy.ts';
 
 const gateway = sharedGateway(test);
@@ -72,16 +69,4 @@ test('the MicroPython example fails over and publishes a reading', async (t) => 
   t.deepEqual([code, stderr], [0, '']);
   t.is(await (await gateway().ask('/kv/home/kitchen/temperature')).text(), '21.5');
   t.is(await (await gateway().ask('/logs/home-events')).text(), '{"kitchen": 21.5}\n');
-});
-
-test('the programs in the manual of the Python client run', async (t) => {
-  const manual = readFileSync(join(PYTHON_PACKAGE, 'README.md'), 'utf8');
-  const program = [...manual.matchAll(/^```python\n(.*?)^```/gms)]
-    .map(([, block]) => block)
-    .join('\n')
-    .replace(/http:\/\/[\d.]+:7780/g, gateway().url)
-    .replace('print(record.offset, record.text)', '$&; break');
-  const folder = await pythonFolder(t, gateway());
-  const { code, stdout, stderr } = await startPython(t, folder, program, { urls: [gateway().url] }).ended;
-  t.deepEqual([code, stdout.toString(), stderr], [0, '0 hello\n\nhello\n\n', '']);
 });

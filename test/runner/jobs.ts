@@ -19,6 +19,7 @@ export const CAPACITY_PER_CORE = 2;
 /** The longest files and areas start first, so that none runs alone at the end. */
 const LONGEST = [
   'test/deploy/ansible.system-soak.ts',
+  'test/deploy/operations.system-soak.ts',
   'test/python/faults.system-soak.ts',
   'test/agent/faults/netem.system.ts',
   'test/deploy/ansible-owner.system.ts',

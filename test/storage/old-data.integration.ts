@@ -1,5 +1,5 @@
 // Data and backups that earlier releases wrote. If one of these tests fails, a format or the meaning of the replicated
-// log has changed, and servers would diverge in a rolling upgrade. DESIGN.md says how to make such a change instead.
+// log has changed, and servers would diverge in a rolling upgrade. Such a change needs a new cluster version.
 
 import { join } from 'node:path';
 import test from 'ava';

@@ -1,5 +1,5 @@
 /**
- * The election timeout T, computed from what the server measures (core/PROTOCOL.md, "Time without a leader").
+ * The election timeout T, computed from what the server measures (docs/internals/protocol.md, "Failover time").
  *
  *   T = clamp(10 × smoothed round trip to the nearest majority + 2 × loop lag's p99, 150 ms, 500 ms); heartbeats every T / 3
  *

@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no leader: it cannot grant locks or accept writes"
-          runbook: dashboards/RUNBOOK.md#bramblenoleader
+          runbook: docs/operations/runbook.md#bramblenoleader
       - alert: BrambleTwoLeaders
         expr: count_values by (cluster) ("term", bramble_term{} and on (cluster, node) (bramble_server_role{role="leader"} == 1)) > 1
         for: 0s
@@ -17,7 +17,7 @@ groups:
           severity: critical
         annotations:
           summary: Cluster {{ $labels.cluster }} has {{ $value }} leaders in term {{ $labels.term }}, which violates election safety
-          runbook: dashboards/RUNBOOK.md#brambletwoleaders
+          runbook: docs/operations/runbook.md#brambletwoleaders
       - alert: BrambleMajorityLost
         expr: ((floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1) - sum by (cluster) ((max by (cluster, node) (bramble_server_up{}) or max by (cluster, node) (up{job="bramble"}))) > 0) unless on (cluster) (clamp_min((max by (cluster) (bramble_voters_reachable{}) or max by (cluster) (0 * up{job="bramble"})) - (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1), -1) >= 0)
         for: 30s
@@ -25,7 +25,7 @@ groups:
           severity: critical
         annotations:
           summary: Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers for a quorum
-          runbook: dashboards/RUNBOOK.md#bramblemajoritylost
+          runbook: docs/operations/runbook.md#bramblemajoritylost
       - alert: BrambleNoToleranceLeft
         expr: (clamp_min((max by (cluster) (bramble_voters_reachable{}) or max by (cluster) (0 * up{job="bramble"})) - (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1), -1)) == 0 and on (cluster) ((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) > 2)
         for: 60s
@@ -33,7 +33,7 @@ groups:
           severity: warning
         annotations:
           summary: Cluster {{ $labels.cluster }} will lose quorum if one more server fails
-          runbook: dashboards/RUNBOOK.md#bramblenotoleranceleft
+          runbook: docs/operations/runbook.md#bramblenotoleranceleft
       - alert: BrambleNodeDown
         expr: (max by (cluster, node) (bramble_server_up{}) or max by (cluster, node) (up{job="bramble"})) == 0
         for: 60s
@@ -41,7 +41,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} of {{ $labels.cluster }} is unresponsive
-          runbook: dashboards/RUNBOOK.md#bramblenodedown
+          runbook: docs/operations/runbook.md#bramblenodedown
       - alert: BrambleLeaderFlapping
         expr: quantile by (cluster) (0.5, increase(bramble_leader_changes_total{}[15m])) >= 4
         for: 0s
@@ -49,7 +49,7 @@ groups:
           severity: warning
         annotations:
           summary: Cluster {{ $labels.cluster }} changed its leader {{ printf "%.0f" $value }} times in 15 minutes
-          runbook: dashboards/RUNBOOK.md#brambleleaderflapping
+          runbook: docs/operations/runbook.md#brambleleaderflapping
       - alert: BrambleFollowerLagging
         expr: clamp_min(max by (cluster) (bramble_commit_index{} offset 10s) - on (cluster) group_right () max by (cluster, node) (bramble_applied_index{}), 0) > 0
         for: 60s
@@ -57,7 +57,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} of {{ $labels.cluster }} is more than ten seconds behind, by {{ $value }} entries
-          runbook: dashboards/RUNBOOK.md#bramblefollowerlagging
+          runbook: docs/operations/runbook.md#bramblefollowerlagging
       - alert: BrambleFsyncSlow
         expr: (histogram_quantile(0.99, sum by (cluster, node, le) (rate(bramble_fsync_duration_seconds_bucket{}[5m]))) >= 0) > 0.5 and on (cluster, node) (sum by (cluster, node) (increase(bramble_fsync_duration_seconds_bucket{le="+Inf"}[5m])) - sum by (cluster, node) (increase(bramble_fsync_duration_seconds_bucket{le="0.3"}[5m])) > 2) or max by (cluster, node) (bramble_disk_stalled_seconds{}) > 5
         for: 120s
@@ -65,7 +65,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of node {{ $labels.node }} takes {{ $value | humanizeDuration }} per fsync
-          runbook: dashboards/RUNBOOK.md#bramblefsyncslow
+          runbook: docs/operations/runbook.md#bramblefsyncslow
       - alert: BrambleUdpDrops
         expr: sum by (cluster, node) (rate(bramble_socket_drops_total{}[5m])) > 1
         for: 120s
@@ -73,7 +73,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} drops {{ $value | humanize }} datagrams per second because its socket buffer is full
-          runbook: dashboards/RUNBOOK.md#brambleudpdrops
+          runbook: docs/operations/runbook.md#brambleudpdrops
       - alert: BrambleUnderVoltage
         expr: max by (cluster, node) (bramble_pi_throttled{condition="under-voltage"} or ceil(node_hwmon_in_lcrit_alarm_volts{job=~"node|bramble-nodes",cluster!="",node!=""})) > 0 or sum by (cluster, node) (increase(bramble_pi_throttled_total{condition="under-voltage"}[5m])) > 0
         for: 0s
@@ -81,7 +81,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} reports under-voltage
-          runbook: dashboards/RUNBOOK.md#brambleundervoltage
+          runbook: docs/operations/runbook.md#brambleundervoltage
       - alert: BrambleTooHot
         expr: max by (cluster, node) (node_thermal_zone_temp{job=~"node|bramble-nodes",cluster!="",node!="",type="cpu-thermal"}) > 80
         for: 120s
@@ -89,7 +89,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} is at {{ $value | humanize }} °C and is throttling
-          runbook: dashboards/RUNBOOK.md#brambletoohot
+          runbook: docs/operations/runbook.md#brambletoohot
       - alert: BrambleClockUnsynchronised
         expr: max by (cluster, node) (node_timex_sync_status{job=~"node|bramble-nodes",cluster!="",node!=""}) == 0
         for: 900s
@@ -97,7 +97,7 @@ groups:
           severity: warning
         annotations:
           summary: The clock of node {{ $labels.node }} is not synchronised
-          runbook: dashboards/RUNBOOK.md#brambleclockunsynchronised
+          runbook: docs/operations/runbook.md#brambleclockunsynchronised
       - alert: BrambleStorageNearlyFull
         expr: max by (cluster, node) (bramble_disk_space_state{}) > 0 or min by (cluster, node) (node_filesystem_avail_bytes{job=~"node|bramble-nodes",cluster!="",node!="",fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"} / node_filesystem_size_bytes{job=~"node|bramble-nodes",cluster!="",node!="",fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"}) < 0.1
         for: 60s
@@ -105,7 +105,7 @@ groups:
           severity: warning
         annotations:
           summary: A disk of node {{ $labels.node }} is nearly full
-          runbook: dashboards/RUNBOOK.md#bramblestoragenearlyfull
+          runbook: docs/operations/runbook.md#bramblestoragenearlyfull
       - alert: BrambleTableNearlyFull
         expr: max by (cluster, table) (bramble_table_used{} / bramble_table_limit{} and on (cluster, node) bramble_has_leader{} == 1) > 0.8
         for: 30s
@@ -113,7 +113,7 @@ groups:
           severity: warning
         annotations:
           summary: Table {{ $labels.table }} of cluster {{ $labels.cluster }} is at {{ $value | humanizePercentage }} of its limit
-          runbook: dashboards/RUNBOOK.md#brambletablenearlyfull
+          runbook: docs/operations/runbook.md#brambletablenearlyfull
       - alert: BrambleInternalErrors
         expr: sum by (cluster, node) (increase(bramble_internal_errors_total{}[5m])) > 0
         for: 0s
@@ -121,7 +121,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} of {{ $labels.cluster }} failed a request with an internal error
-          runbook: dashboards/RUNBOOK.md#brambleinternalerrors
+          runbook: docs/operations/runbook.md#brambleinternalerrors
       - alert: BrambleGatewayDown
         expr: max by (cluster, node) (bramble_gateway_up{}) == 0
         for: 60s
@@ -129,7 +129,7 @@ groups:
           severity: warning
         annotations:
           summary: The gateway of node {{ $labels.node }} is unresponsive
-          runbook: dashboards/RUNBOOK.md#bramblegatewaydown
+          runbook: docs/operations/runbook.md#bramblegatewaydown
       - alert: BrambleFaultOverdue
         expr: min by (cluster, node, kind, peer) (bramble_fault_expires_seconds{}) < -10
         for: 0s
@@ -137,7 +137,7 @@ groups:
           severity: warning
         annotations:
           summary: An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline
-          runbook: dashboards/RUNBOOK.md#bramblefaultoverdue
+          runbook: docs/operations/runbook.md#bramblefaultoverdue
       - alert: BrambleBackupTooOld
         expr: time() - max by (cluster, location) (bramble_backup_last_success_timestamp_seconds{}) > on (cluster) group_left () min by (cluster) (bramble_backup_max_age_seconds{})
         for: 900s
@@ -145,4 +145,4 @@ groups:
           severity: warning
         annotations:
           summary: Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup
-          runbook: dashboards/RUNBOOK.md#bramblebackuptooold
+          runbook: docs/operations/runbook.md#bramblebackuptooold

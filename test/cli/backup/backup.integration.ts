@@ -1,19 +1,9 @@
 // `bramble backup` and `bramble restore`, run as real processes.
 
 import { execFileSync } from 'node:child_process';
-import {
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
 import { copyLogs } from '#core/cli/backup/backup.ts';
@@ -25,13 +15,10 @@ import {
   eventually,
   freePort,
   startBramble,
-  startProgram,
   startServer,
   temporaryFolder,
   WAIT_TIMEOUT_MS,
 } from '../../support/processes.ts';
-
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 test('bramble backup, restore: restores all data into a new cluster, where no former lock holder can write', async (t) => {
   const server = await startServer(t);
@@ -290,31 +277,4 @@ test('copyLogs: a log that is trimmed, deleted or replaced during the backup is 
     async (data) => void copied.push(`${utf8Text(data)}`),
   );
   t.deepEqual(copied, ['b', 'c', 'b', 'c', 'b', 'c']);
-});
-
-test('ansible/README.md: the crontab line makes a backup in cron’s environment, and a failure keeps the previous one', async (t) => {
-  const line = /^(?:\S+ ){5}(cd .*backup.*)$/m.exec(
-    readFileSync(join(ROOT, 'ansible', 'README.md'), 'utf8'),
-  )?.[1];
-  const home = temporaryFolder(t);
-  const checkout = join(home, 'bramble');
-  mkdirSync(join(checkout, 'ansible/keys'), { recursive: true });
-  for (const part of ['node_modules', 'bin']) symlinkSync(join(ROOT, part), join(checkout, part));
-  const server = await startServer(t);
-  const environment = `export BRAMBLE_SERVERS=127.0.0.1:1,${server.address} BRAMBLE_INSECURE=1 BRAMBLE_TIMEOUT=5s\n`;
-  writeFileSync(join(checkout, 'ansible/keys/environment'), environment);
-  // Unescape percent signs as cron does. Without a backslash they would end the line.
-  const command = (line ?? '').replaceAll('\\%', '%');
-  const run = () =>
-    startProgram(t, 'env', ['-i', `HOME=${home}`, 'PATH=/usr/bin:/bin', '/bin/sh', '-c', command]).ended;
-  const done = await run();
-  t.deepEqual([done.code, done.stdout.toString(), done.stderr], [0, '', '']);
-  const copies = readdirSync(home).filter((name) => /^bramble-[1-7]\.backup$/.test(name));
-  t.is(copies.length, 1);
-  const copy = readFileSync(join(home, copies[0] as string));
-  await server.kill();
-  const failed = await run();
-  t.is(failed.code, 5);
-  t.regex(failed.stderr, /no response/);
-  t.deepEqual(readFileSync(join(home, copies[0] as string)), copy);
 });

@@ -1,0 +1,46 @@
+/** The reference of result codes and reasons. Each reason has a heading, so that links and the search lead to it. */
+
+import { CODE_TABLE } from '../../../core/base/codes.ts';
+import { REASON_TABLE } from '../../../core/base/reasons.ts';
+import { type OwnReason, problem, refused } from '../../../gateway/problem.ts';
+import { OWN_REASON_ADVICE } from '../../../gateway/reasons.ts';
+import { blocks, code, prose, table } from '../markdown.ts';
+
+function reasonSections(rows: readonly (readonly [string, string, string, string])[]): string[] {
+  return rows
+    .toSorted(([left], [right]) => (left < right ? -1 : 1))
+    .map(([reason, meaning, definite, advice]) =>
+      blocks(
+        `### ${reason}`,
+        prose(meaning),
+        `- **Definite:** ${definite}\n- **What to do:** ${prose(advice)}`,
+      ),
+    );
+}
+
+export function errorsReference(): string {
+  const codes = CODE_TABLE.map((row) => [
+    String(row.code),
+    code(row.name),
+    row.meaning,
+    row.definite ? 'yes' : 'no',
+    String(refused(row.code, 'none', '').body.status),
+  ]);
+  const ofServers = Object.entries(REASON_TABLE).map(([reason, { meaning, advice, leavesDoubt }]) => {
+    const definite = leavesDoubt ? 'only for this attempt; an earlier one may have taken effect.' : 'yes.';
+    return [reason, meaning, reason === 'none' ? 'depends on the error.' : definite, advice] as const;
+  });
+  const ofGateway = Object.entries(OWN_REASON_ADVICE).map(([reason, advice]) => {
+    const { title, status, mayHaveHappened } = problem(reason as OwnReason, '').body;
+    const definite = mayHaveHappened ? 'no; the request may have taken effect.' : 'yes.';
+    return [reason, `${title} (HTTP ${status}).`, definite, advice] as const;
+  });
+  return blocks(
+    '## Result codes',
+    table(['Code', 'Name', 'Meaning', 'Definite', 'Usual HTTP status'], codes),
+    '## Reasons of the servers',
+    reasonSections(ofServers),
+    '## Reasons of the gateway',
+    reasonSections(ofGateway),
+  );
+}

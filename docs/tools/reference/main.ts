@@ -1,0 +1,13 @@
+/** `npm run docs:reference`: rewrites the stale pages of the reference. */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT, readText } from '../files.ts';
+import { currentPage, GENERATORS } from './pages.ts';
+
+for (const path of Object.keys(GENERATORS)) {
+  const page = currentPage(path);
+  if (page === readText(path)) continue;
+  writeFileSync(join(ROOT, path), page);
+  console.log(`updated ${path}`);
+}
