@@ -113,6 +113,7 @@ export const AGENT: Command = {
 
 export const AGENT_GUARD: Command = {
   words: ['agent', 'guard'],
+  hidden: true,
   family: 'agent',
   summary: 'Revert faults at their deadline even if the agent dies (started by the agent)',
   details: [
@@ -129,6 +130,7 @@ export const AGENT_GUARD: Command = {
 
 export const AGENT_HOLD: Command = {
   words: ['agent', 'hold'],
+  hidden: true,
   family: 'agent',
   summary: 'Wait while a fault keeps the node’s server down',
   details: [

@@ -7,19 +7,12 @@
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import {
-  accessSync,
-  constants,
-  cpSync,
-  createWriteStream,
-  existsSync,
-  mkdirSync,
-  realpathSync,
-} from 'node:fs';
+import { cpSync, createWriteStream, existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { delimiter, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { findProgram } from '../../core/node/programs.ts';
 import { withoutOwnSettings } from './child.ts';
 import { freePorts } from './ports.ts';
 
@@ -225,20 +218,6 @@ function killGroup(child: ChildProcess): void {
 async function freePort(first: number): Promise<number> {
   const [port] = await freePorts(first, 1);
   return port ?? first;
-}
-
-/** The path of a program, as a shell would find it. */
-function findProgram(name: string): string | null {
-  for (const folder of (process.env.PATH ?? '').split(delimiter)) {
-    const path = join(folder, name);
-    try {
-      accessSync(path, constants.X_OK);
-      return path;
-    } catch {
-      // The program is not in this folder.
-    }
-  }
-  return null;
 }
 
 /** Finds Grafana's home path: relative to the program, or in the packages' location. */

@@ -4,9 +4,11 @@ import process from 'node:process';
 import { TTL_MAX_MS } from '../../base/limits.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
+import { confirm, notice } from '../io/report.ts';
 import type { HoldOptions } from '../lock/acquire.ts';
 import { CLIENT_NAME } from '../lock/holder-name.ts';
 import { lockRows } from '../lock/lock-rows.ts';
+import { closestMatch } from '../parsing/arguments.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
@@ -89,6 +91,7 @@ export const LOCK: Command = {
     if (conflictExit > 255) {
       throw wrongUsage(`bramble lock: --conflict-exit-code must be at most 255, not ${conflictExit}`);
     }
+    if (context.child === null) warnIfMistyped(context, name);
     return hold(context, {
       name,
       shared: settings.switch('shared'),
@@ -101,6 +104,14 @@ export const LOCK: Command = {
     });
   },
 };
+
+/** `bramble lock lsit` acquires a lock and blocks, which looks like a hang to a user who meant `lock list`. */
+function warnIfMistyped(context: Context, name: string): void {
+  const subcommands = [LOCK_LIST, LOCK_RELEASE].map(({ words }) => words[1] as string);
+  const meant = name === 'ls' ? 'list' : closestMatch(name.toLowerCase(), subcommands);
+  if (meant === null) return;
+  notice(context, `Warning: "${name}" is used as a lock name. Did you mean bramble lock ${meant}?`);
+}
 
 export const ELECT: Command = {
   words: ['elect'],
@@ -156,26 +167,32 @@ async function hold(context: Context, options: HoldOptions): Promise<number> {
 export const LOCK_LIST: Command = {
   words: ['lock', 'list'],
   family: 'client',
-  summary: 'List the locks that have holders or waiters',
+  summary: 'List the locks that have holders or waiters, or only the lock NAME',
   details: [
     'An unresponsive holder keeps its lock, even after its lease expires, until another client requests it.',
     'On a terminal, the table also names the holders and waiters.',
     'With --json, each line is {"lock","grants","waiters"}. remainingMs is the time left on a lease by the leader’s clock, negative once it has expired; address is the client’s last known address, and client is its self-reported name.',
   ],
-  positionals: [],
+  positionals: [{ name: 'NAME', optional: true }],
   flags: CLIENT_FLAGS,
   exits: CONNECTION_EXITS,
-  examples: ['bramble lock list --json'],
+  examples: ['bramble lock list --json', 'bramble lock list files'],
   async run(context) {
     const { output, settings } = context;
+    const [name] = context.positionals;
     return withClient(context, async (client) => {
-      const locks = await client.locks.list();
+      const locks = (await client.locks.list()).filter(({ lock }) => name === undefined || lock === name);
       if (settings.switch('json')) {
         for (const lock of locks) await output.json(lock);
         return EXIT.fine;
       }
       if (locks.length === 0) {
-        output.message('No locks have holders or waiters.');
+        notice(
+          context,
+          name === undefined
+            ? 'No locks have holders or waiters.'
+            : `Lock "${name}" has no holders or waiters.`,
+        );
         return EXIT.fine;
       }
       for (const line of columns(lockRows(locks, output.isTerminal))) await output.line(line);
@@ -199,7 +216,7 @@ export const LOCK_RELEASE: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble lock release files --force'],
   async run(context) {
-    const { output, settings, positionals } = context;
+    const { settings, positionals } = context;
     const name = positionals[0] as string;
     if (!settings.switch('force')) {
       throw wrongUsage(
@@ -208,8 +225,7 @@ export const LOCK_RELEASE: Command = {
     }
     return withClient(context, async (client) => {
       await client.locks.forceRelease(name);
-      if (settings.switch('json')) await output.json({ lock: name, released: true });
-      else output.message(`Released lock "${name}".`);
+      await confirm(context, { lock: name, released: true }, `Released lock "${name}".`);
       return EXIT.fine;
     });
   },

@@ -11,6 +11,7 @@ import { assert } from '../../base/assert.ts';
 import { LockLostError } from '../../base/errors.ts';
 import type { LockHandle } from '../../index.ts';
 import { withClient } from '../client.ts';
+import { notice } from '../io/report.ts';
 import { Job } from '../job/job.ts';
 import { jobVariables } from '../job/job-environment.ts';
 import { JobReporter, lostError } from '../job/job-report.ts';
@@ -49,7 +50,7 @@ export async function holdUntilSignal(context: Context, options: HoldOptions): P
           await context.output.json({ lock: options.name, token: lock.token });
         } else {
           await context.output.line(String(lock.token));
-          if (context.output.errorIsTerminal) context.output.message('Held until Ctrl-C.');
+          if (context.output.errorIsTerminal) notice(context, 'Held until Ctrl-C.');
         }
         const end = await Promise.race([interrupted, lost]);
         allowSuspend();

@@ -18,7 +18,7 @@ test('lockRows: adds holder and waiter names on a terminal, and keeps the column
   ];
   t.deepEqual(columns(lockRows(locks, true)), [
     'LOCK   MODE       TOKEN  SESSION  HEARD FROM     LEASE LEFT  WAITERS  HOLDER     QUEUE',
-    'files  exclusive  12     8        10.0.0.7:4242  1500ms      2        backup.sh  alice, session 10',
+    'files  exclusive  12     8        10.0.0.7:4242  1.5s        2        backup.sh  alice, session 10',
     'free   -          -      -        -              -           7        -          c1, c2, c3, c4, c5 and 2 more',
   ]);
   t.deepEqual(columns(lockRows(locks, false)).slice(1), [
