@@ -159,7 +159,7 @@ test.serial('agent: injects a full disk, reports it, and ends it when it is clea
     new RegExp(`^${id} .* {2}n1’s disk full$`, 'm'),
   );
   const cleared = await bramble(t, ['fault', 'clear', id], { environment });
-  t.deepEqual([cleared.code, cleared.stdout.toString(), cleared.stderr], [0, '', `${id} is over.\n`]);
+  t.deepEqual([cleared.code, cleared.stdout.toString(), cleared.stderr], [0, '', `Cleared ${id}.\n`]);
   t.is((await agent.change('DELETE', `/api/faults/${id}`)).status, 404);
   await eventually(() => put().then(Boolean, () => false), 'there is space again');
   const values = async () =>
