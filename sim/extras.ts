@@ -33,6 +33,8 @@ const EXTRAS = [
 
 export interface ExtrasOptions {
   readonly seed: number;
+  /** If false, the run has no extra. */
+  readonly isEnabled: boolean;
   readonly events: Events;
   readonly recorder: Recorder;
   readonly servers: readonly ServerProcess[];
@@ -42,7 +44,7 @@ export interface ExtrasOptions {
 }
 
 export class Extras {
-  readonly name: (typeof EXTRAS)[number];
+  readonly name: (typeof EXTRAS)[number] | 'none';
   readonly #options: ExtrasOptions;
   readonly #upgrade: Upgrade | null;
   readonly #backups: BackupClient | null;
@@ -53,7 +55,9 @@ export class Extras {
 
   constructor(options: ExtrasOptions) {
     this.#options = options;
-    this.name = EXTRAS[options.seed % EXTRAS.length] as (typeof EXTRAS)[number];
+    this.name = options.isEnabled
+      ? (EXTRAS[options.seed % EXTRAS.length] as (typeof EXTRAS)[number])
+      : 'none';
     this.#upgrade = this.name === 'upgrade' ? new Upgrade(options) : null;
     this.#backups = this.name === 'errands' ? new BackupClient() : null;
   }
@@ -113,6 +117,7 @@ export class Extras {
         this.#upgrade?.begin();
         break;
       case 'power-cut':
+      case 'none':
         break;
     }
   }

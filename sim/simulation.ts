@@ -16,13 +16,14 @@ import { convergedMembers, describeProgress, findDivergence } from './checks/agr
 import { ClientGuarantees } from './checks/client-guarantees.ts';
 import { Invariants } from './checks/invariants.ts';
 import { LeaderStability } from './checks/leader-stability.ts';
+import { RecipeGuarantees } from './checks/recipe-guarantees.ts';
 import { drawProfile } from './clients/client-profile.ts';
 import { Recorder } from './clients/recorder.ts';
 import { Semaphore } from './clients/semaphore.ts';
 import { Extras } from './extras.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { drawFaults, FALLBACK_FAULTS, type Fault, type FaultKind } from './faults/schedule.ts';
-import type { Run, RunOptions, ScenarioContext, Steps } from './run.ts';
+import { RECIPE_SEEDS_FROM, type Run, type RunOptions, type ScenarioContext, type Steps } from './run.ts';
 import { runConvergedScenarios, runSlowScenarios } from './scenarios/after-faults.ts';
 import { Eavesdropper } from './scenarios/eavesdropper.ts';
 import { loseReleases } from './scenarios/lost-release.ts';
@@ -63,6 +64,7 @@ export class Simulation {
   readonly #invariants: Invariants;
   readonly #guarantees: ClientGuarantees;
   readonly #leaderStability = new LeaderStability((problem) => this.#fail(problem));
+  readonly #recipes: RecipeGuarantees | null;
   readonly #recorder: Recorder;
   readonly #world: World;
   readonly #servers: ServerProcess[] = [];
@@ -83,6 +85,8 @@ export class Simulation {
     this.#recorder = new Recorder(this.#events);
     this.#invariants = new Invariants((problem) => this.#fail(problem));
     this.#guarantees = new ClientGuarantees(this.#events, this.#invariants, (problem) => this.#fail(problem));
+    const hasRecipes = options.seed >= RECIPE_SEEDS_FROM && options.releasesOnly !== true;
+    this.#recipes = hasRecipes ? new RecipeGuarantees(this.#events, (problem) => this.#fail(problem)) : null;
     this.#drifts = prng.chance(0.5);
     this.#faults = drawFaults(prng.fork(), { fromMs: 200, toMs: WORK_MS - 500 }, options.kinds ?? null);
     const hasBacklog = this.#faults.some(({ kind }) => kind === 'backlog');
@@ -108,6 +112,7 @@ export class Simulation {
     this.#makeClients();
     this.#extras = new Extras({
       seed: options.seed,
+      isEnabled: !hasRecipes,
       events: this.#events,
       recorder: this.#recorder,
       servers: this.#servers,
@@ -208,6 +213,7 @@ export class Simulation {
         profile,
         semaphore,
         ends,
+        recipes: this.#recipes,
         servers: this.#servers.map((server) => server.address),
         prng: this.#prng.fork(),
         rate: this.#rate(),
@@ -257,6 +263,10 @@ export class Simulation {
     yield* this.#work(startedAt);
     yield* this.#drainClients();
     yield* this.#checkLiveness();
+    if (this.#recipes !== null) {
+      const [member] = yield* this.#awaitConvergence();
+      return this.#recipes.checkFinalState(member!.server!.inside.machine);
+    }
     yield* this.#eavesdropper.replay(this.#context);
     yield* runSlowScenarios(this.#options.seed, this.#context);
     yield* this.#runFinalScenarios(yield* this.#awaitConvergence());

@@ -11,13 +11,14 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { findCommit } from '../../core/cli/commands/version.ts';
 import { DURATION_FORM, parseDuration } from '../../core/cli/parsing/durations.ts';
+import { RECIPE_SEEDS_FROM } from '../run.ts';
 import { playgroundUrl } from './playground.ts';
 import { type SeedReport, Summary, toApiReport, toReport } from './report.ts';
 import { runApiSeed } from './run-api-seed.ts';
 import { runSeed } from './run-seed.ts';
 import { shrink } from './shrink.ts';
 
-const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api]
+const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes]
 
 Runs four or six servers and several clients on a simulated network, disk and clock, and injects faults drawn from the
 seed. Checks Raft's invariants after every event and the linearizability of the clients' history at the end.
@@ -29,6 +30,7 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
   --releases     only kill, pause and partition leaders that have acknowledged a release but not yet written it
   --api          run the API simulation: random library calls with all options, sizes and cluster versions, on full
                  disks and across restores, checked against a reference model
+  --recipes      run elections, log consumers and periodic jobs; the same as adding ${RECIPE_SEEDS_FROM} to the seeds
   --jobs J       number of parallel processes (default: 1)
   --json         print one JSON object per seed
   --log          print server logs and injected faults to stderr
@@ -104,6 +106,7 @@ function parse() {
       json: { type: 'boolean' },
       'no-shrink': { type: 'boolean' },
       releases: { type: 'boolean' },
+      recipes: { type: 'boolean' },
       api: { type: 'boolean' },
       log: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
@@ -116,6 +119,11 @@ function parse() {
 function parseInteger(text: string, name: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new Error(`--${name} is ${text}, not a whole number`);
+}
+
+function firstSeed({ seed, recipes }: ReturnType<typeof parse>): number {
+  const first = seed === undefined ? seedOfCommit() : parseInteger(seed, 'seed');
+  return recipes === true && first < RECIPE_SEEDS_FROM ? first + RECIPE_SEEDS_FROM : first;
 }
 
 function duration(text: string): number {
@@ -131,7 +139,7 @@ async function main(): Promise<number> {
     return 0;
   }
   const startedAt = performance.now();
-  const first = values.seed === undefined ? seedOfCommit() : parseInteger(values.seed, 'seed');
+  const first = firstSeed(values);
   const forMs = values.for === undefined ? null : duration(values.for);
   const defaultCount = forMs !== null ? Number.POSITIVE_INFINITY : values.seed === undefined ? 100 : 1;
   const count = values.seeds === undefined ? defaultCount : parseInteger(values.seeds, 'seeds');

@@ -9,7 +9,9 @@ import { Client } from '../../core/client/client.ts';
 import { createEndpoint } from '../../core/transport/endpoint.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
 import { clientKeyRing } from '../../core/wire/keys.ts';
+import type { RecipeGuarantees } from '../checks/recipe-guarantees.ts';
 import type { ClientProfile } from '../clients/client-profile.ts';
+import { RecipeUser } from '../clients/recipe-user.ts';
 import type { Recorder } from '../clients/recorder.ts';
 import type { Semaphore } from '../clients/semaphore.ts';
 import { type OnDeadline, SimulatedClient } from '../clients/simulated-client.ts';
@@ -19,6 +21,8 @@ import { simulatedCrypto } from './crypto.ts';
 import { Life } from './events.ts';
 import { HEALTHY } from './network.ts';
 import type { World } from './server-process.ts';
+
+const START_TIME_MS = Date.UTC(2027, 0, 1);
 
 export interface ClientProcessOptions {
   readonly world: World;
@@ -31,6 +35,8 @@ export interface ClientProcessOptions {
   /** `semaphore` and `ends` are shared by all clients. */
   readonly semaphore: Semaphore;
   readonly ends: Ends;
+  /** If set, the process runs the workload of recipe-user.ts. */
+  readonly recipes?: RecipeGuarantees | null;
   /** Called when the client acquires a lock. */
   readonly onGranted: () => void;
   /** Called when the client computes a lease deadline on its own clock. */
@@ -94,7 +100,8 @@ export class ClientProcess {
     const life = new Life(this.host);
     this.#life = life;
     this.#options.world.events.soon(life, () => {
-      this.#work(life).catch(this.#options.onFailure);
+      const { recipes = null, onFailure } = this.#options;
+      (recipes === null ? this.#work(life) : this.#useRecipes(life, recipes)).catch(onFailure);
     });
   }
 
@@ -110,6 +117,26 @@ export class ClientProcess {
 
   get isWorking(): boolean {
     return this.#life !== null;
+  }
+
+  async #useRecipes(life: Life, guarantees: RecipeGuarantees): Promise<void> {
+    const { world, servers, profile, prng, onGranted } = this.#options;
+    const ports = this.open(life, this.host);
+    // Wall clocks differ by up to two seconds.
+    const originMs = START_TIME_MS + prng.between(0, 2_000);
+    const host = { name: this.host, now: () => originMs + world.events.now };
+    const client = new Client({ ...ports, servers, host, timeoutMs: profile.timeoutMs });
+    const isStopping = (): boolean => this.#stopping;
+    await new RecipeUser({
+      client,
+      clock: ports.clock,
+      life,
+      prng,
+      guarantees,
+      onGranted,
+      isStopping,
+    }).work();
+    this.kill();
   }
 
   async #work(life: Life): Promise<void> {

@@ -12,6 +12,7 @@ const SIM = fileURLToPath(new URL('../../sim/cli/main.ts', import.meta.url));
 const KINDS = [
   { title: 'simulate', flags: [], seeds: 500 },
   { title: 'api simulation', flags: ['--api'], seeds: 1_000 },
+  { title: 'recipe simulation', flags: ['--recipes'], seeds: 200 },
 ];
 
 for (const { title, flags, seeds } of KINDS) {

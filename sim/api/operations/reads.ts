@@ -46,14 +46,23 @@ function drawSnapshotOptions(user: User): SnapshotOptions {
   };
 }
 
+function applyPages(pages: readonly (readonly KvChange[])[]): KvEntry[] {
+  const latest = new Map(pages.flat().map((change) => [change.key, change]));
+  const entries = [...latest.values()].filter((change): change is KvEntry => change.value !== null);
+  return entries.sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
 /** A listing is one snapshot, however many pages it has. */
 export async function list(
   user: User,
   prefix = user.prng.pick(PREFIXES),
   options = drawSnapshotOptions(user),
 ): Promise<Call<KvEntry[]>> {
-  const call = await user.call(['kv.list', prefix, options], () =>
-    collect(user.client.kv.list(prefix, options)),
+  // A scan is not restarted when its corrections are compacted, so it runs only without faults.
+  const scans = user.workload.isFaultFree && prefix === 'dir/' && options.stale !== true;
+  const { kv } = user.client;
+  const call = await user.call([scans ? 'kv.scan' : 'kv.list', prefix, options], async () =>
+    scans ? applyPages(await collect(kv.scan(prefix, options))) : collect(kv.list(prefix, options)),
   );
   if (call.type === 'ok')
     user.observe(call, (model) => entriesDiffer(modelEntries(model, prefix), call.value), options.stale);

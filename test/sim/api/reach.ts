@@ -37,8 +37,12 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'handle.release': ['ReleaseOptions'],
 };
 
+/** The recipes only combine other calls, and have their own simulation (`npm run sim -- --recipes`). */
+const UNCOVERED_PARTS = ['clock', 'elections', 'services', 'consumers', 'jobs'];
+
 const CLIENT = new URL('../../../core/client/', import.meta.url);
-const SOURCE = readdirSync(CLIENT)
+const SOURCE = readdirSync(CLIENT, { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.ts'))
   .map((name) => readFileSync(new URL(name, CLIENT), 'utf8'))
   .join('\n');
 
@@ -97,7 +101,7 @@ export class Coverage {
   #spy(name: string, api: Api, methods = methodsOf(api)): void {
     if (name === 'client')
       for (const [part, value] of Object.entries(api))
-        if (part !== 'clock') this.#spy(`client.${part}`, value as Api);
+        if (!UNCOVERED_PARTS.includes(part)) this.#spy(`client.${part}`, value as Api);
     for (const method of methods) {
       const call = `${name}.${typeof method === 'symbol' ? method.description : method}`;
       const original = api[method] as (...args: unknown[]) => unknown;

@@ -1,0 +1,134 @@
+/** The workload of a recipe run. Each process campaigns, observes, produces, consumes and runs a periodic job. */
+
+import { BrambleError, UsageError } from '../../core/base/errors.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { RecordHandler } from '../../core/client/recipes/consumer-run.ts';
+import {
+  CONSUMER,
+  counterKey,
+  JOB_ATTEMPTS,
+  LOG,
+  type RecipeGuarantees,
+} from '../checks/recipe-guarantees.ts';
+import type { DriftingClock } from '../world/clock.ts';
+import type { Life } from '../world/events.ts';
+
+const JOB = { everyMs: 2_000, attempts: JOB_ATTEMPTS };
+const JOB_FAILURE = new Error('the job failed');
+
+export interface RecipeUserOptions {
+  readonly client: Client;
+  readonly clock: DriftingClock;
+  readonly life: Life;
+  readonly prng: Prng;
+  readonly guarantees: RecipeGuarantees;
+  /** Triggers the faults that wait for a grant. */
+  readonly onGranted: () => void;
+  readonly isStopping: () => boolean;
+}
+
+export class RecipeUser {
+  readonly #options: RecipeUserOptions;
+  readonly #stop = new AbortController();
+
+  constructor(options: RecipeUserOptions) {
+    this.#options = options;
+  }
+
+  async work(): Promise<void> {
+    const { client, isStopping } = this.#options;
+    const { signal } = this.#stop;
+    const tasks = [
+      () => this.#lead(),
+      () => this.#observe(),
+      () => this.#produce(),
+      () => this.#runJob(),
+      () => client.consumers.consume(LOG, CONSUMER, this.#handler(), { signal }),
+      async () => void (isStopping() && this.#stop.abort()),
+    ];
+    await Promise.all(tasks.map((task) => this.#repeat(task, () => signal.aborted)));
+    let isDrained = false;
+    const drain = async (): Promise<void> => {
+      await client.consumers.consume(LOG, CONSUMER, this.#handler(), { follow: false });
+      isDrained = true;
+    };
+    await this.#repeat(drain, () => isDrained);
+    await client.close();
+  }
+
+  /** Faults may fail a call, but not with a UsageError or a failed condition. */
+  async #repeat(task: () => Promise<void>, isDone: () => boolean): Promise<void> {
+    while (!isDone()) {
+      await this.#pause(300);
+      await task().catch((error: unknown) => {
+        if (error === this.#stop.signal.reason || error === JOB_FAILURE) return;
+        if (
+          !(error instanceof BrambleError) ||
+          error instanceof UsageError ||
+          error.reason === 'revision-differs'
+        )
+          throw error;
+      });
+    }
+  }
+
+  #pause(maxMs: number): Promise<void> {
+    return this.#options.clock.pause(this.#options.prng.fraction() * maxMs);
+  }
+
+  #mayTriggerFault(probability: number): void {
+    if (this.#options.prng.chance(probability)) this.#options.onGranted();
+  }
+
+  async #lead(): Promise<void> {
+    const { client, life, guarantees } = this.#options;
+    const sleeps = life.sleeps.length;
+    const leadership = await client.elections.campaign('primary', life.name, { signal: this.#stop.signal });
+    guarantees.onElected({ lock: leadership.lock, life, sleeps });
+    this.#mayTriggerFault(0.5);
+    await this.#pause(1_500);
+    await leadership.resign();
+  }
+
+  async #observe(): Promise<void> {
+    const { client, life, guarantees } = this.#options;
+    try {
+      for await (const state of client.elections.observe('primary', { signal: this.#stop.signal }))
+        guarantees.onObserved(life, state);
+    } finally {
+      guarantees.onObserved(life, { type: 'unknown' });
+    }
+  }
+
+  async #produce(): Promise<void> {
+    const { client, guarantees } = this.#options;
+    guarantees.onAppended((await client.append(LOG, 'record')).offset);
+  }
+
+  #handler(): RecordHandler {
+    const { life, guarantees } = this.#options;
+    const sleeps = life.sleeps.length;
+    return ({ offset }, { lock, commit }) => {
+      guarantees.onActive('consumers', { lock, life, sleeps });
+      this.#mayTriggerFault(0.2);
+      return commit([{ add: counterKey(offset) }]);
+    };
+  }
+
+  async #runJob(): Promise<void> {
+    const { client, life, prng, guarantees } = this.#options;
+    const sleeps = life.sleeps.length;
+    const result = await client.jobs.once(
+      'backup',
+      { ...JOB, signal: this.#stop.signal },
+      async ({ lock, period }) => {
+        guarantees.onJobStarted(period, { lock, life, sleeps });
+        this.#mayTriggerFault(0.5);
+        await this.#pause(1_000);
+        if (prng.chance(0.3)) throw JOB_FAILURE;
+      },
+    );
+    if (result.type === 'ran' || result.reason === 'succeeded') guarantees.onJobSucceeded(result.period);
+  }
+}

@@ -1,0 +1,52 @@
+// Mutations of elections, consumers and periodic jobs.
+
+import { RECIPE_SEEDS_FROM } from '../run.ts';
+import type { Mutation } from './mutation.ts';
+
+const FOLDER = 'core/client/recipes';
+const COMMIT =
+  'this.#revision = await writeWithRetry(client, [put, ...writes], { lock, signal: options.signal });';
+const COMMIT_POSITION = 'this.#revision = await writeWithRetry(client, [put], { lock });';
+const COMMIT_WRITES = 'if (writes.length > 0) await client.write(writes, { lock });';
+const SEEDS = { first: RECIPE_SEEDS_FROM, within: 100 };
+
+export const RECIPES: readonly Mutation[] = [
+  {
+    ...SEEDS,
+    title: 'candidates acquire the lock of an election in shared mode',
+    file: `${FOLDER}/elections.ts`,
+    from: 'try: options.try }',
+    to: 'try: options.try, shared: true }',
+  },
+  {
+    ...SEEDS,
+    title: 'an observer that is cut off keeps reporting its last leader',
+    file: `${FOLDER}/observer.ts`,
+    from: 'if (json === reported) continue;',
+    to: 'if (json === reported || state === UNKNOWN) continue;',
+    kinds: ['client-cut', 'partition'],
+  },
+  {
+    ...SEEDS,
+    title: 'a consumer commits its writes before its position',
+    file: `${FOLDER}/consumer-run.ts`,
+    from: COMMIT,
+    to: COMMIT_WRITES + COMMIT_POSITION,
+    kinds: ['client-killed', 'client-paused', 'partition'],
+  },
+  {
+    ...SEEDS,
+    title: 'a consumer commits its position before its writes',
+    file: `${FOLDER}/consumer-run.ts`,
+    from: COMMIT,
+    to: COMMIT_POSITION + COMMIT_WRITES,
+    kinds: ['client-killed', 'client-paused', 'partition'],
+  },
+  {
+    ...SEEDS,
+    title: 'a job does not check its period again after waiting for the lock',
+    file: `${FOLDER}/jobs.ts`,
+    from: 'const due = await this.#check(call);',
+    to: 'const due = { ...before, revision: (await client.kv.get(call.key))?.revision ?? 0 };',
+  },
+];
