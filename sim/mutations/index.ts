@@ -24,6 +24,7 @@ import { LEASES } from './leases.ts';
 import { LOGS } from './logs.ts';
 import { MEMBERS } from './members.ts';
 import type { Mutation } from './mutation.ts';
+import { RECIPES } from './recipes.ts';
 import { REPLICATION } from './replication.ts';
 import { STATE_MACHINE } from './state-machine.ts';
 
@@ -39,4 +40,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...CLIENTS,
   ...STATE_MACHINE,
   ...API,
+  ...RECIPES,
 ];

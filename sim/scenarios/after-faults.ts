@@ -47,6 +47,8 @@ export function* runConvergedScenarios(
   context: ScenarioContext,
 ): Steps<boolean> {
   switch (extra) {
+    case 'none':
+      return false;
     case 'power-cut':
       yield* overwritePendingWrites(context);
       yield* coldStart(context, members);

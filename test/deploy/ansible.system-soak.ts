@@ -253,7 +253,7 @@ test.serial(
     const [, two] = nodes;
     const played = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s');
     t.is(played.code, 0, problems(played));
-    t.regex(played.output, /Linearizable: nothing/);
+    t.regex(played.output, /Linearizable: no acknowledged write was lost/);
 
     const agents = { BRAMBLE_AGENTS: `${two.address}:7710`, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };
     const cut = ['fault', 'add', 'partition', '--node', 'pi2', '--ttl', '10m'];
@@ -297,7 +297,7 @@ test.serial(
     const shown = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s');
     t.is(shown.code, 0, problems(shown));
     t.regex(shown.output, / tc +\S+ +\S+ is not heard by the others/, 'the agent says that it is not nft');
-    t.regex(shown.output, /Linearizable: nothing/);
+    t.regex(shown.output, /Linearizable: no acknowledged write was lost/);
 
     const agents = { BRAMBLE_AGENTS: `${two.address}:7710`, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };
     const path = ['--node', 'pi2', '--peer', 'pi1', '--direction', 'out'];

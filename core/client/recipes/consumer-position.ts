@@ -2,9 +2,9 @@
 
 import { crc32c } from '../../base/crc32c.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import type { Client } from '../client.ts';
 import { cursorAt, type LogRecord } from '../data/log-record.ts';
 import { parseValue } from './layout.ts';
+import type { Primitives } from './primitives.ts';
 
 const CHECKSUM_BYTES = 256;
 
@@ -41,7 +41,7 @@ export function positionAfter({ cursor, data }: LogRecord): Position {
 }
 
 /** The position of the oldest retained record, or of the next record to be appended. */
-export async function positionAt(client: Client, log: string, where: 'start' | 'end'): Promise<Position> {
+export async function positionAt(client: Primitives, log: string, where: 'start' | 'end'): Promise<Position> {
   const { cursor } = await client.read(log, where === 'start' ? { limit: 0 } : { last: 0 });
   return { cursor, checksum: null };
 }
@@ -53,7 +53,7 @@ export interface Located {
 }
 
 /** Finds a stored position in the current log. */
-export async function locate(client: Client, log: string, stored: Position): Promise<Located> {
+export async function locate(client: Primitives, log: string, stored: Position): Promise<Located> {
   const start = await positionAt(client, log, 'start');
   const was = parseCursor(stored.cursor);
   const now = parseCursor(start.cursor);

@@ -7,7 +7,6 @@
 
 import { CODES } from '../../base/codes.ts';
 import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
-import type { Client } from '../client.ts';
 import type { LogRecord } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
@@ -22,6 +21,7 @@ import {
   positionAt,
 } from './consumer-position.ts';
 import { foreignValueError } from './layout.ts';
+import type { Primitives } from './primitives.ts';
 import { linkedController, RETRY_PAUSE_MS, sleep, writeWithRetry } from './steps.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
@@ -61,7 +61,7 @@ export interface ConsumerContext {
 export type RecordHandler = (record: LogRecord, context: ConsumerContext) => unknown;
 
 export interface Consumer {
-  readonly client: Client;
+  readonly client: Primitives;
   readonly log: string;
   readonly key: string;
   readonly action: string;

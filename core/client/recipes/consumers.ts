@@ -3,7 +3,6 @@
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UsageError } from '../../base/errors.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
-import type { Client } from '../client.ts';
 import { cursorAt } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { checkFunction, checkName, checkOffset, checkSignal, formatValue } from '../options/arguments.ts';
@@ -18,6 +17,7 @@ import {
 } from './consumer-position.ts';
 import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer-run.ts';
 import { CONSUMERS, lockName } from './layout.ts';
+import type { Primitives } from './primitives.ts';
 import { isRetryable, RETRY_PAUSE_MS, releaseQuietly, sleep, whileIdle, writeWithRetry } from './steps.ts';
 
 /** A consumer and its progress. */
@@ -66,9 +66,9 @@ function names(log: string, name: string, action: string): { readonly lock: stri
 
 /** Log consumers that remember their position, available as `client.consumers`. */
 export class Consumers {
-  readonly #client: Client;
+  readonly #client: Primitives;
 
-  constructor(client: Client) {
+  constructor(client: Primitives) {
     this.#client = client;
   }
 

@@ -5,7 +5,6 @@
 
 import { RefusedError } from '../../base/errors.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import type { Client } from '../client.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { findLock } from '../lock/lock-list.ts';
@@ -15,6 +14,7 @@ import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
 import { ELECTIONS, lockName, parseValue } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer, POLL_MS } from './observer.ts';
+import type { Primitives } from './primitives.ts';
 import { releaseQuietly, sleep, writeWithRetry } from './steps.ts';
 
 /** The options of `elections.campaign`, as for `client.lock`. */
@@ -71,10 +71,10 @@ function parseLeader(entry: KvEntry): Leader | null {
 
 /** Leader election, available as `client.elections`. */
 export class Elections {
-  readonly #client: Client;
+  readonly #client: Primitives;
   readonly #reader: Reader;
 
-  constructor(client: Client, reader: Reader) {
+  constructor(client: Primitives, reader: Reader) {
     this.#client = client;
     this.#reader = reader;
   }

@@ -9,12 +9,12 @@
  */
 
 import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
-import type { Client } from '../client.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { type Host, type JobOptions, type JobPlan, planJob } from './job-options.ts';
 import { type JobInfo, type JobRecord, listJobs, parseJobRecord, runningKey } from './job-record.ts';
 import { foreignValueError, JOBS, lockName } from './layout.ts';
 import { ClockError, decide, formatPeriod, withPeriod } from './periods.ts';
+import type { Primitives } from './primitives.ts';
 import { releaseQuietly, whileIdle, writeWithRetry } from './steps.ts';
 
 /** What a periodic job receives. */
@@ -70,10 +70,10 @@ function failureExitCode(error: unknown): number {
 
 /** Jobs that run on one node per period, available as `client.jobs`. */
 export class Jobs {
-  readonly #client: Client;
+  readonly #client: Primitives;
   readonly #host: Host;
 
-  constructor(client: Client, host: Host) {
+  constructor(client: Primitives, host: Host) {
     this.#client = client;
     this.#host = host;
   }

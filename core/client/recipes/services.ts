@@ -3,7 +3,6 @@
 import { UsageError } from '../../base/errors.ts';
 import type { Logger } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import type { Client } from '../client.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { checkValue } from '../options/arguments.ts';
@@ -12,6 +11,7 @@ import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
 import { lockName, parseValue, SERVICES } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer } from './observer.ts';
+import type { Primitives } from './primitives.ts';
 import { RETRY_PAUSE_MS, releaseQuietly, sleep, writeWithRetry } from './steps.ts';
 
 /** The options of `services.register`, as for `client.lock`. The signal has no effect once the call has returned. */
@@ -63,11 +63,11 @@ function parseInstances(entries: readonly KvEntry[]): ServiceInstance[] {
 
 /** Service discovery, available as `client.services`. */
 export class Services {
-  readonly #client: Client;
+  readonly #client: Primitives;
   readonly #reader: Reader;
   readonly #logger: Logger;
 
-  constructor(client: Client, reader: Reader, logger: Logger) {
+  constructor(client: Primitives, reader: Reader, logger: Logger) {
     this.#client = client;
     this.#reader = reader;
     this.#logger = logger;

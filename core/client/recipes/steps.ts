@@ -3,10 +3,10 @@
 import { UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
 import type { Clock } from '../../base/ports.ts';
 import { whenAborted } from '../callbacks.ts';
-import type { Client } from '../client.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { Write } from '../options/types.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
+import type { Primitives } from './primitives.ts';
 
 export const RETRY_PAUSE_MS = 250;
 /** How long a write is retried. The limit matters if locks still work but writes fail, as with full disks. */
@@ -43,7 +43,7 @@ export function releaseQuietly(lock: LockHandle): Promise<void> {
 
 /** Runs `use` under a lock, or fails with `lock-is-held`. */
 export async function whileIdle(
-  client: Client,
+  client: Primitives,
   name: string,
   use: (lock: LockHandle) => Promise<unknown>,
 ): Promise<void> {
@@ -62,7 +62,7 @@ export async function whileIdle(
  * writes are idempotent.
  */
 export async function writeWithRetry(
-  client: Client,
+  client: Primitives,
   [first, ...rest]: readonly [Extract<Write, { put: string }>, ...Write[]],
   { lock, signal }: { readonly lock?: LockHandle; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<number> {
