@@ -7,7 +7,7 @@
 
 static char id[200];
 
-static void send(const char *path, const char *header, const char *body, curl_write_callback take) {
+static void request(const char *path, const char *header, const char *body, curl_write_callback take) {
   char url[300];
   snprintf(url, sizeof url, "%s/v1%s", getenv("BRAMBLE"), path);
   CURL *curl = curl_easy_init();
@@ -27,8 +27,8 @@ static size_t work(char *data, size_t one, size_t size, void *user) { // called 
   const char *token = strstr(lines, "\"token\":");
   if (token == NULL) return size;
   snprintf(header, sizeof header, "Bramble-Token: files:%ld", atol(token + 8));
-  send("/logs/file_7", header, "one from c", NULL);
-  send("/logs/file_7", header, "two from c", NULL);
+  request("/logs/file_7", header, "one from c", NULL);
+  request("/logs/file_7", header, "two from c", NULL);
   return 0; // closes the connection, which releases the lock
 }
 
@@ -43,8 +43,8 @@ static size_t see(char *data, size_t one, size_t size, void *user) { // called w
 
 int main(void) {
   char header[250];
-  send("/locks/files", "Accept: */*", "", work);
-  send("/logs/file_7?last=2&limit=1&as=events", "Accept: */*", NULL, see);
+  request("/locks/files", "Accept: */*", "", work);
+  request("/logs/file_7?last=2&limit=1&as=events", "Accept: */*", NULL, see);
   snprintf(header, sizeof header, "Last-Event-ID: %s", id);
-  send("/logs/file_7?limit=1&as=events", header, NULL, see);
+  request("/logs/file_7?limit=1&as=events", header, NULL, see);
 }
