@@ -86,7 +86,7 @@ test('the reference has every command, and every flag under its command', async 
   for (const command of ALL_COMMANDS.filter(({ hidden }) => hidden !== true)) {
     const own = section(text, `bramble ${command.words.join(' ')}`);
     const rows = own.includes('#client-flags') ? own + section(text, 'Client flags') : own;
-    const flags = found(commandHelp(command).split('\nFlags:')[1]!, /^ {2}(--[a-z-]+)/gm);
+    const flags = found(commandHelp(command).split('\nFlags:')[1]!, /^ {2}(?:-\w, )?(--[a-z-]+)/gm);
     assertAll(t, flags, 1, (flag) => flag === '--help' || new RegExp(`^\\| \`${flag}[ \`]`, 'm').test(rows));
   }
 });

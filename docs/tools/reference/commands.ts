@@ -15,7 +15,8 @@ const defaultOf = (flag: Flag): string => (flag.default === undefined ? '' : cod
 
 function flagTable(flags: readonly Flag[]): string {
   const rows = flags.map((flag) => [
-    code(flag.type === 'switch' ? `--${flag.name}` : `--${flag.name} ${flag.placeholder ?? 'VALUE'}`),
+    code(flag.type === 'switch' ? `--${flag.name}` : `--${flag.name} ${flag.placeholder ?? 'VALUE'}`) +
+      (flag.short === undefined ? '' : `, ${code(`-${flag.short}`)}`),
     defaultOf(flag),
     prose(flag.help) + (flag.isFlagOnly === true ? '; command line only' : ''),
   ]);
