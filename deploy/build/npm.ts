@@ -26,6 +26,7 @@ await build({
   format: 'cjs',
   target: 'node20',
   keepNames: true,
+  define: { 'import.meta.url': 'undefined' },
   logLevel: 'warning',
 });
 rmSync(destination, { recursive: true, force: true });

@@ -1,7 +1,10 @@
-// The contents of the Debian package: the binary and its aliases, the systemd units, users and kernel settings.
+// The contents of the Debian package: the binary and its aliases, the systemd units, users, kernel settings,
+// man pages and shell completions.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { ALL_COMMANDS } from '../../bin/commands.ts';
+import { shellFiles } from '../../core/cli/manual/shell-files.ts';
 import { copyrightText } from './copyright.ts';
 import { type Entry, encodeDeb } from './deb.ts';
 import type { Architecture } from './node-binary.ts';
@@ -42,6 +45,11 @@ export function buildPackage({ architecture, version, program, outfile }: Packag
     { path: 'usr/bin/bramble', mode: 0o755, content: readFileSync(program) },
     { path: 'usr/share/doc/bramble/copyright', mode: 0o644, content: Buffer.from(copyrightText()) },
     ...Object.entries(FILES).map(([source, path]) => ({ path, mode: 0o644, content: readSource(source) })),
+    ...shellFiles(ALL_COMMANDS, version).map(({ path, bytes }) => ({
+      path,
+      mode: 0o644,
+      content: Buffer.from(bytes),
+    })),
     ...ALIASES.map((name) => ({ path: `usr/bin/${name}`, mode: 0o777, linkTarget: 'bramble' })),
   ];
   // Debian Policy 5.6.20: each file is rounded up to whole KiB, and any other entry counts as 1 KiB.
