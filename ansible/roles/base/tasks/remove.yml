@@ -20,7 +20,7 @@
       if systemctl --quiet is-enabled nftables 2>/dev/null; then ours=$(echo "$ours" | grep -vx nftables); fi
       test -n "$ours" || exit 0
       for name in $(echo "$ours" | grep -x -e nftables -e iproute2 -e openssh-client); do apt-mark auto "$name" >/dev/null; done
-      unused=$(LC_ALL=C apt-get --simulate -o APT::AutoRemove::SuggestsImportant=false autoremove \
+      unused=$(LC_ALL=C apt-get --simulate -o APT::AutoRemove::SuggestsImportant=false -o APT::AutoRemove::RecommendsImportant=false autoremove \
         | awk '$1 == "Remv" { print $2 }' | grep -Fx "$ours")
       test -z "$unused" || DEBIAN_FRONTEND=noninteractive dpkg --purge $unused || true
   register: base_purged
