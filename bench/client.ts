@@ -8,8 +8,8 @@ import { nodeEntropy } from '#core/node/crypto.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
 
 export function openEndpoint(servers: readonly string[], keyFile: string | null): Promise<Endpoint> {
-  const how = keyFile === null ? { insecure: true } : { keyFile };
-  return openClientEndpoint({ ...how, logger: SILENT_LOGGER, towards: servers });
+  const security = keyFile === null ? { insecure: true } : { keyFile };
+  return openClientEndpoint({ ...security, logger: SILENT_LOGGER, towards: servers });
 }
 
 export async function connectCounted(

@@ -1,31 +1,31 @@
-// The least that a request can cost: two processes exchange datagrams and do nothing else. `server` answers each
-// datagram with a smaller one. `client` keeps a given number of requests in flight, several in a datagram, and counts
-// the answers.
+// Measures the minimum cost of a request: two processes exchange datagrams and do nothing else. `server` replies to
+// each datagram with a smaller one. `client` keeps a given number of requests in flight, several per datagram, and
+// counts the responses.
 //
-// Datagrams are sealed as in bramble, by ChaCha20-Poly1305 with a counter as nonce. Nothing else of bramble is used.
+// Datagrams are encrypted as in bramble, with ChaCha20-Poly1305 and a counter as the nonce. No bramble code is used.
 
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 
-export interface EchoOrder {
+export interface EchoOptions {
   readonly port: number;
   readonly seconds: number;
-  readonly isSealed: boolean;
+  readonly isEncrypted: boolean;
   readonly inFlight: number;
   readonly perDatagram: number;
 }
 
-/** The sizes of an append of 100 bytes and of its answer, headers included. */
+/** The sizes of a 100-byte append request and its response, including headers. */
 const REQUEST_BYTES = 150;
-const ANSWER_BYTES = 50;
+const RESPONSE_BYTES = 50;
 const ALGORITHM = 'chacha20-poly1305';
 const TAG = { authTagLength: 16 } as const;
 const key = Buffer.alloc(32, 7);
 
 let counter = 0;
-function seal(plaintext: Buffer, isSealed: boolean): Buffer[] {
-  if (!isSealed) return [plaintext];
+function seal(plaintext: Buffer, isEncrypted: boolean): Buffer[] {
+  if (!isEncrypted) return [plaintext];
   const nonce = Buffer.alloc(12);
   nonce.writeUIntLE(++counter, 0, 6);
   const cipher = createCipheriv(ALGORITHM, key, nonce, TAG);
@@ -34,8 +34,8 @@ function seal(plaintext: Buffer, isSealed: boolean): Buffer[] {
   return [nonce, sealed, cipher.getAuthTag()];
 }
 
-function open(datagram: Buffer, isSealed: boolean): Buffer {
-  if (!isSealed) return datagram;
+function open(datagram: Buffer, isEncrypted: boolean): Buffer {
+  if (!isEncrypted) return datagram;
   const decipher = createDecipheriv(ALGORITHM, key, datagram.subarray(0, 12), TAG);
   decipher.setAuthTag(datagram.subarray(-16));
   const plaintext = decipher.update(datagram.subarray(12, -16));
@@ -43,31 +43,33 @@ function open(datagram: Buffer, isSealed: boolean): Buffer {
   return plaintext;
 }
 
-const { port, seconds, isSealed, inFlight, perDatagram } = JSON.parse(process.argv.at(-1) ?? '') as EchoOrder;
+const { port, seconds, isEncrypted, inFlight, perDatagram } = JSON.parse(
+  process.argv.at(-1) ?? '',
+) as EchoOptions;
 const socket = createSocket({ type: 'udp4', recvBufferSize: 1 << 20 }).bind(0, '127.0.0.1');
 await once(socket, 'listening');
 if (process.argv[2] === 'server') {
   socket.on('message', (datagram, from) => {
-    const requests = open(datagram, isSealed).length / REQUEST_BYTES;
-    socket.send(seal(Buffer.alloc(requests * ANSWER_BYTES), isSealed), from.port);
+    const requests = open(datagram, isEncrypted).length / REQUEST_BYTES;
+    socket.send(seal(Buffer.alloc(requests * RESPONSE_BYTES), isEncrypted), from.port);
   });
   process.stdout.write(`${socket.address().port}\n`);
 } else {
-  const ask = (): void =>
-    socket.send(seal(Buffer.alloc(perDatagram * REQUEST_BYTES), isSealed), port, '127.0.0.1');
-  let answers = 0;
+  const sendRequests = (): void =>
+    socket.send(seal(Buffer.alloc(perDatagram * REQUEST_BYTES), isEncrypted), port, '127.0.0.1');
+  let responses = 0;
   socket.on('message', (datagram) => {
-    answers += open(datagram, isSealed).length / ANSWER_BYTES;
-    ask();
+    responses += open(datagram, isEncrypted).length / RESPONSE_BYTES;
+    sendRequests();
   });
-  for (let asked = 0; asked < inFlight; asked += perDatagram) ask();
+  for (let sent = 0; sent < inFlight; sent += perDatagram) sendRequests();
   setTimeout(() => {
     process.stdout.write('begin\n');
-    const before = { answers, cpu: process.cpuUsage(), at: performance.now() };
+    const before = { responses, cpu: process.cpuUsage(), at: performance.now() };
     setTimeout(() => {
       process.stdout.write('end\n');
       const { user, system } = process.cpuUsage(before.cpu);
-      const operations = answers - before.answers;
+      const operations = responses - before.responses;
       const perSecond = (operations * 1_000) / (performance.now() - before.at);
       const result = { operations, perSecond, cpuSeconds: (user + system) / 1e6 };
       process.stdout.write(`${JSON.stringify(result)}\n`, () => process.exit(0));

@@ -1,5 +1,5 @@
-// The etcd that bramble is compared with: the server, and a load generator around etcd's own client. Both are built
-// from their Go modules, which etcd/go.mod names.
+// Builds the etcd baseline: the server, and a load generator that uses etcd's Go client. etcd/go.mod pins their
+// modules.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ export const ETCD_LOAD = join(FOLDER, 'etcd-load');
 /** The first build takes minutes, later ones a second. Returns the reason why etcd is not available, or null. */
 export function buildEtcd(): string | null {
   const go = firstLine('go', 'version');
-  if (go === null) return 'etcd is left out, since the command go is missing';
+  if (go === null) return 'Skipping etcd: the go command is not installed';
   mkdirSync(FOLDER, { recursive: true });
   try {
     for (const [program, source] of [
@@ -31,7 +31,7 @@ export function buildEtcd(): string | null {
     }
     return null;
   } catch (error) {
-    const said = String((error as { stderr?: Buffer }).stderr ?? error).trim();
-    return `etcd is left out, since it cannot be built by ${go}: ${said.slice(-500)}`;
+    const output = String((error as { stderr?: Buffer }).stderr ?? error).trim();
+    return `Skipping etcd: the build with ${go} failed: ${output.slice(-500)}`;
   }
 }

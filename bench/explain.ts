@@ -1,12 +1,12 @@
-// Writes sentences that explain why a goal is not met and where a curve bends. They are made from the figures alone.
+// Generates explanations of unmet goals and of knees in scaling curves, using only the measurements.
 
 import type { Verdict } from './goals.ts';
 import { number, quantity } from './report.ts';
 import { type Curve, type Figures, figure, type Metric, type Profile, type Results } from './results.ts';
 import { SLOW_SYNC_MS } from './works.ts';
 
-/** For each part of the CPU time that is worth a mention, an idea that would make it smaller. */
-const IDEAS: Readonly<Record<string, string>> = {
+/** A suggested optimization for each significant category of CPU time. */
+const OPTIMIZATIONS: Readonly<Record<string, string>> = {
   'garbage collection':
     'fewer objects for each request, since large buffers no longer wait for the collector',
   'sealing and opening': 'more messages for each seal, since the call costs more than the bytes',
@@ -27,8 +27,8 @@ function busyCores({ figures }: Figures): number {
 }
 
 function costs(figures: Figures): string {
-  const of = (metric: Metric): string => number(figures.figures[metric]?.median ?? 0);
-  return `${of('leaderMicroseconds')} µs at the leader, ${of('followerMicroseconds')} µs at each follower, ${of('clientMicroseconds')} µs at the client`;
+  const formatMetric = (metric: Metric): string => number(figures.figures[metric]?.median ?? 0);
+  return `${formatMetric('leaderMicroseconds')} µs at the leader, ${formatMetric('followerMicroseconds')} µs at each follower, ${formatMetric('clientMicroseconds')} µs at the client`;
 }
 
 function profileText({ parts }: Profile): string {
@@ -36,7 +36,7 @@ function profileText({ parts }: Profile): string {
   return `The leader's time goes to ${largest.join(', ')}.`;
 }
 
-/** For workloads whose operations run one after the other: the messages and synced writes that each one waits for. */
+/** For sequential workloads: the round trips and synced writes that each operation waits for. */
 const WAITS: Readonly<Record<string, { readonly trips: number; readonly writes: number }>> = {
   'append-1': { trips: 2, writes: 1 },
   // A release is one round trip, and shares the write of the next acquire.
@@ -48,7 +48,9 @@ const WAITS: Readonly<Record<string, { readonly trips: number; readonly writes: 
 const FASTER_CHAIN =
   'fewer turns of the loop between datagram, write and answer, since each waits for the one before';
 
-/** Says how much of an operation's time any program that uses Node's sockets and ciphers needs on this machine. */
+/**
+ * Describes the minimum latency of an operation for any program that uses Node's sockets and ciphers on this machine.
+ */
 function waitText(results: Results, row: string, theirs: number | null): string {
   const waits = WAITS[row];
   const perSecond = figure(results, row, 'bramble', 'perSecond')?.median;
@@ -56,12 +58,12 @@ function waitText(results: Results, row: string, theirs: number | null): string 
   const sync = figure(results, 'disk', '100 B each', 'p50Ms')?.median;
   if (!waits || !perSecond || echoes === undefined || sync === undefined) return '';
   const { trips, writes } = waits;
-  const least = trips * (1_000 / echoes) + writes * sync;
-  const most =
-    theirs === null ? '' : `; they alone allow ${number(1_000 / least / theirs)} times etcd's rate`;
+  const minimumMs = trips * (1_000 / echoes) + writes * sync;
+  const max =
+    theirs === null ? '' : `; they alone allow ${number(1_000 / minimumMs / theirs)} times etcd's rate`;
   return (
-    `One takes ${number(1_000 / perSecond)} ms, one after the other. Of these ${number(least)} ms are the least that ${trips} round trips ` +
-    `(${number(1_000 / echoes)} ms each) and ${writes === 1 ? 'a synced write' : `${writes} synced writes`} (${number(sync)} ms) take here${most}. `
+    `One takes ${number(1_000 / perSecond)} ms, one after the other. Of these ${number(minimumMs)} ms are the least that ${trips} round trips ` +
+    `(${number(1_000 / echoes)} ms each) and ${writes === 1 ? 'a synced write' : `${writes} synced writes`} (${number(sync)} ms) take here${max}. `
   );
 }
 
@@ -70,16 +72,16 @@ const ONE_SYNC_EACH = ['lock-1-slow', 'lock-shared-slow'];
 
 function syncBoundText(row: string, theirs: number | null): string {
   if (!ONE_SYNC_EACH.includes(row) || theirs === null) return '';
-  const most = 1_000 / SLOW_SYNC_MS;
-  return `Each cycle waits for one sync. Even if all else took no time, that allows ${number(most)} cycles a second: ${number(most / theirs)} times etcd's rate here. `;
+  const max = 1_000 / SLOW_SYNC_MS;
+  return `Each cycle waits for one sync. Even if all else took no time, that allows ${number(max)} cycles a second: ${number(max / theirs)} times etcd's rate here. `;
 }
 
-/** What the figures say about a goal that is not met: the cost, the profile, and the next idea. */
-export function why(results: Results, { goal, theirs: theirFigure }: Verdict): string {
+/** Explains an unmet goal with the CPU cost, the profile and a suggested optimization. */
+export function explainUnmetGoal(results: Results, { goal, theirs: theirFigure }: Verdict): string {
   const [row, system] = goal.ours;
   const systems = results.rows.find(({ id }) => id === row)?.systems ?? [];
-  const ours = systems.find((one) => one.system === system);
-  const theirs = systems.find((one) => one.system === goal.theirs?.[1]);
+  const ours = systems.find((entry) => entry.system === system);
+  const theirs = systems.find((entry) => entry.system === goal.theirs?.[1]);
   let text = '';
   if (ours?.figures.serverMicroseconds !== undefined) {
     const { cores } = results.machine;
@@ -99,46 +101,47 @@ export function why(results: Results, { goal, theirs: theirFigure }: Verdict): s
   const profile = results.profiles.find(({ id, role }) => id === goal.profile && role === 'leader');
   if (profile !== undefined) text += `${profileText(profile)} `;
   const waits = WAITS[row] === undefined ? undefined : FASTER_CHAIN;
-  const next = goal.next ?? waits ?? IDEAS[profile?.parts.find(({ name }) => name in IDEAS)?.name ?? ''];
+  const next =
+    goal.next ?? waits ?? OPTIMIZATIONS[profile?.parts.find(({ name }) => name in OPTIMIZATIONS)?.name ?? ''];
   return `${text}${next === undefined ? '' : `Next: ${next}.`}`.trim();
 }
 
-/** If a value changes by more than this share between two points of a curve, the curve is said to bend. */
-const BEND = 0.2;
+/** A curve has a knee where a value changes by more than this fraction between two points. */
+const KNEE_THRESHOLD = 0.2;
 
-/** Says where a curve's rate bends, and what else changed there. */
-export function bend({ id, points, unit }: Curve, cores: number): string {
-  const [system] = points[0]?.systems.map((one) => one.system) ?? [];
-  const seen = points.flatMap(({ x, systems }) => {
-    const figures = systems.find((one) => one.system === system);
+/** Describes the knee of a throughput curve and its likely cause. */
+export function describeKnee({ id, points, unit }: Curve, cores: number): string {
+  const [system] = points[0]?.systems.map((entry) => entry.system) ?? [];
+  const samples = points.flatMap(({ x, systems }) => {
+    const figures = systems.find((entry) => entry.system === system);
     return figures === undefined ? [] : [{ x, figures, rate: figures.figures.perSecond?.median ?? 0 }];
   });
-  const [first, last] = [seen[0], seen.at(-1)];
+  const [first, last] = [samples[0], samples.at(-1)];
   if (first === undefined || last === undefined || first === last) return 'Too few points to tell.';
   const at = (x: number): string => quantity(x, unit);
-  const costOf = ({ figures }: Figures): number =>
+  const cpuMicroseconds = ({ figures }: Figures): number =>
     (figures.serverMicroseconds?.median ?? 0) + (figures.clientMicroseconds?.median ?? 0);
   if (id === 'grow-clients') {
-    const most = Math.max(...seen.map(({ rate }) => rate));
-    const knee = seen.find(({ rate }) => rate >= 0.8 * most) ?? last;
+    const max = Math.max(...samples.map(({ rate }) => rate));
+    const knee = samples.find(({ rate }) => rate >= 0.8 * max) ?? last;
     const shared = knee.figures.figures.perDatagram?.median ?? 1;
-    const cost = `an operation costs ${number(costOf(first.figures))} µs of CPU with ${at(first.x)} and ${number(costOf(knee.figures))} with ${at(knee.x)}, since ${number(shared)} of them share a datagram, and the writes are fewer too`;
+    const cost = `an operation costs ${number(cpuMicroseconds(first.figures))} µs of CPU with ${at(first.x)} and ${number(cpuMicroseconds(knee.figures))} with ${at(knee.x)}, since ${number(shared)} of them share a datagram, and the writes are fewer too`;
     const busy = `${number(busyCores(knee.figures))} of ${cores} cores are busy`;
     return `It bends at ${at(knee.x)}, where four fifths of the highest rate are reached and ${busy}; ${cost}.`;
   }
   const change = (from: number, to: number): string => `${number(from)} to ${number(to)}`;
-  const turn = seen.findIndex(
-    ({ rate }, index) => index > 0 && rate < (1 - BEND) * (seen[index - 1]?.rate ?? 0),
+  const kneeIndex = samples.findIndex(
+    ({ rate }, index) => index > 0 && rate < (1 - KNEE_THRESHOLD) * (samples[index - 1]?.rate ?? 0),
   );
-  const bent = seen[turn];
-  const before = seen[turn - 1];
-  if (bent === undefined || before === undefined) {
+  const kneePoint = samples[kneeIndex];
+  const before = samples[kneeIndex - 1];
+  if (kneePoint === undefined || before === undefined) {
     return `It does not bend: from ${at(first.x)} to ${at(last.x)} the rate goes from ${change(first.rate, last.rate)} a second, with no step of more than a fifth downwards.`;
   }
-  const [cheap, dear] = [costOf(before.figures), costOf(bent.figures)];
+  const [costBefore, costAfter] = [cpuMicroseconds(before.figures), cpuMicroseconds(kneePoint.figures)];
   const reason =
-    dear > (1 + BEND) * cheap
-      ? `an operation costs more CPU there, ${change(cheap, dear)} µs`
-      : `an operation costs no more CPU there (${change(cheap, dear)} µs), so it waits: for the disk, or for what is written behind the answers`;
-  return `It bends at ${at(bent.x)}, from ${change(before.rate, bent.rate)} a second: ${reason}.`;
+    costAfter > (1 + KNEE_THRESHOLD) * costBefore
+      ? `an operation costs more CPU there, ${change(costBefore, costAfter)} µs`
+      : `an operation costs no more CPU there (${change(costBefore, costAfter)} µs), so it waits: for the disk, or for what is written behind the answers`;
+  return `It bends at ${at(kneePoint.x)}, from ${change(before.rate, kneePoint.rate)} a second: ${reason}.`;
 }

@@ -1,39 +1,43 @@
-// Measures the best that the machine can do: round trips of datagrams, and synced writes.
+// Measures the machine's baselines: datagram round trips and synced writes.
 
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { EchoOrder } from './echo.ts';
-import { linesOf, start, stop, usage, within } from './processes.ts';
+import type { EchoOptions } from './echo.ts';
+import { start, stdoutLines, stop, usage, withTimeout } from './processes.ts';
 import type { Metric } from './results.ts';
 
 type Round = Partial<Record<Metric, number>>;
 const ECHO = fileURLToPath(new URL('./echo.ts', import.meta.url));
 
-export async function echo(order: Omit<EchoOrder, 'port'>): Promise<Round> {
-  const server = start(process.execPath, [ECHO, 'server', JSON.stringify(order)]);
-  const [port] = await within(
+export async function echo(options: Omit<EchoOptions, 'port'>): Promise<Round> {
+  const server = start(process.execPath, [ECHO, 'server', JSON.stringify(options)]);
+  const [port] = await withTimeout(
     10,
     'the echo',
-    linesOf(server)
+    stdoutLines(server)
       [Symbol.asyncIterator]()
       .next()
       .then((line) => [Number(line.value)]),
   );
-  const client = start(process.execPath, [ECHO, 'client', JSON.stringify({ ...order, port })]);
+  const client = start(process.execPath, [ECHO, 'client', JSON.stringify({ ...options, port })]);
   try {
     const cpu: number[] = [];
     const reading = (async () => {
-      for await (const line of linesOf(client)) {
+      for await (const line of stdoutLines(client)) {
         if (!line.startsWith('{')) cpu.push(usage(server).cpu);
         else return JSON.parse(line) as { operations: number; perSecond: number; cpuSeconds: number };
       }
-      throw new Error('the echo ended');
+      throw new Error('the echo client exited without a result');
     })();
-    const { operations, perSecond, cpuSeconds } = await within(order.seconds + 10, 'the echo', reading);
-    const both = cpuSeconds + (cpu[1] ?? 0) - (cpu[0] ?? 0);
-    return { perSecond, perCoreSecond: operations / both, perDatagram: order.perDatagram };
+    const { operations, perSecond, cpuSeconds } = await withTimeout(
+      options.seconds + 10,
+      'the echo',
+      reading,
+    );
+    const totalCpuSeconds = cpuSeconds + (cpu[1] ?? 0) - (cpu[0] ?? 0);
+    return { perSecond, perCoreSecond: operations / totalCpuSeconds, perDatagram: options.perDatagram };
   } finally {
     await Promise.all([stop(server), stop(client)]);
   }
@@ -44,27 +48,27 @@ export function syncs(folder: string, { size, seconds }: { size: number; seconds
   const path = join(folder, 'syncs');
   const file = openSync(path, 'w');
   const data = new Uint8Array(size).fill(120);
-  const began = performance.now();
+  const startedAt = performance.now();
   let count = 0;
-  for (; performance.now() - began < seconds * 1_000; count++) {
+  for (; performance.now() - startedAt < seconds * 1_000; count++) {
     writeSync(file, data);
     fdatasyncSync(file);
   }
-  const passed = performance.now() - began;
+  const elapsed = performance.now() - startedAt;
   closeSync(file);
   rmSync(path);
   return {
-    perSecond: (count * 1_000) / passed,
-    p50Ms: passed / count,
-    megabytesPerSecond: (count * size) / passed / 1_000,
+    perSecond: (count * 1_000) / elapsed,
+    p50Ms: elapsed / count,
+    megabytesPerSecond: (count * size) / elapsed / 1_000,
   };
 }
 
 /** Simulates the disk load of three servers: three writers each write every byte twice, with an fsync per megabyte. */
 export async function writers(folder: string, seconds: number): Promise<Round> {
   const data = new Uint8Array(1_000_000).fill(120);
-  const began = performance.now();
-  const isOver = (): boolean => performance.now() - began > seconds * 1_000;
+  const startedAt = performance.now();
+  const isOver = (): boolean => performance.now() - startedAt > seconds * 1_000;
   const counts = await Promise.all(
     [0, 1, 2].map(async (writer) => {
       const paths = ['log', 'file'].map((name) => join(folder, `writer-${writer}-${name}`));
@@ -81,7 +85,7 @@ export async function writers(folder: string, seconds: number): Promise<Round> {
       return count;
     }),
   );
-  const passed = (performance.now() - began) / 1_000;
-  // Each server must take every byte, so the service is as fast as its median writer.
-  return { megabytesPerSecond: (counts.toSorted((a, b) => a - b)[1] ?? 0) / passed };
+  const elapsed = (performance.now() - startedAt) / 1_000;
+  // Every server must write every byte, so the median writer determines the cluster's throughput.
+  return { megabytesPerSecond: (counts.toSorted((a, b) => a - b)[1] ?? 0) / elapsed };
 }

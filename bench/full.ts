@@ -1,5 +1,4 @@
-// What a full run measures besides the workloads: the best that the machine can do, what happens when a leader dies or
-// packets are lost, memory, profiles, and how cost grows.
+// The additional measurements of a full run: machine baselines, failover, packet loss, memory, profiles and scaling.
 
 import { failover, idle, memoryWithSessions, profiles } from './extras.ts';
 import { echo, syncs, writers } from './floors.ts';
@@ -10,13 +9,13 @@ import { type Figures, figure, summarize } from './results.ts';
 import { measure } from './rounds.ts';
 import type { Run } from './run.ts';
 import { slowSyncsMissing } from './slow-syncs.ts';
-import type { Driven } from './systems.ts';
-import { SLOW_SYNC_MS, SLOW_WORKS } from './works.ts';
+import type { SystemUnderTest } from './systems.ts';
+import { SLOW_SYNC_MS, SLOW_WORKLOADS } from './works.ts';
 
-/** Measures the same for each system. If a system fails, only its own figures are lost, and it gets a new cluster. */
-async function ofEach(
+/** Runs a measurement on each system. A system that fails loses only its own results and gets a new cluster. */
+async function measureEachSystem(
   run: Run,
-  measureOne: (system: Driven) => Promise<Figures>,
+  measureOne: (system: SystemUnderTest) => Promise<Figures>,
 ): Promise<{ systems: Figures[]; failure: string } | Figures[]> {
   const systems: Figures[] = [];
   const failures: string[] = [];
@@ -33,15 +32,15 @@ async function ofEach(
 
 /** Measures the workloads with slow synced writes, in clusters of their own. */
 async function slowSyncs(run: Run, { seconds, rounds }: { seconds: number; rounds: number }): Promise<void> {
-  const works = SLOW_WORKS.filter(({ id, title }) => run.wants(id, title));
-  if (works.length === 0) return;
+  const workloads = SLOW_WORKLOADS.filter(({ id, title }) => run.shouldRun(id, title));
+  if (workloads.length === 0) return;
   const missing = slowSyncsMissing();
-  if (missing !== null) return run.note(`works with slow syncs: ${missing}`);
-  const systems: Driven[] = [];
+  if (missing !== null) return run.note(`workloads with slow syncs: ${missing}`);
+  const systems: SystemUnderTest[] = [];
   try {
     systems.push(await run.startBramble(3, SLOW_SYNC_MS));
     if (run.hasEtcd) systems.push(await run.startEtcd(SLOW_SYNC_MS));
-    for (const { id, title, work } of works) {
+    for (const { id, title, work } of workloads) {
       await run.row(id, title, async () => {
         const all = systems.map((one) => ({ ...one, rounds }));
         const { figures, failures } = await measure(all, work, seconds);
@@ -50,7 +49,7 @@ async function slowSyncs(run: Run, { seconds, rounds }: { seconds: number; round
       });
     }
   } catch (error) {
-    run.note(`works with slow syncs: ${(error as Error).message}`);
+    run.note(`workloads with slow syncs: ${(error as Error).message}`);
   } finally {
     await Promise.all(systems.map(({ cluster }) => cluster.stop()));
   }
@@ -70,7 +69,7 @@ export async function measureRest(
     return summarize(system, all);
   };
   await run.row('idle', 'written by an idle server', async () => {
-    await Promise.all(run.systems.map(({ cluster }) => cluster.rest()));
+    await Promise.all(run.systems.map(({ cluster }) => cluster.stopGenerators()));
     return idle(run.systems, small ? { settleSeconds: 3, seconds: 5 } : { settleSeconds: 5, seconds: 20 });
   });
   await run.row('echo', 'UDP echo between two processes, 64 requests on the way', async () => {
@@ -78,13 +77,15 @@ export async function measureRest(
       1,
       Math.round(figure(run.results, 'append-64', 'bramble', 'perDatagram')?.median ?? 1),
     );
-    const order = { seconds: seconds / 2, inFlight: 64 };
+    const options = { seconds: seconds / 2, inFlight: 64 };
     return [
-      await repeat(ECHO, () => echo({ ...order, isSealed: true, perDatagram })),
-      await repeat('sealed, one to a datagram', () => echo({ ...order, isSealed: true, perDatagram: 1 })),
-      await repeat('bare', () => echo({ ...order, isSealed: false, perDatagram: 1 })),
+      await repeat(ECHO, () => echo({ ...options, isEncrypted: true, perDatagram })),
+      await repeat('sealed, one to a datagram', () =>
+        echo({ ...options, isEncrypted: true, perDatagram: 1 }),
+      ),
+      await repeat('bare', () => echo({ ...options, isEncrypted: false, perDatagram: 1 })),
       await repeat('sealed, one on the way', () =>
-        echo({ ...order, isSealed: true, perDatagram: 1, inFlight: 1 }),
+        echo({ ...options, isEncrypted: true, perDatagram: 1, inFlight: 1 }),
       ),
     ];
   });
@@ -94,10 +95,10 @@ export async function measureRest(
     await repeat(WRITERS, () => writers(run.folder, seconds / 2)),
   ]);
   await run.row('failover', 'from kill -9 of the leader to the next acknowledged write', () =>
-    ofEach(run, (system) => failover(system, small ? 2 : 15)),
+    measureEachSystem(run, (system) => failover(system, small ? 2 : 15)),
   );
   await run.row('sessions', 'memory of a server with 10,000 sessions', () =>
-    ofEach(run, (system) => memoryWithSessions(system, small ? 1_000 : 10_000)),
+    measureEachSystem(run, (system) => memoryWithSessions(system, small ? 1_000 : 10_000)),
   );
   await run.stopClusters();
   await slowSyncs(run, { seconds, rounds });

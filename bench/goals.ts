@@ -1,15 +1,15 @@
-// What bramble should reach, as ratios to etcd's Go client or to a floor of the same run, and whether it does.
+// Defines and evaluates bramble's performance goals, as ratios to etcd's Go client or to a baseline from the same run.
 
 import { figure, type Metric, type Results } from './results.ts';
-import { SLOW_WORKS } from './works.ts';
+import { SLOW_WORKLOADS } from './works.ts';
 
-type Place = readonly [row: string, system: string, metric: Metric];
+type MetricPath = readonly [row: string, system: string, metric: Metric];
 
 interface Goal {
   readonly title: string;
-  readonly ours: Place;
-  /** The figure to compare with. If it is null, bramble's figure is judged by itself. */
-  readonly theirs: Place | null;
+  readonly ours: MetricPath;
+  /** The measurement to compare with, or null if the goal is an absolute limit. */
+  readonly theirs: MetricPath | null;
   readonly atLeast?: number;
   readonly atMost?: number;
   /** The workload whose profile explains why the goal is not met. */
@@ -37,7 +37,7 @@ const GOALS: readonly Goal[] = [
   goal('the same: p99', 'lock-64', 'p99Ms', { atMost: 1 / 3, profile: 'lock-64' }),
   rate('acquire + release, 16 clients on one lock: cycles a second', 'lock-shared', 10, 'lock-64'),
   rate('acquire + release, one client: cycles a second', 'lock-1', 3, 'append-1'),
-  ...SLOW_WORKS.map(({ id, title }) =>
+  ...SLOW_WORKLOADS.map(({ id, title }) =>
     goal(`${title}: cycles a second`, id, 'perSecond', {
       atLeast: id === 'lock-1-slow' ? 2.5 : 5,
     }),
@@ -69,7 +69,7 @@ const GOALS: readonly Goal[] = [
   }),
   goal('p99 of one client, 5 % of packets lost', 'loss', 'p99Ms', {
     atMost: 1 / 3,
-    next: "a client's first repetition before 20 ms, where the measured round trip allows it",
+    next: "a client's first retransmission before 20 ms, where the measured round trip allows it",
   }),
   goal('memory of a member that has just started, in MiB', 'memory-fresh', 'residentMebibytes', {
     theirs: null,
@@ -95,20 +95,21 @@ export interface Verdict {
   readonly goal: Goal;
   readonly ours: number;
   readonly theirs: number | null;
-  /** bramble's figure divided by the other one, or bramble's figure itself if there is no other. */
+  /** The ratio of `ours` to `theirs`, or `ours` itself if the goal is an absolute limit. */
   readonly value: number;
   readonly isMet: boolean;
 }
 
-/** The goals for which the run has figures. */
+/** Evaluates the goals for which the run has measurements. */
 export function verdicts(results: Results): Verdict[] {
-  return GOALS.flatMap((one) => {
-    const ours = figure(results, ...one.ours)?.median;
-    const theirs = one.theirs === null ? null : figure(results, ...one.theirs)?.median;
+  return GOALS.flatMap((candidate) => {
+    const ours = figure(results, ...candidate.ours)?.median;
+    const theirs = candidate.theirs === null ? null : figure(results, ...candidate.theirs)?.median;
     if (ours === undefined || theirs === undefined) return [];
     const value = theirs === null ? ours : ours / theirs;
     const isMet =
-      value >= (one.atLeast ?? Number.NEGATIVE_INFINITY) && value <= (one.atMost ?? Number.POSITIVE_INFINITY);
-    return [{ goal: one, ours, theirs, value, isMet }];
+      value >= (candidate.atLeast ?? Number.NEGATIVE_INFINITY) &&
+      value <= (candidate.atMost ?? Number.POSITIVE_INFINITY);
+    return [{ goal: candidate, ours, theirs, value, isMet }];
   });
 }

@@ -1,16 +1,16 @@
-// How cost grows: with the servers, the clients, the length of a log and the number of held locks. Each curve has a
-// cluster of its own, so that only one thing grows.
+// Measures scaling with the number of servers, clients and held locks, and with log length. Each curve uses its own
+// cluster, so that only one variable changes.
 
 import { Holder, memory } from './extras.ts';
-import { pause } from './processes.ts';
+import { sleep } from './processes.ts';
 import { type Figures, summarize } from './results.ts';
-import { once } from './rounds.ts';
-import type { Open, Run } from './run.ts';
-import type { Driven } from './systems.ts';
-import { append, lock, type Work } from './works.ts';
+import { runRound } from './rounds.ts';
+import type { CurveSetup, Run } from './run.ts';
+import type { SystemUnderTest } from './systems.ts';
+import { append, lock, type Workload } from './works.ts';
 
-async function point(system: Driven, work: Work, seconds: number): Promise<Figures> {
-  return summarize(system.name, [await once(system, work, seconds)]);
+async function point(system: SystemUnderTest, work: Workload, seconds: number): Promise<Figures> {
+  return summarize(system.name, [await runRound(system, work, seconds)]);
 }
 
 export async function growth(
@@ -42,15 +42,15 @@ export async function growth(
     return { measure, close: () => Promise.all(systems.map(({ cluster }) => cluster.stop())) };
   });
 
-  /** A curve for which one helper process makes `what` grow in one cluster. */
-  const held =
-    (what: string, work: Work): Open =>
+  /** Sets up a curve along which a helper process grows `resource` in one cluster. */
+  const holderCurve =
+    (resource: string, work: Workload): CurveSetup =>
     async () => {
       const system = await run.startBramble();
       const holder = new Holder(system);
       const measure = async (count: number): Promise<Figures[]> => {
-        await holder.tell(what, count, 100);
-        await pause(1_000);
+        await holder.growTo(resource, count, 100);
+        await sleep(1_000);
         const { figures } = await point(system, work, seconds);
         return [{ system: system.name, figures: { ...figures, ...memory(system).figures } }];
       };
@@ -62,9 +62,9 @@ export async function growth(
     unit: 'locks',
   };
   const counts = [1, 100, 1_000, 10_000, ...(small ? [] : [100_000])];
-  await run.curve(locks, counts, held('locks', lock(64)));
+  await run.curve(locks, counts, holderCurve('locks', lock(64)));
 
   const log = { id: 'grow-log', title: "append 100 B, 16 clients, by the log's length", unit: 'bytes' };
   const lengths = [1e3, 1e6, 1e7, 1e8, ...(small ? [] : [1e9])];
-  await run.curve(log, lengths, held('bytes', append(16)));
+  await run.curve(log, lengths, holderCurve('bytes', append(16)));
 }

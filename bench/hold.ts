@@ -1,5 +1,5 @@
 // Fills a bramble cluster on command and keeps it filled. Each line of input names the total to reach. The program
-// answers with `done` or with what went wrong:
+// replies with `done` or an error message:
 //
 //   sessions 10000     open sessions
 //   locks 100000       held locks
@@ -18,39 +18,43 @@ import type { Target } from './works.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
 
-/** Calls `make` for each number below `count`, some at a time. */
-async function each(count: number, atOnce: number, make: (index: number) => Promise<unknown>): Promise<void> {
+/** Calls `task` for each index below `count`, with at most `concurrency` calls in flight. */
+async function runConcurrently(
+  count: number,
+  concurrency: number,
+  task: (index: number) => Promise<unknown>,
+): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {
-    while (next < count) await make(next++);
+    while (next < count) await task(next++);
   };
-  await Promise.all(Array.from({ length: atOnce }, worker));
+  await Promise.all(Array.from({ length: concurrency }, worker));
 }
 
 /** All sessions share one process and one socket, which no real program would do. */
 const sessions: Sessions[] = [];
 let channel: Channel | null = null;
-async function holdSessions(wanted: number): Promise<void> {
+async function holdSessions(target: number): Promise<void> {
   const endpoint = channel?.endpoint ?? (await openEndpoint(servers, keyFile));
   const tracker = new LeaderTracker(servers);
   channel ??= new Channel({ endpoint, clock: nodeClock, entropy: nodeEntropy, tracker });
   const shared = channel;
-  await each(wanted - sessions.length, 64, async () => {
-    const one = new Sessions(shared, { timeoutMs: 30_000, profile: 'default' });
-    sessions.push(one);
-    await one.open({ action: 'Cannot open a session' });
+  await runConcurrently(target - sessions.length, 64, async () => {
+    const session = new Sessions(shared, { timeoutMs: 30_000, profile: 'default' });
+    sessions.push(session);
+    await session.open({ action: 'Cannot open a session' });
   });
 }
 
-/** A held lock keeps a place for its release in its session's window, so that one client holds at most some 1,900. */
+/** A held lock reserves a slot in its session's window for the release, so a client can hold about 1,900 locks. */
 const LOCKS_PER_CLIENT = 1_500;
 const holders: Client[] = [];
 let locksHeld = 0;
-async function holdLocks(wanted: number): Promise<void> {
+async function holdLocks(target: number): Promise<void> {
   const first = locksHeld;
-  while (holders.length * LOCKS_PER_CLIENT < wanted)
+  while (holders.length * LOCKS_PER_CLIENT < target)
     holders.push((await connectCounted(servers, keyFile)).client);
-  await each(wanted - first, 128, async (index) => {
+  await runConcurrently(target - first, 128, async (index) => {
     const serial = first + index;
     // The lease is so long that it needs no renewal while the bench runs.
     await holders[Math.floor(serial / LOCKS_PER_CLIENT)]?.lock(`held-${serial}`, { ttlMs: TTL_MAX_MS });
@@ -61,7 +65,7 @@ async function holdLocks(wanted: number): Promise<void> {
 const RECORD_BYTES = 262_144;
 let writer: Client | null = null;
 let length = 0;
-async function fill(wanted: number): Promise<void> {
+async function fill(target: number): Promise<void> {
   writer ??= (await connectCounted(servers, keyFile)).client;
   const client = writer;
   if (length === 0) {
@@ -69,27 +73,27 @@ async function fill(wanted: number): Promise<void> {
     if ((await client.logs.list()).some((log) => log.name === 'bench')) await client.logs.delete('bench');
     await client.logs.create('bench');
   }
-  const missing = wanted - length;
-  await each(Math.ceil(missing / RECORD_BYTES), 8, async (index) => {
+  const missing = target - length;
+  await runConcurrently(Math.ceil(missing / RECORD_BYTES), 8, async (index) => {
     const size = Math.min(RECORD_BYTES, missing - index * RECORD_BYTES);
     const data = new Uint8Array(size).fill(120);
-    // Repeat an append that got no answer. If it was appended after all, the log is a little longer, which is fine.
+    // Retry a failed append. If the first attempt was applied, the log is slightly longer, which is harmless.
     while (!(await client.append('bench', data).catch(() => null)));
     length += size;
   });
 }
 
-const makers: Record<string, (wanted: number) => Promise<void>> = {
+const handlers: Record<string, (target: number) => Promise<void>> = {
   sessions: holdSessions,
   locks: holdLocks,
   bytes: fill,
 };
 for await (const line of createInterface({ input: process.stdin })) {
-  const [what = '', wanted] = line.split(' ');
-  const said = await makers[what]?.(Number(wanted)).then(
+  const [resource = '', target] = line.split(' ');
+  const output = await handlers[resource]?.(Number(target)).then(
     () => 'done',
     (error: Error) => error.message,
   );
-  process.stdout.write(`${said}\n`);
+  process.stdout.write(`${output}\n`);
 }
 process.exit(0);

@@ -1,26 +1,26 @@
-// A load generator in a process of its own: callers that repeat one kind of work as fast as they are answered.
-// Argument: a Target in JSON. Each line of its input is an Order; it prints `begin` and `end` around what it measures,
-// then a Result in JSON. It keeps running between orders, as users' programs do, and ends when its input ends.
+// A load generator process: concurrent callers run one workload in a closed loop. Its argument is a Target in JSON, and
+// each input line is a LoadRequest. It prints `begin` and `end` around the measured interval, then a Result in JSON.
+// Like a real application, it keeps running between requests. It exits when its input ends.
 //
-// It drives bramble through its library. With `--etcd3` as first argument it drives etcd through its client for Node.
+// It drives bramble through the client library, or etcd through its Node client if the first argument is `--etcd3`.
 
 import { createInterface } from 'node:readline';
 import { connectCounted } from './client.ts';
-import { type Order, quantile, type Result, type Target, type Work } from './works.ts';
+import { type LoadRequest, quantile, type Result, type Target, type Workload } from './works.ts';
 
 /** One caller's next operation. */
 type Step = (caller: number) => Promise<void>;
 
 interface Load {
   /** Sets up what a workload needs. */
-  prepare(work: Work): Promise<Step>;
+  prepare(work: Workload): Promise<Step>;
   datagrams?(): number;
   close(): Promise<void>;
 }
 
 async function bramble({ servers, keyFile }: Target): Promise<Load> {
   const { client, datagrams } = await connectCounted(servers, keyFile);
-  const prepare = async (work: Work): Promise<Step> => {
+  const prepare = async (work: Workload): Promise<Step> => {
     if (work.type === 'lock') {
       return async (caller) => {
         const lock = await client.lock(work.shared ? 'bench' : `bench-${caller}`);
@@ -42,7 +42,7 @@ async function bramble({ servers, keyFile }: Target): Promise<Load> {
 async function etcd({ servers }: Target): Promise<Load> {
   const { Etcd3, EtcdLockFailedError } = await import('etcd3');
   const client = new Etcd3({ hosts: servers.map((server) => `http://${server}`) });
-  const prepare = async (work: Work): Promise<Step> => {
+  const prepare = async (work: Workload): Promise<Step> => {
     const value = Buffer.alloc(work.size, 120);
     if (work.type !== 'lock') {
       await client.put('bench').value(value);
@@ -66,11 +66,11 @@ async function etcd({ servers }: Target): Promise<Load> {
   return { prepare, close: async () => client.close() };
 }
 
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Runs the workload until V8 has optimized it. With few callers V8 would still be compiling for a minute. */
-async function warmUp(step: Step, { work, warmUpSeconds }: Order): Promise<void> {
+async function warmUp(step: Step, { work, warmUpSeconds }: LoadRequest): Promise<void> {
   const until = performance.now() + warmUpSeconds * 1_000;
   const callers = work.size > 1_000 ? work.clients : Math.max(64, work.clients);
   const repeat = async (_: unknown, caller: number): Promise<void> => {
@@ -81,7 +81,7 @@ async function warmUp(step: Step, { work, warmUpSeconds }: Order): Promise<void>
 
 async function measure(
   step: Step,
-  { work, seconds }: Order,
+  { work, seconds }: LoadRequest,
   datagrams: () => number = () => 0,
 ): Promise<Result> {
   const latencies: number[] = [];
@@ -93,21 +93,21 @@ async function measure(
       if (state === 'measuring') latencies.push(performance.now() - startedAt);
     }
   });
-  await pause(seconds * 100);
+  await sleep(seconds * 100);
   const before = { cpu: process.cpuUsage(), datagrams: datagrams(), at: performance.now() };
   state = 'measuring';
-  say('begin');
-  await Promise.race([pause(seconds * 1_000), Promise.all(callers)]);
+  printLine('begin');
+  await Promise.race([sleep(seconds * 1_000), Promise.all(callers)]);
   state = 'over';
-  say('end');
-  const passed = (performance.now() - before.at) / 1_000;
+  printLine('end');
+  const elapsed = (performance.now() - before.at) / 1_000;
   const { user, system } = process.cpuUsage(before.cpu);
   const sent = datagrams() - before.datagrams;
   await Promise.all(callers);
   latencies.sort((a, b) => a - b);
   return {
     operations: latencies.length,
-    perSecond: latencies.length / passed,
+    perSecond: latencies.length / elapsed,
     p50Ms: quantile(latencies, 0.5),
     p99Ms: quantile(latencies, 0.99),
     cpuSeconds: (user + system) / 1e6,
@@ -118,10 +118,10 @@ async function measure(
 const target = JSON.parse(process.argv.at(-1) ?? '') as Target;
 const load = await (process.argv[2] === '--etcd3' ? etcd(target) : bramble(target));
 for await (const line of createInterface({ input: process.stdin })) {
-  const order = JSON.parse(line) as Order;
-  const step = await load.prepare(order.work);
-  await warmUp(step, order);
-  say(JSON.stringify(await measure(step, order, load.datagrams)));
+  const request = JSON.parse(line) as LoadRequest;
+  const step = await load.prepare(request.work);
+  await warmUp(step, request);
+  printLine(JSON.stringify(await measure(step, request, load.datagrams)));
 }
 await load.close();
 process.exit(0);

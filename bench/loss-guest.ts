@@ -1,10 +1,10 @@
-// What loss.ts runs inside of user-mode Linux: both clusters on a loopback that loses packets, one after the other.
+// Runs inside user-mode Linux for loss.ts: measures each cluster in turn on a loopback interface with packet loss.
 
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { ETCD_LOAD } from './etcd.ts';
 import { type Figures, summarize } from './results.ts';
-import { once } from './rounds.ts';
+import { runRound } from './rounds.ts';
 import { startBramble, startEtcd } from './systems.ts';
 import { append } from './works.ts';
 
@@ -17,7 +17,7 @@ for (const [name, start] of [
   if (name !== 'bramble' && !existsSync(ETCD_LOAD)) continue;
   const cluster = await start(`${TMPDIR}/${name.slice(0, 4)}`, { programs });
   execFileSync('tc', ['qdisc', 'add', 'dev', 'lo', 'root', 'netem', 'loss', `${LOSS_PERCENT}%`]);
-  figures.push(summarize(name, [await once({ name, cluster }, append(1), Number(LOSS_SECONDS))]));
+  figures.push(summarize(name, [await runRound({ name, cluster }, append(1), Number(LOSS_SECONDS))]));
   execFileSync('tc', ['qdisc', 'del', 'dev', 'lo', 'root']);
   await cluster.stop();
 }

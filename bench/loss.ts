@@ -1,13 +1,13 @@
-// One client's appends while packets are lost: real netem, in user-mode Linux, since the machine's own kernel often
-// lacks it.
+// Measures one client's appends under packet loss. It runs netem in user-mode Linux, because host kernels often lack
+// it.
 
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { firstLine, within } from './processes.ts';
+import { firstLine, withTimeout } from './processes.ts';
 import type { Figures } from './results.ts';
 
-const here = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const MODULES = '/usr/lib/uml/modules';
 
 /** `programs`: the folder that buildBramble was given. */
@@ -19,9 +19,9 @@ export async function loss(
     throw new Error('needs user-mode Linux and busybox; on Debian: apt-get install user-mode-linux busybox');
   }
   const settings = {
-    init: here('../test/support/netem-guest.sh'),
+    init: resolvePath('../test/support/netem-guest.sh'),
     NODE: process.execPath,
-    GUEST: here('./loss-guest.ts'),
+    GUEST: resolvePath('./loss-guest.ts'),
     MODULES: `${MODULES}/${readdirSync(MODULES)[0]}`,
     LOSS_PERCENT: percent,
     LOSS_SECONDS: seconds,
@@ -39,32 +39,32 @@ export async function loss(
     'con=null',
     'con0=null,fd:1',
   ];
-  const told = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-  // A session of its own: the guest's processes are threads and children that end with their group.
-  const guest = spawn('linux.uml', [...kernel, ...told], {
+  const parameters = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+  // Use a separate session, so that killing the process group stops all of the guest's threads and children.
+  const guest = spawn('linux.uml', [...kernel, ...parameters], {
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
     env: { ...process.env, TMPDIR: '/dev/shm' },
   });
-  const end = (): void => {
+  const killGuest = (): void => {
     try {
       process.kill(-(guest.pid as number), 'SIGKILL');
     } catch {
       // The guest has already switched itself off.
     }
   };
-  process.on('exit', end);
+  process.on('exit', killGuest);
   try {
-    let said = '';
+    let output = '';
     const reading = (async () => {
-      for await (const part of guest.stdout ?? []) said += String(part);
+      for await (const part of guest.stdout ?? []) output += String(part);
     })();
-    await within(4 * seconds + 60, 'user-mode Linux', reading);
-    const line = /^RESULT (.*)$/m.exec(said)?.[1];
-    if (line === undefined) throw new Error(`user-mode Linux said: ${said.slice(-1_000)}`);
+    await withTimeout(4 * seconds + 60, 'user-mode Linux', reading);
+    const line = /^RESULT (.*)$/m.exec(output)?.[1];
+    if (line === undefined) throw new Error(`user-mode Linux printed no result: ${output.slice(-1_000)}`);
     return JSON.parse(line) as Figures[];
   } finally {
-    end();
-    process.off('exit', end);
+    killGuest();
+    process.off('exit', killGuest);
   }
 }

@@ -1,5 +1,4 @@
-// `npm run bench`: bramble and etcd side by side in one run, in rounds that take turns. Nothing here is a test, and
-// nothing fails for being slow.
+// `npm run bench`: compares bramble and etcd in alternating rounds. This is not a test: slow results never fail it.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,21 +12,21 @@ import { goalsText } from './report.ts';
 import type { Results } from './results.ts';
 import { measure } from './rounds.ts';
 import { Run } from './run.ts';
-import type { Driven } from './systems.ts';
-import { WORKS } from './works.ts';
+import type { SystemUnderTest } from './systems.ts';
+import { WORKLOADS } from './works.ts';
 import { RESULTS, writeReport } from './write.ts';
 
-const USAGE = `Usage: npm run bench                      the main works, in under two minutes
+const USAGE = `Usage: npm run bench                      the main workloads, in under two minutes
        npm run bench -- --full            everything, in about twenty minutes; writes bench/results
-       npm run bench -- --report [FILE]   measures nothing: writes the report and its plots from the results, or FILE
+       npm run bench -- --report [FILE]   writes the report and plots from the saved results or FILE, without measuring
 
-  --only TEXT     only works with this in their id
-  --seconds N     for each work and round
-  --rounds N      default 3
-  --minutes N     nothing begins later; default 25
-  --json FILE     where the results go
-  --no-etcd       bramble alone
-  --small         with --full: everything once, in a few minutes, to see whether it works
+  --only TEXT     run only workloads whose id contains TEXT
+  --seconds N     duration of each round of a workload
+  --rounds N      rounds per workload; default 3
+  --minutes N     start no measurement after N minutes; default 25
+  --json FILE     write the results to FILE
+  --no-etcd       measure only bramble
+  --small         with --full: a smoke test of every measurement, in a few minutes
 `;
 
 const { values, positionals } = readOptions(USAGE, {
@@ -86,14 +85,17 @@ await run.row('memory-fresh', 'memory of a server that has just started', async 
 );
 
 /** etcd's client for Node gets only one round: it is shown for information, and no goal compares with it. */
-function withNodeClient(systems: readonly Driven[]): (Driven & { rounds: number })[] {
+function withNodeClient(systems: readonly SystemUnderTest[]): (SystemUnderTest & { rounds: number })[] {
   const others = systems
     .filter(({ name }) => name !== 'bramble')
-    .map((one) => ({ ...one, name: 'etcd (Node)' as const }));
-  return [...systems.map((one) => ({ ...one, rounds })), ...others.map((one) => ({ ...one, rounds: 1 }))];
+    .map((system) => ({ ...system, name: 'etcd (Node)' as const }));
+  return [
+    ...systems.map((system) => ({ ...system, rounds })),
+    ...others.map((system) => ({ ...system, rounds: 1 })),
+  ];
 }
 
-for (const { id, title, work, full: isFull = false } of WORKS) {
+for (const { id, title, work, full: isFull = false } of WORKLOADS) {
   if (isFull && !full) continue;
   await run.row(id, title, async () => {
     const { figures: systems, failures } = await measure(withNodeClient(run.systems), work, seconds);

@@ -1,12 +1,12 @@
-// The detailed report, written from a run's results alone.
+// Renders the detailed Markdown report from a run's results.
 
-import { bend, why } from './explain.ts';
+import { describeKnee, explainUnmetGoal } from './explain.ts';
 import { type Verdict, verdicts } from './goals.ts';
 import { goalText, metricText, number } from './report.ts';
 import { type Figures, figure, type Metric, type Results, type Row, type Spread } from './results.ts';
-import { SLOW_SYNC_MS, SLOW_WORKS, WORKS } from './works.ts';
+import { SLOW_SYNC_MS, SLOW_WORKLOADS, WORKLOADS } from './works.ts';
 
-function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string {
+function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
   const rule = head.map((_, index) => (index === 0 ? '---' : '--:'));
   return [line(head), line(rule), ...rows.map(line)].join('\n');
@@ -20,7 +20,7 @@ function rateCell({ figures }: Figures): string {
   return `${cell(rate)} (${number(rate.least)}–${number(rate.most)})`;
 }
 
-function worksTable(rows: readonly Row[]): string {
+function workloadsTable(rows: readonly Row[]): string {
   const columns: readonly Metric[] = [
     ...(['p50Ms', 'p99Ms', 'leaderMicroseconds', 'followerMicroseconds', 'clientMicroseconds'] as const),
     ...(['bytesWritten', 'perDatagram'] as const),
@@ -33,49 +33,49 @@ function worksTable(rows: readonly Row[]): string {
       ...columns.map((metric) => cell(one.figures[metric])),
     ]),
   );
-  return tableOf([...head, 'to a datagram'], lines);
+  return renderTable([...head, 'to a datagram'], lines);
 }
 
 function othersTable(rows: readonly Row[]): string {
   const lines = rows.flatMap(({ title, systems }) =>
     systems.map(({ system, figures }, index) => {
-      const told = Object.entries(figures).map(([metric, { median, least, most }]) => {
+      const cells = Object.entries(figures).map(([metric, { median, least, most }]) => {
         const range = least === most ? '' : ` (${number(least)}–${number(most)})`;
         return `${metricText(metric as Metric, median)}${range}`;
       });
-      return [`${index === 0 ? `**${title}**<br>` : ''}${system}`, told.join(', ')];
+      return [`${index === 0 ? `**${title}**<br>` : ''}${system}`, cells.join(', ')];
     }),
   );
-  return tableOf(['', 'median (least–most)'], lines);
+  return renderTable(['', 'median (least–most)'], lines);
 }
 
 function goalsTable(all: readonly Verdict[]): string {
-  const shown = ({ goal, ours, theirs, value }: Verdict): string[] => [
+  const formatCells = ({ goal, ours, theirs, value }: Verdict): string[] => [
     number(ours),
     theirs === null ? '–' : number(theirs),
     theirs === null ? number(value) : `${number(value)}×`,
     goalText(goal),
   ];
-  return tableOf(
+  return renderTable(
     ['goal', 'bramble', 'etcd, or the floor', 'ratio', 'wanted', ''],
-    all.map((one) => [one.goal.title, ...shown(one), one.isMet ? 'met' : '**not met**']),
+    all.map((one) => [one.goal.title, ...formatCells(one), one.isMet ? 'met' : '**not met**']),
   );
 }
 
 function profilesTable({ profiles }: Results): string {
   const names = [...new Set(profiles.flatMap(({ parts }) => parts.map(({ name }) => name)))];
-  const partOf = (index: number, name: string): number =>
+  const cpuShare = (index: number, name: string): number =>
     profiles[index]?.parts.find((one) => one.name === name)?.part ?? 0;
-  const total = (name: string): number => profiles.reduce((sum, _, index) => sum + partOf(index, name), 0);
-  return tableOf(
+  const total = (name: string): number => profiles.reduce((sum, _, index) => sum + cpuShare(index, name), 0);
+  return renderTable(
     ['part of the busy time', ...profiles.map(({ id, role }) => `${id}, ${role}`)],
     names
       .toSorted((a, b) => total(b) - total(a))
-      .map((name) => [name, ...profiles.map((_, index) => `${Math.round(partOf(index, name) * 100)} %`)]),
+      .map((name) => [name, ...profiles.map((_, index) => `${Math.round(cpuShare(index, name) * 100)} %`)]),
   );
 }
 
-/** What the formula of docs/internals/protocol.md gives with the costs measured here. */
+/** Estimates multi-group throughput from the measured costs, with the formula in docs/internals/protocol.md. */
 function groupsText(results: Results): string {
   const leader = figure(results, 'append-64', 'bramble', 'leaderMicroseconds')?.median;
   const follower = figure(results, 'append-64', 'bramble', 'followerMicroseconds')?.median;
@@ -96,7 +96,7 @@ function unmetList(results: Results, unmet: readonly Verdict[]): string {
     const names = group.map(
       ({ goal, value }) => `**${goal.title}** (${number(value)}, wanted ${goalText(goal)})`,
     );
-    const reasons = new Set(group.map((one) => why(results, one)));
+    const reasons = new Set(group.map((one) => explainUnmetGoal(results, one)));
     return `- ${names.join('; ')}. ${[...reasons][0]}`;
   });
   return points.join('\n');
@@ -105,14 +105,14 @@ function unmetList(results: Results, unmet: readonly Verdict[]): string {
 const SLOW_TITLE = '## On a slow disk';
 const SLOW_TEXT = `As on a worn card, or one that the system is busy with: strace holds up each return from fdatasync and fsync by ${SLOW_SYNC_MS} ms, for both systems alike. bramble then syncs by fdatasync, as etcd does, and not within the write. Tracing costs CPU, so compare these rates with one another alone.`;
 
-/** `plots`: the folder of the plots as seen from the page. */
+/** `plots` is the path of the plot folder, relative to the page. */
 export function markdown(results: Results, plots: string): string {
   const { machine, versions, rows, curves, profiles, notes, seconds, rounds } = results;
   const all = verdicts(results);
   const unmet = all.filter(({ isMet }) => !isMet);
-  const works = rows.filter(({ id }) => WORKS.some((work) => work.id === id));
-  const slow = rows.filter(({ id }) => SLOW_WORKS.some((work) => work.id === id));
-  const others = rows.filter((row) => ![...works, ...slow].includes(row) && row.systems.length > 0);
+  const workloads = rows.filter(({ id }) => WORKLOADS.some((work) => work.id === id));
+  const slow = rows.filter(({ id }) => SLOW_WORKLOADS.some((work) => work.id === id));
+  const others = rows.filter((row) => ![...workloads, ...slow].includes(row) && row.systems.length > 0);
   const failures = [...rows, ...curves].filter(({ failure }) => failure !== undefined);
   const missing = [
     ...notes.map((note) => `- ${note}`),
@@ -137,12 +137,15 @@ export function markdown(results: Results, plots: string): string {
     '## Works',
     `![Operations a second](${plots}/works.svg)`,
     'µs: CPU for one operation, at the leader, at each follower and at the client. Disk: what each member writes for one operation.',
-    worksTable(works),
-    ...(slow.length === 0 ? [] : [SLOW_TITLE, SLOW_TEXT, worksTable(slow)]),
+    workloadsTable(workloads),
+    ...(slow.length === 0 ? [] : [SLOW_TITLE, SLOW_TEXT, workloadsTable(slow)]),
     ...(others.length === 0 ? [] : ['## Beside the rates', othersTable(others)]),
     ...(profiles.length === 0 ? [] : ['## Where the time goes', profilesTable(results)]),
     ...(curves.length === 0 ? [] : ['## How cost grows']),
-    ...curves.flatMap((curve) => [`![${curve.title}](${plots}/${curve.id}.svg)`, bend(curve, machine.cores)]),
+    ...curves.flatMap((curve) => [
+      `![${curve.title}](${plots}/${curve.id}.svg)`,
+      describeKnee(curve, machine.cores),
+    ]),
     groupsText(results),
     ...(missing.length === 0 ? [] : ['## Left out', missing.join('\n')]),
   ];

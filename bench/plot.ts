@@ -1,4 +1,4 @@
-// Plots as SVG, legible on light and on dark pages, with a number at every mark so that no axis must be read off.
+// Renders SVG plots for light and dark pages. Every data point is labelled with its value.
 
 import { number, quantity } from './report.ts';
 import type { Curve, Metric, Row } from './results.ts';
@@ -31,8 +31,8 @@ interface Label {
 }
 
 function label(text: string, { x, y, anchor = 'start', kind = '' }: Label): string {
-  const looks = kind === '' ? '' : ` class="${kind}"`;
-  return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" text-anchor="${anchor}"${looks}>${escaped(text)}</text>`;
+  const classAttribute = kind === '' ? '' : ` class="${kind}"`;
+  return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" text-anchor="${anchor}"${classAttribute}>${escaped(text)}</text>`;
 }
 
 /** Draws one bar for each system in each row. Bars are compared within their row. */
@@ -42,12 +42,12 @@ export function bars(title: string, rows: readonly Row[], metric: Metric): strin
   let y = 50;
   for (const row of rows) {
     const values = row.systems.map(({ figures }) => figures[metric]?.median ?? 0);
-    const most = Math.max(...values, Number.MIN_VALUE);
+    const max = Math.max(...values, Number.MIN_VALUE);
     parts.push(label(row.title, { x: 16, y: y + 4 }));
     y += 12;
     row.systems.forEach(({ system }, index) => {
       const value = values[index] ?? 0;
-      const width = Math.max(1, (value / most) * (WIDTH - left - right));
+      const width = Math.max(1, (value / max) * (WIDTH - left - right));
       const middle = y + thickness / 2 + 4.5;
       parts.push(
         label(system, { x: left - 8, y: middle, anchor: 'end', kind: 'faint' }),
@@ -72,12 +72,12 @@ export function lines(title: string, curve: Curve, metric: Metric): string {
     last === first ? 0 : (scale(x) - scale(first)) / (scale(last) - scale(first));
   const xAt = (x: number): number => left + part(x) * (WIDTH - left - right);
   const names = [...new Set(curve.points.flatMap(({ systems }) => systems.map(({ system }) => system)))];
-  const rateOf = (point: Curve['points'][number], name: string): number | undefined =>
+  const medianAt = (point: Curve['points'][number], name: string): number | undefined =>
     point.systems.find(({ system }) => system === name)?.figures[metric]?.median;
-  const values = names.flatMap((name) => curve.points.map((point) => rateOf(point, name) ?? 0));
-  const most = Math.max(...values, Number.MIN_VALUE);
+  const values = names.flatMap((name) => curve.points.map((point) => medianAt(point, name) ?? 0));
+  const max = Math.max(...values, Number.MIN_VALUE);
   const floor = height - bottom;
-  const yAt = (value: number): number => floor - (value / most) * (floor - top);
+  const yAt = (value: number): number => floor - (value / max) * (floor - top);
   const parts = [
     label(title, { x: 16, y: 26 }),
     `<line class="grid" x1="${left - 12}" x2="${WIDTH - right + 12}" y1="${floor}" y2="${floor}"/>`,
@@ -93,7 +93,7 @@ export function lines(title: string, curve: Curve, metric: Metric): string {
   ];
   names.forEach((name, index) => {
     const marks = curve.points.flatMap((point) => {
-      const value = rateOf(point, name);
+      const value = medianAt(point, name);
       return value === undefined ? [] : [{ x: xAt(point.x), y: yAt(value), value }];
     });
     const path = marks
@@ -104,7 +104,9 @@ export function lines(title: string, curve: Curve, metric: Metric): string {
       // The higher of two lines has its numbers above it, the lower one below.
       const others = names.filter((other) => other !== name);
       const point = curve.points.find(({ x }) => xAt(x) === mark.x);
-      const isLower = others.some((other) => point !== undefined && (rateOf(point, other) ?? 0) > mark.value);
+      const isLower = others.some(
+        (other) => point !== undefined && (medianAt(point, other) ?? 0) > mark.value,
+      );
       parts.push(
         `<circle class="s${index}" cx="${mark.x.toFixed(1)}" cy="${mark.y.toFixed(1)}" r="3.5"/>`,
         label(number(mark.value), { x: mark.x, y: mark.y + (isLower ? 19 : -9), anchor: 'middle' }),

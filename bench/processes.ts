@@ -10,7 +10,7 @@ import { createInterface, type Interface } from 'node:readline';
 const started = new Set<ChildProcess>();
 const errors = new WeakMap<ChildProcess, string>();
 
-/** Ends every process that was started here. It also runs after a failure. */
+/** Kills every process that this module started. It also runs after a failure. */
 export function stopAll(): void {
   for (const child of started) child.kill('SIGKILL');
 }
@@ -22,19 +22,19 @@ export function start(command: string, args: readonly string[]): ChildProcess {
   child.stdin?.on('error', () => {});
   // Drain the output, so that a full pipe cannot block the child. A caller that wants the output can listen too.
   child.stdout?.resume();
-  child.stderr?.on('data', (data) => errors.set(child, `${lastWords(child)}${data}`.slice(-500)));
+  child.stderr?.on('data', (data) => errors.set(child, `${stderrTail(child)}${data}`.slice(-500)));
   return child;
 }
 
 /** The last output of a process on stderr. */
-export function lastWords(child: ChildProcess): string {
+export function stderrTail(child: ChildProcess): string {
   return errors.get(child) ?? '';
 }
 
-/** A process that was asked to end is killed after this time. */
+/** The grace period before a stopping process gets SIGKILL. */
 const STOP_MS_MAX = 15_000;
 
-/** Stops a child and waits for its end. Pass null as `signal` if the child was already told to end in another way. */
+/** Stops a child and waits for it to exit. Pass null as `signal` if its shutdown is already in progress. */
 export async function stop(child: ChildProcess, signal: NodeJS.Signals | null = 'SIGKILL'): Promise<void> {
   if (!started.has(child)) return;
   const closed = once(child, 'close');
@@ -44,7 +44,7 @@ export async function stop(child: ChildProcess, signal: NodeJS.Signals | null = 
   clearTimeout(timer);
 }
 
-export function linesOf(child: ChildProcess): Interface {
+export function stdoutLines(child: ChildProcess): Interface {
   return createInterface({ input: child.stdout as NodeJS.ReadableStream });
 }
 
@@ -101,16 +101,19 @@ export function firstLine(command: string, ...args: string[]): string | null {
   }
 }
 
-export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Rejects if the promise does not settle in time, so that a hang costs one row and not the whole run. */
-export async function within<T>(seconds: number, what: string, promise: Promise<T>): Promise<T> {
+export async function withTimeout<T>(seconds: number, description: string, promise: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`${what}: not done within ${seconds} s`)), seconds * 1_000);
+  const timeout = new Promise<never>((_, reject) => {
+    timer = setTimeout(
+      () => reject(new Error(`${description}: timed out after ${seconds} s`)),
+      seconds * 1_000,
+    );
   });
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }

@@ -1,4 +1,4 @@
-// Where a server's CPU time goes, from the profile that Node writes when it ends.
+// Breaks down a server's CPU time by category, from the profile that Node writes on exit.
 
 import type { Profile } from './results.ts';
 
@@ -16,7 +16,7 @@ export interface CpuProfile {
   readonly timeDeltas: readonly number[];
 }
 
-const PLACES: readonly (readonly [pattern: RegExp, name: string])[] = [
+const CATEGORIES: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/internal\/crypto|node:crypto|core\/node\/crypto|wire\/seal/, 'sealing and opening'],
   [/node:dgram|internal\/dgram|transport\/udp/, 'sockets'],
   [/node:(internal\/)?fs/, 'files'],
@@ -30,22 +30,22 @@ const PLACES: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/node:/, "Node's own scheduling"],
 ];
 
-/** The time of a native function counts for its caller. */
-function placeOf({ callFrame }: Node, caller: string): string {
+/** A native function's time is attributed to its caller. */
+function categorize({ callFrame }: Node, caller: string): string {
   if (callFrame.functionName === '(garbage collector)') return 'garbage collection';
   if (callFrame.functionName === '(program)') return 'native code (system calls, thread pool)';
   if (callFrame.functionName === '(idle)') return 'idle';
-  return PLACES.find(([pattern]) => pattern.test(callFrame.url))?.[1] ?? caller;
+  return CATEGORIES.find(([pattern]) => pattern.test(callFrame.url))?.[1] ?? caller;
 }
 
 /** Splits the process's busy time into parts. `from` and `to` are microseconds of the monotonic clock. */
-export function partsOf(profile: CpuProfile, from = 0, to = Number.POSITIVE_INFINITY): Profile['parts'] {
+export function cpuBreakdown(profile: CpuProfile, from = 0, to = Number.POSITIVE_INFINITY): Profile['parts'] {
   const byId = new Map(profile.nodes.map((node) => [node.id, node]));
-  const places = new Map<number, string>();
+  const categories = new Map<number, string>();
   const visit = (node: Node, caller: string): void => {
-    const place = placeOf(node, caller);
-    places.set(node.id, place);
-    for (const id of node.children ?? []) visit(byId.get(id) as Node, place);
+    const category = categorize(node, caller);
+    categories.set(node.id, category);
+    for (const id of node.children ?? []) visit(byId.get(id) as Node, category);
   };
   const [root] = profile.nodes;
   if (root !== undefined) visit(root, 'other');
@@ -54,8 +54,8 @@ export function partsOf(profile: CpuProfile, from = 0, to = Number.POSITIVE_INFI
   profile.samples.forEach((id, index) => {
     const delta = profile.timeDeltas[index] ?? 0;
     at += delta;
-    const place = places.get(id) ?? 'other';
-    if (at >= from && at < to && place !== 'idle') times.set(place, (times.get(place) ?? 0) + delta);
+    const category = categories.get(id) ?? 'other';
+    if (at >= from && at < to && category !== 'idle') times.set(category, (times.get(category) ?? 0) + delta);
   });
   const busy = [...times.values()].reduce((sum, time) => sum + time, 0);
   return [...times].map(([name, time]) => ({ name, part: time / busy })).sort((a, b) => b.part - a.part);

@@ -1,4 +1,4 @@
-// Formats a run's figures for a terminal. The written report shares the functions that format numbers.
+// Formats a run's results for a terminal. The Markdown report shares the number formatting.
 
 import { verdicts } from './goals.ts';
 import type { Figures, Metric, Results, Row } from './results.ts';
@@ -70,8 +70,8 @@ export function goalsText(results: Results): string {
   if (all.length === 0)
     return `no goal can be judged: each compares with something not measured here; ${took}`;
   const lines = all.map(({ goal, value, isMet }) => {
-    const what = goal.theirs === null ? '' : '×';
-    return `${isMet ? 'met    ' : 'not met'} ${`${number(value)}${what}`.padStart(7)} (${goalText(goal)})  ${goal.title}`;
+    const suffix = goal.theirs === null ? '' : '×';
+    return `${isMet ? 'met    ' : 'not met'} ${`${number(value)}${suffix}`.padStart(7)} (${goalText(goal)})  ${goal.title}`;
   });
   const met = all.filter(({ isMet }) => isMet).length;
   return `${lines.join('\n')}\n${met} of ${all.length} goals met, ${took}`;

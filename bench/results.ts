@@ -1,16 +1,16 @@
-// What a run leaves behind: one JSON file, written again after every row, from which the report and the plots are made.
+// The results of a run: one JSON file, rewritten after every row, from which the report and plots are generated.
 
 /** Everything that is measured while a system runs a workload. Names end in their unit. */
 export type Metric =
   | 'perSecond'
   | 'p50Ms'
   | 'p99Ms'
-  /** CPU for one operation: of the member that leads, of one that follows, of all members, and of the clients. */
+  /** CPU time per operation for the leader, one follower, all members, and the clients. */
   | 'leaderMicroseconds'
   | 'followerMicroseconds'
   | 'serverMicroseconds'
   | 'clientMicroseconds'
-  /** Operations for each second of CPU that servers and clients took together. */
+  /** Operations per CPU second, counting servers and clients. */
   | 'perCoreSecond'
   /** Bytes that one member wrote to its disk for one operation. */
   | 'bytesWritten'
@@ -19,19 +19,19 @@ export type Metric =
   | 'megabytesPerSecond'
   | 'bytesPerMinute'
   | 'residentMebibytes'
-  /** The resident memory that belongs to no file. */
+  /** Anonymous resident memory (not backed by a file). */
   | 'ownMebibytes'
   | 'startMs'
   | 'downMs';
 
-/** How a figure varies over the rounds. */
+/** The median and range of a metric across rounds. */
 export interface Spread {
   readonly median: number;
   readonly least: number;
   readonly most: number;
 }
 
-/** The name of a system, or of a floor under it, with its figures. */
+/** The measurements of one system or baseline. */
 export interface Figures {
   readonly system: string;
   readonly figures: Partial<Record<Metric, Spread>>;
@@ -41,7 +41,7 @@ export interface Row {
   readonly id: string;
   readonly title: string;
   readonly systems: readonly Figures[];
-  /** What went wrong. The row may still have figures. */
+  /** The error message, if any. The row may still have measurements. */
   readonly failure?: string;
 }
 
@@ -77,7 +77,7 @@ export interface Results {
   readonly seconds: number;
   readonly rounds: number;
   tookSeconds: number;
-  /** What was left out, and why. */
+  /** Skipped measurements, with the reasons. */
   readonly notes: string[];
   readonly rows: Row[];
   readonly curves: Curve[];
@@ -85,8 +85,8 @@ export interface Results {
 }
 
 export function figure(results: Results, id: string, system: string, metric: Metric): Spread | null {
-  const row = results.rows.find((one) => one.id === id);
-  return row?.systems.find((one) => one.system === system)?.figures[metric] ?? null;
+  const row = results.rows.find((entry) => entry.id === id);
+  return row?.systems.find((entry) => entry.system === system)?.figures[metric] ?? null;
 }
 
 export function spread(values: readonly number[]): Spread {
@@ -96,7 +96,7 @@ export function spread(values: readonly number[]): Spread {
   return { median: (low + high) / 2, least: sorted[0] ?? 0, most: sorted.at(-1) ?? 0 };
 }
 
-/** One set of figures for each round becomes one spread for each metric. */
+/** Aggregates per-round measurements into a median and range for each metric. */
 export function summarize(system: string, rounds: readonly Partial<Record<Metric, number>>[]): Figures {
   const metrics = [...new Set(rounds.flatMap((round) => Object.keys(round)))] as Metric[];
   const figures = metrics.map((metric) => {

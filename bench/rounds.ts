@@ -2,33 +2,33 @@
 
 import { type Usage, usage } from './processes.ts';
 import { type Figures, type Metric, summarize } from './results.ts';
-import { type Driven, load } from './systems.ts';
-import type { Work } from './works.ts';
+import { load, type SystemUnderTest } from './systems.ts';
+import type { Workload } from './works.ts';
 
 type Round = Partial<Record<Metric, number>>;
 
-/** Runs one workload once on one system. What the servers use is counted from the end of the warm-up. */
-export async function once(system: Driven, work: Work, seconds: number): Promise<Round> {
+/** Runs one round of a workload on one system. Server resource usage is counted from the end of the warm-up. */
+export async function runRound(system: SystemUnderTest, work: Workload, seconds: number): Promise<Round> {
   const { members } = system.cluster;
   const leader = await system.cluster.leader();
-  const seen: Usage[][] = [];
-  const result = await load(system, { work, seconds }, () => seen.push(members.map(usage)));
-  const [before = [], after = []] = seen;
+  const samples: Usage[][] = [];
+  const result = await load(system, { work, seconds }, () => samples.push(members.map(usage)));
+  const [before = [], after = []] = samples;
   const operations = Math.max(1, result.operations);
-  const spent = members.map((_, index) => (after[index]?.cpu ?? 0) - (before[index]?.cpu ?? 0));
+  const cpuUsed = members.map((_, index) => (after[index]?.cpu ?? 0) - (before[index]?.cpu ?? 0));
   const written = members.map((_, index) => (after[index]?.written ?? 0) - (before[index]?.written ?? 0));
   const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
-  const followers = spent.filter((_, index) => index !== leader);
+  const followers = cpuUsed.filter((_, index) => index !== leader);
   const micro = (cpu: number): number => (cpu * 1e6) / operations;
   return {
     perSecond: result.perSecond,
     p50Ms: result.p50Ms,
     p99Ms: result.p99Ms,
-    leaderMicroseconds: micro(spent[leader] ?? 0),
+    leaderMicroseconds: micro(cpuUsed[leader] ?? 0),
     followerMicroseconds: micro(sum(followers) / followers.length),
-    serverMicroseconds: micro(sum(spent)),
+    serverMicroseconds: micro(sum(cpuUsed)),
     clientMicroseconds: micro(result.cpuSeconds),
-    perCoreSecond: operations / Math.max(0.01, sum(spent) + result.cpuSeconds),
+    perCoreSecond: operations / Math.max(0.01, sum(cpuUsed) + result.cpuSeconds),
     bytesWritten: sum(written) / members.length / operations,
     ...(work.type === 'append' ? { megabytesPerSecond: (result.perSecond * work.size) / 1e6 } : {}),
     ...(result.datagrams ? { perDatagram: operations / result.datagrams } : {}),
@@ -37,17 +37,20 @@ export async function once(system: Driven, work: Work, seconds: number): Promise
 
 /** `rounds` is the number of rounds for each system. */
 export async function measure(
-  systems: readonly (Driven & { readonly rounds: number })[],
-  work: Work,
+  systems: readonly (SystemUnderTest & { readonly rounds: number })[],
+  work: Workload,
   seconds: number,
-): Promise<{ readonly figures: Figures[]; readonly failures: readonly { system: Driven; error: Error }[] }> {
-  const all = new Map<Driven, Round[]>(systems.map((system) => [system, []]));
-  const failures: { system: Driven; error: Error }[] = [];
+): Promise<{
+  readonly figures: Figures[];
+  readonly failures: readonly { system: SystemUnderTest; error: Error }[];
+}> {
+  const all = new Map<SystemUnderTest, Round[]>(systems.map((system) => [system, []]));
+  const failures: { system: SystemUnderTest; error: Error }[] = [];
   for (let round = 0; round < Math.max(...systems.map((system) => system.rounds)); round++) {
     for (const system of systems) {
-      if (round >= system.rounds || failures.some((one) => one.system === system)) continue;
+      if (round >= system.rounds || failures.some((failure) => failure.system === system)) continue;
       try {
-        all.get(system)?.push(await once(system, work, seconds));
+        all.get(system)?.push(await runRound(system, work, seconds));
       } catch (error) {
         failures.push({ system, error: error as Error });
       }

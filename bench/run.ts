@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { buildEtcd, ETCD_VERSION } from './etcd.ts';
 import { quantity, rowText } from './report.ts';
 import type { Curve, Figures, Results, Row } from './results.ts';
-import { buildBramble, type Cluster, type Driven, startBramble, startEtcd } from './systems.ts';
+import { buildBramble, type Cluster, type SystemUnderTest, startBramble, startEtcd } from './systems.ts';
 
 const ROOT = fileURLToPath(new URL('../', import.meta.url));
 
@@ -21,8 +21,8 @@ export interface RunOptions {
   readonly only: string;
 }
 
-/** Starts what a curve needs, measures at one point, and stops it. */
-export type Open = () => Promise<{
+/** Sets up a curve, and returns functions that measure one point and clean up. */
+export type CurveSetup = () => Promise<{
   measure(x: number): Promise<readonly Figures[]>;
   close(): Promise<unknown>;
 }>;
@@ -43,14 +43,14 @@ export class Run {
     this.folder = options.folder;
   }
 
-  /** Gives another cluster a folder of its own. */
+  /** Returns a unique folder path for a new cluster. */
   newFolder(name: string): string {
     return join(this.folder, `${name}-${++this.#started}`);
   }
 
-  /** Starts the clusters that are compared. It leaves out etcd if that is missing. */
+  /** Starts the clusters to compare. Skips etcd if it is unavailable. */
   async prepare(): Promise<void> {
-    const missing = this.#options.withEtcd ? this.#buildEtcd() : 'etcd is left out, as asked for';
+    const missing = this.#options.withEtcd ? this.#buildEtcd() : 'Skipping etcd: --no-etcd is set';
     if (missing === null) {
       this.#wanted.add('etcd');
       this.#hasEtcd = true;
@@ -64,7 +64,7 @@ export class Run {
     return buildEtcd();
   }
 
-  /** Before the next row, starts each cluster again that has failed or did not start. */
+  /** Before the next row, restarts each cluster that failed or did not start. */
   async #startMissing(): Promise<void> {
     for (const kind of this.#wanted) {
       if (this.#clusters.has(kind)) continue;
@@ -78,23 +78,23 @@ export class Run {
   }
 
   /** Starts an extra cluster, which the caller must stop. */
-  async startBramble(servers = 3, syncMs = 0): Promise<Driven> {
+  async startBramble(servers = 3, syncMs = 0): Promise<SystemUnderTest> {
     const options = { programs: this.folder, servers, syncMs };
     return { name: 'bramble', cluster: await startBramble(this.newFolder('bramble'), options) };
   }
 
-  async startEtcd(syncMs = 0): Promise<Driven> {
+  async startEtcd(syncMs = 0): Promise<SystemUnderTest> {
     return { name: 'etcd (Go)', cluster: await startEtcd(this.newFolder('etcd'), { syncMs }) };
   }
 
   /** A cluster that failed is not used again. */
   async drop(cluster: Cluster): Promise<void> {
     await cluster.stop();
-    for (const [kind, one] of this.#clusters) if (one === cluster) this.#clusters.delete(kind);
+    for (const [kind, candidate] of this.#clusters) if (candidate === cluster) this.#clusters.delete(kind);
   }
 
-  /** bramble, and etcd by its own client. */
-  get systems(): Driven[] {
+  /** bramble, and etcd with its Go client. */
+  get systems(): SystemUnderTest[] {
     const names = { bramble: 'bramble', etcd: 'etcd (Go)' } as const;
     return [...this.#clusters].map(([kind, cluster]) => ({
       name: names[kind],
@@ -102,7 +102,7 @@ export class Run {
     }));
   }
 
-  /** Stops the shared clusters for good. Later measurements start their own. */
+  /** Stops the shared clusters permanently. Later measurements start their own. */
   async stopClusters(): Promise<void> {
     this.#wanted.clear();
     await Promise.all([...this.#clusters.values()].map((cluster) => cluster.stop()));
@@ -125,7 +125,7 @@ export class Run {
     const { json } = this.#options;
     if (json === null) return;
     mkdirSync(dirname(json), { recursive: true });
-    // A failure may quote a stack, whose paths are this machine's.
+    // An error may include a stack trace, so strip this machine's paths.
     writeFileSync(json, `${JSON.stringify(this.results, rounded, 1).replaceAll(ROOT, '')}\n`);
   }
 
@@ -133,21 +133,21 @@ export class Run {
     return performance.now() - this.#beganAt < this.#options.secondsMax * 1_000;
   }
 
-  /** Whether this measurement was asked for and the run has time left for it. */
-  wants(id: string, title: string): boolean {
+  /** Whether this measurement is selected and the run has time left for it. */
+  shouldRun(id: string, title: string): boolean {
     if (!id.includes(this.#options.only)) return false;
     if (this.#hasTime()) return true;
-    this.note(`${title}: left out, since the time was over`);
+    this.note(`${title}: skipped, because the time limit was reached`);
     return false;
   }
 
-  /** Measures one row; a failure costs this row alone. */
+  /** Measures one row. A failure affects only this row. */
   async row(
     id: string,
     title: string,
     measure: () => Promise<readonly Figures[] | { systems: readonly Figures[]; failure: string }>,
   ): Promise<void> {
-    if (!this.wants(id, title)) return;
+    if (!this.shouldRun(id, title)) return;
     await this.#startMissing();
     let row: Row;
     try {
@@ -165,17 +165,19 @@ export class Run {
   async curve(
     about: Omit<Curve, 'points' | 'failure'>,
     points: readonly number[],
-    open: Open,
+    open: CurveSetup,
   ): Promise<void> {
-    if (!this.wants(about.id, about.title)) return;
+    if (!this.shouldRun(about.id, about.title)) return;
     let curve: Curve = { ...about, points: [] };
     const index = this.results.curves.push(curve) - 1;
-    let opened: Awaited<ReturnType<Open>> | null = null;
+    let opened: Awaited<ReturnType<CurveSetup>> | null = null;
     try {
       opened = await open();
       for (const x of points) {
         if (!this.#hasTime())
-          throw new Error(`${quantity(x, about.unit)} and more are left out, since the time was over`);
+          throw new Error(
+            `${quantity(x, about.unit)} and above were skipped, because the time limit was reached`,
+          );
         const systems = await opened.measure(x);
         curve = { ...curve, points: [...curve.points, { x, systems }] };
         this.results.curves[index] = curve;

@@ -1,5 +1,5 @@
-// Loaded into a server by Node's `--import`. Where bramble writes to a file that syncs by itself (O_DSYNC), the same
-// write is followed by an fdatasync, which strace can hold up. Everything else stays as it is.
+// Loaded into a server with Node's `--import`. Replaces each O_DSYNC write with a plain write and an fdatasync, which
+// strace can delay. Nothing else changes.
 
 import fs from 'node:fs';
 

@@ -1,5 +1,4 @@
-// A disk that takes long to make a write durable, for both systems alike: strace holds up each return from fdatasync
-// and fsync.
+// Simulates a slow disk equally for both systems: strace delays each return from fdatasync and fsync.
 
 import { fileURLToPath } from 'node:url';
 import { firstLine } from './processes.ts';
@@ -12,14 +11,14 @@ export interface Program {
 /** For Node's `--import`: makes a server sync by fdatasync, as etcd does. */
 export const SEPARATE_SYNCS = fileURLToPath(new URL('./separate-syncs.ts', import.meta.url));
 
-/** Why syncs cannot be held up here, or null. */
+/** Returns the reason why syncs cannot be delayed on this machine, or null. */
 export function slowSyncsMissing(): string | null {
   if (firstLine('strace', '--version') === null) return 'needs strace; on Debian: apt-get install strace';
   const { command, args } = withSlowSyncs({ command: 'true', args: [] }, 1);
   return firstLine(command, ...args) === null ? 'strace may not trace processes here' : null;
 }
 
-/** strace runs beside the program, which stays the child that was started. */
+/** Wraps a program in strace. With `-D`, the program remains the direct child process. */
 export function withSlowSyncs({ command, args }: Program, milliseconds: number): Program {
   const calls = 'fdatasync,fsync';
   const delay = `inject=${calls}:delay_exit=${milliseconds * 1_000}`;

@@ -1,4 +1,4 @@
-// The systems that are measured: servers on loopback with real disks, and what drives them.
+// The systems under test: servers on loopback with real disks, and their load generators.
 
 import { type ChildProcess, execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -7,14 +7,14 @@ import { fileURLToPath } from 'node:url';
 import { bundleProgram } from '../deploy/build/bundle.ts';
 import { connectCounted } from './client.ts';
 import { ETCD_LOAD, ETCD_SERVER } from './etcd.ts';
-import { freePorts, lastWords, linesOf, pause, start, stop, within } from './processes.ts';
+import { freePorts, sleep, start, stderrTail, stdoutLines, stop, withTimeout } from './processes.ts';
 import { type Program, SEPARATE_SYNCS, withSlowSyncs } from './slow-syncs.ts';
-import type { Order, Result, Target, Work } from './works.ts';
+import type { LoadRequest, Result, Target, Workload } from './works.ts';
 
-const here = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-const ENTRY = here('../bin/main.js');
+const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const ENTRY = resolvePath('../bin/main.js');
 
-/** A way to drive a cluster: etcd has two, its own client and the one that Node programs use. */
+/** A system and its client library. etcd is measured with both its Go and its Node client. */
 export type SystemName = 'bramble' | 'etcd (Go)' | 'etcd (Node)';
 
 export class Cluster {
@@ -23,18 +23,18 @@ export class Cluster {
   readonly members: ChildProcess[];
   readonly generators = new Map<SystemName, Generator>();
   readonly #program: (index: number) => Program;
-  readonly #leads: () => Promise<number>;
+  readonly #findLeader: () => Promise<number>;
 
   constructor(options: {
     addresses: readonly string[];
     keyFile: string | null;
     program: (index: number) => Program;
-    leads: () => Promise<number>;
+    findLeader: () => Promise<number>;
   }) {
     this.addresses = options.addresses;
     this.keyFile = options.keyFile;
     this.#program = options.program;
-    this.#leads = options.leads;
+    this.#findLeader = options.findLeader;
     this.members = options.addresses.map((_, index) => this.#start(index));
   }
 
@@ -47,12 +47,12 @@ export class Cluster {
   async leader(): Promise<number> {
     const until = performance.now() + 60_000;
     while (performance.now() < until) {
-      const index = await this.#leads().catch(() => -1);
+      const index = await this.#findLeader().catch(() => -1);
       if (index >= 0) return index;
-      await pause(50);
+      await sleep(50);
     }
-    const said = this.members.map(lastWords).join('\n').trim();
-    throw new Error(`no leader with all followers within 60 s; they said: ${said}`);
+    const output = this.members.map(stderrTail).join('\n').trim();
+    throw new Error(`no leader with all followers within 60 s; stderr: ${output}`);
   }
 
   async restart(index: number): Promise<void> {
@@ -62,7 +62,7 @@ export class Cluster {
   }
 
   /** Ends the load generators. Once this resolves, their sessions are gone from the cluster. */
-  async rest(): Promise<void> {
+  async stopGenerators(): Promise<void> {
     const ending = [...this.generators.values()].map((generator) => generator.end());
     this.generators.clear();
     await Promise.all(ending);
@@ -97,11 +97,11 @@ interface BrambleOptions {
   readonly servers?: number;
   /** Flags for Node. */
   readonly flags?: readonly string[];
-  /** How long each synced write is held up. */
+  /** The delay added to each synced write. */
   readonly syncMs?: number;
 }
 
-/** Starts a bramble cluster whose datagrams are sealed. */
+/** Starts a bramble cluster with encryption enabled. */
 export async function startBramble(
   folder: string,
   { programs, servers = 3, flags = [], syncMs = 0 }: BrambleOptions = {},
@@ -114,24 +114,24 @@ export async function startBramble(
   execFileSync(process.execPath, [ENTRY, 'key', 'new', keyFile], { stdio: 'ignore' });
   const program = (index: number): Program => {
     const node = `n${index + 1}`;
-    const where = ['--node', node, '--listen', addresses[index] ?? '', '--data', join(folder, node)];
-    const server = [entry, 'server', ...where, '--peers', peers, '--key-file', keyFile];
+    const nodeFlags = ['--node', node, '--listen', addresses[index] ?? '', '--data', join(folder, node)];
+    const server = [entry, 'server', ...nodeFlags, '--peers', peers, '--key-file', keyFile];
     const fast = { command: process.execPath, args: [...flags, ...server] };
     if (syncMs === 0) return fast;
     return withSlowSyncs({ ...fast, args: ['--import', SEPARATE_SYNCS, ...fast.args] }, syncMs);
   };
-  const leads = async (): Promise<number> => {
+  const findLeader = async (): Promise<number> => {
     const { client } = await connectCounted(addresses, keyFile, 3_000);
     try {
       const { leader, members } = await client.status();
-      const isWhole =
+      const isHealthy =
         members.length === servers && members.every((member) => member.voter && member.reachable);
-      return leader === null || !isWhole ? -1 : Number(leader.slice(1)) - 1;
+      return leader === null || !isHealthy ? -1 : Number(leader.slice(1)) - 1;
     } finally {
       await client.close();
     }
   };
-  const cluster = new Cluster({ addresses, keyFile, program, leads });
+  const cluster = new Cluster({ addresses, keyFile, program, findLeader });
   return ready(cluster);
 }
 
@@ -141,7 +141,7 @@ export async function startEtcd(
 ): Promise<Cluster> {
   mkdirSync(folder, { recursive: true });
   const ports = await freePorts(6);
-  const peerOf = (index: number): string => `http://127.0.0.1:${ports[index + 3]}`;
+  const peerUrl = (index: number): string => `http://127.0.0.1:${ports[index + 3]}`;
   const addresses = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
   const program = (index: number): Program => {
     const flags = {
@@ -149,39 +149,39 @@ export async function startEtcd(
       'data-dir': join(folder, `e${index}`),
       'listen-client-urls': `http://${addresses[index]}`,
       'advertise-client-urls': `http://${addresses[index]}`,
-      'listen-peer-urls': peerOf(index),
-      'initial-advertise-peer-urls': peerOf(index),
-      'initial-cluster': [0, 1, 2].map((each) => `e${each}=${peerOf(each)}`).join(','),
+      'listen-peer-urls': peerUrl(index),
+      'initial-advertise-peer-urls': peerUrl(index),
+      'initial-cluster': [0, 1, 2].map((each) => `e${each}=${peerUrl(each)}`).join(','),
       'log-level': 'error',
     };
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
     const fast = { command: ETCD_SERVER, args };
     return syncMs === 0 ? fast : withSlowSyncs(fast, syncMs);
   };
-  const leads = async (): Promise<number> => {
-    const said = await Promise.all(
+  const findLeader = async (): Promise<number> => {
+    const output = await Promise.all(
       addresses.map(async (address) => (await fetch(`http://${address}/metrics`)).text()),
     );
-    return said.findIndex((text) => /^etcd_server_is_leader 1$/m.test(text));
+    return output.findIndex((text) => /^etcd_server_is_leader 1$/m.test(text));
   };
-  const cluster = new Cluster({ addresses, keyFile: null, program, leads });
+  const cluster = new Cluster({ addresses, keyFile: null, program, findLeader });
   return ready(cluster);
 }
 
 /** The program that drives a system. The caller adds the Target, in JSON, as the last argument. */
 function driver(name: SystemName, role: 'load' | 'watch' | 'hold'): Program {
   if (name === 'etcd (Go)') return { command: ETCD_LOAD, args: [role] };
-  const args = [here(`./${role}.ts`), ...(name === 'etcd (Node)' ? ['--etcd3'] : [])];
+  const args = [resolvePath(`./${role}.ts`), ...(name === 'etcd (Node)' ? ['--etcd3'] : [])];
   return { command: process.execPath, args };
 }
 
-export interface Driven {
+export interface SystemUnderTest {
   readonly name: SystemName;
   readonly cluster: Cluster;
 }
 
-/** Starts a program that goes on until it is stopped. */
-export function drive({ name, cluster }: Driven, role: 'watch' | 'hold'): ChildProcess {
+/** Starts a helper process that runs until it is stopped. */
+export function drive({ name, cluster }: SystemUnderTest, role: 'watch' | 'hold'): ChildProcess {
   const { command, args } = driver(name, role);
   const { addresses: servers, keyFile } = cluster;
   return start(command, [...args, JSON.stringify({ servers, keyFile } satisfies Target)]);
@@ -195,40 +195,40 @@ class Generator {
   readonly #name: SystemName;
   readonly #child: ChildProcess;
   readonly #lines: AsyncIterator<string>;
-  readonly #known = new Set<string>();
+  readonly #warmedUp = new Set<string>();
 
-  constructor({ name, cluster }: Driven) {
+  constructor({ name, cluster }: SystemUnderTest) {
     const { command, args } = driver(name, 'load');
     const { addresses: servers, keyFile } = cluster;
     this.#name = name;
     this.#child = start(command, [...args, JSON.stringify({ servers, keyFile } satisfies Target)]);
-    this.#lines = linesOf(this.#child)[Symbol.asyncIterator]();
+    this.#lines = stdoutLines(this.#child)[Symbol.asyncIterator]();
   }
 
   /**
    * The first workload of a kind gets a long warm-up: V8 compiles for 7 s, here and in the servers, and longer on slow
    * cores.
    */
-  #warmUpSeconds({ type, shared, size }: Work, seconds: number): number {
+  #warmUpSeconds({ type, shared, size }: Workload, seconds: number): number {
     const kind = `${type} ${shared} ${size > 1_000}`;
-    if (this.#known.has(kind)) return seconds / 10;
-    this.#known.add(kind);
+    if (this.#warmedUp.has(kind)) return seconds / 10;
+    this.#warmedUp.add(kind);
     if (seconds >= 3) return 14;
-    return this.#known.size === 1 ? 7 : 2;
+    return this.#warmedUp.size === 1 ? 7 : 2;
   }
 
-  async run(work: Work, seconds: number, on: (moment: 'begin' | 'end') => void): Promise<Result> {
-    const order: Order = { work, seconds, warmUpSeconds: this.#warmUpSeconds(work, seconds) };
+  async run(work: Workload, seconds: number, onPhase: (phase: 'begin' | 'end') => void): Promise<Result> {
+    const request: LoadRequest = { work, seconds, warmUpSeconds: this.#warmUpSeconds(work, seconds) };
     const reading = (async () => {
       for (;;) {
         const { value: line, done } = await this.#lines.next();
-        if (done) throw new Error(`the load generator ended: ${lastWords(this.#child)}`);
-        if (line === 'begin' || line === 'end') on(line);
+        if (done) throw new Error(`the load generator exited: ${stderrTail(this.#child)}`);
+        if (line === 'begin' || line === 'end') onPhase(line);
         else if (line.startsWith('{')) return JSON.parse(line) as Result;
       }
     })();
-    this.#child.stdin?.write(`${JSON.stringify(order)}\n`);
-    return within(3 * seconds + 30, `${this.#name}, ${work.type}, ${work.clients} clients`, reading);
+    this.#child.stdin?.write(`${JSON.stringify(request)}\n`);
+    return withTimeout(3 * seconds + 30, `${this.#name}, ${work.type}, ${work.clients} clients`, reading);
   }
 
   /** Ends the process so that its sessions close at once, instead of expiring half a minute later. */
@@ -244,15 +244,15 @@ class Generator {
 
 /** Runs one workload on a system. `on` is called when the measured time begins and when it ends. */
 export async function load(
-  system: Driven,
-  { work, seconds }: { work: Work; seconds: number },
-  on: (moment: 'begin' | 'end') => void = () => {},
+  system: SystemUnderTest,
+  { work, seconds }: { work: Workload; seconds: number },
+  onPhase: (phase: 'begin' | 'end') => void = () => {},
 ): Promise<Result> {
   const { generators } = system.cluster;
   const generator = generators.get(system.name) ?? new Generator(system);
   generators.set(system.name, generator);
   try {
-    return await generator.run(work, seconds, on);
+    return await generator.run(work, seconds, onPhase);
   } catch (error) {
     generators.delete(system.name);
     await generator.kill();

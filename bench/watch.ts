@@ -1,21 +1,21 @@
-// Begins a write to bramble every 10 ms without waiting for earlier ones. For each acknowledged write it prints when
-// the write began and when its answer came, in milliseconds of the wall clock.
+// Starts a write to bramble every 10 ms without waiting for earlier ones. For each acknowledged write, it prints the
+// start and response times in wall-clock milliseconds.
 
 import { connectCounted } from './client.ts';
 import type { Target } from './works.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
 const { client } = await connectCounted(servers, keyFile);
-const beginning = setInterval(() => {
-  const begun = Date.now();
+const timer = setInterval(() => {
+  const startedAt = Date.now();
   client.kv.put('watch', 'x').then(
-    () => process.stdout.write(`${begun} ${Date.now()}\n`),
+    () => process.stdout.write(`${startedAt} ${Date.now()}\n`),
     () => {},
   );
 }, 10);
 // Close the session now, so that it does not linger for half a minute.
 process.once('SIGTERM', async () => {
-  clearInterval(beginning);
+  clearInterval(timer);
   await client.close();
   process.exit(0);
 });

@@ -1,37 +1,42 @@
 // The workloads that are measured, and the input and output of a load generator.
 
-export interface Work {
+export interface Workload {
   readonly type: 'append' | 'lock' | 'read';
   /** The number of concurrent callers. They share one connection, as the callers of one program do. */
   readonly clients: number;
   /** Bytes of a record or value. */
   readonly size: number;
-  /** For locks: whether all callers take turns at one lock. Otherwise each has its own. */
+  /** For locks: whether all callers contend for one lock. Otherwise each has its own. */
   readonly shared: boolean;
 }
 
-export interface NamedWork {
+export interface NamedWorkload {
   /** The row's name in the results. */
   readonly id: string;
   readonly title: string;
-  readonly work: Work;
+  readonly work: Workload;
   /** Left out of the quick run. */
   readonly full?: true;
 }
 
-/** The time that is added to each synced write in SLOW_WORKS. */
+/** The time that is added to each synced write in SLOW_WORKLOADS. */
 export const SLOW_SYNC_MS = 15;
 
-export const append = (clients: number, size = 100): Work => ({
+export const append = (clients: number, size = 100): Workload => ({
   type: 'append',
   clients,
   size,
   shared: false,
 });
-export const lock = (clients: number, shared = false): Work => ({ type: 'lock', clients, size: 0, shared });
-const read = (clients: number): Work => ({ type: 'read', clients, size: 100, shared: false });
+export const lock = (clients: number, shared = false): Workload => ({
+  type: 'lock',
+  clients,
+  size: 0,
+  shared,
+});
+const read = (clients: number): Workload => ({ type: 'read', clients, size: 100, shared: false });
 
-export const WORKS: readonly NamedWork[] = [
+export const WORKLOADS: readonly NamedWorkload[] = [
   { id: 'lock-64', title: 'acquire + release, 64 clients, a lock each', work: lock(64) },
   { id: 'lock-shared', title: 'acquire + release, 16 clients, one lock', work: lock(16, true) },
   { id: 'lock-1', title: 'acquire + release, one client', work: lock(1) },
@@ -42,8 +47,8 @@ export const WORKS: readonly NamedWork[] = [
   { id: 'read-64', title: 'linearizable read, 64 clients', work: read(64) },
 ];
 
-/** Workloads on a slow disk, such as a worn or busy card. They run in clusters of their own. */
-export const SLOW_WORKS: readonly NamedWork[] = (
+/** Workloads on a slow disk, such as a worn or busy SD card. They run in separate clusters. */
+export const SLOW_WORKLOADS: readonly NamedWorkload[] = (
   [
     ['lock-1-slow', 'acquire + release, one client', lock(1)],
     ['lock-64-slow', 'acquire + release, 64 clients, a lock each', lock(64)],
@@ -51,15 +56,15 @@ export const SLOW_WORKS: readonly NamedWork[] = (
   ] as const
 ).map(([id, title, work]) => ({ id, title: `${title}, ${SLOW_SYNC_MS} ms syncs`, work }));
 
-/** What every program that drives a cluster is told, as its last argument in JSON. */
+/** The cluster to connect to. Every driver process receives it in JSON as its last argument. */
 export interface Target {
   readonly servers: readonly string[];
   readonly keyFile: string | null;
 }
 
-/** What a load generator is told to do next, as a line of its input in JSON. */
-export interface Order {
-  readonly work: Work;
+/** A request to a load generator, sent as one line of JSON on stdin. */
+export interface LoadRequest {
+  readonly work: Workload;
   readonly seconds: number;
   readonly warmUpSeconds: number;
 }
@@ -70,9 +75,9 @@ export interface Result {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** CPU seconds that the load generator itself took meanwhile. */
+  /** CPU seconds that the load generator used during the measured interval. */
   readonly cpuSeconds: number;
-  /** Datagrams that it sent meanwhile. They are counted only for bramble. */
+  /** Datagrams sent during the measured interval. Counted only for bramble. */
   readonly datagrams?: number;
 }
 

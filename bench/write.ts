@@ -1,4 +1,4 @@
-// The written report and its plots, from a run's results.
+// Writes the report and its plots from a run's results.
 
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,31 +6,31 @@ import { fileURLToPath } from 'node:url';
 import { markdown } from './markdown.ts';
 import { bars, lines } from './plot.ts';
 import type { Results } from './results.ts';
-import { WORKS } from './works.ts';
+import { WORKLOADS } from './works.ts';
 
-const here = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const FOLDER = '.artifacts/bench-report';
 export const REPORT = `${FOLDER}/report.md`;
 
-/** Where `--full` leaves its results, and `--report` looks for them. */
-export const RESULTS = here('./results/full.json');
+/** The file that `--full` writes and `--report` reads. */
+export const RESULTS = resolvePath('./results/full.json');
 
 /** Every file of the report by its path in the repository. */
 export function reportFiles(results: Results): Map<string, string> {
-  const works = results.rows.filter(({ id }) => WORKS.some((work) => work.id === id));
+  const workloads = results.rows.filter(({ id }) => WORKLOADS.some((work) => work.id === id));
   const plots = results.curves.map((curve): [string, string] => [
     `${FOLDER}/${curve.id}.svg`,
     lines(`${curve.title}: operations a second`, curve, 'perSecond'),
   ]);
   return new Map([
     [REPORT, markdown(results, '.')],
-    [`${FOLDER}/works.svg`, bars('Operations a second, median of the rounds', works, 'perSecond')],
+    [`${FOLDER}/works.svg`, bars('Operations a second, median of the rounds', workloads, 'perSecond')],
     ...plots,
   ]);
 }
 
 export function writeReport(results: Results): void {
-  const root = here('..');
+  const root = resolvePath('..');
   mkdirSync(join(root, FOLDER), { recursive: true });
   for (const name of readdirSync(join(root, FOLDER))) {
     if (name.endsWith('.svg')) rmSync(join(root, FOLDER, name));

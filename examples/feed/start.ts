@@ -1,6 +1,6 @@
 /**
- * `npm run feed` starts the whole site on this machine: two processes of each part, HAProxy in front of them, and a lab,
- * unless BRAMBLE_SERVERS names a cluster. A part that dies is started anew. Ctrl-C ends everything.
+ * `npm run feed` starts the whole site on this machine: two processes per component, HAProxy in front of them, and a
+ * lab cluster unless BRAMBLE_SERVERS is set. A process that exits is restarted. Ctrl-C stops everything.
  */
 
 import { type ChildProcess, fork, spawn } from 'node:child_process';
@@ -22,71 +22,71 @@ const haproxy = [...(process.env.PATH ?? '').split(delimiter), '/usr/local/sbin'
   .find(existsSync);
 const hasProxy = haproxy !== undefined;
 
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
 
 // --- processes --------------------------------------------------------------------------------------------------------
 
-const parts = new Map<string, ChildProcess>();
-/** The parts that have listened once. */
+const components = new Map<string, ChildProcess>();
+/** The components that have started listening at least once. */
 const ready = new Set<string>();
 let lab: ChildProcess | null = null;
-let isEnding = false;
+let isStopping = false;
 
-/** Starts a part, and starts it again each time that it ends. */
-function keep(name: string, start: () => ChildProcess): void {
+/** Starts a component and restarts it whenever it exits. */
+function supervise(name: string, start: () => ChildProcess): void {
   const child = start();
   const startedAt = performance.now();
-  parts.set(name, child);
-  const tell = (): void => {
+  components.set(name, child);
+  const markReady = (): void => {
     ready.add(name);
-    say(`${name}: process ${child.pid}`);
+    printLine(`${name}: process ${child.pid}`);
   };
-  // A part of ours says when it listens. HAProxy says nothing.
-  if (child.stdout === null) tell();
-  else child.stdout.once('data', tell);
+  // The feed's processes print a line when they are listening. HAProxy prints nothing.
+  if (child.stdout === null) markReady();
+  else child.stdout.once('data', markReady);
   child.once('exit', async (code, signal) => {
-    if (isEnding) return;
-    say(`${name} ended ${signal === null ? `with code ${code}` : `by ${signal}`}`);
-    // A part that cannot start must not keep the machine busy.
+    if (isStopping) return;
+    printLine(`${name} ended ${signal === null ? `with code ${code}` : `by ${signal}`}`);
+    // Back off, so that a crash loop does not keep the machine busy.
     await sleep(performance.now() - startedAt < 3_000 ? 1_000 : 100);
-    if (!isEnding) keep(name, start);
+    if (!isStopping) supervise(name, start);
   });
 }
 
-async function end(child: ChildProcess): Promise<void> {
+async function stopProcess(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   child.kill('SIGTERM');
   await once(child, 'exit');
 }
 
-/** The parts end first: they say goodbye to the cluster. */
-async function endAll(code: number): Promise<void> {
-  isEnding = true;
-  await Promise.all([...parts.values()].map(end));
-  if (lab !== null) await end(lab);
+/** Stops the components before the lab, so that they can close their sessions. */
+async function stopAll(code: number): Promise<void> {
+  isStopping = true;
+  await Promise.all([...components.values()].map(stopProcess));
+  if (lab !== null) await stopProcess(lab);
   process.exit(code);
 }
 
 // --- what is started --------------------------------------------------------------------------------------------------
 
-/** Starts a lab, whose data stay for the next time. Resolves to the environment that leads to it. */
+/** Starts a lab whose data persists between runs. Returns the environment variables for connecting to it. */
 async function startLab(): Promise<NodeJS.ProcessEnv> {
   const { FEED_DATA: folder = join(ROOT, '.artifacts', 'feed') } = process.env;
   mkdirSync(folder, { recursive: true });
   const args = [join(ROOT, 'bin', 'main.js'), 'lab', '--no-workload', '--json', '--dir', folder];
-  // Detached: Ctrl-C in a terminal reaches this process alone, which ends the others in order.
+  // Detached, so that Ctrl-C reaches only this process, which then stops the others in order.
   const started = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
   lab = started;
   const lines = createInterface({ input: started.stdout });
   const [first] = await Promise.race([once(lines, 'line'), once(started, 'exit').then(() => [''])]);
   if (first === '') throw new Error('The lab did not start.');
-  const told = JSON.parse(first) as { servers: { address: string }[]; keyFile: string; console: string };
-  say(`The cluster, and what breaks it: ${told.console}`);
-  const addresses = told.servers.map(({ address }) => address);
-  return { BRAMBLE_SERVERS: addresses.join(','), BRAMBLE_KEY_FILE: told.keyFile };
+  const labInfo = JSON.parse(first) as { servers: { address: string }[]; keyFile: string; console: string };
+  printLine(`The cluster, and what breaks it: ${labInfo.console}`);
+  const addresses = labInfo.servers.map(({ address }) => address);
+  return { BRAMBLE_SERVERS: addresses.join(','), BRAMBLE_KEY_FILE: labInfo.keyFile };
 }
 
-function startParts(access: NodeJS.ProcessEnv): void {
+function startComponents(access: NodeJS.ProcessEnv): void {
   const environment = { ...process.env, ...access, FEED_HOST: host, FEED_URL: site };
   const run = (file: string, args: string[], extra: NodeJS.ProcessEnv = {}) => {
     const env = { ...environment, ...extra };
@@ -94,36 +94,36 @@ function startParts(access: NodeJS.ProcessEnv): void {
     return () => fork(join(import.meta.dirname, file), args, { detached: true, stdio: [...stdio], env });
   };
   for (const number of [1, 2]) {
-    keep(`accounts ${number}`, run('services/main.ts', ['accounts']));
-    keep(`posts ${number}`, run('services/main.ts', ['posts']));
+    supervise(`accounts ${number}`, run('services/main.ts', ['accounts']));
+    supervise(`posts ${number}`, run('services/main.ts', ['posts']));
     // Without a proxy, the first web server has the site's own port.
-    const own = `${port + number - (hasProxy ? 0 : 1)}`;
-    keep(
+    const webPort = `${port + number - (hasProxy ? 0 : 1)}`;
+    supervise(
       `web ${number}`,
-      run('web/main.ts', [], { FEED_PORT: own, FEED_BEHIND_PROXY: hasProxy ? '1' : '0' }),
+      run('web/main.ts', [], { FEED_PORT: webPort, FEED_BEHIND_PROXY: hasProxy ? '1' : '0' }),
     );
   }
   if (!hasProxy) {
-    say(
-      'HAProxy is not installed (apt-get install haproxy). So the site is a single web server, and is away',
+    printLine(
+      'HAProxy is not installed (apt-get install haproxy). The site uses one web server and is unavailable',
     );
-    say(`while that one is. The other one is at http://${host}:${port + 1}.`);
+    printLine(`while that server is down. The second web server is at http://${host}:${port + 1}.`);
     return;
   }
-  const [FEED_LISTEN, FEED_WEB_1, FEED_WEB_2] = [0, 1, 2].map((more) => `${host}:${port + more}`);
+  const [FEED_LISTEN, FEED_WEB_1, FEED_WEB_2] = [0, 1, 2].map((offset) => `${host}:${port + offset}`);
   const env = { ...environment, FEED_LISTEN, FEED_WEB_1, FEED_WEB_2 };
   const args = ['-db', '-q', '-f', join(import.meta.dirname, 'haproxy.cfg')];
-  keep('haproxy', () =>
+  supervise('haproxy', () =>
     spawn(haproxy, args, { env, detached: true, stdio: ['ignore', 'ignore', 'inherit'] }),
   );
 }
 
-/** Tells of a port that another program has, before a part fails for it again and again. */
-async function checkPort(one: number): Promise<void> {
-  const server = createServer().listen(one, host);
+/** Fails early if a port is in use, instead of letting a component crash repeatedly. */
+async function checkPort(candidatePort: number): Promise<void> {
+  const server = createServer().listen(candidatePort, host);
   await once(server, 'listening').catch((error: Error) => {
     throw new Error(
-      `The site needs the ports ${port} to ${port + 2}: ${error.message}. Choose others by FEED_PORT.`,
+      `The site needs the ports ${port} to ${port + 2}: ${error.message}. Set FEED_PORT to use other ports.`,
     );
   });
   server.close();
@@ -131,20 +131,20 @@ async function checkPort(one: number): Promise<void> {
 }
 
 async function start(): Promise<void> {
-  for (const more of [0, 1, 2]) await checkPort(port + more);
-  startParts(process.env.BRAMBLE_SERVERS === undefined ? await startLab() : {});
-  const isThere = () =>
+  for (const offset of [0, 1, 2]) await checkPort(port + offset);
+  startComponents(process.env.BRAMBLE_SERVERS === undefined ? await startLab() : {});
+  const isServing = () =>
     fetch(`http://${host}:${port}/everyone`).then(
       ({ ok }) => ok,
       () => false,
     );
-  while (ready.size < parts.size || !(await isThere())) await sleep(100);
-  say(`The site is at ${site}. Kill any of its processes, and go on. Ctrl-C ends everything.`);
+  while (ready.size < components.size || !(await isServing())) await sleep(100);
+  printLine(`The site is at ${site}. Kill any of its processes, and go on. Ctrl-C ends everything.`);
 }
 
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => endAll(0));
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stopAll(0));
 start().catch((error: Error) => {
-  if (isEnding) return;
+  if (isStopping) return;
   process.stderr.write(`${error.message}\n`);
-  return endAll(1);
+  return stopAll(1);
 });

@@ -1,10 +1,10 @@
-// The written report says what a run's results say, and nothing else.
+// The report reflects exactly the results of a run.
 
 import { posix } from 'node:path';
 import test from 'ava';
-import { bend } from '../../bench/explain.ts';
+import { describeKnee } from '../../bench/explain.ts';
 import { verdicts } from '../../bench/goals.ts';
-import { partsOf } from '../../bench/profile.ts';
+import { cpuBreakdown } from '../../bench/profile.ts';
 import { goalsText } from '../../bench/report.ts';
 import { type Curve, type Metric, type Results, type Row, spread, summarize } from '../../bench/results.ts';
 import { REPORT, reportFiles } from '../../bench/write.ts';
@@ -85,7 +85,7 @@ const results: Results = {
   ],
 };
 
-test('goalsText: if a run measured nothing to compare with, it says that no goal can be judged', (t) => {
+test('goalsText: if a run measured nothing to compare with, it reports that no goal can be evaluated', (t) => {
   t.regex(goalsText(results), /^\d+ of \d+ goals met, in 700 s$/m);
   t.regex(goalsText({ ...results, rows: [] }), /^no goal can be judged: /);
 });
@@ -124,7 +124,7 @@ test('reportFiles: workloads with slow syncs have a goal, and a table that says 
   t.false(reportFiles(without).get(REPORT)?.includes('slow disk'));
 });
 
-test('verdicts: a goal without figures is not judged, and a limit is met when it is just reached', (t) => {
+test('verdicts: a goal without measurements is skipped, and a limit is met when it is just reached', (t) => {
   t.is(verdicts(results).length, 4);
   const idle = row('idle', 'idle', { bramble: [{ bytesPerMinute: 0 }] });
   t.deepEqual(
@@ -138,8 +138,9 @@ test('verdicts: a goal without figures is not judged, and a limit is met when it
   );
 });
 
-test('bend: names the point where a rate falls, and whether CPU or waiting is the cause', (t) => {
-  const of = (...points: [number, number, number][]): string => bend(curve('grow-log', 'bytes', points), 2);
+test('describeKnee: names the point where a rate falls, and whether CPU or waiting is the cause', (t) => {
+  const of = (...points: [number, number, number][]): string =>
+    describeKnee(curve('grow-log', 'bytes', points), 2);
   t.regex(of([1, 100, 10], [10, 95, 10], [100, 90, 10]), /^It does not bend/);
   t.regex(of([1, 100, 10], [10, 95, 10], [100, 50, 10]), /^It bends at 100 bytes.* it waits/);
   t.regex(
@@ -153,7 +154,7 @@ test('spread: the median of an even number of rounds lies between the two middle
   t.deepEqual(spread([7]), { median: 7, least: 7, most: 7 });
 });
 
-test('partsOf: native functions count for their caller; idle time and samples outside the interval do not count', (t) => {
+test('cpuBreakdown: native functions count for their caller; idle time and samples outside the interval do not count', (t) => {
   const frame = (id: number, functionName: string, url: string, children: number[] = []) => ({
     id,
     children,
@@ -167,7 +168,7 @@ test('partsOf: native functions count for their caller; idle time and samples ou
     frame(5, '(garbage collector)', ''),
   ];
   const profile = { nodes, startTime: 100, samples: [2, 3, 4, 5, 5], timeDeltas: [10, 20, 50, 10, 1_000] };
-  t.deepEqual(partsOf(profile, 100, 200), [
+  t.deepEqual(cpuBreakdown(profile, 100, 200), [
     { name: 'raft', part: 0.75 },
     { name: 'garbage collection', part: 0.25 },
   ]);

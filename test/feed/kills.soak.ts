@@ -1,4 +1,4 @@
-// The site of examples/feed while each of its parts is killed: every confirmed post is in every follower's feed once.
+// Kills each component of examples/feed in turn. Every acknowledged post must appear once in every follower's feed.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
@@ -9,12 +9,12 @@ import { eventually, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 const PEOPLE = 20;
 const isFull = process.env.BRAMBLE_TEST_SCALE === 'full';
 
-/** A person who posts until the end, and sends a form again until a page says that it was taken. */
+/** A user who posts until the test ends, and resubmits each form until the site acknowledges it. */
 class Writer {
   readonly name: string;
   readonly visitor: Visitor;
   readonly confirmed: string[] = [];
-  /** The longest time from asking for a page that failed to getting one that did not. */
+  /** The longest time from a failed page request to the next successful response. */
   outageMs = 0;
   /** The same for all pages, also those that were only slow. */
   waitMs = 0;
@@ -77,7 +77,7 @@ class Writer {
   }
 }
 
-/** Kills one part after the other. Each time, every writer goes on before the next one dies. */
+/** Kills the components in turn. Every writer must make progress before the next kill. */
 async function killAll(site: TestSite, cluster: Cluster, writers: readonly Writer[]): Promise<void> {
   const goesOn = async (after: string): Promise<void> => {
     const before = writers.map(({ confirmed }) => confirmed.length);
@@ -100,7 +100,7 @@ async function killAll(site: TestSite, cluster: Cluster, writers: readonly Write
 }
 
 test.serial(
-  'feed: twenty people post while each part is killed, and every follower has each post once',
+  'feed: twenty users post while each component is killed, and every follower has each post once',
   async (t) => {
     const cluster = await Cluster.start(t, 3);
     await cluster.leader(await cluster.connect());
@@ -143,7 +143,7 @@ test.serial(
     t.log(
       `${posts} posts in ${seconds} s; pages failed for up to ${outageMs} ms; the slowest post and its page took ${waitMs} ms; ${[...failures].join('; ')}`,
     );
-    // A short run shares its machine with other tests, so its times say nothing.
+    // A short run shares its machine with other tests, so its timings are not meaningful.
     if (isFull) t.true(outageMs <= 3_000, `${outageMs} ms`);
   },
 );

@@ -48,7 +48,7 @@ async function openProvider(t: Teardown, site: string): Promise<string> {
   return issuer;
 }
 
-/** Fills in the provider's two pages, as a person does. */
+/** Fills in the provider's two pages, as a user would. */
 async function signIn(visitor: Visitor, login: string): Promise<Page> {
   const actionOn = ({ text }: Page): string => /action="([^"]+)"/.exec(text)?.[1] as string;
   const asked = await visitor.open('/sign-in');
@@ -56,7 +56,7 @@ async function signIn(visitor: Visitor, login: string): Promise<Page> {
   return visitor.send(actionOn(consent), { prompt: 'consent' });
 }
 
-test('sign-in: a person comes from the provider, chooses a name, and is known the next time', async (t) => {
+test('sign-in: a user returns from the provider, chooses a name, and is recognized the next time', async (t) => {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const issuer = await openProvider(t, url);

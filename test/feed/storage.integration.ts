@@ -1,4 +1,4 @@
-// The storages of examples/feed: the one in memory and the one on bramble must behave the same.
+// Contract tests: the in-memory and bramble storage backends of examples/feed must behave identically.
 
 import test from 'ava';
 import { type Client, connect } from '#core/index.ts';
@@ -18,7 +18,7 @@ async function open(t: { teardown(undo: () => Promise<void>): void }): Promise<C
 
 const account = (name: string, identity: string | null = null) => ({ name, identity, password: null });
 
-/** Two storages each, as two processes of a service have them. */
+/** Two instances of each backend, as two processes of a service would have. */
 const accountStorages: Record<string, (client: Client) => [AccountStorage, AccountStorage]> = {
   memory: () => {
     const one = new MemoryAccounts();
@@ -28,7 +28,7 @@ const accountStorages: Record<string, (client: Client) => [AccountStorage, Accou
 };
 
 for (const [kind, make] of Object.entries(accountStorages)) {
-  test(`accounts in ${kind}: when two people register the same name at once, only one gets it`, async (t) => {
+  test(`accounts in ${kind}: when two users register the same name at once, only one gets it`, async (t) => {
     const [one, other] = make(await open(t));
     const made = await Promise.all([one.create(account('ann')), other.create(account('ann', 'provider 1'))]);
     t.deepEqual([...made].sort(), [false, true]);
@@ -55,16 +55,16 @@ for (const [kind, make] of Object.entries(accountStorages)) {
     );
   });
 
-  test(`accounts in ${kind}: each name has a limited number of tries, and a try that is given back can be used again`, async (t) => {
+  test(`accounts in ${kind}: each name has a limited number of login attempts, and a released attempt can be reused`, async (t) => {
     const [one, other] = make(await open(t));
-    const first = await one.takeTry('dan', 2);
+    const first = await one.reserveAttempt('dan', 2);
     t.truthy(first);
-    t.truthy(await other.takeTry('dan', 2));
-    t.is(await one.takeTry('dan', 2), null);
-    t.truthy(await one.takeTry('eve', 2), 'another name has tries of its own');
-    await first?.giveBack();
-    t.truthy(await other.takeTry('dan', 2));
-    t.is(await other.takeTry('dan', 2), null);
+    t.truthy(await other.reserveAttempt('dan', 2));
+    t.is(await one.reserveAttempt('dan', 2), null);
+    t.truthy(await one.reserveAttempt('eve', 2), 'another name has tries of its own');
+    await first?.release();
+    t.truthy(await other.reserveAttempt('dan', 2));
+    t.is(await other.reserveAttempt('dan', 2), null);
   });
 }
 
@@ -80,7 +80,7 @@ const postStorages: Record<string, (client: Client) => Promise<[PostStorage, Pos
 };
 
 for (const [kind, make] of Object.entries(postStorages)) {
-  test(`posts in ${kind}: a form posts only once, even if several services get it or it comes again later`, async (t) => {
+  test(`posts in ${kind}: a form posts only once, even if several services receive it or it is resubmitted later`, async (t) => {
     const [one, other] = await make(await open(t));
     const drafts = Array.from({ length: 20 }, (_, at) => ({
       author: 'ann',

@@ -20,7 +20,7 @@ async function register(page: Page, name: string): Promise<void> {
   await page.getByRole('link', { name: `@${name}` }).waitFor();
 }
 
-test.serial('feed: two people register, follow, post, see it arrive, unfollow and log out', async (t) => {
+test.serial('feed: two users register, follow, post, see it arrive, unfollow and log out', async (t) => {
   const site = await startFeed(t, { FEED_DATA: temporaryFolder(t) });
   const browser = await openBrowser(t);
   const [ann, bob] = [await visit(browser, site.url), await visit(browser, site.url)];

@@ -1,4 +1,4 @@
-/** The services of `feed.proto` as TypeScript sees them, for those who offer them and for those who call them. */
+/** TypeScript types for the services in `feed.proto`, shared by servers and clients. */
 
 import type { Post } from '../storage/interface.ts';
 
@@ -19,8 +19,8 @@ export interface People {
 export interface Accounts {
   register(credentials: Credentials): Promise<Person>;
   logIn(credentials: Credentials): Promise<Person>;
-  signIn(who: { readonly identity: string; readonly name: string }): Promise<Person>;
-  follow(wish: {
+  signIn(request: { readonly identity: string; readonly name: string }): Promise<Person>;
+  follow(request: {
     readonly reader: string;
     readonly author: string;
     readonly follows: boolean;
@@ -30,7 +30,7 @@ export interface Accounts {
 
 export type PublicPost = Omit<Post, 'form'>;
 
-/** As in `feed.proto`. Callers change what they need of `ALL_POSTS`. */
+/** Mirrors `feed.proto`. Callers start from `ALL_POSTS` and override fields. */
 export interface Selection {
   readonly reader: string;
   readonly author: string;
@@ -51,17 +51,17 @@ export interface Posts {
   watch(selection: Selection, signal: AbortSignal): AsyncIterable<PublicPost>;
 }
 
-/** Why a service says no. The message is for the person at the browser. */
-export class Refusal extends Error {
+/** An error that a service returns. The message is shown to the user. */
+export class ServiceFailure extends Error {
   /** A name from gRPC's table of status codes. */
-  readonly status: RefusalStatus;
-  constructor(status: RefusalStatus, message: string) {
+  readonly status: FailureStatus;
+  constructor(status: FailureStatus, message: string) {
     super(message);
     this.status = status;
   }
 }
 
-export type RefusalStatus =
+export type FailureStatus =
   | 'INVALID_ARGUMENT'
   | 'NOT_FOUND'
   | 'ALREADY_EXISTS'

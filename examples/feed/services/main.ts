@@ -8,7 +8,7 @@ import { AccountService } from './accounts.ts';
 import type { Accounts } from './api.ts';
 import { PostService } from './posts.ts';
 import { connectToCluster, fail, stopped } from './process.ts';
-import { announce, Registry } from './registry.ts';
+import { Registry, register } from './registry.ts';
 import { remote, serve } from './rpc.ts';
 
 const { FEED_HOST: host = '127.0.0.1' } = process.env;
@@ -17,16 +17,16 @@ const client = await connectToCluster();
 
 async function start(): ReturnType<typeof serve> {
   if (name === 'accounts') return serve('Accounts', new AccountService(new ClusterAccounts(client)), host);
-  if (name !== 'posts') throw new Error(`There are the services accounts and posts, and not ${name}`);
+  if (name !== 'posts') throw new Error(`Cannot start service "${name}": expected accounts or posts`);
   const registry = new Registry(client, fail);
-  const accounts = remote<Accounts>('Accounts', () => registry.addressesOf('accounts'));
+  const accounts = remote<Accounts>('Accounts', () => registry.lookup('accounts'));
   return serve('Posts', new PostService(await ClusterPosts.open(client, fail), accounts), host);
 }
 
 const { server, address } = await start();
 process.stdout.write(`${name} listens on ${address}\n`);
-await announce(client, { name, address }, stopped);
-// Out of the registry, it gets no new requests, and answers the last ones.
+await register(client, { name, address }, stopped);
+// The process is deregistered and gets no new requests. Finish the requests in flight.
 await Promise.race([new Promise((resolve) => server.tryShutdown(resolve)), sleep(500)]);
 await client.close();
 process.exit();

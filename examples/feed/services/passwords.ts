@@ -1,8 +1,8 @@
-/** Passwords are kept as scrypt's hash, so that they are safe from those who read the cluster's disks. */
+/** Hashes passwords with scrypt, so that access to the cluster's disks does not reveal them. */
 
 import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from 'node:crypto';
 
-/** 16 MB of memory, which a Raspberry Pi has, and a quarter of a second on a laptop. */
+/** Needs 16 MB of memory, which suits a Raspberry Pi, and takes about 250 ms on a laptop. */
 const COST: ScryptOptions = { N: 2 ** 14, r: 8, p: 5 };
 
 export class Passwords {
@@ -17,7 +17,7 @@ export class Passwords {
     return `${salt.toString('base64url')}.${(await this.#derive(password, salt)).toString('base64url')}`;
   }
 
-  async isRight(password: string, hash: string): Promise<boolean> {
+  async verify(password: string, hash: string): Promise<boolean> {
     const [salt, key] = hash.split('.').map((part) => Buffer.from(part, 'base64url')) as [Buffer, Buffer];
     return timingSafeEqual(await this.#derive(password, salt), key);
   }
@@ -25,7 +25,7 @@ export class Passwords {
   #derive(password: string, salt: Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const done = (error: Error | null, key: Buffer) => (error === null ? resolve(key) : reject(error));
-      // Keyboards differ in the form of Unicode that they give the same letters.
+      // Normalize, because keyboards may encode the same characters in different Unicode forms.
       scrypt(password.normalize('NFKC'), salt, 32, this.#cost, done);
     });
   }

@@ -1,8 +1,8 @@
-/** The service of posts. It asks the service of accounts whom a reader follows. */
+/** The post service. It gets a reader's follow list from the account service. */
 
 import { createHash } from 'node:crypto';
 import type { Post, PostStorage } from '../storage/interface.ts';
-import { type Accounts, type Posts, type PublicPost, Refusal, type Selection } from './api.ts';
+import { type Accounts, type Posts, type PublicPost, type Selection, ServiceFailure } from './api.ts';
 
 export const TEXT_MAX = 500;
 const PAGE_MAX = 100;
@@ -18,17 +18,17 @@ export class PostService implements Posts {
 
   async write({
     author,
-    text: typed,
+    text: input,
     form,
   }: {
     author: string;
     text: string;
     form: string;
   }): Promise<PublicPost> {
-    const text = typed.replaceAll('\r\n', '\n').trim();
+    const text = input.replaceAll('\r\n', '\n').trim();
     if (text === '' || [...text].length > TEXT_MAX)
-      throw new Refusal('INVALID_ARGUMENT', `A post has 1 to ${TEXT_MAX} characters.`);
-    // The text counts, too: a person may go back in the browser and send the same form with another one.
+      throw new ServiceFailure('INVALID_ARGUMENT', `A post has 1 to ${TEXT_MAX} characters.`);
+    // Hash the text too: a user may go back in the browser and submit the same form with different text.
     const hash = createHash('sha256')
       .update(JSON.stringify([form, author, text]))
       .digest('base64url');
@@ -37,19 +37,19 @@ export class PostService implements Posts {
 
   async read(selection: Selection): Promise<{ readonly posts: readonly Post[] }> {
     const { before, limit } = selection;
-    const authors = await this.#authorsOf(selection);
+    const authors = await this.#resolveAuthors(selection);
     const older = before === 0 ? {} : { before };
     return { posts: await this.#storage.read({ authors, ...older, limit: Math.min(limit, PAGE_MAX) }) };
   }
 
   async *watch(selection: Selection, signal: AbortSignal): AsyncGenerator<PublicPost> {
-    const authors = await this.#authorsOf(selection);
+    const authors = await this.#resolveAuthors(selection);
     for await (const post of this.#storage.watch(selection.from, signal)) {
       if (authors === null || authors.has(post.author)) yield post;
     }
   }
 
-  async #authorsOf({ reader, author }: Selection): Promise<ReadonlySet<string> | null> {
+  async #resolveAuthors({ reader, author }: Selection): Promise<ReadonlySet<string> | null> {
     if (reader !== '') return new Set((await this.#accounts.following({ name: reader })).names);
     return author === '' ? null : new Set([author]);
   }

@@ -1,17 +1,17 @@
 /**
- * The address of each service, in the keys `feed/service/NAME/ADDRESS`. Each key ends with a lock that its service
- * holds. So the key of a service that was killed goes with its lease, and no one has to tidy up.
+ * Service discovery. Each process stores its address in the ephemeral key `feed/service/NAME/ADDRESS`, bound to a lock
+ * that it holds. If the process is killed, the key is deleted when the lease expires, so no cleanup is needed.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
 
 const PREFIX = 'feed/service/';
-/** Callers notice a dead process by themselves. So the lease may be long, and a process that is only busy keeps it. */
+/** Callers detect dead processes themselves, so the lease can be long enough for a busy process to keep it. */
 const LEASE_MS = 10_000;
 
 /** Keeps a service in the registry until `signal` aborts. */
-export async function announce(
+export async function register(
   client: Client,
   service: { readonly name: string; readonly address: string },
   signal: AbortSignal,
@@ -29,15 +29,15 @@ export async function announce(
       const isOver = AbortSignal.any([signal, lock.signal]);
       await new Promise((resolve) => isOver.addEventListener('abort', resolve, { once: true }));
     } catch (error) {
-      // The cluster was away for longer than the lease, or this process stood still: it enters itself again.
+      // A cluster outage outlasted the lease, or this process stalled. Register again.
       if (signal.aborted) return;
-      process.stderr.write(`${service.name} is out of the registry: ${error}\n`);
+      process.stderr.write(`${service.name} is not registered: ${error}\n`);
       await sleep(200);
     }
   }
 }
 
-/** A copy of the registry that follows its changes. */
+/** A local cache of the registry, updated by a watch. */
 export class Registry {
   readonly #addresses = new Map<string, string>();
 
@@ -47,14 +47,14 @@ export class Registry {
   }
 
   async #follow(client: Client): Promise<void> {
-    // While no server of bramble answers, the copy stays as it is, and the services go on to find each other.
+    // During a cluster outage the cache keeps its entries, so the services can still find each other.
     for await (const { key, value } of client.kv.watch(PREFIX, { initial: true, onOutage: () => {} })) {
       if (value === null) this.#addresses.delete(key);
       else this.#addresses.set(key, value);
     }
   }
 
-  addressesOf(service: string): string[] {
+  lookup(service: string): string[] {
     const all = [...this.#addresses];
     return all.filter(([key]) => key.startsWith(`${PREFIX}${service}/`)).map(([, address]) => address);
   }

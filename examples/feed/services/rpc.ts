@@ -1,4 +1,4 @@
-/** gRPC: offers an object as a service of `feed.proto`, and calls one as if it were an object of this process. */
+/** gRPC helpers: serve an object as a service of `feed.proto`, and call a remote service like a local object. */
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -19,12 +19,12 @@ import {
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { UnavailableError, UnknownOutcomeError } from 'bramble';
-import { Refusal, type RefusalStatus } from './api.ts';
+import { type FailureStatus, ServiceFailure } from './api.ts';
 
-/** So long a caller tries before it is told that the service is away. */
-const PATIENCE_MS = 15_000;
-/** How often a caller that waits looks whether its process is still in the registry. */
-const LOOK_MS = 250;
+/** How long a call is retried before it fails with UNAVAILABLE. */
+const RETRY_DEADLINE_MS = 15_000;
+/** How often a pending call checks that its backend is still registered. */
+const REGISTRY_POLL_MS = 250;
 
 type Request = Record<string, unknown>;
 type ServiceClient = InstanceType<ServiceClientConstructor>;
@@ -36,7 +36,7 @@ const services = loadPackageDefinition(definition).feed as unknown as Record<
   ServiceClientConstructor
 >;
 
-function methodsOf(service: string): { name: string; isStream: boolean }[] {
+function listMethods(service: string): { name: string; isStream: boolean }[] {
   const { service: methods } = services[service] as ServiceClientConstructor;
   return Object.values(methods).map((method) => ({
     name: method.originalName as string,
@@ -44,9 +44,9 @@ function methodsOf(service: string): { name: string; isStream: boolean }[] {
   }));
 }
 
-// --- the side that answers --------------------------------------------------------------------------------------------
+// --- server -----------------------------------------------------------------------------------------------------------
 
-/** Offers `implementation` at a free port of `host`. */
+/** Serves `implementation` on a free port of `host`. */
 export async function serve(
   service: string,
   implementation: object,
@@ -54,9 +54,9 @@ export async function serve(
 ): Promise<{ server: Server; address: string }> {
   const methods = implementation as Record<string, Method>;
   const server = new Server();
-  const handlers = methodsOf(service).map(({ name, isStream }): [string, UntypedHandleCall] => [
+  const handlers = listMethods(service).map(({ name, isStream }): [string, UntypedHandleCall] => [
     name,
-    isStream ? streaming(methods[name]!.bind(methods)) : answering(methods[name]!.bind(methods)),
+    isStream ? streamHandler(methods[name]!.bind(methods)) : unaryHandler(methods[name]!.bind(methods)),
   ]);
   server.addService((services[service] as ServiceClientConstructor).service, Object.fromEntries(handlers));
   const port = await new Promise<number>((resolve, reject) => {
@@ -66,48 +66,48 @@ export async function serve(
   return { server, address: `${host}:${port}` };
 }
 
-function answering(method: Method) {
-  return async ({ request }: ServerUnaryCall<Request, unknown>, answer: sendUnaryData<unknown>) => {
+function unaryHandler(method: Method) {
+  return async ({ request }: ServerUnaryCall<Request, unknown>, reply: sendUnaryData<unknown>) => {
     try {
-      answer(null, await method(request));
+      reply(null, await method(request));
     } catch (error) {
-      answer(statusOf(error));
+      reply(toGrpcStatus(error));
     }
   };
 }
 
-function streaming(method: Method) {
+function streamHandler(method: Method) {
   return async (call: ServerWritableStream<Request, unknown>) => {
-    const left = new AbortController();
-    call.on('cancelled', () => left.abort());
+    const disconnect = new AbortController();
+    call.on('cancelled', () => disconnect.abort());
     try {
-      for await (const message of method(call.request, left.signal) as AsyncIterable<unknown>) {
-        // A reader that takes nothing holds up its own stream alone.
+      for await (const message of method(call.request, disconnect.signal) as AsyncIterable<unknown>) {
+        // Backpressure: a slow reader blocks only its own stream.
         if (!call.write(message))
           await new Promise((resolve) => call.once('drain', resolve).once('close', resolve));
       }
       call.end();
     } catch (error) {
-      call.emit('error', statusOf(error));
+      call.emit('error', toGrpcStatus(error));
     }
   };
 }
 
-function statusOf(error: unknown): { code: status; details: string } {
-  if (error instanceof Refusal) return { code: status[error.status], details: error.message };
-  // The caller asks again. If the first request did happen, the repetition has no further effect.
+function toGrpcStatus(error: unknown): { code: status; details: string } {
+  if (error instanceof ServiceFailure) return { code: status[error.status], details: error.message };
+  // The caller retries. Requests are idempotent, so this is safe even if the first attempt was applied.
   if (error instanceof UnavailableError || error instanceof UnknownOutcomeError)
     return { code: status.UNAVAILABLE, details: error.message };
   process.stderr.write(`${error instanceof Error ? error.stack : error}\n`);
   return { code: status.UNKNOWN, details: 'This went wrong on our side.' };
 }
 
-// --- the side that asks -----------------------------------------------------------------------------------------------
+// --- client -----------------------------------------------------------------------------------------------------------
 
-interface Process {
+interface Backend {
   readonly client: ServiceClient;
-  /** Whether it is still in the registry. */
-  readonly isThere: () => boolean;
+  /** Whether the backend is still in the registry. */
+  readonly isRegistered: () => boolean;
 }
 
 interface Call {
@@ -115,90 +115,99 @@ interface Call {
   readonly request: Request;
 }
 
-/** Errors that say nothing about the request: the process died, or its cluster has no leader at the moment. */
+/** Retryable errors: the backend died, or its cluster currently has no leader. */
 const TRANSIENT = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED, status.INTERNAL];
 
-/** An object with the methods of a service. Each call goes to one of the processes that offer it at the time. */
+/** Returns a client stub for a service. Calls go round-robin to the registered backends. */
 export function remote<Api extends object>(service: string, addresses: () => readonly string[]): Api {
   const clients = new Map<string, ServiceClient>();
   let turn = 0;
 
-  const next = (): Process => {
-    const known = addresses();
+  const next = (): Backend => {
+    const registered = addresses();
     for (const [address, client] of clients) {
-      if (known.includes(address)) continue;
+      if (registered.includes(address)) continue;
       client.close();
       clients.delete(address);
     }
-    const address = known[turn++ % known.length];
+    const address = registered[turn++ % registered.length];
     if (address === undefined)
-      throw new Refusal('UNAVAILABLE', `The service ${service} is away. Try again soon.`);
+      throw new ServiceFailure('UNAVAILABLE', `The service ${service} is away. Try again soon.`);
     const client = clients.get(address) ?? connectTo(service, address);
     clients.set(address, client);
-    return { client, isThere: () => addresses().includes(address) };
+    return { client, isRegistered: () => addresses().includes(address) };
   };
 
-  const ask = async (name: string, request: Request): Promise<unknown> => {
-    const until = Date.now() + PATIENCE_MS;
+  const callWithRetry = async (name: string, request: Request): Promise<unknown> => {
+    const until = Date.now() + RETRY_DEADLINE_MS;
     for (;;) {
       try {
         return await call(next(), { name, request, until });
       } catch (error) {
-        const refusal = refusalOf(error);
-        if (refusal.status !== 'UNAVAILABLE' || Date.now() > until) throw refusal;
+        const failure = toFailure(error);
+        if (failure.status !== 'UNAVAILABLE' || Date.now() > until) throw failure;
         await sleep(50);
       }
     }
   };
 
-  const methods = methodsOf(service).map(({ name, isStream }): [string, Method] => [
+  const methods = listMethods(service).map(({ name, isStream }): [string, Method] => [
     name,
-    isStream ? (request, signal) => read(next(), { name, request }, signal) : (request) => ask(name, request),
+    isStream
+      ? (request, signal) => read(next(), { name, request }, signal)
+      : (request) => callWithRetry(name, request),
   ]);
   return Object.fromEntries(methods) as Api;
 }
 
 function connectTo(service: string, address: string): ServiceClient {
-  // The services are in one network. A proxy for the way out of it would not find them.
+  // The services share a private network, which an outbound HTTP proxy cannot reach.
   const options = { 'grpc.enable_http_proxy': 0 };
   return new (services[service] as ServiceClientConstructor)(address, credentials.createInsecure(), options);
 }
 
-/** Resolves to the answer, or rejects if the process does not give one. */
-function call(to: Process, { name, request, until }: Call & { readonly until: number }): Promise<unknown> {
+/** Sends one unary request. Rejects if the backend fails or does not respond. */
+function call(
+  backend: Backend,
+  { name, request, until }: Call & { readonly until: number },
+): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const asked: ClientUnaryCall = to.client[name]!(request, { deadline: until }, done);
-    const look = lookAfter(to, asked);
-    function done(error: ServiceError | null, answer: unknown): void {
-      clearInterval(look);
-      if (error === null) resolve(answer);
+    const pending: ClientUnaryCall = backend.client[name]!(request, { deadline: until }, done);
+    const pollTimer = cancelIfDeregistered(backend, pending);
+    function done(error: ServiceError | null, reply: unknown): void {
+      clearInterval(pollTimer);
+      if (error === null) resolve(reply);
       else reject(error);
     }
   });
 }
 
-async function* read(to: Process, { name, request }: Call, signal?: AbortSignal): AsyncGenerator<unknown> {
-  const stream: ClientReadableStream<unknown> = to.client[name]!(request);
+async function* read(
+  backend: Backend,
+  { name, request }: Call,
+  signal?: AbortSignal,
+): AsyncGenerator<unknown> {
+  const stream: ClientReadableStream<unknown> = backend.client[name]!(request);
   signal?.addEventListener('abort', () => stream.cancel(), { once: true });
-  const look = lookAfter(to, stream);
+  const pollTimer = cancelIfDeregistered(backend, stream);
   try {
     yield* stream;
   } catch (error) {
-    if (signal?.aborted !== true) throw refusalOf(error);
+    if (signal?.aborted !== true) throw toFailure(error);
   } finally {
-    clearInterval(look);
+    clearInterval(pollTimer);
   }
 }
 
-/** A process that stands still loses its lease, and with it its place in the registry. Then the call ends. */
-function lookAfter({ isThere }: Process, asked: { cancel(): void }): NodeJS.Timeout {
-  return setInterval(() => isThere() || asked.cancel(), LOOK_MS);
+/** Cancels a call when its backend leaves the registry, as a stalled process does when its lease expires. */
+function cancelIfDeregistered({ isRegistered }: Backend, pending: { cancel(): void }): NodeJS.Timeout {
+  return setInterval(() => isRegistered() || pending.cancel(), REGISTRY_POLL_MS);
 }
 
-function refusalOf(error: unknown): Refusal {
-  if (error instanceof Refusal) return error;
+function toFailure(error: unknown): ServiceFailure {
+  if (error instanceof ServiceFailure) return error;
   const { code, details } = error as ServiceError;
   if (TRANSIENT.includes(code))
-    return new Refusal('UNAVAILABLE', 'The service is away at the moment. Try again soon.');
-  return new Refusal(status[code] as RefusalStatus, details);
+    return new ServiceFailure('UNAVAILABLE', 'The service is away at the moment. Try again soon.');
+  return new ServiceFailure(status[code] as FailureStatus, details);
 }

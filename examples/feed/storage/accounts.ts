@@ -2,16 +2,16 @@
  * Accounts in bramble's keys:
  *
  *   feed/account/NAME    the account, as JSON
- *   feed/identity/HASH   the name of the account that signs in by a provider
- *   feed/follows/NAME    the names that a person follows, as JSON
+ *   feed/identity/HASH   the name of the account that belongs to an OpenID Connect identity
+ *   feed/follows/NAME    the names that a user follows, as JSON
  */
 
 import { createHash } from 'node:crypto';
 import { type Client, RefusedError } from 'bramble';
-import type { Account, AccountStorage, Try } from './interface.ts';
+import type { Account, AccountStorage, LoginAttempt } from './interface.ts';
 
-const TRY_MS = 60_000;
-/** How long a try waits for others to come back: many people may log in at the same moment. */
+const ATTEMPT_TTL_MS = 60_000;
+/** How long a login attempt waits for a free slot, because many users may log in at once. */
 const WAIT_MS = 1_000;
 
 const accountKey = (name: string): string => `feed/account/${name}`;
@@ -22,8 +22,8 @@ function hash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 40);
 }
 
-/** Whether a write was refused because a key is not as the write expects. */
-const isOtherwise = (error: unknown): boolean => error instanceof RefusedError && error.code === 6;
+/** Whether a write was rejected because its precondition failed. */
+const isConflict = (error: unknown): boolean => error instanceof RefusedError && error.code === 6;
 
 export class ClusterAccounts implements AccountStorage {
   readonly #client: Client;
@@ -37,11 +37,11 @@ export class ClusterAccounts implements AccountStorage {
     const writes = [{ cas: accountKey(name), expect: null, value: JSON.stringify(account) }];
     if (identity !== null) writes.push({ cas: identityKey(identity), expect: null, value: name });
     try {
-      // All or none. Of two people who ask for one name at the same time, one gets it.
+      // The transaction is atomic: if two users register the same name concurrently, only one succeeds.
       await this.#client.write(writes);
       return true;
     } catch (error) {
-      if (isOtherwise(error)) return false;
+      if (isConflict(error)) return false;
       throw error;
     }
   }
@@ -65,8 +65,8 @@ export class ClusterAccounts implements AccountStorage {
         await this.#client.kv.put(`feed/follows/${reader}`, changed, { ifRevision: revision });
         return;
       } catch (error) {
-        // Another tab of the reader has changed the list since. Its change must stay, so this one begins anew.
-        if (!isOtherwise(error)) throw error;
+        // Another tab changed the list concurrently. Read it again and retry, so that neither update is lost.
+        if (!isConflict(error)) throw error;
       }
     }
   }
@@ -77,24 +77,28 @@ export class ClusterAccounts implements AccountStorage {
 
   async #followed(reader: string): Promise<{ authors: readonly string[]; revision: number }> {
     const entry = await this.#client.kv.get(`feed/follows/${reader}`);
-    // Revision 0 stands for a key that is not there.
+    // Revision 0 means that the key does not exist.
     if (entry === null) return { authors: [], revision: 0 };
     return { authors: JSON.parse(entry.value) as string[], revision: entry.revision };
   }
 
-  /** A try is one of the slots of a lock. A slot that is not given back ends with its lease. */
-  async takeTry(of: string, count: number): Promise<Try | null> {
+  /** Each attempt holds one slot of a semaphore. A slot that is not released is freed when its lease expires. */
+  async reserveAttempt(subject: string, count: number): Promise<LoginAttempt | null> {
     const { leases } = this.#client;
-    const lock = `feed-tries-${hash(of)}`;
-    const { lease, token } = await leases.acquire(lock, { slots: count, ttlMs: TRY_MS, waitMs: WAIT_MS });
-    const giveBack = () =>
+    const lock = `feed-tries-${hash(subject)}`;
+    const { lease, token } = await leases.acquire(lock, {
+      slots: count,
+      ttlMs: ATTEMPT_TTL_MS,
+      waitMs: WAIT_MS,
+    });
+    const release = () =>
       leases.release(lease).catch((error: unknown) => {
-        // Code 2: its minute is over.
+        // Code 2: the lease has already expired.
         if (!(error instanceof RefusedError && error.code === 2)) throw error;
       });
-    if (token !== null) return { giveBack };
-    // It would wait on in the lock's queue.
-    await giveBack();
+    if (token !== null) return { release };
+    // Release the lease, or it would stay in the lock's wait queue.
+    await release();
     return null;
   }
 }

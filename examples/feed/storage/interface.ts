@@ -1,31 +1,31 @@
 /**
- * What the services keep. Each interface has two implementations, and both pass the same tests: `memory.ts` for tests,
+ * The services' storage interfaces. Each has two implementations that pass the same tests: `memory.ts` for tests, and
  * `accounts.ts` and `posts.ts` on bramble.
  */
 
 export interface Account {
   readonly name: string;
-  /** The hash of the password. Null: this person signs in by a provider. */
+  /** The password hash, or null if the user signs in through an OpenID Connect provider. */
   readonly password: string | null;
-  /** The person at the provider. Null: this person has a password. */
+  /** The user's identity at the provider, or null if the user has a password. */
   readonly identity: string | null;
 }
 
 export interface AccountStorage {
-  /** Creates an account. False: another account has the name, or the identity. */
+  /** Creates an account. Returns false if the name or the identity is taken. */
   create(account: Account): Promise<boolean>;
   find(name: string): Promise<Account | null>;
   findIdentity(identity: string): Promise<Account | null>;
-  /** Follows, or stops following. To do it twice is the same as once. */
+  /** Follows or unfollows an author. Idempotent. */
   follow(reader: string, author: string, follows: boolean): Promise<void>;
-  /** The names that a person follows, sorted. */
+  /** The names that a user follows, sorted. */
   following(reader: string): Promise<readonly string[]>;
-  /** Takes one of `count` tries. Each comes back when it is returned, or after a minute. Null: none is left. */
-  takeTry(of: string, count: number): Promise<Try | null>;
+  /** Reserves one of `count` login attempts until it is released or a minute passes. Returns null if none is left. */
+  reserveAttempt(subject: string, count: number): Promise<LoginAttempt | null>;
 }
 
-export interface Try {
-  giveBack(): Promise<void>;
+export interface LoginAttempt {
+  release(): Promise<void>;
 }
 
 export interface Draft {
@@ -33,12 +33,12 @@ export interface Draft {
   readonly text: string;
   /** Milliseconds since 1970. */
   readonly at: number;
-  /** The same for the same post, however often a browser or a service sends it. */
+  /** The idempotency key: identical for every retry of the same post by a browser or a service. */
   readonly form: string;
 }
 
 export interface Post extends Draft {
-  /** Grows from post to post. */
+  /** Strictly increasing. */
   readonly id: number;
 }
 
@@ -51,10 +51,10 @@ export interface Selection {
 }
 
 export interface PostStorage {
-  /** Adds a post. If its form has made a post already, nothing happens, and that post is returned. */
+  /** Adds a post. If a post with the same `form` exists, returns that post instead. */
   add(draft: Draft): Promise<Post>;
-  /** The newest posts first, among them all that were added before the call. */
+  /** Returns posts newest first. The read reflects every post added before the call. */
   read(selection: Selection): Promise<readonly Post[]>;
-  /** The posts with the id `from` and above, oldest first, and then those that come, until `signal` aborts. */
+  /** Yields the posts from id `from` onwards, oldest first, then new posts until `signal` aborts. */
   watch(from: number, signal: AbortSignal): AsyncIterable<Post>;
 }

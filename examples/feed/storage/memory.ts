@@ -1,12 +1,20 @@
 /** Storage in the memory of one process, for tests. */
 
-import type { Account, AccountStorage, Draft, Post, PostStorage, Selection, Try } from './interface.ts';
+import type {
+  Account,
+  AccountStorage,
+  Draft,
+  LoginAttempt,
+  Post,
+  PostStorage,
+  Selection,
+} from './interface.ts';
 import { Timeline } from './timeline.ts';
 
 export class MemoryAccounts implements AccountStorage {
   readonly #accounts = new Map<string, Account>();
   readonly #following = new Map<string, Set<string>>();
-  readonly #tries = new Map<string, Set<Try>>();
+  readonly #attempts = new Map<string, Set<LoginAttempt>>();
 
   async create(account: Account): Promise<boolean> {
     const { name, identity } = account;
@@ -35,14 +43,14 @@ export class MemoryAccounts implements AccountStorage {
     return [...(this.#following.get(reader) ?? [])].sort();
   }
 
-  async takeTry(of: string, count: number): Promise<Try | null> {
-    const taken = this.#tries.get(of) ?? new Set();
-    this.#tries.set(of, taken);
+  async reserveAttempt(subject: string, count: number): Promise<LoginAttempt | null> {
+    const taken = this.#attempts.get(subject) ?? new Set();
+    this.#attempts.set(subject, taken);
     if (taken.size >= count) return null;
-    const one: Try = { giveBack: async () => void taken.delete(one) };
-    taken.add(one);
-    setTimeout(one.giveBack, 60_000).unref();
-    return one;
+    const attempt: LoginAttempt = { release: async () => void taken.delete(attempt) };
+    taken.add(attempt);
+    setTimeout(attempt.release, 60_000).unref();
+    return attempt;
   }
 }
 
@@ -50,8 +58,8 @@ export class MemoryPosts implements PostStorage {
   readonly #timeline = new Timeline();
 
   async add(draft: Draft): Promise<Post> {
-    const known = this.#timeline.madeBy(draft.form);
-    if (known !== undefined) return known;
+    const existing = this.#timeline.findByForm(draft.form);
+    if (existing !== undefined) return existing;
     const post = { ...draft, id: this.#timeline.end };
     this.#timeline.add(post);
     return post;

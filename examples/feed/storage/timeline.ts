@@ -2,13 +2,13 @@
 
 import type { Post, Selection } from './interface.ts';
 
-/** With 500 characters each, so many posts take some 50 MB. */
+/** At 500 characters per post, this is about 50 MB. */
 const POSTS_MAX = 50_000;
 
 export class Timeline {
   #posts: Post[] = [];
   readonly #byForm = new Map<string, Post>();
-  /** The id that the next post has at least. */
+  /** A lower bound for the next post's id. */
   #end = 0;
   #grown = Promise.withResolvers<void>();
 
@@ -22,22 +22,22 @@ export class Timeline {
     if (this.#posts.length > POSTS_MAX) {
       for (const { form } of this.#posts.splice(0, POSTS_MAX / 10)) this.#byForm.delete(form);
     }
-    this.reach(post.id + 1);
+    this.advanceTo(post.id + 1);
   }
 
-  /** Says that all posts with ids below `end` are there. */
-  reach(end: number): void {
+  /** Records that all posts with ids below `end` have been added. */
+  advanceTo(end: number): void {
     this.#end = Math.max(this.#end, end);
     this.#grown.resolve();
     this.#grown = Promise.withResolvers();
   }
 
-  /** Resolves when all posts with ids below `end` are there. */
-  async reached(end: number): Promise<void> {
+  /** Resolves when all posts with ids below `end` have been added. */
+  async waitFor(end: number): Promise<void> {
     while (this.#end < end) await this.#grown.promise;
   }
 
-  madeBy(form: string): Post | undefined {
+  findByForm(form: string): Post | undefined {
     return this.#byForm.get(form);
   }
 

@@ -1,4 +1,4 @@
-/** HTML as a tagged template: whatever stands in `${…}` is text, unless it is HTML of this template itself. */
+/** A tagged template for HTML. Interpolated values are escaped unless they are already `Html`. */
 
 export class Html {
   readonly text: string;
@@ -17,13 +17,13 @@ const ENTITIES: Record<string, string> = {
   "'": '&#39;',
 };
 
-function textOf(value: Value): string {
+function render(value: Value): string {
   if (value === null) return '';
   if (value instanceof Html) return value.text;
-  if (Array.isArray(value)) return value.map(textOf).join('');
-  return String(value).replace(/[&<>"']/g, (sign) => ENTITIES[sign] as string);
+  if (Array.isArray(value)) return value.map(render).join('');
+  return String(value).replace(/[&<>"']/g, (character) => ENTITIES[character] as string);
 }
 
 export function html(parts: TemplateStringsArray, ...values: readonly Value[]): Html {
-  return new Html(parts.reduce((text, part, at) => `${text}${textOf(values[at - 1] ?? null)}${part}`));
+  return new Html(parts.reduce((text, part, at) => `${text}${render(values[at - 1] ?? null)}${part}`));
 }

@@ -1,10 +1,10 @@
-// Without this script all works, too. With it, new posts appear by themselves, and times are those of the reader's clock.
+// Progressive enhancement: shows new posts live and times in the reader's time zone. The site also works without it.
 
 const list = document.querySelector('[data-live]');
 let source = null;
 
-function showTimes(place) {
-  for (const time of place.querySelectorAll('time'))
+function showTimes(root) {
+  for (const time of root.querySelectorAll('time'))
     time.textContent = new Date(time.dateTime).toLocaleString([], {
       dateStyle: 'medium',
       timeStyle: 'short',
@@ -26,7 +26,7 @@ function listen() {
   };
 }
 
-/** Browsers open few connections to one site, so a page that is not looked at has none. */
+/** Browsers limit connections per site, so a hidden page closes its stream. */
 function follow() {
   source?.close();
   if (!document.hidden) listen();

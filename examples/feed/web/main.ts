@@ -22,12 +22,12 @@ const {
   FEED_OIDC_CLIENT_SECRET: clientSecret = '',
 } = process.env;
 
-/** The secret that signs tokens. The first web server draws it, and all others find it. */
+/** Returns the secret that signs tokens. The first web server generates it, and the others read it. */
 async function sharedSecret(client: Client): Promise<string> {
   try {
     await client.kv.cas('feed/secret', null, randomBytes(32).toString('base64url'));
   } catch (error) {
-    // Code 6: there is one.
+    // Code 6: the secret already exists.
     if (!(error instanceof RefusedError && error.code === 6)) throw error;
   }
   return (await client.kv.get('feed/secret'))?.value as string;
@@ -37,8 +37,8 @@ const client = await connectToCluster();
 const registry = new Registry(client, fail);
 const server = serveSite(
   new Site({
-    accounts: remote<Accounts>('Accounts', () => registry.addressesOf('accounts')),
-    posts: remote<Posts>('Posts', () => registry.addressesOf('posts')),
+    accounts: remote<Accounts>('Accounts', () => registry.lookup('accounts')),
+    posts: remote<Posts>('Posts', () => registry.lookup('posts')),
     tokens: new Tokens(await sharedSecret(client)),
     provider: issuer === undefined ? null : new Provider({ issuer, clientId, clientSecret, site }),
     version: VERSION,

@@ -14,9 +14,9 @@ export interface Reader {
 export interface Frame {
   readonly reader: Reader;
   readonly title: string;
-  /** What went wrong with the form that the reader has sent. */
+  /** The error message for the submitted form. */
   readonly problem: string | null;
-  /** Changes with the style and the script, so that browsers keep both until then. */
+  /** A hash of the stylesheet and script, for cache busting. */
   readonly version: string;
 }
 
@@ -63,7 +63,7 @@ function avatar(name: string): Html {
 
 // --- posts ------------------------------------------------------------------------------------------------------------
 
-/** The text, in which @names lead to their pages. */
+/** Renders text with each @name linked to that user's page. */
 function linked(text: string): Html[] {
   return text
     .split(/(?<!\w)(@[a-z0-9_]{2,20})\b/i)
@@ -84,9 +84,9 @@ export interface Posts {
   readonly posts: readonly PublicPost[];
   /** Whether there may be older posts. */
   readonly isFull: boolean;
-  /** Where the script asks for the posts to come. Null: this page has older ones. */
+  /** The URL of the event stream for new posts, or null on a page of older posts. */
   readonly live: string | null;
-  /** What stands there if there are no posts. */
+  /** The placeholder to show if there are no posts. */
   readonly empty: Html;
 }
 
@@ -151,7 +151,7 @@ export function person({ reader, name, followsCount, isFollowed }: Person, posts
 ${posts}`;
 }
 
-/** Logs in, or opens an account. `name`: what the visitor has typed. */
+/** The login and registration form. `name` is the name that the visitor entered. */
 export function enter(
   reader: Reader,
   { name, provider }: { readonly name: string; readonly provider: string | null },
@@ -169,7 +169,7 @@ export function enter(
 </form>`;
 }
 
-/** For a person whom the provider knows, and who has no account yet. */
+/** The form for a user who has signed in through the provider but has no account yet. */
 export function chooseName(
   reader: Reader,
   { identity, name }: { readonly identity: string; readonly name: string },

@@ -11,10 +11,12 @@ import {
   randomPKCECodeVerifier,
   randomState,
 } from 'openid-client';
-import { Refusal } from '../services/api.ts';
+import { ServiceFailure } from '../services/api.ts';
 
-/** What the browser keeps, signed, until it comes back: perhaps to another web server. */
-export interface Way {
+/**
+ * The state of a sign-in. The browser stores it in a signed cookie, because the callback may reach another web server.
+ */
+export interface SignInState {
   readonly verifier: string;
   readonly state: string;
   readonly nonce: string;
@@ -25,22 +27,22 @@ export interface ProviderOptions {
   readonly issuer: string;
   readonly clientId: string;
   readonly clientSecret: string;
-  /** The address under which browsers find this site. */
+  /** The public URL of this site. */
   readonly site: string;
 }
 
 export class Provider {
   readonly name: string;
   readonly #options: ProviderOptions;
-  readonly #back: URL;
+  readonly #callbackUrl: URL;
 
   constructor(options: ProviderOptions) {
     this.#options = options;
     this.name = new URL(options.issuer).host;
-    this.#back = new URL('/sign-in/back', options.site);
+    this.#callbackUrl = new URL('/sign-in/back', options.site);
   }
 
-  /** Asks each time, so that a provider that was away once is found again. */
+  /** Runs discovery every time, so that sign-in recovers after a provider outage. */
   #discover(): Promise<Configuration> {
     const { issuer, clientId, clientSecret } = this.#options;
     const isLocal = new URL(issuer).protocol === 'http:';
@@ -48,10 +50,10 @@ export class Provider {
     return discovery(new URL(issuer), clientId, clientSecret, undefined, { execute });
   }
 
-  async leave(): Promise<{ readonly to: string; readonly way: Way }> {
+  async beginSignIn(): Promise<{ readonly to: string; readonly way: SignInState }> {
     const way = { verifier: randomPKCECodeVerifier(), state: randomState(), nonce: randomNonce() };
-    const url = buildAuthorizationUrl(await this.#reached(this.#discover()), {
-      redirect_uri: this.#back.href,
+    const url = buildAuthorizationUrl(await this.#mapErrors(this.#discover()), {
+      redirect_uri: this.#callbackUrl.href,
       scope: 'openid profile',
       code_challenge: await calculatePKCECodeChallenge(way.verifier),
       code_challenge_method: 'S256',
@@ -61,26 +63,30 @@ export class Provider {
     return { to: url.href, way };
   }
 
-  /** Returns the identity of the person who came back, and the name that the provider suggests. */
-  async return(
+  /** Handles the callback. Returns the user's identity and the name that the provider suggests. */
+  async completeSignIn(
     query: URLSearchParams,
-    way: Way,
+    way: SignInState,
   ): Promise<{ readonly identity: string; readonly name: string }> {
-    const url = new URL(`?${query}`, this.#back);
+    const url = new URL(`?${query}`, this.#callbackUrl);
     const checks = { pkceCodeVerifier: way.verifier, expectedState: way.state, expectedNonce: way.nonce };
-    const config = await this.#reached(this.#discover());
-    const claims = (await this.#reached(authorizationCodeGrant(config, url, checks))).claims();
-    if (claims === undefined) throw new Refusal('UNAUTHENTICATED', `${this.name} did not say who you are.`);
+    const config = await this.#mapErrors(this.#discover());
+    const claims = (await this.#mapErrors(authorizationCodeGrant(config, url, checks))).claims();
+    if (claims === undefined)
+      throw new ServiceFailure('UNAUTHENTICATED', `${this.name} did not say who you are.`);
     const { iss, sub, preferred_username: name = '' } = claims;
     return { identity: `${iss} ${sub}`, name: String(name) };
   }
 
-  async #reached<Result>(asked: Promise<Result>): Promise<Result> {
+  async #mapErrors<Result>(pending: Promise<Result>): Promise<Result> {
     try {
-      return await asked;
+      return await pending;
     } catch (error) {
       process.stderr.write(`${this.name}: ${error}\n`);
-      throw new Refusal('UNAUTHENTICATED', `The sign-in by ${this.name} did not work. Please try again.`);
+      throw new ServiceFailure(
+        'UNAUTHENTICATED',
+        `The sign-in by ${this.name} did not work. Please try again.`,
+      );
     }
   }
 }

@@ -5,12 +5,12 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { Answer, Event, Site, Visit } from './site.ts';
+import type { Event, Reply, Site, Visit } from './site.ts';
 
 const FORM_BYTES_MAX = 16_384;
-/** Proxies end connections on which nothing comes. */
+/** Proxies close idle connections. */
 const HEARTBEAT_MS = 15_000;
-/** Then the browser connects again, which renews its session and asks anew whom the reader follows. */
+/** The maximum lifetime of a stream. Reconnecting renews the session and reloads the reader's follow list. */
 const STREAM_MS = 600_000;
 
 const FILES = new Map([
@@ -18,14 +18,14 @@ const FILES = new Map([
   ['/live.js', { type: 'text/javascript', data: readFileSync(join(import.meta.dirname, 'live.js')) }],
 ]);
 
-/** Changes with the files. */
+/** A hash of the static files. */
 export const VERSION = [...FILES.values()]
   .reduce((hash, { data }) => hash.update(data), createHash('sha256'))
   .digest('hex')
   .slice(0, 12);
 
 const HEADERS = {
-  // No script and no form of a stranger works here, even if one came into a page.
+  // Blocks third-party scripts and forms, even if one is injected into a page.
   'content-security-policy':
     "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'",
   'referrer-policy': 'same-origin',
@@ -33,7 +33,7 @@ const HEADERS = {
 };
 
 export interface ServerOptions {
-  /** True: a proxy stands in front, and says in a header for whom it asks. */
+  /** Whether a reverse proxy passes the client's address in X-Forwarded-For. */
   readonly isBehindProxy: boolean;
   /** True: browsers reach the site over HTTPS only. */
   readonly isSecure: boolean;
@@ -49,7 +49,7 @@ export function serveSite(site: Site, options: ServerOptions): Server {
         response.end(file.data);
       } else if (pathname === '/health') response.end('here\n');
       else if (Number(request.headers['content-length'] ?? 0) > FORM_BYTES_MAX) response.writeHead(413).end();
-      else await write(response, await site.answer(await visitOf(request, response, options)), options);
+      else await write(response, await site.handle(await parseRequest(request, response, options)), options);
     } catch (error) {
       process.stderr.write(`${error instanceof Error ? error.stack : error}\n`);
       if (response.headersSent) response.destroy();
@@ -58,14 +58,14 @@ export function serveSite(site: Site, options: ServerOptions): Server {
   });
 }
 
-async function visitOf(
+async function parseRequest(
   request: IncomingMessage,
   response: ServerResponse,
   { isBehindProxy }: ServerOptions,
 ): Promise<Visit> {
   const url = new URL(request.url ?? '/', 'http://site');
-  const left = new AbortController();
-  response.on('close', () => left.abort());
+  const disconnect = new AbortController();
+  response.on('close', () => disconnect.abort());
   const pairs = (request.headers.cookie ?? '')
     .split('; ')
     .map((pair) => pair.split('=', 2) as [string, string]);
@@ -75,15 +75,15 @@ async function visitOf(
     query: url.searchParams,
     form: new URLSearchParams(request.method === 'POST' ? await text(request) : ''),
     cookies: new Map(pairs),
-    // The last one was written by the proxy, those before it by anybody.
+    // Trust only the last entry, which the proxy added. A client can forge the others.
     address: (isBehindProxy && forwarded.at(-1)) || (request.socket.remoteAddress ?? ''),
     lastEvent: request.headers['last-event-id'] as string | undefined,
-    signal: left.signal,
+    signal: disconnect.signal,
   };
 }
 
-async function write(response: ServerResponse, answer: Answer, { isSecure }: ServerOptions): Promise<void> {
-  const { status, page, to, events, cookies = {} } = answer;
+async function write(response: ServerResponse, reply: Reply, { isSecure }: ServerOptions): Promise<void> {
+  const { status, page, to, events, cookies = {} } = reply;
   const flags = `Path=/; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
   const headers = {
     ...HEADERS,
@@ -98,7 +98,7 @@ async function write(response: ServerResponse, answer: Answer, { isSecure }: Ser
       .end(page?.text);
 }
 
-/** Server-sent events. When a service dies, the stream ends, and the browser goes on from its last event. */
+/** Sends server-sent events. If a service dies, the stream ends and the browser resumes from its last event. */
 async function stream(
   response: ServerResponse,
   headers: Record<string, string | string[]>,
@@ -112,7 +112,7 @@ async function stream(
     for await (const { next, data } of events)
       response.write(`id: ${next}\ndata: ${data.replaceAll('\n', '\ndata: ')}\n\n`);
   } catch {
-    // The browser asks again, and gets what it has missed.
+    // The browser reconnects and receives the events that it missed.
   } finally {
     clearInterval(heartbeat);
     clearTimeout(end);

@@ -1,25 +1,25 @@
-/** What the site answers to each request. It asks the services, and keeps nothing. */
+/** The site's request handlers. They are stateless and call the services for all data. */
 
 import { randomUUID } from 'node:crypto';
 import {
   type Accounts,
   ALL_POSTS,
+  type FailureStatus,
   type Posts,
   type PublicPost,
-  Refusal,
-  type RefusalStatus,
   type Selection,
+  ServiceFailure,
 } from '../services/api.ts';
 import { type Html, html } from './html.ts';
 import { article, chooseName, enter, frame, home, list, person, type Reader, write } from './pages.ts';
-import type { Provider, Way } from './provider.ts';
+import type { Provider, SignInState } from './provider.ts';
 import type { Tokens } from './tokens.ts';
 
-/** A token cannot be taken back, so it lives for a short time. Each page renews it. */
+/** A session token cannot be revoked, so it is short-lived. Each page renews it. */
 const SESSION_MS = 2 * 3_600_000;
 const FORM_MS = 24 * 3_600_000;
-/** The way to the provider and back. */
-const WAY_MS = 600_000;
+/** The time limit for signing in through the provider. */
+const SIGN_IN_MS = 600_000;
 
 export interface Visit {
   /** For example `POST /follow`. */
@@ -36,27 +36,27 @@ export interface Visit {
 }
 
 export interface Event {
-  /** Where the browser goes on after this event. */
+  /** The post id from which the browser resumes after this event. */
   readonly next: number;
   readonly data: string;
 }
 
-export interface Answer {
+export interface Reply {
   readonly status?: number;
   readonly page?: Html;
-  /** Where the browser goes on. */
+  /** The redirect target. */
   readonly to?: string;
   readonly events?: AsyncIterable<Event>;
   readonly cookies?: Readonly<Record<string, string>>;
 }
 
 interface Session {
-  /** Drawn for each browser, and anew at each login. */
+  /** A random id for each browser, regenerated at each login. */
   readonly visitor: string;
   readonly name: string | null;
 }
 
-const STATUS: Record<RefusalStatus, number> = {
+const STATUS: Record<FailureStatus, number> = {
   INVALID_ARGUMENT: 400,
   UNAUTHENTICATED: 401,
   NOT_FOUND: 404,
@@ -80,20 +80,24 @@ export class Site {
     this.#options = options;
   }
 
-  async answer(visit: Visit): Promise<Answer> {
+  async handle(visit: Visit): Promise<Reply> {
     const { tokens } = this.#options;
     const session = tokens.read<Session>('session', visit.cookies.get('session'));
-    const turn = new Turn(this.#options, visit, session ?? { visitor: randomUUID(), name: null });
-    const answer = await turn.answer().catch((error: unknown) => {
-      if (error instanceof Refusal) return turn.refuse(error);
+    const handler = new RequestHandler(
+      this.#options,
+      visit,
+      session ?? { visitor: randomUUID(), name: null },
+    );
+    const reply = await handler.handle().catch((error: unknown) => {
+      if (error instanceof ServiceFailure) return handler.renderError(error);
       throw error;
     });
-    return { ...answer, cookies: { session: turn.sessionToken(), ...answer.cookies } };
+    return { ...reply, cookies: { session: handler.sessionToken(), ...reply.cookies } };
   }
 }
 
-/** One request of one visitor. */
-class Turn {
+/** Handles one request from one visitor. */
+class RequestHandler {
   readonly #options: SiteOptions;
   readonly #visit: Visit;
   #session: Session;
@@ -112,9 +116,9 @@ class Turn {
     return this.#options.tokens.sign('session', { visitor, name }, SESSION_MS);
   }
 
-  async answer(): Promise<Answer> {
+  async handle(): Promise<Reply> {
     const { request, query } = this.#visit;
-    if (request.startsWith('POST ')) return this.#take(request.slice('POST '.length));
+    if (request.startsWith('POST ')) return this.#handleForm(request.slice('POST '.length));
     if (request.startsWith('GET /@')) return this.#person(request.slice('GET /@'.length));
     switch (request) {
       case 'GET /':
@@ -122,7 +126,7 @@ class Turn {
       case 'GET /everyone':
         return { page: this.#frame('Everyone', html`<h1>Everyone</h1>${await this.#everyone()}`) };
       case 'GET /find':
-        return { to: `/@${encodeURIComponent(nameIn(query))}` };
+        return { to: `/@${encodeURIComponent(parseName(query))}` };
       case 'GET /live':
         return { events: this.#events() };
       case 'GET /sign-in':
@@ -130,12 +134,12 @@ class Turn {
       case 'GET /sign-in/back':
         return this.#returnFromProvider();
       default:
-        throw new Refusal('NOT_FOUND', 'There is no such page.');
+        throw new ServiceFailure('NOT_FOUND', 'There is no such page.');
     }
   }
 
-  /** Says why, beside the form with what the visitor had typed. Asks no service: it may be the one that is away. */
-  refuse({ status, message }: Refusal): Answer {
+  /** Renders the error with the visitor's form input. Calls no service, because the service may be unavailable. */
+  renderError({ status, message }: ServiceFailure): Reply {
     const { request, form } = this.#visit;
     this.#problem = message;
     // The post may have been written. With the same token, the same text is not posted again.
@@ -149,8 +153,8 @@ class Turn {
   // --- pages ----------------------------------------------------------------------------------------------------------
 
   /**
-   * What the forms on the page carry: a token for this visitor alone, so that the forms of foreign pages are refused, and
-   * with an id of its own, so that a form that is sent twice posts once.
+   * Every form on the page carries a token. It is bound to this visitor, which prevents cross-site request forgery, and
+   * has a unique id, so that a form submitted twice posts once.
    */
   get #reader(): Reader {
     const { visitor, name } = this.#session;
@@ -164,7 +168,7 @@ class Turn {
   }
 
   async #list(selection: Partial<Selection>, of: string, empty: Html): Promise<Html> {
-    const before = numberIn(this.#visit.query.get('before'));
+    const before = parsePostId(this.#visit.query.get('before'));
     const { posts } = await this.#options.posts.read({ ...ALL_POSTS, ...selection, before });
     return list({
       posts,
@@ -186,7 +190,7 @@ class Turn {
     });
   }
 
-  async #home(): Promise<Answer> {
+  async #home(): Promise<Reply> {
     const reader = this.#reader;
     const { accounts, posts } = this.#options;
     const { name } = reader;
@@ -203,10 +207,10 @@ class Turn {
     return { page: this.#frame('Home', home({ reader, following, own: own.posts[0] }, feed)) };
   }
 
-  async #person(encoded: string): Promise<Answer> {
+  async #person(encoded: string): Promise<Reply> {
     const reader = this.#reader;
     const { accounts } = this.#options;
-    const name = nameIn(new URLSearchParams(`name=${encoded}`));
+    const name = parseName(new URLSearchParams(`name=${encoded}`));
     const { names } = await accounts.following({ name });
     const followed = reader.name === null ? [] : (await accounts.following({ name: reader.name })).names;
     const posts = await this.#list({ author: name }, `@${name}`, html`${name} has not posted yet.`);
@@ -218,29 +222,29 @@ class Turn {
   #events(): AsyncIterable<Event> {
     const { query, lastEvent, signal } = this.#visit;
     const of = query.get('of') ?? '';
-    const reader = of === 'feed' ? this.#mustBeIn() : '';
+    const reader = of === 'feed' ? this.#requireUser() : '';
     const author = of.startsWith('@') ? of.slice(1) : '';
-    const from = numberIn(lastEvent ?? query.get('from'));
-    return eventsOf(this.#options.posts.watch({ ...ALL_POSTS, reader, author, from }, signal));
+    const from = parsePostId(lastEvent ?? query.get('from'));
+    return toEvents(this.#options.posts.watch({ ...ALL_POSTS, reader, author, from }, signal));
   }
 
   // --- forms ----------------------------------------------------------------------------------------------------------
 
-  #mustBeIn(): string {
-    if (this.#session.name === null) throw new Refusal('UNAUTHENTICATED', 'You are not logged in.');
+  #requireUser(): string {
+    if (this.#session.name === null) throw new ServiceFailure('UNAUTHENTICATED', 'You are not logged in.');
     return this.#session.name;
   }
 
-  async #take(action: string): Promise<Answer> {
+  async #handleForm(action: string): Promise<Reply> {
     const { accounts, posts, tokens } = this.#options;
     const { form, address } = this.#visit;
     const token = tokens.read<{ visitor: string; id: string }>('form', form.get('token'));
     if (token === null || token.visitor !== this.#session.visitor)
-      throw new Refusal(
+      throw new ServiceFailure(
         'INVALID_ARGUMENT',
         'This form was too old. Here is a new one: please send it again.',
       );
-    const credentials = { name: nameIn(form), password: form.get('password') ?? '', address };
+    const credentials = { name: parseName(form), password: form.get('password') ?? '', address };
     switch (action) {
       case '/register':
         return this.#enter(await accounts.register(credentials));
@@ -251,81 +255,86 @@ class Turn {
       case '/sign-in/name':
         return this.#nameAccount();
       case '/post':
-        await posts.write({ author: this.#mustBeIn(), text: form.get('text') ?? '', form: token.id });
+        await posts.write({ author: this.#requireUser(), text: form.get('text') ?? '', form: token.id });
         return { to: '/' };
       case '/follow': {
         const author = form.get('author') ?? '';
-        await accounts.follow({ reader: this.#mustBeIn(), author, follows: form.get('follows') === 'yes' });
+        await accounts.follow({
+          reader: this.#requireUser(),
+          author,
+          follows: form.get('follows') === 'yes',
+        });
         return { to: `/@${encodeURIComponent(author)}` };
       }
       default:
-        throw new Refusal('NOT_FOUND', 'There is no such form.');
+        throw new ServiceFailure('NOT_FOUND', 'There is no such form.');
     }
   }
 
-  #enter({ name }: { readonly name: string | null }): Answer {
+  #enter({ name }: { readonly name: string | null }): Reply {
     this.#session = { visitor: randomUUID(), name };
     return { to: '/' };
   }
 
   // --- the OpenID Connect provider ------------------------------------------------------------------------------------
 
-  async #leaveForProvider(): Promise<Answer> {
-    const { to, way } = await this.#provider.leave();
-    return { to, cookies: { way: this.#options.tokens.sign('way', way, WAY_MS) } };
+  async #leaveForProvider(): Promise<Reply> {
+    const { to, way } = await this.#provider.beginSignIn();
+    return { to, cookies: { way: this.#options.tokens.sign('way', way, SIGN_IN_MS) } };
   }
 
-  async #returnFromProvider(): Promise<Answer> {
+  async #returnFromProvider(): Promise<Reply> {
     const { accounts, tokens } = this.#options;
-    const way = tokens.read<Way>('way', this.#visit.cookies.get('way'));
-    if (way === null) throw new Refusal('INVALID_ARGUMENT', 'The sign-in took too long. Please begin again.');
-    const { identity, name } = await this.#provider.return(this.#visit.query, way);
+    const way = tokens.read<SignInState>('way', this.#visit.cookies.get('way'));
+    if (way === null)
+      throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please begin again.');
+    const { identity, name } = await this.#provider.completeSignIn(this.#visit.query, way);
     try {
       return this.#enter(await accounts.signIn({ identity, name: '' }));
     } catch (error) {
-      if (!(error instanceof Refusal && error.status === 'NOT_FOUND')) throw error;
-      return this.#askForName(tokens.sign('identity', { identity }, WAY_MS), name);
+      if (!(error instanceof ServiceFailure && error.status === 'NOT_FOUND')) throw error;
+      return this.#askForName(tokens.sign('identity', { identity }, SIGN_IN_MS), name);
     }
   }
 
-  #askForName(identity: string, name: string): Answer {
+  #askForName(identity: string, name: string): Reply {
     return { page: this.#frame('Choose your name', chooseName(this.#reader, { identity, name })) };
   }
 
-  async #nameAccount(): Promise<Answer> {
+  async #nameAccount(): Promise<Reply> {
     const { accounts, tokens } = this.#options;
     const { form } = this.#visit;
     const token = form.get('identity') ?? '';
-    const known = tokens.read<{ identity: string }>('identity', token);
-    if (known === null)
-      throw new Refusal('INVALID_ARGUMENT', 'The sign-in took too long. Please begin again.');
+    const claims = tokens.read<{ identity: string }>('identity', token);
+    if (claims === null)
+      throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please begin again.');
     try {
-      return this.#enter(await accounts.signIn({ identity: known.identity, name: nameIn(form) }));
+      return this.#enter(await accounts.signIn({ identity: claims.identity, name: parseName(form) }));
     } catch (error) {
-      if (!(error instanceof Refusal) || error.status === 'UNAVAILABLE') throw error;
+      if (!(error instanceof ServiceFailure) || error.status === 'UNAVAILABLE') throw error;
       this.#problem = error.message;
-      return { status: STATUS[error.status], ...this.#askForName(token, nameIn(form)) };
+      return { status: STATUS[error.status], ...this.#askForName(token, parseName(form)) };
     }
   }
 
   get #provider(): Provider {
     const { provider } = this.#options;
-    if (provider === null) throw new Refusal('NOT_FOUND', 'This site has no sign-in by a provider.');
+    if (provider === null) throw new ServiceFailure('NOT_FOUND', 'This site has no sign-in by a provider.');
     return provider;
   }
 }
 
-async function* eventsOf(posts: AsyncIterable<PublicPost>): AsyncGenerator<Event> {
+async function* toEvents(posts: AsyncIterable<PublicPost>): AsyncGenerator<Event> {
   for await (const post of posts) yield { next: post.id + 1, data: article(post).text };
 }
 
-function numberIn(text: string | null): number {
+function parsePostId(text: string | null): number {
   const number = Number(text ?? 0);
   if (Number.isSafeInteger(number) && number >= 0) return number;
-  throw new Refusal('INVALID_ARGUMENT', 'This address has no number of a post.');
+  throw new ServiceFailure('INVALID_ARGUMENT', 'This address has no number of a post.');
 }
 
-/** A name as a person types it. */
-function nameIn(form: URLSearchParams): string {
+/** Returns the normalized user name from a form. */
+function parseName(form: URLSearchParams): string {
   return (form.get('name') ?? '').trim().replace(/^@/, '').toLowerCase();
 }

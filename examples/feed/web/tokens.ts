@@ -1,6 +1,6 @@
 /**
- * Signed tokens. The web servers keep nothing about a visitor: what they must remember, the browser brings along, and the
- * signature shows that a web server wrote it. All web servers share the secret.
+ * Signed tokens. The web servers are stateless: the browser sends the visitor's state with each request, and the
+ * signature proves that a web server issued it. All web servers share the secret.
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
@@ -13,19 +13,17 @@ export class Tokens {
   }
 
   /** Content that a browser can read, but not change. A token of one kind is refused as another. */
-  sign(kind: string, content: object, lifeMs: number): string {
-    const body = Buffer.from(JSON.stringify({ ...content, until: Date.now() + lifeMs })).toString(
-      'base64url',
-    );
+  sign(kind: string, content: object, ttlMs: number): string {
+    const body = Buffer.from(JSON.stringify({ ...content, until: Date.now() + ttlMs })).toString('base64url');
     return `${body}.${this.#signature(kind, body).toString('base64url')}`;
   }
 
-  /** The content, or null if the token is forged, damaged or too old. */
+  /** Returns the content, or null if the token is forged, corrupt or expired. */
   read<Content extends object>(kind: string, token: string | null | undefined): Content | null {
     const [body = '', signature = ''] = token?.split('.') ?? [];
-    const given = Buffer.from(signature, 'base64url');
-    const right = this.#signature(kind, body);
-    if (given.length !== right.length || !timingSafeEqual(given, right)) return null;
+    const actual = Buffer.from(signature, 'base64url');
+    const expected = this.#signature(kind, body);
+    if (actual.length !== expected.length || !timingSafeEqual(actual, expected)) return null;
     const content = JSON.parse(Buffer.from(body, 'base64url').toString()) as Content & { until: number };
     return content.until > Date.now() ? content : null;
   }
