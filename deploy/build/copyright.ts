@@ -10,12 +10,14 @@ interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
+/** The root's development dependencies that the program or its pages contain. */
+const BUNDLED = ['@noble/hashes', 'libsodium', 'uplot'];
+
 export function copyrightText(): string {
   const node = join(dirname(nodeBinary(process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64')), '..');
   return [
     licenseSection('bramble', ROOT),
-    licenseSection('libsodium', join(ROOT, 'node_modules', 'libsodium')),
-    ...[...collectDependencies('agent')]
+    ...[...BUNDLED, ...collectDependencies('agent')]
       .sort()
       .map((name) => licenseSection(name, join(ROOT, 'node_modules', name))),
     licenseSection('Node.js', node),

@@ -81,7 +81,10 @@ test('the reference has every call of a client', async (t) => {
 
 test('the reference has every command, and every flag under its command', async (t) => {
   const text = page('cli');
-  const listed = found((await bramble(t, ['--help'])).stdout.toString(), /^ {2}([a-z-]+(?: [a-z-]+)*)/gm);
+  const listed = found(
+    (await bramble(t, ['--help'])).stdout.toString(),
+    /^ {2}([a-z-]+(?: [a-z-]+(?![a-z|-]))*)/gm,
+  );
   assertAll(t, listed, 40, (name) => section(text, `bramble ${name}`) !== '');
   for (const command of ALL_COMMANDS.filter(({ hidden }) => hidden !== true)) {
     const own = section(text, `bramble ${command.words.join(' ')}`);
