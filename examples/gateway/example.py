@@ -1,6 +1,8 @@
 # Acquires the lock `files`, appends two records, reads the first as an event, and resumes after it.
 # Run: BRAMBLE=http://127.0.0.1:7780 python3 example.py
-import json, os, urllib.request
+import json
+import os
+import urllib.request
 
 url = os.environ.get("BRAMBLE", "http://127.0.0.1:7780") + "/v1"
 
@@ -13,7 +15,7 @@ def send(path, body=None, **headers):
 with send("/locks/files", b"") as lock:  # the lock is held until this response is closed
     token = next(line["token"] for line in map(json.loads, lock) if "token" in line)
     for text in (b"one from python", b"two from python"):
-        print(json.load(send("/logs/file_7", text, Bramble_Token="files:%d" % token)))
+        print(json.load(send("/logs/file_7", text, Bramble_Token=f"files:{token}")))
 
 
 def follow(query, **headers):
