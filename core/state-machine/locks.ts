@@ -164,7 +164,7 @@ export class Locks {
     return done();
   }
 
-  /** Ends every grant of a lock, whoever holds it. */
+  /** Ends all grants of a lock, regardless of their holders. */
   forceRelease(lock: string, unresponsive: UnresponsiveByLock, draft: EffectsDraft): OperationResult {
     const record = this.#locks.get(lock);
     if (record === undefined) return refused(CODES.notFound, 'no-such-lock');

@@ -90,8 +90,8 @@ async function checkLogLifecycle({ client, clock }: Connected, name: string): Pr
   await logs.delete(name);
   await mustFail(`log ${name} is still readable after its deletion`, () => client.read(name));
   await logs.create(name);
-  await client.append(name, 'anew');
-  await mustRead(client, name, { from: 0, texts: ['anew'] });
+  await client.append(name, 'next');
+  await mustRead(client, name, { from: 0, texts: ['next'] });
   await logs.delete(name);
 }
 

@@ -14,6 +14,7 @@ test('findProgram: takes the first executable file in the search path', (t) => {
   t.is(findProgram('ldconfig', entries.join(':')), join(folder, 'first', 'ldconfig'));
 });
 
+// Skipped on systems without /sbin/ldconfig, such as macOS: the test needs a program that exists only in sbin.
 (existsSync('/sbin/ldconfig') ? test : test.skip)(
   'findProgram: searches sbin even if the path lacks it',
   (t) => {
