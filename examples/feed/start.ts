@@ -139,7 +139,7 @@ async function start(): Promise<void> {
       () => false,
     );
   while (ready.size < components.size || !(await isServing())) await sleep(100);
-  printLine(`The site is at ${site}. Kill any of its processes, and go on. Ctrl-C ends everything.`);
+  printLine(`The site is at ${site}. Kill any of its processes to test failover. Ctrl-C stops them all.`);
 }
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stopAll(0));

@@ -101,9 +101,9 @@ async function lecture(visit: Visit): Promise<void> {
 
 async function lock({ t, user, open, picture }: Visit): Promise<void> {
   const agent = await open({ happenings: [refusal(1_000, 2_466)] });
-  const persons = '[aria-label="Holders and waiters of files"] li';
-  await user.sees([persons, 'alice']);
-  t.deepEqual(await user.texts([persons]), [
+  const lockEntries = '[aria-label="Holders and waiters of files"] li';
+  await user.sees([lockEntries, 'alice']);
+  t.deepEqual(await user.texts([lockEntries]), [
     'aliceholder · token 2,467',
     `${MARKUP}is next`,
     'session 10',
@@ -117,7 +117,7 @@ async function lock({ t, user, open, picture }: Visit): Promise<void> {
   await user.sees(answer('is paused for longer than its lease'));
   t.deepEqual(agent.requests, ['POST /api/paused-holder {"lock":"files"}']);
   agent.show(fiveServers({ locks: [{ ...FILES, holders: [{ ...FILES.holders[0]!, paused: true }] }] }));
-  await user.sees([persons, /paused · .* of its lease left/]);
+  await user.sees([lockEntries, /paused · .* of its lease left/]);
   await picture('lock');
   t.is(await user.read("document.querySelectorAll('img').length"), 0);
 }
