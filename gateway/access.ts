@@ -13,8 +13,10 @@ import { type OwnReason, type Problem, problem } from './problem.ts';
 import { ANONYMOUS, type Principal, type Right, type Tokens } from './tokens.ts';
 
 export interface AccessOptions {
-  /** Null if no API token is required. */
+  /** Null if the gateway knows no API tokens, and so is open. */
   readonly tokens: Pick<Tokens, 'find'> | null;
+  /** Whether clients without a known API token are admitted although there are `tokens`. */
+  readonly isOpen?: boolean;
   /** Whether a `Host` header refers to this gateway. */
   readonly isOwnName: (host: string) => boolean;
   readonly allowedOrigins?: readonly string[];
@@ -27,28 +29,30 @@ export class Access {
   readonly origins: Origins;
 
   constructor(options: AccessOptions) {
-    const { tokens, isOwnName, allowedOrigins = [] } = options;
+    const { tokens, isOpen, isOwnName, allowedOrigins = [] } = options;
     this.#options = options;
-    this.origins = new Origins(allowedOrigins, tokens === null ? isOwnName : () => true);
+    this.origins = new Origins(allowedOrigins, tokens === null || isOpen ? isOwnName : () => true);
   }
 
   /** Returns the request's principal, or throws a Problem. `right` is null for public routes. */
   admit(head: Head, right: Right | null): Principal {
     this.origins.check(head);
-    const { tokens, isOwnName } = this.#options;
-    if (tokens === null) {
-      if (head.host !== null && !isOwnName(head.host)) throw otherHost(head.host);
-      return ANONYMOUS;
-    }
-    if (right === null) return ANONYMOUS;
-    const principal = authenticate(head.headers.authorization ?? '', tokens);
+    const { tokens, isOpen = tokens === null, isOwnName } = this.#options;
+    if (isOpen && head.host !== null && !isOwnName(head.host)) throw otherHost(head.host);
+    if (tokens === null || right === null) return ANONYMOUS;
+    const authorization = head.headers.authorization ?? '';
+    const principal = isOpen
+      ? (tokens.find(bearerOf(authorization) ?? passwordOf(authorization) ?? '') ?? ANONYMOUS)
+      : authenticate(authorization, tokens);
     checkRight(principal, right);
     return principal;
   }
 }
 
+const bearerOf = (authorization: string): string | undefined => /^Bearer +(\S+) *$/i.exec(authorization)?.[1];
+
 function authenticate(authorization: string, tokens: Pick<Tokens, 'find'>): Principal {
-  const bearer = /^Bearer +(\S+) *$/i.exec(authorization)?.[1];
+  const bearer = bearerOf(authorization);
   const token = bearer ?? passwordOf(authorization);
   if (token === null) {
     const detail = 'Send the header "Authorization: Bearer TOKEN", or the API token as the password';

@@ -117,6 +117,8 @@ export class Call {
   /** Throws unless the API token still allows this request after a reload. */
   reauthorize(access: Access): void {
     const principal = access.admit(this.request, this.#route.right);
+    // An open gateway would otherwise continue the request as anonymous.
+    if (!principal.isNamed) throw problem('token-unknown', 'The API token was revoked');
     for (const name of this.#checkedNames) checkScope(principal, name);
   }
 

@@ -52,6 +52,12 @@ const GATEWAY: Command = {
       variable: 'BRAMBLE_GATEWAY_OPEN',
     },
     {
+      name: 'optional-tokens',
+      type: 'text',
+      placeholder: 'FILE',
+      help: 'API tokens for an open gateway; a client that sends one is limited to its rights, and the console needs one',
+    },
+    {
       name: 'tls-cert',
       type: 'text',
       placeholder: 'FILE',

@@ -19,7 +19,9 @@ export interface GatewayConfig {
   /** Null with --insecure. */
   readonly keyFile: string | null;
   readonly timeoutMs: number;
-  /** Null if no API token is required. */
+  /** Whether clients need no API token. */
+  readonly isOpen: boolean;
+  /** Null if the gateway knows no API tokens. */
   readonly tokensFile: string | null;
   readonly certificate: CertificateFiles | null;
   /** Additional host names that the gateway accepts in the `Host` header. */
@@ -66,6 +68,10 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
       'No access control is configured: give --tokens FILE (bramble gateway token creates one), or --open to allow every client',
     );
   }
+  const optionalTokensFile = file('optional-tokens');
+  if (tokensFile !== null && optionalTokensFile !== null) {
+    throw badConfiguration('--tokens and --optional-tokens contradict each other: give one of them');
+  }
   const certFile = file('tls-cert');
   const tlsKeyFile = file('tls-key');
   if ((certFile === null) !== (tlsKeyFile === null)) {
@@ -79,7 +85,8 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
     servers: (settings.list('servers') as readonly string[]).map((item) => address('servers', item)),
     keyFile: insecure ? null : file('key-file'),
     timeoutMs,
-    tokensFile,
+    isOpen: tokensFile === null,
+    tokensFile: tokensFile ?? optionalTokensFile,
     certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
     hostNames: settings.list('host-names') ?? [],
     allowedOrigins: (settings.list('allow-origin') ?? []).map((item) => originOf(item, tokensFile !== null)),

@@ -23,6 +23,7 @@ import { type CertificateFiles, type GatewayConfig, readCertificate, readGateway
 import { Dispatcher } from './dispatch.ts';
 import { Feeds } from './feed.ts';
 import { KEY_LIST_ROUTES } from './key-lists.ts';
+import { KEY_PAGE_ROUTES } from './key-pages.ts';
 import { KEY_ROUTES } from './keys.ts';
 import { LeaseAcquires } from './lease-acquires.ts';
 import { LeaseStreams } from './lease-streams.ts';
@@ -32,8 +33,10 @@ import { LOCK_ROUTES } from './locks.ts';
 import { LOG_READ_ROUTES } from './log-reads.ts';
 import { LOG_ROUTES } from './logs.ts';
 import { GatewayMetrics } from './metrics.ts';
+import { recipeRoutes } from './recipes.ts';
 import type { Route } from './route.ts';
 import { GatewayServer } from './server.ts';
+import { TOKEN_ROUTE } from './token-route.ts';
 import { Tokens } from './tokens.ts';
 import { BATCH_ROUTES } from './transactions.ts';
 
@@ -49,13 +52,19 @@ export async function runGateway(context: Context): Promise<number> {
   const config = readGatewayConfig(context);
   const logger = createLogger({ node: 'gateway' });
   const stopRequested = whenStopAsked();
+  const { isOpen } = config;
   const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, logger);
   const certificate = config.certificate === null ? null : readCertificate(config.certificate);
   const client = await openClient(config, logger);
   const numbers = new GatewayMetrics();
   const stopping = new AbortController();
-  const access = new Access({ tokens, isOwnName: ownNamesOf(config), allowedOrigins: config.allowedOrigins });
-  const routes = allRoutes({ version: context.version, isOpen: tokens === null, numbers });
+  const access = new Access({
+    tokens,
+    isOpen,
+    isOwnName: ownNamesOf(config),
+    allowedOrigins: config.allowedOrigins,
+  });
+  const routes = allRoutes({ version: context.version, isOpen, numbers });
   const leaseStreams = new LeaseStreams(nodeClock);
   context.onEnd(() => leaseStreams.close());
   const dispatcher = new Dispatcher(routes, access, {
@@ -75,7 +84,7 @@ export async function runGateway(context: Context): Promise<number> {
       : setInterval(() => tokens.reload() && dispatcher.reauthorize(), TOKENS_POLL_MS);
   const stopCertificateReload =
     config.certificate === null ? () => {} : followCertificate(config.certificate, server, logger);
-  if (tokens === null && !isLoopback(config.host)) {
+  if (isOpen && !isLoopback(config.host)) {
     logger.log('warn', `Every machine that reaches ${address} can read and write: no token is needed`);
   }
   context.outliveStdout();
@@ -97,11 +106,14 @@ export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Ro
   const service = [
     ...KEY_ROUTES,
     ...KEY_LIST_ROUTES,
+    ...KEY_PAGE_ROUTES,
     ...LOG_ROUTES,
     ...LOG_READ_ROUTES,
     ...BATCH_ROUTES,
     ...LOCK_ROUTES,
     ...LEASE_ROUTES,
+    ...recipeRoutes(),
+    TOKEN_ROUTE,
   ];
   return [...service, ...aboutRoutes(service, about)];
 }

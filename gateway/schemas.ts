@@ -150,6 +150,22 @@ export const ProblemDetails = named('Problem', {
 });
 
 export const Entry = named('Entry', { key: text, value: text, revision: int64 });
+export const KeyPage = named('KeyPage', {
+  revision: int64.describe('The revision at which the page begins. Events `since` it miss no change.'),
+  keys: listOf(
+    named('KeySummary', {
+      key: text,
+      revision: int64,
+      bytes: int64.describe('The size of the value.'),
+      preview: text.describe('The beginning of the value.'),
+      owner: named('KeyOwner', { lock: text, token: int64 })
+        .optional()
+        .describe('The grant that owns an ephemeral key.'),
+    }),
+  ),
+  folders: listOf(text),
+  next: text.nullable().describe('Pass it as `after` for the next page. Null on the last page.'),
+});
 export const KeyRevision = named('KeyRevision', { key: text, revision: int64 });
 export const Sum = named('Sum', {
   key: text,
@@ -215,6 +231,12 @@ export const Lease = named('Lease', {
 });
 export const ReleasedLease = named('ReleasedLease', { lease: text });
 export const IssuedClientId = named('IssuedClientId', { clientId: text });
+
+export const TokenScope = named('TokenScope', {
+  name: text,
+  may: listOf(text),
+  prefixes: listOf(text).nullable().describe('Null if the token reaches all names.'),
+});
 
 export const Status = named('Status', { version: text, numbers: z.record(text, z.number()) });
 export const Readiness = named('Readiness', { ready: z.boolean() });

@@ -73,6 +73,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     ['sessions', machine.counts.sessions],
     ['grants', machine.counts.grants],
     ['waiters', machine.counts.waiters],
+    ['tokens_issued', machine.tokensIssued],
     ['logs', machine.counts.logs],
     ['keys', machine.counts.keys],
     ['leases', input.leases],

@@ -67,6 +67,11 @@ export class Kv {
     return this.#ephemeralKeysByToken.keys();
   }
 
+  /** The fencing token of the grant that owns this key, or 0 if the key is not ephemeral. */
+  ownerToken(key: string): number {
+    return this.#tokenByKey.get(key) ?? 0;
+  }
+
   /** Whether this grant owns an ephemeral key. */
   hasEphemeralKeys(token: number): boolean {
     return this.#ephemeralKeysByToken.has(token);

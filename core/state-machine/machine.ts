@@ -306,6 +306,7 @@ export class Machine {
     | 'changesBytes'
     | 'ephemeralKeyTokens'
     | 'hasEphemeralKeys'
+    | 'ownerToken'
   > {
     return this.#kv;
   }

@@ -99,6 +99,8 @@ export type RequestBody =
       readonly after: string;
       readonly limit: number;
       readonly stale: boolean;
+      /** If true, include the owners of ephemeral keys. */
+      readonly owners?: boolean;
       readonly listing?: ListingId;
     }
   /** Requests the changes after revision `since`. Long-polls like read-log. */
@@ -266,6 +268,8 @@ export type ResponseBody =
       readonly entries: readonly KvEntry[];
       readonly more: boolean;
       readonly revision: number;
+      /** The grant that owns each ephemeral key in `entries`. */
+      readonly owners?: readonly { readonly key: string; readonly lock: string; readonly token: number }[];
     }
   /** `revision` is the `since` for the client's next request. */
   | { readonly type: 'kv-changes'; readonly changes: readonly KvChange[]; readonly revision: number }

@@ -108,6 +108,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
       return;
     case 'kv-list':
       writer.text(body.prefix).text(body.after).varint(body.limit).bool(body.stale);
+      if (body.owners === true) writer.bool(true);
       return;
     case 'kv-changes':
       writer.text(body.prefix).varint(body.since).varint(body.waitMs);
@@ -176,7 +177,14 @@ function readRequestBody(reader: Reader, tag: number): RequestBody {
     case REQUEST_TAGS['kv-get']:
       return { type: 'kv-get', key: name(), stale: reader.bool() };
     case REQUEST_TAGS['kv-list']:
-      return { type: 'kv-list', prefix: name(), after: name(), limit: number(), stale: reader.bool() };
+      return {
+        type: 'kv-list',
+        prefix: name(),
+        after: name(),
+        limit: number(),
+        stale: reader.bool(),
+        ...(reader.remaining > 0 ? { owners: reader.bool() } : {}),
+      };
     case REQUEST_TAGS['kv-changes']:
       return { type: 'kv-changes', prefix: name(), since: number(), waitMs: number() };
     case REQUEST_TAGS['log-list']:

@@ -128,6 +128,8 @@ function writePage(writer: Writer, body: Page): void {
     case 'kv-entries':
       writer.list(body.entries, (entry) => writer.text(entry.key).text(entry.value).varint(entry.revision));
       writer.bool(body.more).varint(body.revision);
+      if (body.owners !== undefined)
+        writer.list(body.owners, ({ key, lock, token }) => writer.text(key).text(lock).varint(token));
       return;
     case 'kv-changes':
       writer.list(body.changes, (change) => {
@@ -203,6 +205,7 @@ function readPage(reader: Reader, tag: number): Page {
   const value = () => reader.text(DECODED_VALUE_BYTES_MAX);
   const number = () => reader.varint();
   const entry = () => ({ key: name(), value: value(), revision: number() });
+  const owner = () => ({ key: name(), lock: name(), token: number() });
   switch (tag) {
     case RESPONSE_TAGS.records:
       return {
@@ -220,6 +223,7 @@ function readPage(reader: Reader, tag: number): Page {
         entries: reader.list(PAGE_RECORDS_MAX, entry),
         more: reader.bool(),
         revision: number(),
+        ...(reader.remaining > 0 ? { owners: reader.list(PAGE_RECORDS_MAX, owner) } : {}),
       };
     case RESPONSE_TAGS['kv-changes']:
       return {

@@ -1,6 +1,7 @@
 /** The key-value API: get, put, add, delete, compare-and-swap, list and watch. */
 
 import { UsageError } from '../../base/errors.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
 import type { KvChange, OperationResult } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { checkFunction, checkKey, checkOffset, checkSignal } from '../options/arguments.ts';
@@ -18,7 +19,7 @@ import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { KeyWatch } from './kv-watch.ts';
-import { type KvSnapshot, readSnapshot, scanPages } from './listing.ts';
+import { type KvPage, type KvSnapshot, readPage, readSnapshot, scanPages } from './listing.ts';
 import { type KeyChange, keySteps, performTransaction, validateChange } from './transaction.ts';
 
 function checkPrefix(prefix: string, action: string): void {
@@ -148,6 +149,19 @@ export class KeyValues {
   async snapshot(prefix = '', options: SnapshotOptions = {}): Promise<KvSnapshot> {
     checkListing(prefix, options);
     return readSnapshot(this.#reader, prefix, options);
+  }
+
+  /**
+   * Reads at most `limit` entries whose keys begin with `prefix` and sort after `after`. Large values make a page
+   * shorter. Unlike a `snapshot`, each page has its own revision.
+   */
+  async page(prefix = '', after = '', limit = 100): Promise<KvPage> {
+    const action = `Cannot list "${prefix}"`;
+    checkPrefix(prefix, action);
+    checkOffset(limit, 'limit', action);
+    if (typeof after !== 'string' || new TextEncoder().encode(after).length > KEY_BYTES_MAX)
+      throw new UsageError(`${action}: after must be a string of at most ${KEY_BYTES_MAX} bytes`);
+    return readPage(this.#reader, prefix, after, limit);
   }
 
   /** Iterates over the entries of a `snapshot`, sorted by key. The first `next()` reads all of them. */

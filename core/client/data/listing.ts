@@ -28,6 +28,36 @@ export interface KvSnapshot {
   readonly entries: readonly KvEntry[];
 }
 
+/** One page of the entries under a prefix. */
+export interface KvPage {
+  /** The store's revision when the page was read. */
+  readonly revision: number;
+  /** Sorted by key. `owner` is the grant that owns an ephemeral key; servers of earlier releases omit it. */
+  readonly entries: readonly (KvEntry & {
+    readonly owner?: { readonly lock: string; readonly token: number };
+  })[];
+  /** Whether more entries follow. */
+  readonly more: boolean;
+}
+
+export async function readPage(
+  reader: Reader,
+  prefix: string,
+  after: string,
+  limit: number,
+): Promise<KvPage> {
+  const about = { action: `Cannot list "${prefix}"` };
+  const body = { type: 'kv-list', prefix, after, limit, stale: false } as const;
+  const {
+    revision,
+    entries,
+    more,
+    owners = [],
+  } = await reader.readWithExtensions(about, body, { owners: true }, 'kv-entries');
+  const ownerByKey = new Map(owners.map(({ key, ...owner }) => [key, { owner }]));
+  return { revision, more, entries: entries.map((entry) => ({ ...entry, ...ownerByKey.get(entry.key) })) };
+}
+
 export function isHistoryTrimmed(error: unknown): boolean {
   return error instanceof RefusedError && error.reason === 'history-trimmed';
 }

@@ -84,6 +84,19 @@ export async function snapshot(user: User): Promise<void> {
   );
 }
 
+export async function page(user: User): Promise<void> {
+  const { prng, client } = user;
+  const [prefix, after, limit] = [prng.pick(PREFIXES), prng.pick(['', ...KEYS]), prng.between(1, 20)];
+  const call = await user.call(['kv.page', prefix, after, limit], () => client.kv.page(prefix, after, limit));
+  if (call.type !== 'ok') return;
+  const { more } = call.value;
+  const entries = call.value.entries.map(({ key, value, revision }) => ({ key, value, revision }));
+  user.observe(call, (model) => {
+    const following = modelEntries(model, prefix).filter(({ key }) => key > after);
+    return entriesDiffer(more ? following.slice(0, entries.length) : following, entries);
+  });
+}
+
 export async function watch(user: User): Promise<void> {
   const { prng, workload } = user;
   const prefix = prng.pick(PREFIXES);

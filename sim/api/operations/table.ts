@@ -18,7 +18,7 @@ import {
   removeDuringOutage,
   useRestrictedKey,
 } from './operator.ts';
-import { get, list, listLogs, read, snapshot, tail, watch } from './reads.ts';
+import { get, list, listLogs, page, read, snapshot, tail, watch } from './reads.ts';
 import * as requests from './requests.ts';
 import * as writes from './writes.ts';
 
@@ -40,6 +40,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['keys', 3, get],
   ['keys', 1, list],
   ['keys', 1, snapshot],
+  ['keys', 1, page],
   ['keys', 1, reconnect],
   ['transactions', 6, writing(requests.drawTransaction)],
   ['transactions', 1, list],

@@ -141,6 +141,16 @@ export class Listings {
   }
 }
 
+/** Adds the current owners of a page's ephemeral keys. */
+export function withOwners(page: ResponseBody, machine: Machine): ResponseBody {
+  if (page.type !== 'kv-entries') return page;
+  const owners = page.entries.flatMap(({ key }) => {
+    const grant = machine.grant(machine.kv.ownerToken(key));
+    return grant === null ? [] : [{ key, lock: grant.lock, token: grant.token }];
+  });
+  return { ...page, owners };
+}
+
 const idOf = (client: string, { type, listing }: ListBody): string => `${client} ${type} ${listing}`;
 
 const namesOf = (page: Page): string[] =>

@@ -30,7 +30,7 @@ import type { RequestGuard } from '../requests/request-guard.ts';
 import type { ClientNames } from '../sessions/client-names.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
 import type { DeferredReleases } from '../writes/deferred-releases.ts';
-import { Listings } from './listings.ts';
+import { Listings, withOwners } from './listings.ts';
 import { listLocks } from './lock-list.ts';
 
 /**
@@ -150,7 +150,8 @@ export class Reads {
         return respond({ type: 'kv-value', entry: machine.kv.get(body.key), revision: machine.kv.revision });
       case 'kv-list': {
         const limit = Math.min(body.limit, PAGE_RECORDS_MAX);
-        return respond(this.#listings.keys(client, { ...body, limit }, machine.kv));
+        const page = this.#listings.keys(client, { ...body, limit }, machine.kv);
+        return respond(body.owners === true ? withOwners(page, machine) : page);
       }
       case 'kv-changes':
         return this.#changes(caller, body, respond);

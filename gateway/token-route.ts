@@ -1,0 +1,25 @@
+/** The route that describes the caller's API token. An agent also uses it to verify a token before it forwards one. */
+
+import type { Call } from './call.ts';
+import type { Reply } from './messages.ts';
+import { problem } from './problem.ts';
+import { json, type Route } from './route.ts';
+import { TokenScope } from './schemas.ts';
+
+async function describe({ principal: { isNamed, name, may, prefixes } }: Call): Promise<Reply> {
+  if (isNamed) return json(TokenScope, { name, may, prefixes });
+  const detail = 'This gateway is open, and knows only the API tokens in its --optional-tokens';
+  throw problem('token-unknown', detail, { 'www-authenticate': 'Bearer realm="bramble"' });
+}
+
+export const TOKEN_ROUTE: Route = {
+  id: 'getToken',
+  method: 'GET',
+  path: '/v1/token',
+  summary: 'Describe the API token of this request',
+  details: '401 unless the gateway knows the token, even if it is open to clients without one.',
+  right: 'read',
+  parameters: [],
+  responses: { 200: { help: 'Its name, rights and prefixes', schema: TokenScope } },
+  run: describe,
+};
