@@ -25,6 +25,10 @@ export interface AgentConfig {
   readonly keyFile: string | null;
   /** Base URL of the node's gateway, or null if the node has none. */
   readonly gateway: string | null;
+  /** Base URL of the gateway behind the console's data pages, or null. */
+  readonly consoleGateway: string | null;
+  readonly prometheus: string | null;
+  readonly grafana: string | null;
   /** The agent token. Without one, the agent refuses all mutating requests. */
   readonly token: string | null;
   /** Whether the agent sends the token in clear text to agents of earlier releases. */
@@ -40,12 +44,21 @@ export interface AgentConfig {
   readonly sysRoot: string;
 }
 
-function readGateway(text: string | null): string | null {
+function readGateway({ settings }: Pick<Context, 'settings'>, flag: string): string | null {
+  const text = settings.text(flag);
   if (text === null) return null;
   if (/^https?:\/\/[^/]+$/.test(text) && URL.canParse(text)) return text;
   throw badConfiguration(
-    `--gateway is ${JSON.stringify(text)}; expected a URL such as http://127.0.0.1:7780`,
+    `--${flag} is ${JSON.stringify(text)}; expected a URL such as http://127.0.0.1:7780`,
   );
+}
+
+/** Credentials are refused, because the console shows the address to everyone. */
+function readWebAddress({ settings }: Pick<Context, 'settings'>, flag: string): string | null {
+  const text = settings.text(flag);
+  if (text === null || text === '') return null;
+  if (/^https?:\/\/[^/@]+(\/|$)/.test(text) && URL.canParse(text)) return text.replace(/\/$/, '');
+  throw badConfiguration(`--${flag} must be a URL that begins with http:// or https://, without credentials`);
 }
 
 export function readAgentConfig({ settings, folder }: Context): AgentConfig {
@@ -66,13 +79,17 @@ export function readAgentConfig({ settings, folder }: Context): AgentConfig {
   const token = tokenFile === null ? null : readToken(tokenFile);
   // This comes after readToken, which reports a file that cannot be read.
   const warning = tokenFile === null ? null : tokenWarning(tokenFile);
+  const gateway = readGateway({ settings }, 'gateway');
   return {
     node,
     listen: address('listen', (text) => agentAddress(text, { anyPort: true })),
     server: address('server', parseAddress),
     agents: readAgents({ settings }),
     keyFile: insecure || keyFile === null ? null : fromFolder(folder, keyFile),
-    gateway: readGateway(settings.text('gateway')),
+    gateway,
+    consoleGateway: readGateway({ settings }, 'console-gateway') ?? gateway,
+    prometheus: readWebAddress({ settings }, 'prometheus'),
+    grafana: readWebAddress({ settings }, 'grafana'),
     token,
     sendToken: settings.switch('send-token'),
     hostNames: settings.list('host-names') ?? [],

@@ -6,12 +6,14 @@ import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';
 import type { Watch } from './cluster/watch.ts';
-import { fetchGatewayMetrics } from './collectors/gateway.ts';
+import { fetchGatewayMetrics, fetchRecipeMetrics } from './collectors/gateway.ts';
 import type { LocalServer } from './collectors/local-server.ts';
 import type { OtherAgents } from './collectors/other-agents.ts';
-import { Pi } from './collectors/pi.ts';
+import type { Pi } from './collectors/pi.ts';
 import type { Recorder } from './collectors/recorder.ts';
 import { socketDrops } from './collectors/socket-drops.ts';
+import { GatewayProxy } from './console/gateway-proxy.ts';
+import { Inventory } from './console/inventory.ts';
 import type { NodeFaults } from './faults/node-faults.ts';
 import { Authenticator } from './http/authenticator.ts';
 import { Events } from './http/events.ts';
@@ -33,10 +35,11 @@ export interface AgentParts {
   readonly faultValues: FaultValues;
   readonly recorder: Recorder;
   readonly watch: Watch;
+  readonly pi: Pi;
 }
 
 export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
-  const { config, others, secret, nodeFaults, recorder, watch } = parts;
+  const { config, server, others, secret, nodeFaults, recorder, watch } = parts;
   return routes({
     watch,
     nodeFaults,
@@ -61,6 +64,8 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
       addresses: [config.listen, config.server, ...config.agents],
       extraNames: config.hostNames,
     }),
+    inventory: new Inventory({ clock: nodeClock, watch, server, others, prometheus: config.prometheus, grafana: config.grafana }),
+    gateway: new GatewayProxy(config.consoleGateway),
     metrics: scraper(parts),
     console: consolePage,
     playground: playgroundPage,
@@ -68,8 +73,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
 }
 
 /** Returns the handler for Prometheus scrapes. */
-function scraper({ config, server, faultValues, watch }: AgentParts) {
-  const pi = new Pi(config.sysRoot);
+function scraper({ config, server, faultValues, watch, pi }: AgentParts) {
   const metrics = new MetricsExport((): Labels => {
     const { node } = config;
     // Omit the label while the cluster name is unknown: an empty value would override Prometheus' target label.
@@ -78,6 +82,7 @@ function scraper({ config, server, faultValues, watch }: AgentParts) {
   return async () => {
     const { gateway } = config;
     const gatewayMetrics = gateway === null ? undefined : fetchGatewayMetrics(gateway);
+    const recipes = gateway === null ? null : fetchRecipeMetrics(gateway);
     await pi.poll();
     const sample = buildSample({
       isResponsive: server.isResponsive,
@@ -87,6 +92,7 @@ function scraper({ config, server, faultValues, watch }: AgentParts) {
       faults: faultValues.scrape(),
       scenario: watch.scenario,
       pi: pi.health,
+      recipes: await recipes,
       ...(gatewayMetrics === undefined ? {} : { gateway: await gatewayMetrics }),
     });
     return { contentType: metrics.contentType, text: await metrics.text(sample) };

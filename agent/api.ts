@@ -11,6 +11,7 @@
  * - `GET /api/recording` returns a Recording of the cluster, or with `?here=1` of the local server.
  * - `POST /api/paused-holder` with `{ "lock": NAME }` makes the lab pause a holder of that lock until its lease has
  *   expired. The lock must be `pausable`.
+ * - console/api.ts and console/gateway-proxy.ts describe the routes behind the console's other pages.
  *
  * Times are relative (elapsed or remaining milliseconds), because the clocks of a browser and a node differ.
  */
@@ -181,6 +182,8 @@ export interface ScenarioView {
   readonly violations: number;
   /** Time from the latest fault to the next acknowledged write, or null before the first fault. */
   readonly recoveredAfterMs: number | null;
+  /** Time since the last acknowledged write. Present only while writes are stalled. */
+  readonly stalledForMs?: number;
   /** The locks that the run's clients use. An agent can request that a holder of one of them be paused. */
   readonly pausable?: readonly string[];
   /** The currently paused holder. */
@@ -272,6 +275,25 @@ export interface NodeReport {
   readonly incidents?: readonly IncidentView[];
   /** The commit rate in entries per second if this server is the leader. Null until it has been measured. */
   readonly committedPerSecond?: number | null;
+  /** Absent if the server has never responded, or the agent runs an earlier release. */
+  readonly vitals?: NodeVitals;
+}
+
+/** A node's resources. The server's figures are from its last response. */
+export interface NodeVitals {
+  readonly version: string;
+  readonly uptimeMs: number;
+  /** The size of the write-ahead log and the snapshot. */
+  readonly stateBytes: number;
+  readonly freeBytes: number | null;
+  /** Mean latencies over the last seconds. Null if there was no fsync or request. */
+  readonly fsyncMs: number | null;
+  readonly requestMs: number | null;
+  /** The processor's temperature. Null without a sensor. */
+  readonly celsius: number | null;
+  /** The firmware's current throttling conditions. Null on other machines than a Raspberry Pi. */
+  readonly throttled: readonly string[] | null;
+  readonly limits: readonly { readonly table: string; readonly used: number; readonly limit: number }[];
 }
 
 export interface IncidentView extends Omit<StaleHolderView, 'times'> {

@@ -24,6 +24,7 @@ import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';
 import { openLocalServer } from './collectors/local-server.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
+import { Pi } from './collectors/pi.ts';
 import { Recorder } from './collectors/recorder.ts';
 import { GuardedInjector } from './faults/guarded-injector.ts';
 import { kernelTarget } from './faults/kernel-route.ts';
@@ -66,8 +67,10 @@ export async function runAgent(context: Context): Promise<number> {
   let address: string | null = null;
   const faultValues = new FaultValues();
   const recorder = new Recorder({ node: config.node, clock: nodeClock, server });
+  const pi = new Pi(config.sysRoot);
   const watch = new Watch({
     recorder,
+    pi,
     node: config.node,
     clock: nodeClock,
     server,
@@ -79,7 +82,7 @@ export async function runAgent(context: Context): Promise<number> {
       return faults;
     },
   });
-  const parts = { config, server, others, secret, nodeFaults, faultValues, recorder, watch };
+  const parts = { config, server, others, secret, nodeFaults, faultValues, recorder, watch, pi };
   const http = new AgentServer(agentRoutes(parts), logger);
   address = await listen(http, config);
   await watch.start();

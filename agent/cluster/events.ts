@@ -98,8 +98,8 @@ function nodeEvents(before: ClusterView, after: ClusterView): EventDetails[] {
     const previous = lostBefore.get(id) ?? null;
     if (previous === null || lost === null || previous === lost) return [];
     return lost
-      ? [event('node-lost', id, `${id} is unresponsive`)]
-      : [event('node-back', id, `${id} is back`)];
+      ? [event('node-lost', id, `${id} is down`)]
+      : [event('node-back', id, `${id} is up`)];
   });
 }
 

@@ -7,11 +7,14 @@ import type { Clock, Timer } from 'bramble';
 import type { FaultView, NodeReport, ScenarioView, TimedView, TimelineEvent } from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
+import type { Pi } from '../collectors/pi.ts';
 import type { Recorder } from '../collectors/recorder.ts';
 import { eventsBetween, type Observation } from './events.ts';
 import { nodeReport } from './report.ts';
 import { Timeline } from './timeline.ts';
+import { Trend } from './trend.ts';
 import { ageFaults, clusterView, FRESH_MS } from './view.ts';
+import { nodeVitals } from './vitals.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const LIVE_POLL_INTERVAL_MS = 300;
@@ -20,6 +23,7 @@ const LIVE_POLL_INTERVAL_MS = 300;
  * long.
  */
 const LIVE_FOR_MS = 2_000;
+const SENSORS_INTERVAL_MS = 5_000;
 /** How long the view shows a scenario that has ended. */
 const SCENARIO_MS_MAX = 600_000;
 /** A running scenario reports every second. After this long without a report, it is considered dead. */
@@ -41,15 +45,18 @@ export interface WatchOptions {
   readonly faults: () => Promise<readonly FaultView[]>;
   /** Updated on every poll. */
   readonly recorder?: Pick<Recorder, 'fetch' | 'observe'>;
+  readonly pi?: Pi;
 }
 
 export class Watch {
   readonly timeline: Timeline;
+  readonly trend = new Trend();
   readonly #options: WatchOptions;
   readonly #listeners = new Set<Listener>();
   #faults: readonly FaultView[] = [];
   #faultsAt = 0;
   #observations = 0;
+  #sensorsDueAt = 0;
   #scenario: { readonly view: ScenarioView; readonly at: number } | null = null;
   #last: Observation | null = null;
   #liveUntil = Number.NEGATIVE_INFINITY;
@@ -102,8 +109,8 @@ export class Watch {
   }
 
   report(): NodeReport {
-    const { node, server, others, url } = this.#options;
-    return nodeReport({
+    const { node, server, others, url, pi } = this.#options;
+    const report = nodeReport({
       node,
       serverAddress: server.address,
       url: others.ownUrl ?? url(),
@@ -116,6 +123,8 @@ export class Watch {
       faults: ageFaults(this.#faults, this.#options.clock.now() - this.#faultsAt),
       scenario: this.scenario,
     });
+    if (server.status === null || pi === undefined) return report;
+    return { ...report, vitals: nodeVitals(server.status, server.recent, pi.health, pi.celsius) };
   }
 
   view(): TimedView {
@@ -162,11 +171,19 @@ export class Watch {
       this.#pollAgain = false;
       const serverPoll = this.#pollServer();
       void this.#options.recorder?.fetch();
+      this.#pollSensors();
       // Do not wait for an unresponsive server: the others may elect a leader in the meantime.
       const isUnresponsive = server.status !== null && !server.isResponsive;
       await Promise.all([isUnresponsive ? null : serverPoll, others.poll(this.#live), this.#observeFaults()]);
       this.#notify();
     } while (this.#pollAgain && !this.#stopped);
+  }
+
+  #pollSensors(): void {
+    const { clock, pi } = this.#options;
+    if (clock.now() < this.#sensorsDueAt) return;
+    this.#sensorsDueAt = clock.now() + SENSORS_INTERVAL_MS;
+    void pi?.poll();
   }
 
   /** Keeps one request in flight, so that the timeout of an old request cannot overwrite a newer response. */
@@ -183,6 +200,7 @@ export class Watch {
     const now = { view, reports };
     const events = this.#last === null ? [] : this.timeline.add(eventsBetween(this.#last, now));
     this.#last = now;
+    this.trend.observe(view, reports);
     for (const listener of this.#listeners) {
       listener.view(view);
       for (const event of events) listener.event(event);

@@ -1,35 +1,50 @@
-/** Fetches the metrics of the node's gateway. The status endpoint returns only numbers and needs no token. */
+/** Requests to the node's gateway. Its metrics need no token. */
 
-import { get as getPlain, type IncomingMessage } from 'node:http';
-import { get as getSecure } from 'node:https';
+import { type ClientRequest, type RequestOptions, request as requestPlain } from 'node:http';
+import { request as requestSecure } from 'node:https';
+import { json } from 'node:stream/consumers';
+import { isLocalAddress } from '../../http/local-addresses.ts';
 import { StatusMetrics } from './status-metrics.ts';
 
 const RESPONSE_TIMEOUT_MS = 2_000;
 
-/** Returns the gateway's metrics since it started, or null if it does not respond. */
-export async function fetchGatewayMetrics(url: string): Promise<StatusMetrics | null> {
-  try {
-    const { numbers } = JSON.parse(await read(`${url}/v1/status`)) as { numbers: Record<string, number> };
-    return new StatusMetrics({ metrics: Object.entries(numbers).map(([name, value]) => ({ name, value })) });
-  } catch {
-    return null;
-  }
+export interface RecipeMetrics {
+  readonly consumers: readonly { readonly log: string; readonly name: string; readonly lag: number }[];
+  readonly jobs: readonly { readonly name: string; readonly lastSuccessAt: number | null; readonly overdue: boolean }[];
+  /** How many of each exceed the gateway's limit. */
+  readonly omitted: { readonly consumers: number; readonly jobs: number };
 }
 
-function read(url: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const onResponse = (response: IncomingMessage): void => {
-      let text = '';
-      response.setEncoding('utf8').on('data', (part: string) => {
-        text += part;
-      });
-      response.on('end', () => resolve(text)).on('error', reject);
-    };
-    const options = { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) };
-    // The certificate is issued for the gateway's public name, not for this address. The request carries no secret.
-    const request = url.startsWith('https:')
-      ? getSecure(url, { ...options, rejectUnauthorized: false }, onResponse)
-      : getPlain(url, options, onResponse);
-    request.on('error', reject);
+/**
+ * A certificate is issued for the gateway's public name, so it is not verified for an address of this machine, where
+ * the request never reaches the network.
+ */
+export function requestGateway(url: string, options: RequestOptions): ClientRequest {
+  const { protocol, hostname } = new URL(url);
+  if (protocol === 'http:') return requestPlain(url, options);
+  return requestSecure(url, { rejectUnauthorized: !isLocalAddress(hostname), ...options });
+}
+
+/** Returns the gateway's metrics since it started, or null if it does not respond. */
+export async function fetchGatewayMetrics(url: string): Promise<StatusMetrics | null> {
+  const status = await read<{ numbers?: Record<string, number> }>(url, '/v1/status');
+  if (!status?.numbers) return null;
+  return new StatusMetrics({ metrics: Object.entries(status.numbers).map(([name, value]) => ({ name, value })) });
+}
+
+/** The agent's own key cannot read the keys that these derive from. Null if the gateway cannot provide them. */
+export const fetchRecipeMetrics = (url: string): Promise<RecipeMetrics | null> => read(url, '/v1/recipe-metrics');
+
+function read<T>(url: string, path: string): Promise<T | null> {
+  // The request carries no secret, so any certificate will do.
+  const options = { path, signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS), rejectUnauthorized: false };
+  return new Promise((resolve) => {
+    requestGateway(url, options)
+      .on('response', async (response) => {
+        const body = await json(response).catch(() => null);
+        resolve(response.statusCode === 200 ? (body as T) : null);
+      })
+      .on('error', () => resolve(null))
+      .end();
   });
 }

@@ -8,9 +8,12 @@ import { nodeClock } from '../../core/cli/index.ts';
 import type { IncidentView, LockView } from '../api.ts';
 import { lockViews } from './lock-views.ts';
 import { MetricsWindow, StatusMetrics } from './status-metrics.ts';
+import { TokenAges } from './token-ages.ts';
 
 /** A local server that takes longer to respond is effectively down. */
 const RESPONSE_TIMEOUT_MS = 1_000;
+/** Covers an election. */
+const CLUSTER_TIMEOUT_MS = 2_000;
 /** The most locks that a ClusterView shows. */
 const LOCKS_MAX = 100;
 /** The window for packet loss and rates. */
@@ -19,10 +22,13 @@ const RECENT_MS = 5_000;
 const INCIDENTS_MAX = 20;
 const INCIDENT_MS_MAX = 10_000;
 
+type Security = { readonly insecure: true } | { readonly keyFile: string; readonly observer: true };
+
 export class LocalServer {
   readonly address: string;
   readonly client: Client;
   readonly recent = new MetricsWindow(RECENT_MS);
+  readonly tokenAges = new TokenAges();
   /** The server's latest status, or null if it has never responded. */
   status: ServerStatus | null = null;
   /** Whether the server responded to the latest poll. */
@@ -34,10 +40,23 @@ export class LocalServer {
   /** The server's incident count at the time of the last fetch. */
   #incidentsCounted = 0;
   #lastResponseAt: number | null = null;
+  readonly #security: Security;
+  #clusterClient: Promise<Client> | null = null;
 
-  constructor(address: string, client: Client) {
+  constructor(address: string, client: Client, security: Security = { insecure: true }) {
     this.address = address;
     this.client = client;
+    this.#security = security;
+  }
+
+  /** A client that follows the leader, even while the local server is down. It is created on first use. */
+  clusterClient(members: readonly string[]): Promise<Client> {
+    const servers = [...new Set([this.address, ...members])];
+    this.#clusterClient ??= connect({ servers, timeoutMs: CLUSTER_TIMEOUT_MS, ...this.#security }).catch((error: unknown) => {
+      this.#clusterClient = null;
+      throw error;
+    });
+    return this.#clusterClient;
   }
 
   get heardMsAgo(): number | null {
@@ -59,6 +78,9 @@ export class LocalServer {
       if (status === null) throw new Error(servers[0]?.problem ?? 'no response');
       this.#lastResponseAt = nodeClock.now();
       this.recent.add(status, this.#lastResponseAt);
+      const issued = this.recent.latest.get('tokens_issued');
+      // A server without a leader may be behind.
+      if (issued !== null && status.leader !== null) this.tokenAges.observe(issued, this.#lastResponseAt);
       const locks = status.leader === status.node ? await (pendingLocks ?? this.#fetchLocks()) : null;
       await this.#fetchIncidents(status);
       this.status = status;
@@ -96,8 +118,8 @@ export class LocalServer {
     this.#incidentsCounted = counted;
   }
 
-  close(): Promise<void> {
-    return this.client.close();
+  async close(): Promise<void> {
+    await Promise.all([this.client.close(), this.#clusterClient?.then((client) => client.close(), () => {})]);
   }
 }
 
@@ -107,9 +129,9 @@ export async function openLocalServer(options: {
   readonly keyFile: string | null;
 }): Promise<LocalServer> {
   const { address, keyFile } = options;
-  const security = keyFile === null ? { insecure: true } : { keyFile, observer: true };
+  const security: Security = keyFile === null ? { insecure: true } : { keyFile, observer: true };
   const client = await connect({ servers: [address], timeoutMs: RESPONSE_TIMEOUT_MS, ...security });
-  return new LocalServer(address, client);
+  return new LocalServer(address, client, security);
 }
 
 function incidentView({ number, type, lock, token, client, current }: LockIncident): IncidentView {

@@ -10,26 +10,24 @@ const TOTAL_WAITERS_MAX = 500;
 
 export function lockViews(locks: readonly LockInfo[]): LockView[] {
   let remaining = TOTAL_WAITERS_MAX;
-  return locks.map(({ lock, grants, waiters }) => {
-    const queue = waiters.slice(0, Math.min(remaining, WAITERS_MAX));
-    remaining -= queue.length;
-    return {
-      name: lock,
-      mode: grants[0]?.mode ?? 'exclusive',
-      holders: grants.map(({ session, token, remainingMs, address, client }) => ({
-        session,
-        token,
-        remainingMs,
-        ...(address === undefined ? {} : { address }),
-        ...(client === undefined ? {} : { client }),
-      })),
-      waiters: waiters.length,
-      queue: queue.map(({ session, mode, address, client }) => ({
-        session,
-        mode,
-        ...(address === undefined ? {} : { address }),
-        ...(client === undefined ? {} : { client }),
-      })),
-    };
+  return locks.map((lock) => {
+    const view = lockView(lock, Math.min(remaining, WAITERS_MAX));
+    remaining -= view.queue?.length ?? 0;
+    return view;
   });
 }
+
+export function lockView({ lock, grants, waiters }: LockInfo, waitersMax: number): LockView {
+  return {
+    name: lock,
+    mode: grants[0]?.mode ?? 'exclusive',
+    holders: grants.map(({ session, token, remainingMs, ...party }) => ({ session, token, remainingMs, ...identityOf(party) })),
+    waiters: waiters.length,
+    queue: waiters.slice(0, waitersMax).map(({ session, mode, ...party }) => ({ session, mode, ...identityOf(party) })),
+  };
+}
+
+const identityOf = ({ address, client }: { readonly address?: string; readonly client?: string }) => ({
+  ...(address === undefined ? {} : { address }),
+  ...(client === undefined ? {} : { client }),
+});

@@ -65,6 +65,7 @@ const report = z.object({
       recoveredAfterMs: z.nullable(number),
       operations: z.object({ ok: number, refused: number, unknown: number }),
       standstill: z.optional(z.object({ ms: number, faults: list(text), what: text })),
+      stalledForMs: z.optional(number),
       pausable: z.optional(list(text)),
       paused: z.optional(z.object({ lock: text, token: number, client: text })),
     }),
@@ -85,6 +86,19 @@ const report = z.object({
     ),
   ),
   committedPerSecond: z.nullish(number),
+  vitals: z.optional(
+    z.object({
+      version: text,
+      uptimeMs: number,
+      stateBytes: number,
+      freeBytes: z.nullable(number),
+      fsyncMs: z.nullable(number),
+      requestMs: z.nullable(number),
+      celsius: z.nullable(number),
+      throttled: z.nullable(list(text)),
+      limits: list(z.object({ table: text, used: number, limit: number })),
+    }),
+  ),
 });
 
 /** The report of a large cluster has some tens of kilobytes. */

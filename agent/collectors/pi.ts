@@ -1,6 +1,6 @@
 /**
  * Raspberry Pi metrics that node_exporter lacks: the firmware's throttling flags and how often each was raised, the
- * board model, and the boot and data media. Other machines report nothing.
+ * board model, and the boot and data media. Other machines report at most a temperature.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -16,6 +16,7 @@ const SINCE_BOOT_SHIFT = 16;
 
 const MODEL = 'proc/device-tree/model';
 const MOUNTS = 'proc/self/mounts';
+const TEMPERATURE = 'sys/class/thermal/thermal_zone0/temp';
 const UPTIME = 'proc/uptime';
 /** If this agent starts later than this after boot, another agent may have run before it. */
 const BOOT_SECONDS_MAX = 300;
@@ -39,6 +40,8 @@ export class Pi {
   /** For each condition: whether it was active at the last poll, whether it has occurred since boot, and its count. */
   readonly #times = new Map<string, { now: boolean; happened: boolean; times: number }>();
   health: PiHealth = NO_PI;
+  /** The processor's temperature, which other machines have too. Null without a sensor. */
+  celsius: number | null = null;
 
   /** `root`: the folder that holds the machine's /sys and /proc. */
   constructor(root: string) {
@@ -56,6 +59,8 @@ export class Pi {
           data: mediumOf(DATA, mounts),
         }
       : null;
+    const millidegrees = Number.parseInt((await this.#read(TEMPERATURE)) ?? '', 10);
+    this.celsius = Number.isNaN(millidegrees) ? null : millidegrees / 1_000;
     const isFirst = Number.parseFloat((await this.#read(UPTIME)) ?? '0') < BOOT_SECONDS_MAX;
     this.health = { info, throttled: bits === null ? [] : this.#count(bits, isFirst) };
   }

@@ -57,7 +57,25 @@ export const AGENT: Command = {
       name: 'gateway',
       type: 'text',
       placeholder: 'URL',
-      help: 'the node’s gateway, such as http://127.0.0.1:7780; /metrics then includes its metrics',
+      help: 'the node’s gateway, such as http://127.0.0.1:7780; /metrics then includes its metrics, and the console shows data to users with an API token',
+    },
+    {
+      name: 'console-gateway',
+      type: 'text',
+      placeholder: 'URL',
+      help: 'another node’s gateway for the console’s data pages (default: --gateway)',
+    },
+    {
+      name: 'prometheus',
+      type: 'text',
+      placeholder: 'URL',
+      help: 'the Prometheus whose firing alerts the console shows',
+    },
+    {
+      name: 'grafana',
+      type: 'text',
+      placeholder: 'URL',
+      help: 'the Grafana that the console links to',
     },
     {
       name: 'key-file',

@@ -20,6 +20,7 @@ const Scenario = object({
   violations: count,
   recoveredAfterMs: z._default(z.nullable(count), null),
   standstill: z.optional(object({ ms: count, faults: texts, what: text })),
+  stalledForMs: z.optional(count),
   pausable: z.optional(texts),
   paused: z.optional(object({ lock: text, token: count, client: text })),
 });

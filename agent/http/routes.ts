@@ -3,6 +3,8 @@
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
 import type { Recordings } from '../cluster/recordings.ts';
 import type { Watch } from '../cluster/watch.ts';
+import { GATEWAY_PATH, type GatewayProxy } from '../console/gateway-proxy.ts';
+import type { Inventory } from '../console/inventory.ts';
 import type { NodeFaults } from '../faults/node-faults.ts';
 import type { Authenticator } from './authenticator.ts';
 import { MISDIRECTED } from './by-address.ts';
@@ -17,6 +19,8 @@ export interface RoutesOptions {
   readonly holderPauses: HolderPauses;
   readonly recordings: Recordings;
   readonly events: Events;
+  readonly inventory: Inventory;
+  readonly gateway: GatewayProxy;
   readonly authenticator: Authenticator;
   /** Whether a `Host` header refers to this agent. */
   readonly isOwnName: (host: string) => boolean;
@@ -30,15 +34,24 @@ export interface RoutesOptions {
 const LAG_ENTRIES_MAX = 1_000;
 
 const READ_METHODS = ['GET', 'HEAD'];
+/** One document contains all pages of the console. */
+const CONSOLE_PATHS = ['/', '/keys', '/logs', '/locks', '/nodes'];
 /** The routes by path and method, each with its description for the manual. HEAD works wherever GET does. */
 export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  '/': { GET: 'The console.' },
+  '/': { GET: "The console's Cluster page." },
+  '/keys': { GET: "The console's Keys page." },
+  '/logs': { GET: "The console's Logs page." },
+  '/locks': { GET: "The console's Locks page." },
+  '/nodes': { GET: "The console's Nodes page." },
   '/playground': { GET: 'The playground.' },
   '/metrics': { GET: 'Metrics in the Prometheus text format.' },
   '/healthz': { GET: '200 while the agent runs.' },
   '/readyz': { GET: '200 if the server responds, knows a leader and has caught up; otherwise 503.' },
   '/api/status': { GET: 'The whole cluster as JSON: nodes, links, locks and faults.' },
   '/api/node': { GET: 'The report of this node, which the other agents poll.' },
+  '/api/nodes': { GET: 'The vital signs of all nodes, the use of each limit, and the firing alerts.' },
+  '/api/history': { GET: 'Throughput, latency and leader changes of the last 15 minutes.' },
+  '/api/locks': { GET: 'All locks with their holders and waiters.' },
   '/api/events': { GET: 'The cluster as server-sent events. Resume with `Last-Event-ID` or `?after=`.' },
   '/api/recording': { GET: 'The Raft traces for the election replay; with `?here=1`, of this node only.' },
   '/api/faults': {
@@ -50,7 +63,7 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/api/scenario': { PUT: 'Reports the progress of `bramble lab` or `bramble chaos`.' },
   '/api/paused-holder': { POST: 'Requests that the lab pause the holder of a lock.' },
 };
-/** These paths reveal no lock or client names, so monitoring tools may use any host name. */
+/** These paths reveal no client names or data, so monitoring tools may use any host name. */
 const FOR_ANY_HOST = ['/metrics', '/healthz', '/readyz'];
 const ONE_FAULT = /^\/api\/faults\/([^/]+)$/;
 
@@ -61,6 +74,7 @@ export function routes(options: RoutesOptions): Route {
     // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of the first
     // release sends the token with every request.
     if (!isOwn && !(await options.authenticator.hasValidToken(request))) throw misdirected(host);
+    if (request.target.startsWith(`${GATEWAY_PATH}/`)) return options.gateway.forward(request);
     const route = AGENT_ROUTES[ONE_FAULT.test(path) ? '/api/faults/{id}' : path];
     if (route === undefined) throw notFound(`There is no ${path}`);
     const methods = Object.keys(route).flatMap((name) => (name === 'GET' ? READ_METHODS : name));
@@ -80,12 +94,11 @@ function misdirected(host: string): ApiProblem {
 }
 
 async function handleRead(
-  { watch, nodeFaults, recordings, events, metrics, console: page, playground }: RoutesOptions,
+  { watch, nodeFaults, recordings, events, inventory, metrics, console: page, playground }: RoutesOptions,
   { method, path, query, headers, from }: Request,
 ): Promise<HttpResponse | Stream> {
+  if (CONSOLE_PATHS.includes(path)) return page();
   switch (path) {
-    case '/':
-      return page();
     case '/playground':
       return playground(String(headers['accept-encoding'] ?? ''));
     case '/metrics': {
@@ -101,6 +114,12 @@ async function handleRead(
     case '/api/node':
       if (query.get('live') === '1') watch.keepLive();
       return json(200, watch.report());
+    case '/api/nodes':
+      return json(200, await inventory.nodes());
+    case '/api/history':
+      return json(200, { samples: watch.trend.samples });
+    case '/api/locks':
+      return json(200, await inventory.locks(query));
     case '/api/faults':
       return json(200, { faults: query.get('here') === '1' ? await nodeFaults.list() : watch.view().faults });
     case '/api/recording':

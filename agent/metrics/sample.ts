@@ -2,6 +2,7 @@
 
 import type { ServerStatus } from 'bramble';
 import type { ScenarioView } from '../api.ts';
+import type { RecipeMetrics } from '../collectors/gateway.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import type { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { FaultValue } from './fault-values.ts';
@@ -27,6 +28,7 @@ export interface SampleInput {
   readonly pi: PiHealth;
   /** The gateway's metrics: null if it is unresponsive, absent if none is configured. */
   readonly gateway?: StatusMetrics | null;
+  readonly recipes?: RecipeMetrics | null;
 }
 
 export class Sample {
@@ -73,7 +75,17 @@ export function buildSample(input: SampleInput): Sample {
   putScenario(sample, input.scenario);
   putPi(sample, input.pi);
   if (input.gateway !== undefined) putGateway(sample, input.gateway);
+  if (input.recipes) putRecipes(sample, input.recipes);
   return sample;
+}
+
+function putRecipes(sample: Sample, { consumers, jobs, omitted }: RecipeMetrics): void {
+  for (const { log, name, lag } of consumers) sample.put('bramble_consumer_lag_records', lag, { log, consumer: name });
+  for (const { name, lastSuccessAt, overdue } of jobs) {
+    sample.put('bramble_job_last_success_timestamp_seconds', lastSuccessAt && lastSuccessAt / 1_000, { name });
+    sample.put('bramble_job_overdue', overdue ? 1 : 0, { name });
+  }
+  for (const [recipe, count] of Object.entries(omitted)) sample.put('bramble_recipes_omitted', count, { recipe });
 }
 
 function putGateway(sample: Sample, numbers: StatusMetrics | null): void {

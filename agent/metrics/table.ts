@@ -1,7 +1,7 @@
 /**
  * Every metric of the agent, declared once. Only these are exported. Dashboards and alerts may use only these and
- * node_exporter's. Every metric also has the labels `cluster` and `node`. No label ever contains the name of a
- * lock, a log or a client.
+ * node_exporter's. Every metric also has the labels `cluster` and `node`. Only the metrics of consumers and
+ * periodic jobs have labels with users' names, and their number is bounded.
  *
  * Dashboards and alerts rely on these values of labels:
  * - role: leader, follower, candidate, learner
@@ -130,6 +130,12 @@ export const METRICS = {
   bramble_gateway_requests_total: counter('Requests by outcome: ok, refused, unknown.', 'outcome'),
   bramble_gateway_readers_cut_total: counter('Streaming clients disconnected because they stopped reading.'),
   bramble_gateway_connections_refused_total: counter('Connections closed because of the connection limit.'),
+
+  // --- consumers and periodic jobs, as the node's gateway reads them --------------------------------------------------
+  bramble_consumer_lag_records: gauge('Records that a consumer has not processed yet, for the 100 consumers that lag most.', 'log', 'consumer'),
+  bramble_job_last_success_timestamp_seconds: gauge('Unix time of the last success of a periodic job, for 100 jobs, overdue ones first.', 'name'),
+  bramble_job_overdue: gauge('1 if a periodic job has not succeeded in time.', 'name'),
+  bramble_recipes_omitted: gauge('Consumers or jobs beyond the 100 that have metrics.', 'recipe'),
 
   // --- a scenario of bramble chaos or bramble lab --------------------------------------------------------------------
   bramble_scenario_running: gauge('1 while a scenario runs against the cluster and reports to this agent.'),

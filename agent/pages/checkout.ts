@@ -20,7 +20,7 @@ const BUILD_SCRIPTS: Readonly<Record<PageName, string>> = {
 };
 
 /** A superset of the files that either page is built from. */
-const SOURCES = ['{web,agent,core,sim,checker}/**/*.{ts,css,html}', 'package-lock.json', 'LICENSE'];
+const SOURCES = ['{web,agent,core,sim,checker}/**/*.{ts,tsx,css,html}', 'package-lock.json', 'LICENSE'];
 const PAGE_BYTES_MAX = 16 * 1_048_576;
 
 async function fingerprintSources(root: string): Promise<string> {

@@ -52,10 +52,10 @@ export class Watcher {
     this.#views.set(address, { id, status, sentAtMs });
     if (status === null && before?.status != null) {
       this.#lost.add(address);
-      this.#emit('node-lost', `${id} is unresponsive`, { node: id });
+      this.#emit('node-lost', `${id} is down`, { node: id });
     }
     if (status !== null && this.#lost.delete(address)) {
-      this.#emit('node-back', `${id} is back`, { node: id });
+      this.#emit('node-back', `${id} is up`, { node: id });
     }
     this.#updateLeader();
   }

@@ -9,6 +9,9 @@ import type { FaultView, StallView } from '../../agent/api.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 
+/** The workload writes many times a second, so a longer gap is a stall. */
+const STALL_MS_MIN = 1_000;
+
 export class StallMeter {
   #hasActiveFault = false;
   /** True from the start of a fault until the first acknowledged write after its end. */
@@ -30,6 +33,12 @@ export class StallMeter {
       this.#faults.clear();
     }
     for (const fault of mergeSplits(faults)) this.#faults.set(fault.id, describeFault(fault));
+  }
+
+  /** The length of the stall in progress, whatever its cause, or null if writes succeed. */
+  ongoingMs(nowMs: number): number | null {
+    const gapMs = Math.round(nowMs - (this.#lastWriteAtMs ?? nowMs));
+    return gapMs < STALL_MS_MIN ? null : gapMs;
   }
 
   /** Records an acknowledged write at `atMs` on a monotonic clock. */

@@ -120,7 +120,10 @@ class LabStatusBoard implements StatusBoard {
       (hasFinished(shown) && performance.now() - this.#shownSince > VERDICT_MS);
     const { longestMs: recoveredAfterMs, last } = this.#standstill;
     const standstill = last === null ? {} : { standstill: last };
-    return mayShow ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...work }) : null;
+    // Clients that have stopped for good report no pausable locks, and are not stalled.
+    const stalledForMs = work.pausable === undefined ? null : this.#standstill.ongoingMs(performance.now());
+    const stall = stalledForMs === null ? {} : { stalledForMs };
+    return mayShow ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...stall, ...work }) : null;
   }
 }
 

@@ -10,8 +10,11 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { labApiToken } from '../../agent/console/lab-api-token.ts';
 import { heldForMs } from '../../agent/faults/process.ts';
+import { hmac } from '../../agent/token.ts';
 import { type Context, EXIT, main } from '../../core/cli/index.ts';
+import { parseEntries, RIGHTS, readTokensFile } from '../../gateway/tokens.ts';
 import { Child, StartError } from './child.ts';
 import { labVariable } from './lab-command.ts';
 import { freePorts, loadPorts, PORT_DEFAULT, savePorts } from './ports.ts';
@@ -180,12 +183,21 @@ export class LabCluster {
       what,
       args: [
         ...['gateway', '--listen', `${HOST}:${port}`, '--servers', servers],
-        ...['--key-file', this.keyFile, '--open'],
+        ...['--key-file', this.keyFile, '--open', '--optional-tokens', this.#writeApiTokens()],
       ],
       logFile: join(directory, 'gateway.log'),
       onEnd: (how) => void this.#restart({ what, child, agentDir: null, how }),
     });
     return { url: `http://${HOST}:${port}`, child };
+  }
+
+  /** Registers the console's API token, keeps those that the user has added, and returns their file. */
+  #writeApiTokens(): string {
+    const file = join(this.#options.directory, 'tokens.json');
+    const entries = parseEntries(existsSync(file) ? readTokensFile(file) : '{}', file);
+    entries.set('lab', { token: labApiToken(this.token, hmac), may: RIGHTS });
+    writeFileSync(file, `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`, { mode: 0o600 });
+    return file;
   }
 
   #node(id: string, port: number, ports: readonly number[]): Node {
@@ -208,8 +220,8 @@ export class LabCluster {
       logFile: logFile(id),
       onEnd: (how) => void this.#restart({ what: `server ${id}`, child: server, agentDir, how }),
     });
-    // The first node's agent exports the gateway's metrics.
-    const gateway = port === ports[0] ? ['--gateway', this.gateway] : [];
+    // Only the first node's agent exports the gateway's metrics.
+    const gateway = [port === ports[0] ? '--gateway' : '--console-gateway', this.gateway];
     const agent = new Child({
       entry,
       hold,

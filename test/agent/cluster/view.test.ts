@@ -175,8 +175,8 @@ test('eventsBetween: reports a lost and a new leader, an unresponsive node, an e
   ]);
   t.deepEqual(describeChanges(leaderless, calm), ['leader: n1 is leader, term 5']);
   const silent = [report('n1'), report('n2'), report('n3', {}, { heardMsAgo: 3_000 })];
-  t.deepEqual(describeChanges(calm, silent), ['node-lost: n3 is unresponsive']);
-  t.deepEqual(describeChanges(silent, calm), ['node-back: n3 is back']);
+  t.deepEqual(describeChanges(calm, silent), ['node-lost: n3 is down']);
+  t.deepEqual(describeChanges(silent, calm), ['node-back: n3 is up']);
   const busy = [report('n1', { leaseExpiries: 1, lateAppendsRefused: 2 }), report('n2'), report('n3')];
   t.deepEqual(describeChanges(calm, busy), [
     'lease-expired: a lease expired, and its lock went to the next waiter',

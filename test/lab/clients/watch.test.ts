@@ -41,7 +41,7 @@ test('Watcher: reports once that a server is unresponsive, and once that it is b
   watcher.observe('a', null, 2);
   watcher.observe('a', null, 3);
   watcher.observe('a', status('n1', null, 1), 4);
-  t.deepEqual(messages, ['n1 is unresponsive', 'n1 is back']);
+  t.deepEqual(messages, ['n1 is down', 'n1 is up']);
 });
 
 test('Watcher: waits for a server until it responds to a recent request and follows the leader', (t) => {

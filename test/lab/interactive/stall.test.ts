@@ -11,6 +11,7 @@ test('StallMeter: measures the longest gap between writes, from a fault’s star
   t.is(standstill.longestMs, 800);
   standstill.observe([]);
   t.is(standstill.last, null, 'no write since the fault was over');
+  t.deepEqual([standstill.ongoingMs(6_200), standstill.ongoingMs(7_400)], [null, 1_400]);
   standstill.recordWrite(7_500);
   t.is(standstill.longestMs, 1_500);
   t.deepEqual(standstill.last, { ms: 1_500, faults: ['a'], what: 'n1 cut off from n2' });

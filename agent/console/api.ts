@@ -1,0 +1,55 @@
+/**
+ * JSON types of the routes behind the console's Nodes and Locks pages. Like the rest of the agent's API, they need no
+ * credentials and contain no values or records.
+ *
+ * - `GET /api/nodes` returns a NodesView.
+ * - `GET /api/history` returns `{ "samples": TrendSample[] }`, one per second for 15 minutes, oldest first.
+ * - `GET /api/locks` returns a LockPage. `?contains=` filters by lock or client name, and `?skip=` pages.
+ */
+
+import type { LockView, NodeVitals } from '../api.ts';
+
+export interface AlertView {
+  readonly name: string;
+  readonly severity: string;
+  readonly summary: string;
+}
+
+export interface NodesView {
+  /** By node id. A node is absent if its agent is unresponsive or runs an earlier release. */
+  readonly vitals: Readonly<Record<string, NodeVitals>>;
+  /** The size of all logs' records, which every server stores. Null if unknown. */
+  readonly recordBytes: number | null;
+  /** The firing alerts. Null without --prometheus. */
+  readonly alerts: readonly AlertView[] | 'unreachable' | null;
+  readonly grafana: string | null;
+}
+
+export interface TrendSample {
+  /** On the agent's monotonic clock, as in a TimedView. */
+  readonly clockMs: number;
+  readonly committedPerSecond: number | null;
+  /** The leader's mean request latency. Null if it had no requests. */
+  readonly requestMs: number | null;
+  readonly leader: string | null;
+  readonly commitIndex: number;
+}
+
+export interface LockAge {
+  readonly ms: number;
+  /** True if the agent did not observe the grant, which may therefore be older. */
+  readonly isLowerBound: boolean;
+}
+
+export interface ListedLock extends LockView {
+  /** `age` is null if the server runs an earlier release. */
+  readonly holders: readonly (LockView['holders'][number] & { readonly age: LockAge | null })[];
+}
+
+export const LOCKS_PER_PAGE = 50;
+
+export interface LockPage {
+  /** The number of locks that match. */
+  readonly total: number;
+  readonly locks: readonly ListedLock[];
+}

@@ -1,0 +1,90 @@
+/** Assembles the responses for the console's Nodes and Locks pages, with the agent's observer rights. */
+
+import { BrambleError, type Client, type Clock, type LockInfo } from 'bramble';
+import { FRESH_MS } from '../cluster/view.ts';
+import type { Watch } from '../cluster/watch.ts';
+import type { LocalServer } from '../collectors/local-server.ts';
+import { lockView } from '../collectors/lock-views.ts';
+import type { OtherAgents } from '../collectors/other-agents.ts';
+import { ApiProblem, badRequest } from '../http/problem.ts';
+import { fetchAlerts } from './alerts.ts';
+import { LOCKS_PER_PAGE, type LockPage, type NodesView } from './api.ts';
+import { paced } from './paced.ts';
+
+const LOCKS_VALID_MS = 500;
+const LOGS_VALID_MS = 15_000;
+const ALERTS_VALID_MS = 5_000;
+/** The holders, and the waiters, of one lock in a page. */
+const PARTIES_MAX = 1_000;
+
+export interface InventoryOptions {
+  readonly clock: Clock;
+  readonly watch: Watch;
+  readonly server: LocalServer;
+  readonly others: OtherAgents;
+  readonly prometheus: string | null;
+  readonly grafana: string | null;
+}
+
+export class Inventory {
+  readonly #options: InventoryOptions;
+  readonly #locks: () => Promise<readonly LockInfo[] | BrambleError>;
+  readonly #refreshRecordBytes: () => Promise<void>;
+  readonly #alerts: () => Promise<NodesView['alerts']>;
+  #recordBytes: number | null = null;
+
+  constructor(options: InventoryOptions) {
+    const { clock, watch, prometheus } = options;
+    this.#options = options;
+    this.#locks = paced(clock, LOCKS_VALID_MS, () => this.#read((client) => client.locks.list()));
+    this.#refreshRecordBytes = paced(clock, LOGS_VALID_MS, async () => {
+      const logs = await this.#read((client) => client.logs.list());
+      if (!(logs instanceof BrambleError)) this.#recordBytes = logs.reduce((sum, { bytes }) => sum + bytes, 0);
+    });
+    this.#alerts = paced(clock, ALERTS_VALID_MS, async () =>
+      prometheus === null ? null : fetchAlerts(prometheus, watch.view().cluster),
+    );
+  }
+
+  async #read<T>(read: (client: Client) => Promise<T>): Promise<T | BrambleError> {
+    const { server, watch } = this.#options;
+    try {
+      return await read(await server.clusterClient(watch.view().nodes.map(({ address }) => address)));
+    } catch (error) {
+      if (error instanceof BrambleError) return error;
+      throw error;
+    }
+  }
+
+  async nodes(): Promise<NodesView> {
+    const { watch, others, grafana } = this.#options;
+    // Not awaited: the page matters most while there is no leader.
+    this.#refreshRecordBytes().catch(() => {});
+    const alerts = await this.#alerts();
+    const fresh = others.latestReports.filter(({ msAgo }) => msAgo < FRESH_MS).map(({ report }) => report);
+    const vitals = [watch.report(), ...fresh].flatMap((report) =>
+      report.vitals === undefined ? [] : [[report.node.id, report.vitals] as const],
+    );
+    return { vitals: Object.fromEntries(vitals), recordBytes: this.#recordBytes, alerts, grafana };
+  }
+
+  async locks(query: URLSearchParams): Promise<LockPage> {
+    const { server, watch, clock } = this.#options;
+    const wanted = (query.get('contains') ?? '').toLowerCase();
+    const skip = Number(query.get('skip') ?? 0);
+    if (!Number.isSafeInteger(skip) || skip < 0) throw badRequest('skip must be a whole number from 0');
+    const all = watch.view().leader === null ? null : await this.#locks();
+    if (all === null || all instanceof BrambleError)
+      throw new ApiProblem(503, 'no-locks', all?.message ?? 'Cannot list the locks: there is no leader');
+    const matches = (name = ''): boolean => name.toLowerCase().includes(wanted);
+    const found = all.filter(
+      ({ lock, grants, waiters }) => matches(lock) || [...grants, ...waiters].some(({ client }) => matches(client)),
+    );
+    const locks = found.slice(skip, skip + LOCKS_PER_PAGE).map((info) => {
+      const view = lockView({ ...info, grants: info.grants.slice(0, PARTIES_MAX) }, PARTIES_MAX);
+      const holders = view.holders.map((holder) => ({ ...holder, age: server.tokenAges.of(holder.token, clock.now()) }));
+      return { ...view, holders };
+    });
+    return { total: found.length, locks };
+  }
+}

@@ -1,0 +1,21 @@
+/** Limits the load that the console's unauthenticated routes put on other services. */
+
+import type { Clock } from 'bramble';
+
+/** A result stays valid for this many times its cost, so an expensive call takes a bounded share of the time. */
+const COST_FACTOR = 5;
+
+/** Shares the outcome of `load` among callers, for at least `validMs` after it has settled. */
+export function paced<T>(clock: Clock, validMs: number, load: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | null = null;
+  let validUntil = 0;
+  return () => {
+    if (result !== null && clock.now() < validUntil) return result;
+    const startedAt = clock.now();
+    validUntil = Number.POSITIVE_INFINITY;
+    result = load().finally(() => {
+      validUntil = clock.now() + Math.max(validMs, COST_FACTOR * (clock.now() - startedAt));
+    });
+    return result;
+  };
+}
