@@ -97,9 +97,7 @@ function nodeEvents(before: ClusterView, after: ClusterView): EventDetails[] {
     const lost = isLost(heardMsAgo);
     const previous = lostBefore.get(id) ?? null;
     if (previous === null || lost === null || previous === lost) return [];
-    return lost
-      ? [event('node-lost', id, `${id} is down`)]
-      : [event('node-back', id, `${id} is up`)];
+    return lost ? [event('node-lost', id, `${id} is down`)] : [event('node-back', id, `${id} is up`)];
   });
 }
 

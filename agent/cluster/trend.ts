@@ -10,13 +10,22 @@ const SAMPLE_EVERY_MS = 900;
 export class Trend {
   readonly samples: TrendSample[] = [];
 
-  observe({ clockMs, leader, nodes, committedPerSecond = null }: TimedView, reports: readonly NodeReport[]): void {
+  observe(
+    { clockMs, leader, nodes, committedPerSecond = null }: TimedView,
+    reports: readonly NodeReport[],
+  ): void {
     const last = this.samples.at(-1);
     if (last !== undefined && clockMs - last.clockMs < SAMPLE_EVERY_MS && last.leader === leader) return;
     const isLeaderReporting = nodes.some(({ id, role }) => id === leader && role === 'leader');
     const vitals = isLeaderReporting ? reports.find(({ node }) => node.id === leader)?.vitals : undefined;
     const commitIndex = Math.max(0, ...nodes.map((node) => node.commitIndex));
-    this.samples.push({ clockMs, committedPerSecond, requestMs: vitals?.requestMs ?? null, leader, commitIndex });
+    this.samples.push({
+      clockMs,
+      committedPerSecond,
+      requestMs: vitals?.requestMs ?? null,
+      leader,
+      commitIndex,
+    });
     while ((this.samples[0] as TrendSample).clockMs < clockMs - RETENTION_MS) this.samples.shift();
   }
 }

@@ -13,7 +13,12 @@ function meanMs(recent: MetricsWindow, histogram: string, windowMs?: number): nu
   return count === 0 ? null : Math.round((recent.increase(`${histogram}.sum`, windowMs) / count) * 100) / 100;
 }
 
-export function nodeVitals(status: ServerStatus, recent: MetricsWindow, pi: PiHealth, celsius: number | null): NodeVitals {
+export function nodeVitals(
+  status: ServerStatus,
+  recent: MetricsWindow,
+  pi: PiHealth,
+  celsius: number | null,
+): NodeVitals {
   const numbers = recent.latest;
   return {
     version: status.version,
@@ -23,7 +28,10 @@ export function nodeVitals(status: ServerStatus, recent: MetricsWindow, pi: PiHe
     fsyncMs: meanMs(recent, 'fsync_ms'),
     requestMs: meanMs(recent, 'request_ms', REQUEST_WINDOW_MS),
     celsius,
-    throttled: pi.throttled.length === 0 ? null : pi.throttled.filter(({ now }) => now).map(({ condition }) => condition),
+    throttled:
+      pi.throttled.length === 0
+        ? null
+        : pi.throttled.filter(({ now }) => now).map(({ condition }) => condition),
     limits: numbers
       .withPrefix('table_used.')
       .map(([table, used]) => ({ table, used, limit: numbers.get(`table_limit.${table}`) ?? 0 })),

@@ -10,7 +10,11 @@ const RESPONSE_TIMEOUT_MS = 2_000;
 
 export interface RecipeMetrics {
   readonly consumers: readonly { readonly log: string; readonly name: string; readonly lag: number }[];
-  readonly jobs: readonly { readonly name: string; readonly lastSuccessAt: number | null; readonly overdue: boolean }[];
+  readonly jobs: readonly {
+    readonly name: string;
+    readonly lastSuccessAt: number | null;
+    readonly overdue: boolean;
+  }[];
   /** How many of each exceed the gateway's limit. */
   readonly omitted: { readonly consumers: number; readonly jobs: number };
 }
@@ -29,11 +33,14 @@ export function requestGateway(url: string, options: RequestOptions): ClientRequ
 export async function fetchGatewayMetrics(url: string): Promise<StatusMetrics | null> {
   const status = await read<{ numbers?: Record<string, number> }>(url, '/v1/status');
   if (!status?.numbers) return null;
-  return new StatusMetrics({ metrics: Object.entries(status.numbers).map(([name, value]) => ({ name, value })) });
+  return new StatusMetrics({
+    metrics: Object.entries(status.numbers).map(([name, value]) => ({ name, value })),
+  });
 }
 
 /** The agent's own key cannot read the keys that these derive from. Null if the gateway cannot provide them. */
-export const fetchRecipeMetrics = (url: string): Promise<RecipeMetrics | null> => read(url, '/v1/recipe-metrics');
+export const fetchRecipeMetrics = (url: string): Promise<RecipeMetrics | null> =>
+  read(url, '/v1/recipe-metrics');
 
 function read<T>(url: string, path: string): Promise<T | null> {
   // The request carries no secret, so any certificate will do.

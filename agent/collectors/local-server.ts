@@ -52,10 +52,12 @@ export class LocalServer {
   /** A client that follows the leader, even while the local server is down. It is created on first use. */
   clusterClient(members: readonly string[]): Promise<Client> {
     const servers = [...new Set([this.address, ...members])];
-    this.#clusterClient ??= connect({ servers, timeoutMs: CLUSTER_TIMEOUT_MS, ...this.#security }).catch((error: unknown) => {
-      this.#clusterClient = null;
-      throw error;
-    });
+    this.#clusterClient ??= connect({ servers, timeoutMs: CLUSTER_TIMEOUT_MS, ...this.#security }).catch(
+      (error: unknown) => {
+        this.#clusterClient = null;
+        throw error;
+      },
+    );
     return this.#clusterClient;
   }
 
@@ -119,7 +121,13 @@ export class LocalServer {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.client.close(), this.#clusterClient?.then((client) => client.close(), () => {})]);
+    await Promise.all([
+      this.client.close(),
+      this.#clusterClient?.then(
+        (client) => client.close(),
+        () => {},
+      ),
+    ]);
   }
 }
 

@@ -21,9 +21,16 @@ export function lockView({ lock, grants, waiters }: LockInfo, waitersMax: number
   return {
     name: lock,
     mode: grants[0]?.mode ?? 'exclusive',
-    holders: grants.map(({ session, token, remainingMs, ...party }) => ({ session, token, remainingMs, ...identityOf(party) })),
+    holders: grants.map(({ session, token, remainingMs, ...party }) => ({
+      session,
+      token,
+      remainingMs,
+      ...identityOf(party),
+    })),
     waiters: waiters.length,
-    queue: waiters.slice(0, waitersMax).map(({ session, mode, ...party }) => ({ session, mode, ...identityOf(party) })),
+    queue: waiters
+      .slice(0, waitersMax)
+      .map(({ session, mode, ...party }) => ({ session, mode, ...identityOf(party) })),
   };
 }
 

@@ -21,7 +21,11 @@ export async function fetchAlerts(prometheus: string, cluster: string): Promise<
     const { alerts } = alertList.parse(await readJson(response, RESPONSE_BYTES_MAX)).data;
     return alerts
       .filter(({ state, labels }) => state === 'firing' && (labels.cluster ?? cluster) === cluster)
-      .map(({ labels: { alertname = '', severity = '' }, annotations: { summary = '' } }) => ({ name: alertname, severity, summary }))
+      .map(({ labels: { alertname = '', severity = '' }, annotations: { summary = '' } }) => ({
+        name: alertname,
+        severity,
+        summary,
+      }))
       .filter(({ name }) => name.startsWith('Bramble'))
       .slice(0, ALERTS_MAX);
   } catch {

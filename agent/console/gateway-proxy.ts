@@ -89,12 +89,17 @@ async function verify(gateway: string, authorization: string): Promise<IncomingM
   const signal = AbortSignal.timeout(VERIFY_TIMEOUT_MS);
   const upstream = requestGateway(gateway, { path: TOKEN_PATH, headers: { authorization }, signal });
   const [reply] = (await once(upstream.on('error', () => {}).end(), 'response').catch((error: Error) => {
-    throw new ApiProblem(502, 'gateway-unreachable', `Cannot reach the gateway at ${gateway}: ${error.message}`);
+    throw new ApiProblem(
+      502,
+      'gateway-unreachable',
+      `Cannot reach the gateway at ${gateway}: ${error.message}`,
+    );
   })) as [IncomingMessage];
   if (reply.statusCode === 401 || reply.statusCode === 403) return reply;
   reply.on('error', () => {}).resume();
   if (reply.statusCode === 200) return null;
-  const cause = reply.statusCode === 404 ? 'runs an earlier release; upgrade it' : `returned HTTP ${reply.statusCode}`;
+  const cause =
+    reply.statusCode === 404 ? 'runs an earlier release; upgrade it' : `returned HTTP ${reply.statusCode}`;
   throw new ApiProblem(502, 'gateway-unusable', `The gateway at ${gateway} ${cause}`);
 }
 

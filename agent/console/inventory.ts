@@ -39,7 +39,8 @@ export class Inventory {
     this.#locks = paced(clock, LOCKS_VALID_MS, () => this.#read((client) => client.locks.list()));
     this.#refreshRecordBytes = paced(clock, LOGS_VALID_MS, async () => {
       const logs = await this.#read((client) => client.logs.list());
-      if (!(logs instanceof BrambleError)) this.#recordBytes = logs.reduce((sum, { bytes }) => sum + bytes, 0);
+      if (!(logs instanceof BrambleError))
+        this.#recordBytes = logs.reduce((sum, { bytes }) => sum + bytes, 0);
     });
     this.#alerts = paced(clock, ALERTS_VALID_MS, async () =>
       prometheus === null ? null : fetchAlerts(prometheus, watch.view().cluster),
@@ -78,11 +79,15 @@ export class Inventory {
       throw new ApiProblem(503, 'no-locks', all?.message ?? 'Cannot list the locks: there is no leader');
     const matches = (name = ''): boolean => name.toLowerCase().includes(wanted);
     const found = all.filter(
-      ({ lock, grants, waiters }) => matches(lock) || [...grants, ...waiters].some(({ client }) => matches(client)),
+      ({ lock, grants, waiters }) =>
+        matches(lock) || [...grants, ...waiters].some(({ client }) => matches(client)),
     );
     const locks = found.slice(skip, skip + LOCKS_PER_PAGE).map((info) => {
       const view = lockView({ ...info, grants: info.grants.slice(0, PARTIES_MAX) }, PARTIES_MAX);
-      const holders = view.holders.map((holder) => ({ ...holder, age: server.tokenAges.of(holder.token, clock.now()) }));
+      const holders = view.holders.map((holder) => ({
+        ...holder,
+        age: server.tokenAges.of(holder.token, clock.now()),
+      }));
       return { ...view, holders };
     });
     return { total: found.length, locks };

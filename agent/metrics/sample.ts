@@ -80,12 +80,16 @@ export function buildSample(input: SampleInput): Sample {
 }
 
 function putRecipes(sample: Sample, { consumers, jobs, omitted }: RecipeMetrics): void {
-  for (const { log, name, lag } of consumers) sample.put('bramble_consumer_lag_records', lag, { log, consumer: name });
+  for (const { log, name, lag } of consumers)
+    sample.put('bramble_consumer_lag_records', lag, { log, consumer: name });
   for (const { name, lastSuccessAt, overdue } of jobs) {
-    sample.put('bramble_job_last_success_timestamp_seconds', lastSuccessAt && lastSuccessAt / 1_000, { name });
+    sample.put('bramble_job_last_success_timestamp_seconds', lastSuccessAt && lastSuccessAt / 1_000, {
+      name,
+    });
     sample.put('bramble_job_overdue', overdue ? 1 : 0, { name });
   }
-  for (const [recipe, count] of Object.entries(omitted)) sample.put('bramble_recipes_omitted', count, { recipe });
+  for (const [recipe, count] of Object.entries(omitted))
+    sample.put('bramble_recipes_omitted', count, { recipe });
 }
 
 function putGateway(sample: Sample, numbers: StatusMetrics | null): void {

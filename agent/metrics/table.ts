@@ -132,8 +132,15 @@ export const METRICS = {
   bramble_gateway_connections_refused_total: counter('Connections closed because of the connection limit.'),
 
   // --- consumers and periodic jobs, as the node's gateway reads them --------------------------------------------------
-  bramble_consumer_lag_records: gauge('Records that a consumer has not processed yet, for the 100 consumers that lag most.', 'log', 'consumer'),
-  bramble_job_last_success_timestamp_seconds: gauge('Unix time of the last success of a periodic job, for 100 jobs, overdue ones first.', 'name'),
+  bramble_consumer_lag_records: gauge(
+    'Records that a consumer has not processed yet, for the 100 consumers that lag most.',
+    'log',
+    'consumer',
+  ),
+  bramble_job_last_success_timestamp_seconds: gauge(
+    'Unix time of the last success of a periodic job, for 100 jobs, overdue ones first.',
+    'name',
+  ),
   bramble_job_overdue: gauge('1 if a periodic job has not succeeded in time.', 'name'),
   bramble_recipes_omitted: gauge('Consumers or jobs beyond the 100 that have metrics.', 'recipe'),
 

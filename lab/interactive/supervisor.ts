@@ -123,7 +123,9 @@ class LabStatusBoard implements StatusBoard {
     // Clients that have stopped for good report no pausable locks, and are not stalled.
     const stalledForMs = work.pausable === undefined ? null : this.#standstill.ongoingMs(performance.now());
     const stall = stalledForMs === null ? {} : { stalledForMs };
-    return mayShow ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...stall, ...work }) : null;
+    return mayShow
+      ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...stall, ...work })
+      : null;
   }
 }
 

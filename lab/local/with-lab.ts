@@ -73,7 +73,9 @@ async function checkCluster(directory: string, { nodes, port }: LabOptions): Pro
   const action = `Cannot start a lab in ${directory}`;
   const ports = loadPorts(directory);
   if (ports === null) {
-    const found = ['n1', 'cluster.key', 'agent.token', 'tokens.json'].find((name) => existsSync(join(directory, name)));
+    const found = ['n1', 'cluster.key', 'agent.token', 'tokens.json'].find((name) =>
+      existsSync(join(directory, name)),
+    );
     if (found === undefined) return false;
     throw badConfiguration(
       `${action}: there is ${found}, which does not belong to a lab; choose another --dir`,

@@ -17,11 +17,18 @@ const API_TOKEN = 'a-token-that-may-only-read';
 test('the agent forwards only the console’s requests, and only with a token that the gateway knows', async (t) => {
   const server = await startServer(t);
   const file = join(temporaryFolder(t), 'tokens.json');
-  writeFileSync(file, JSON.stringify({ app: { token: API_TOKEN, may: ['read'], prefixes: ['app'] } }), { mode: 0o600 });
-  const gateway = await startGateway(t, [server.address], { flags: ['--insecure', '--optional-tokens', file] });
+  writeFileSync(file, JSON.stringify({ app: { token: API_TOKEN, may: ['read'], prefixes: ['app'] } }), {
+    mode: 0o600,
+  });
+  const gateway = await startGateway(t, [server.address], {
+    flags: ['--insecure', '--optional-tokens', file],
+  });
   const agent = await startAgent(t, server, { flags: ['--gateway', gateway.url] });
   await using client = await connect({ servers: [server.address], insecure: true });
-  await client.write([{ put: 'app', value: 'mine' }, { put: 'other', value: 'private' }]);
+  await client.write([
+    { put: 'app', value: 'mine' },
+    { put: 'other', value: 'private' },
+  ]);
   const send = (path: string, authorization = `Bearer ${API_TOKEN}`, method = 'GET') =>
     fetch(`${agent.url}/gateway/v1/${path}`, { method, headers: { authorization } });
 
@@ -39,7 +46,10 @@ test('the agent forwards only the console’s requests, and only with a token th
   await client.jobs.once('backup', { everyMs: 86_400_000 }, async () => {});
   t.deepEqual(await jsonOf(send('recipes')), { elections: [], consumers: [], jobs: [] });
   let metrics = '';
-  await eventually(async () => /^bramble_job_overdue/m.test((metrics = await (await agent.get('/metrics')).text())), 'the job has metrics');
+  await eventually(
+    async () => /^bramble_job_overdue/m.test((metrics = await (await agent.get('/metrics')).text())),
+    'the job has metrics',
+  );
   t.regex(metrics, /^bramble_consumer_lag_records\{.*log="events",consumer="mailer"\} 1$/m);
   t.regex(metrics, /^bramble_job_overdue\{.*name="backup"\} 0$/m);
   t.regex(metrics, /^bramble_job_last_success_timestamp_seconds\{.*name="backup"\} \d{10}\b/m);
@@ -50,14 +60,25 @@ test('the agent forwards only the console’s requests, and only with a token th
 });
 
 test('without a gateway the agent still reports vitals, history and this cluster’s firing alerts', async (t) => {
-  const alert = (alertname: string, cluster: string, state = 'firing') => ({ state, labels: { alertname, cluster, severity: 'warning' }, annotations: { summary: 'text' } });
-  const alerts = [alert('BrambleNodeDown', 'bramble'), alert('BrambleNoLeader', 'bramble', 'pending'), alert('BrambleNoLeader', 'another'), alert('Private', 'bramble')];
+  const alert = (alertname: string, cluster: string, state = 'firing') => ({
+    state,
+    labels: { alertname, cluster, severity: 'warning' },
+    annotations: { summary: 'text' },
+  });
+  const alerts = [
+    alert('BrambleNodeDown', 'bramble'),
+    alert('BrambleNoLeader', 'bramble', 'pending'),
+    alert('BrambleNoLeader', 'another'),
+    alert('Private', 'bramble'),
+  ];
   const prometheus = createServer((_, response) => response.end(JSON.stringify({ data: { alerts } })));
   await once(prometheus.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => void prometheus.close());
   const url = `http://127.0.0.1:${(prometheus.address() as AddressInfo).port}`;
   const board = join(import.meta.dirname, '..', 'fixtures', 'raspberry-pi');
-  const agent = await startAgent(t, await startServer(t), { flags: ['--prometheus', url, '--grafana', `${url}/grafana/`, '--sys-root', board] });
+  const agent = await startAgent(t, await startServer(t), {
+    flags: ['--prometheus', url, '--grafana', `${url}/grafana/`, '--sys-root', board],
+  });
   await eventually(async () => (await agent.view()).leader !== null, 'there is a leader');
   const nodes = await jsonOf<NodesView>(agent.get('/api/nodes'));
   t.deepEqual(nodes.alerts, [{ name: 'BrambleNodeDown', severity: 'warning', summary: 'text' }]);
