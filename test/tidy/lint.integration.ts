@@ -22,6 +22,7 @@ const CASES: readonly (readonly [string, string, string | null])[] = [
   ['gateway/internals.ts', imports('../core/client/client.ts'), 'noRestrictedImports'],
   ['examples/internals.ts', imports('#core/index.ts'), 'noRestrictedImports'],
   ['core/server/clock.ts', 'export const a = Date.now();', 'noJsRestrictedProperties'],
+  ['agent/faults/clock.ts', 'export const a = Date.now();', 'noJsRestrictedProperties'],
   ['core/node/clock.ts', 'export const a = Date.now();', null],
   ['core/wire/timer.ts', 'export const a = setTimeout(() => {}, 1);', 'noRestrictedGlobals'],
   ['core/wire/await.ts', 'export const a = await 1;', 'plugin'],

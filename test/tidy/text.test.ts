@@ -3,7 +3,7 @@
 import test from 'ava';
 import { isText } from './repository.ts';
 import { readSource, repositoryPaths } from './source.ts';
-import { headerViolations, isHandWritten, linkViolations, textViolations } from './text.ts';
+import { headerViolations, isHandWritten, linkViolations, skipViolations, textViolations } from './text.ts';
 
 test('hand-written files have clean whitespace, a header, and no broken link', (t) => {
   const paths = repositoryPaths();
@@ -17,6 +17,7 @@ test('hand-written files have clean whitespace, a header, and no broken link', (
   const violations = sources.flatMap((source) => [
     ...textViolations(source),
     ...headerViolations(source),
+    ...skipViolations(source),
     ...linkViolations(source, paths),
   ]);
   t.deepEqual(violations, []);
@@ -26,7 +27,8 @@ test('textViolations: finds markers, trailing whitespace, tabs and a missing fin
   const count = (text: string, path = 'a.yml'): number => textViolations({ path, text }).length;
   t.is(count('a: b\n\nc:\n  - d\n'), 0);
   t.is(count(''), 0);
-  for (const text of ['a \n', 'a\r\n', '\ta\n', '  \ta\n', 'a', `# FIX${'ME'}\n`]) t.is(count(text), 1, text);
+  for (const text of ['a \n', 'a\r\n', '\ta\n', '  \ta\n', 'a', `# FIX${'ME'}\n`, `Who${'ever'} waits\n`])
+    t.is(count(text), 1, text);
   t.is(count('\ta\n', 'a.go'), 0);
 });
 
@@ -38,6 +40,13 @@ test('headerViolations: code, an empty comment or a single word is no header', (
     t.is(count('core/a.ts', text), 0, text);
   t.is(count('a.sh', '#!/bin/sh -e -u -x\nset -e\n'), 1);
   t.is(count('a.sh', '#!/bin/sh\n# Starts a node.\n'), 0);
+});
+
+test('skipViolations: a skip needs a comment above its statement', (t) => {
+  const count = (text: string): number => skipViolations({ path: 'test/a.test.ts', text }).length;
+  const skip = `const onLinux =\n  isLinux ? test : test${'.'}skip;\n`;
+  t.is(count(skip), 1);
+  t.is(count(`// Needs /proc.\n${skip}`), 0);
 });
 
 test('linkViolations: accepts files, folders, anchors and URLs, and names a missing target', (t) => {

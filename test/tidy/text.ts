@@ -16,6 +16,10 @@ const RULES: readonly { readonly pattern: RegExp; readonly message: string }[] =
   { pattern: /^ *\t/gm, message: 'is indented by a tab' },
   { pattern: /[^\n](?![\s\S])/g, message: 'lacks the final newline' },
   { pattern: /\b(?:FIXM[E]|X{3}|HAC[K])\b/g, message: 'marks unfinished work' },
+  {
+    pattern: /\bwhom?[e]ver\b/gi,
+    message: 'does not say who acts: name the client, the leader or the holder',
+  },
 ];
 
 export function textViolations({ path, text }: Source): Violation[] {
@@ -30,6 +34,20 @@ export function headerViolations({ path, text }: Source): Violation[] {
   const needsHeader = text.startsWith('#!') || (/\.tsx?$/.test(path) && !path.startsWith('test/'));
   const hasHeader = /^(?:#|\/\/|\/\*\*?(?:\n \*)?) *(?:\S+ +){2,}\S/.test(text.replace(/^#!.*\n/, ''));
   return needsHeader && !hasHeader ? [`${path}: does not open with a comment that states its purpose`] : [];
+}
+
+/** A test that may be skipped has the reason in a comment above its statement. The linter misses conditional skips. */
+export function skipViolations({ path, text }: Source): Violation[] {
+  if (!/^test\/.*\.ts$/.test(path)) return [];
+  const lines = text.split('\n');
+  return [...text.matchAll(/\btest(?:\.\w+)*\.(?:skip|todo|failing)\b/g)].flatMap((match) => {
+    const line = lineAt(text, match.index);
+    const start = lines.findLastIndex((each, index) => index < line && /^\S/.test(each));
+    const hasReason = [start - 1, line - 2].some((index) =>
+      /^\s*(?:\/\/|\/?\*).*\w/.test(lines[index] ?? ''),
+    );
+    return hasReason ? [] : [`${path}:${line}: skips a test without a comment that gives the reason`];
+  });
 }
 
 /** Finds relative links of a Markdown page that lead to no file or folder of the repository. */

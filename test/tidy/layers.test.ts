@@ -1,0 +1,35 @@
+// Rules for the layers of core that lint/layers.jsonc cannot express: type-only imports, and which of Node's modules a
+// layer may use.
+
+import test from 'ava';
+import { lineAt, readSource, repositoryPaths, type Source, type Violation } from './source.ts';
+
+/** For each layer, the imports that must not load code. */
+const TYPES_ONLY: Readonly<Record<string, RegExp>> = {
+  wire: /\/(?:raft|state-machine)\//,
+  storage: /\/(?:raft|state-machine)\/|^node:(?!(?:fs|fs\/promises|path|child_process)$)/,
+  transport: /^node:(?!dgram$)/,
+  server: /\/(?:storage|transport)\//,
+  client: /\/state-machine\//,
+};
+
+function layerViolations({ path, text }: Source): Violation[] {
+  const forbidden = TYPES_ONLY[/^core\/([^/]+)\/.*\.ts$/.exec(path)?.[1] ?? ''];
+  if (forbidden === undefined) return [];
+  return [...text.matchAll(/^(?:import|export) (?!type )[^;=(]*? from '([^']+)';/gm)]
+    .filter((match) => forbidden.test(match[1]))
+    .map((match) => `${path}:${lineAt(text, match.index)}: may import only types from ${match[1]}`);
+}
+
+test('core: a layer imports only the types of the layers behind its interfaces', (t) => {
+  const sources = repositoryPaths().filter((path) => path.startsWith('core/'));
+  t.deepEqual(sources.map(readSource).flatMap(layerViolations), []);
+});
+
+test('layerViolations: refuses an import of code, and allows an import of types', (t) => {
+  const count = (path: string, text: string): number => layerViolations({ path, text }).length;
+  t.is(count('core/wire/a.ts', "import {\n  a,\n} from '../raft/types.ts';"), 1);
+  t.is(count('core/wire/a.ts', "import type { A } from '../raft/types.ts';"), 0);
+  t.is(count('core/storage/a.ts', "import { a } from 'node:dgram';"), 1);
+  t.is(count('core/storage/a.ts', "import { a } from 'node:fs';"), 0);
+});
