@@ -43,7 +43,7 @@ export interface ScenarioContext {
   /** The client process through which a scenario connects its own clients. */
   readonly clientProcess: ClientProcess;
   /** Runs `work` with a dedicated admin client. A failure of `work` does not fail the run. */
-  readonly administer: (work: (client: Client) => Promise<void>) => void;
+  readonly administer: (work: (client: Client) => Promise<void>, done?: () => void) => void;
   /** Null while there is no leader. */
   readonly leader: () => ServerProcess | null;
   /** Advances time until `done` returns true, for at most `forMs`. Returns the last result of `done`. */

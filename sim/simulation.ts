@@ -7,12 +7,10 @@
  */
 
 import { checkHistory, readHistory, type Verdict } from '../checker/index.ts';
-import { RefusedError } from '../core/base/errors.ts';
 import { SEGMENT_BYTES } from '../core/base/limits.ts';
 import { Prng } from '../core/base/prng.ts';
 import type { Client } from '../core/client/client.ts';
 import { newClusterKey } from '../core/wire/keys.ts';
-import { convergedMembers, describeProgress, findDivergence } from './checks/agreement.ts';
 import { ClientGuarantees } from './checks/client-guarantees.ts';
 import { Invariants } from './checks/invariants.ts';
 import { LeaderStability } from './checks/leader-stability.ts';
@@ -23,6 +21,7 @@ import { Semaphore } from './clients/semaphore.ts';
 import { Extras } from './extras.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { drawFaults, FALLBACK_FAULTS, type Fault, type FaultKind } from './faults/schedule.ts';
+import { awaitConvergence, checkLiveness, createLogs, HEALING_MS_MAX, RunAborted } from './progress.ts';
 import { RECIPE_SEEDS_FROM, type Run, type RunOptions, type ScenarioContext, type Steps } from './run.ts';
 import { runConvergedScenarios, runSlowScenarios } from './scenarios/after-faults.ts';
 import { Eavesdropper } from './scenarios/eavesdropper.ts';
@@ -40,7 +39,6 @@ export const FAULT_KINDS_MIN = 3;
 
 const WORK_MS = 6_000;
 const WORK_MS_MAX = 60_000;
-const HEALING_MS_MAX = 60_000;
 /**
  * A watcher must observe the last change within this time. It allows for two unresponsive servers, but not for waiting
  * until the next poll.
@@ -262,20 +260,20 @@ export class Simulation {
     this.#extras.begin();
     yield* this.#work(startedAt);
     yield* this.#drainClients();
-    yield* this.#checkLiveness();
+    yield* checkLiveness(this.#context);
     if (this.#recipes !== null) {
-      const [member] = yield* this.#awaitConvergence();
+      const [member] = yield* awaitConvergence(this.#context);
       return this.#recipes.checkFinalState(member!.server!.inside.machine);
     }
     yield* this.#eavesdropper.replay(this.#context);
     yield* runSlowScenarios(this.#options.seed, this.#context);
-    yield* this.#runFinalScenarios(yield* this.#awaitConvergence());
+    yield* this.#runFinalScenarios(yield* awaitConvergence(this.#context));
   }
 
   *#loseReleases(): Steps {
     this.#startNemesis([]);
     yield* loseReleases(this.#options.seed, this.#context);
-    yield* this.#awaitConvergence();
+    yield* awaitConvergence(this.#context);
   }
 
   #faultCounts(): ReadonlyMap<FaultKind, number> {
@@ -304,23 +302,7 @@ export class Simulation {
   /** Bootstraps the cluster with all servers but the last, then creates the logs. */
   *#bootstrap(): Steps {
     for (const server of this.#servers.slice(0, this.#initialMemberCount)) server.start();
-    const missing = ['ledger', 'open'];
-    const createLogs = (): void =>
-      this.#administer(async (client) => {
-        for (const log of [...missing]) {
-          const creation = client.logs.create(log, log === 'ledger' ? { guard: 'ledger' } : {});
-          await creation.catch((error: unknown) => {
-            if (!(error instanceof RefusedError) || error.reason !== 'log-exists') throw error;
-          });
-          missing.shift();
-        }
-      });
-    for (let tries = 0; tries < 10 && missing.length > 0; tries++) {
-      createLogs();
-      yield* this.#advance(3_000, () => missing.length === 0);
-    }
-    if (missing.length > 0)
-      throw new RunAborted(`the cluster did not bootstrap within 30 s: ${describeProgress(this.#servers)}`);
+    yield* createLogs(this.#context);
   }
 
   /** Runs `work` with a dedicated admin client. */
@@ -388,26 +370,6 @@ export class Simulation {
     this.#extras.kill();
   }
 
-  /** Liveness: a new client must be served after the faults have healed. */
-  *#checkLiveness(): Steps {
-    let isServed = false;
-    const tryPut = (): void =>
-      this.#administer(
-        async (client) => {
-          await client.kv.put('home', 'yes');
-          isServed = true;
-        },
-        () => {
-          if (!isServed) this.#events.after(100, null, tryPut);
-        },
-      );
-    tryPut();
-    if (!(yield* this.#advance(HEALING_MS_MAX, () => isServed)))
-      throw new RunAborted(
-        `a minute after all faults healed, a new client is still not served: ${describeProgress(this.#servers)}`,
-      );
-  }
-
   get #context(): ScenarioContext {
     return {
       events: this.#events,
@@ -415,23 +377,11 @@ export class Simulation {
       clientProcess: this.#clients[0] as ClientProcess,
       servers: this.#servers,
       snapshotAfterEntries: this.#world.snapshotAfterEntries,
-      administer: (work) => this.#administer(work),
+      administer: (work, done) => this.#administer(work, done),
       leader: () => this.#nemesis?.leader ?? null,
       advance: (forMs, done) => this.#advance(forMs, done),
       fail: (problem) => this.#fail(problem),
     };
-  }
-
-  /** Waits until all members have applied the leader's whole log, and compares them. Returns the members. */
-  *#awaitConvergence(): Steps<readonly ServerProcess[]> {
-    const bootstrap = () => convergedMembers(this.#servers, this.#nemesis?.leader ?? null);
-    if (!(yield* this.#advance(HEALING_MS_MAX, () => bootstrap() !== null)))
-      throw new RunAborted(
-        `the servers had not converged a minute after all faults healed: ${describeProgress(this.#servers)}`,
-      );
-    const members = bootstrap() as readonly ServerProcess[];
-    yield* this.#compare(members);
-    return members;
   }
 
   /** Runs the optional checks and scenarios that require a converged cluster. */
@@ -442,15 +392,7 @@ export class Simulation {
       throw new RunAborted(`a watcher has still not observed ${unobserved()}`);
     const { seed } = this.#options;
     if (yield* runConvergedScenarios({ seed, extra: this.#extras.name, members }, this.#context))
-      yield* this.#awaitConvergence();
-  }
-
-  *#compare(servers: readonly ServerProcess[]): Steps {
-    let written = 0;
-    for (const { storage } of servers) void storage?.filesWritten().then(() => written++);
-    yield* this.#advance(10_000, () => written === servers.length);
-    const divergence = findDivergence(servers);
-    if (divergence !== null) throw new RunAborted(divergence);
+      yield* awaitConvergence(this.#context);
   }
 
   #checkLinearizability(): Verdict {
@@ -460,5 +402,3 @@ export class Simulation {
     return verdict;
   }
 }
-
-class RunAborted extends Error {}
