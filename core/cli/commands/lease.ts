@@ -2,11 +2,12 @@
 
 import type { Lease } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { TTL } from '../lock/hold-flags.ts';
 import { CLIENT_NAME, holderName } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
-import { readSlots, SLOTS, TTL } from './lock.ts';
+import { readSlots, SLOTS } from './lock.ts';
 
 async function print(context: Context, { lease, lock, token, ttlMs, remainingMs }: Lease): Promise<number> {
   const { output, settings } = context;

@@ -1,28 +1,19 @@
 /** `bramble lock …` and `bramble elect`. */
 
 import process from 'node:process';
-import { TTL_MAX_MS } from '../../base/limits.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
 import { confirm, notice } from '../io/report.ts';
 import type { HoldOptions } from '../lock/acquire.ts';
+import { GRACE, readGrace, readTtl, TTL, WAIT } from '../lock/hold-flags.ts';
 import { CLIENT_NAME } from '../lock/holder-name.ts';
 import { lockRows } from '../lock/lock-rows.ts';
 import { closestMatch } from '../parsing/arguments.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
-import { formatDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { isUtf8Argument } from '../parsing/raw-arguments.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 import { needsWsl } from '../process/windows.ts';
-
-export const TTL: Flag = {
-  name: 'ttl',
-  type: 'duration',
-  placeholder: 'TIME',
-  help: 'how long an unresponsive holder keeps the lock',
-  default: '2s',
-};
 
 export const SLOTS: Flag = {
   name: 'slots',
@@ -39,7 +30,7 @@ export function readSlots({ command, settings }: Context): number | null {
   return slots;
 }
 
-const CMD_EXITS: readonly string[] = [
+export const CMD_EXITS: readonly string[] = [
   'With CMD: its own code; 128+n: signal n; 127: not found; 126: cannot be run.',
 ];
 
@@ -57,12 +48,8 @@ export const LOCK: Command = {
     { name: 'shared', type: 'switch', help: 'acquire in shared mode (a read lock)' },
     SLOTS,
     TTL,
-    {
-      name: 'wait',
-      type: 'duration',
-      placeholder: 'TIME',
-      help: 'stop waiting after this time',
-    },
+    GRACE,
+    WAIT,
     { name: 'try', type: 'switch', help: 'do not wait' },
     {
       name: 'conflict-exit-code',
@@ -91,12 +78,14 @@ export const LOCK: Command = {
     if (conflictExit > 255) {
       throw wrongUsage(`bramble lock: --conflict-exit-code must be at most 255, not ${conflictExit}`);
     }
+    const ttlMs = readTtl(context);
     if (context.child === null) warnIfMistyped(context, name);
     return hold(context, {
       name,
       shared: settings.switch('shared'),
       slots: readSlots(context),
-      ttlMs: readTtl(context),
+      ttlMs,
+      graceMs: readGrace(context, ttlMs),
       waitMs: isTry ? null : settings.number('wait'),
       try: isTry,
       conflictExit,
@@ -118,23 +107,25 @@ export const ELECT: Command = {
   family: 'client',
   summary: 'Leader election: wait to become leader, then run CMD',
   details: [
-    'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait indefinitely, in FIFO order.',
+    'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait.',
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
   ],
   positionals: [{ name: 'NAME' }],
   child: 'required',
-  flags: [TTL, CLIENT_NAME, ...CLIENT_FLAGS],
-  exits: [...CONNECTION_EXITS, EXIT.lockLost],
+  flags: [TTL, GRACE, WAIT, CLIENT_NAME, ...CLIENT_FLAGS],
+  exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
   exitNotes: CMD_EXITS,
   examples: ['bramble elect scheduler -- ./scheduler'],
   async run(context) {
     const name = context.positionals[0] as string;
+    const ttlMs = readTtl(context);
     return hold(context, {
       name,
       shared: false,
       slots: null,
-      ttlMs: readTtl(context),
-      waitMs: null,
+      ttlMs,
+      graceMs: readGrace(context, ttlMs),
+      waitMs: context.settings.number('wait'),
       try: false,
       conflictExit: EXIT.no,
       progressLabel: `Waiting to be leader of "${name}"`,
@@ -142,16 +133,8 @@ export const ELECT: Command = {
   },
 };
 
-function readTtl({ command, settings }: Context): number {
-  const ttlMs = settings.number('ttl') as number;
-  if (ttlMs >= 1 && ttlMs <= TTL_MAX_MS) return Math.round(ttlMs);
-  throw wrongUsage(
-    `bramble ${command.words[0]}: --ttl must be 1ms to ${formatDuration(TTL_MAX_MS)}, not ${formatDuration(ttlMs)}`,
-  );
-}
-
 /** Holds the lock. With CMD, this process is the watcher, and its parent is the wrapper that runs CMD. */
-async function hold(context: Context, options: HoldOptions): Promise<number> {
+export async function hold(context: Context, options: HoldOptions): Promise<number> {
   const { child, command } = context;
   // Imported lazily: the wrapper also loads this file, and does not need that module.
   const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');

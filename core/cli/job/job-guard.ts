@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { nodeClock } from '../../node/clock.ts';
 import { type JobIdentity, type JobProcess, listJobProcesses, runsAsOtherUser } from './job-processes.ts';
-import { type StopState, stopTimes } from './watch-protocol.ts';
+import { type JobLease, type StopState, stopTimes } from './watch-protocol.ts';
 
 /** How often to poll for remaining processes while a job is terminating. */
 const POLL_MS = 20;
@@ -24,8 +24,7 @@ const KILLED_MS_MAX = 1_000;
 export interface GuardOptions {
   readonly job: JobIdentity;
   readonly cgroup: string | null;
-  readonly ttlMs: number;
-  readonly deadlineMs: number;
+  readonly lease: JobLease;
   /** Called with the processes that could not be killed. */
   readonly onStuck: (processes: readonly JobProcess[]) => void;
 }
@@ -50,7 +49,7 @@ export class JobGuard {
   constructor(options: GuardOptions) {
     this.#options = options;
     this.#job = options.job;
-    this.#state = { ttlMs: options.ttlMs, deadlineMs: options.deadlineMs, stopRequestedAtMs: null };
+    this.#state = { ...options.lease, stopRequestedAtMs: null };
     this.done = new Promise((resolve) => {
       this.#finish = () => {
         this.#isDone = true;

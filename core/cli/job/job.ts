@@ -19,7 +19,13 @@ import { removeJobGroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
 import { isStopped, type JobProcess } from './job-processes.ts';
 import { changesUser, watchForOtherUsers } from './job-users.ts';
-import { eachLine, type FromWrapper, type ToWrapper, type WrapperLink } from './watch-protocol.ts';
+import {
+  eachLine,
+  type FromWrapper,
+  type JobLease,
+  type ToWrapper,
+  type WrapperLink,
+} from './watch-protocol.ts';
 
 const RESUME_POLL_MS = 100;
 
@@ -144,11 +150,11 @@ export class Job implements LockUser {
     }
   }
 
-  #watch({ ttlMs, deadlineMs }: { readonly ttlMs: number; readonly deadlineMs: number }): void {
+  #watch(lease: JobLease): void {
     const { link, onStuck } = this.#options;
     const cgroup = this.#cgroup;
     const job = { mark: link.mark, pid: 0, wrapper: this.#wrapper };
-    const guard = new JobGuard({ job, cgroup, ttlMs, deadlineMs, onStuck });
+    const guard = new JobGuard({ job, cgroup, lease, onStuck });
     this.#guard = guard;
     const onOtherUser = (name: string): void => this.#reportOtherUser(name);
     const stopWatching = watchForOtherUsers({ processes: () => guard.processes(), cgroup, onOtherUser });

@@ -4,9 +4,11 @@
  */
 
 import {
+  FAILOVER_BOUND_MS,
   KILL_GRACE_FRACTION,
   KILL_MARGIN_FRACTION,
   KILL_MARGIN_MS_MAX,
+  RENEW_FRACTION,
   STOP_GRACE_MS_MAX,
 } from '../../base/limits.ts';
 
@@ -23,14 +25,20 @@ export interface WrapperLink {
   readonly mark: string;
 }
 
+/** The times that decide when a job is terminated. */
+export interface JobLease {
+  readonly ttlMs: number;
+  /** The time between TERM and KILL, at most `graceLimitMs(ttlMs)`. By default it follows from the TTL. */
+  readonly graceMs?: number | null;
+  readonly deadlineMs: number;
+}
+
 export type ToWrapper =
-  | {
+  | ({
       readonly type: 'run';
       /** The variables in which CMD's environment differs from the wrapper's; null removes a variable. */
       readonly variables: Readonly<Record<string, string | null>>;
-      readonly ttlMs: number;
-      readonly deadlineMs: number;
-    }
+    } & JobLease)
   | { readonly type: 'deadline'; readonly deadlineMs: number }
   /** The wrapper must no longer start CMD. */
   | { readonly type: 'cancel' }
@@ -48,9 +56,7 @@ export type FromWrapper =
   /** A signal that arrived while CMD was not running. Otherwise the wrapper forwards signals to CMD itself. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 
-export interface StopState {
-  readonly ttlMs: number;
-  readonly deadlineMs: number;
+export interface StopState extends JobLease {
   /** When termination was requested for a reason other than lease expiry, or null. */
   readonly stopRequestedAtMs: number | null;
 }
@@ -60,14 +66,17 @@ export interface StopState {
  * KILL never precedes TERM.
  */
 export function stopTimes(state: StopState): { readonly terminateAtMs: number; readonly killAtMs: number } {
-  const marginMs = Math.min(KILL_MARGIN_MS_MAX, state.ttlMs * KILL_MARGIN_FRACTION);
-  const graceMs = state.ttlMs * KILL_GRACE_FRACTION;
-  const terminateAtMs = state.deadlineMs - graceMs;
-  const killAtMs = state.deadlineMs - marginMs;
+  const { ttlMs, deadlineMs, graceMs = null } = state;
+  const defaultGraceMs = ttlMs * KILL_GRACE_FRACTION;
+  const killAtMs = deadlineMs - killMarginMs(ttlMs);
+  const terminateAtMs = graceMs === null ? deadlineMs - defaultGraceMs : killAtMs - graceMs;
   if (state.stopRequestedAtMs === null) return { terminateAtMs, killAtMs };
   return {
     terminateAtMs: Math.min(state.stopRequestedAtMs, terminateAtMs),
-    killAtMs: Math.min(state.stopRequestedAtMs + Math.min(STOP_GRACE_MS_MAX, graceMs), killAtMs),
+    killAtMs: Math.min(
+      state.stopRequestedAtMs + (graceMs ?? Math.min(STOP_GRACE_MS_MAX, defaultGraceMs)),
+      killAtMs,
+    ),
   };
 }
 
@@ -75,8 +84,27 @@ export function stopTimes(state: StopState): { readonly terminateAtMs: number; r
  * Returns when the wrapper kills the job if the watcher has not: between the watcher's KILL and the deadline. The
  * wrapper must not act first, because it sends KILL without a preceding TERM.
  */
-export function fallbackKillTime({ ttlMs, deadlineMs }: Pick<StopState, 'ttlMs' | 'deadlineMs'>): number {
-  return deadlineMs - Math.min(KILL_MARGIN_MS_MAX, ttlMs * KILL_MARGIN_FRACTION) / 2;
+export function fallbackKillTime({ ttlMs, deadlineMs }: JobLease): number {
+  return deadlineMs - killMarginMs(ttlMs) / 2;
+}
+
+function killMarginMs(ttlMs: number): number {
+  return Math.min(KILL_MARGIN_MS_MAX, ttlMs * KILL_MARGIN_FRACTION);
+}
+
+/**
+ * The longest grace period that fits in a lease. A failover may begin just before a renewal is due, and must end before
+ * the job receives TERM.
+ */
+export function graceLimitMs(ttlMs: number): number {
+  return Math.floor(ttlMs * (1 - RENEW_FRACTION) - FAILOVER_BOUND_MS - killMarginMs(ttlMs));
+}
+
+/** The shortest TTL in whole seconds that has room for `graceMs`. */
+export function ttlForGraceMs(graceMs: number): number {
+  let ttlMs = Math.ceil(graceMs / (1 - RENEW_FRACTION) / 1_000) * 1_000;
+  while (graceLimitMs(ttlMs) < graceMs) ttlMs += 1_000;
+  return ttlMs;
 }
 
 /** Calls `onLine` for each line of a text stream. */

@@ -34,6 +34,7 @@ import {
   eachLine,
   type FromWrapper,
   fallbackKillTime,
+  type JobLease,
   stopTimes,
   type ToWrapper,
   WATCHER_ARGUMENT,
@@ -68,7 +69,7 @@ export class Wrapper {
   readonly #fileLimitRestored: Promise<void>;
   readonly #socket: Socket;
   readonly #group: JobGroup | null;
-  #lease: { ttlMs: number; deadlineMs: number } | null = null;
+  #lease: JobLease | null = null;
   #isCancelled = false;
   #child: ChildProcess | null = null;
   #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
@@ -126,13 +127,13 @@ export class Wrapper {
   #onMessage(message: ToWrapper): void {
     switch (message.type) {
       case 'run':
-        this.#lease = { ttlMs: message.ttlMs, deadlineMs: message.deadlineMs };
+        this.#lease = message;
         // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
         void this.#fileLimitRestored.then(() => setImmediate(() => this.#start(message)));
         return;
       case 'deadline':
         if (this.#lease === null) return;
-        this.#lease.deadlineMs = message.deadlineMs;
+        this.#lease = { ...this.#lease, deadlineMs: message.deadlineMs };
         return this.#watchLease();
       case 'cancel':
         this.#isCancelled = true;
@@ -220,7 +221,8 @@ export class Wrapper {
     const guard = new JobGuard({
       job: { mark: this.#mark, pid, wrapper: process.pid },
       cgroup: this.#group?.directory ?? null,
-      ...this.#lease,
+      // Without a watcher, nothing renews the lease.
+      lease: this.#lease,
       onStuck: (processes) => {
         const names = processes
           .map((jobProcess) => `${jobProcess.name} (process ${jobProcess.pid})`)

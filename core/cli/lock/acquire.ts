@@ -21,6 +21,8 @@ export interface HoldOptions {
   readonly shared: boolean;
   readonly slots: number | null;
   readonly ttlMs: number | null;
+  /** The time between TERM and KILL for CMD. By default it follows from the TTL. */
+  readonly graceMs?: number | null;
   readonly waitMs: number | null;
   readonly try: boolean;
   readonly conflictExit: number;

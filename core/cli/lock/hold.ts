@@ -114,6 +114,7 @@ export async function holdForCommand(
         job.run({
           variables: jobVariables(context, options.name, lock.token),
           ttlMs: lock.ttlMs,
+          graceMs: options.graceMs ?? null,
           deadlineMs: lock.deadline,
         });
         whenLost(lock, () => job.lost());

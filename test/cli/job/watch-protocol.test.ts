@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import test from 'ava';
-import { eachLine, stopTimes } from '#core/cli/job/watch-protocol.ts';
+import { eachLine, graceLimitMs, stopTimes, ttlForGraceMs } from '#core/cli/job/watch-protocol.ts';
 
 test('stopTimes: TERM comes an eighth of the ttl before the deadline, and KILL just before the deadline', (t) => {
   t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, stopRequestedAtMs: null }), {
@@ -32,6 +32,24 @@ test('stopTimes: a stop request never moves KILL past the deadline, and KILL nev
       t.true(killAtMs < 10_000);
       t.true(terminateAtMs <= killAtMs);
     }
+  }
+});
+
+test('stopTimes: a grace period moves TERM forward, and never moves KILL past the deadline', (t) => {
+  const lease = { ttlMs: 20_000, graceMs: 5_000, deadlineMs: 100_000 };
+  const times = (stopRequestedAtMs: number | null) =>
+    Object.values(stopTimes({ ...lease, stopRequestedAtMs }));
+  t.deepEqual(times(null), [94_500, 99_500]);
+  t.deepEqual(times(85_000), [85_000, 90_000]);
+  t.deepEqual(times(99_000), [94_500, 99_500]);
+});
+
+test('the longest grace period leaves a renewal interval and a failover before TERM', (t) => {
+  for (const ttlMs of [1_600, 2_000, 30_000, 60_000, 3_600_000]) {
+    const graceMs = graceLimitMs(ttlMs);
+    const { terminateAtMs } = stopTimes({ ttlMs, graceMs, deadlineMs: ttlMs, stopRequestedAtMs: null });
+    t.is(terminateAtMs, ttlMs / 4 + 1_000);
+    t.is(ttlForGraceMs(graceMs), Math.ceil(ttlMs / 1_000) * 1_000);
   }
 });
 
