@@ -39,7 +39,7 @@ export const RECORD_BYTES_MAX = 1_048_576;
 
 // --- the state machine -----------------------------------------------------------------------------------------------
 
-/** The lock that guards the coursework's files. */
+/** The lock that guards the files of the coursework API (core/rpc.ts). */
 export const FILES_LOCK = 'files';
 /** Logs in a cluster. */
 export const LOGS_MAX = 10_000;
@@ -85,8 +85,8 @@ export const DEFERRED_RELEASES_MAX = 256;
  */
 export const DEFERRED_RELEASE_RESEND_MS = 500;
 /**
- * How many client names a leader remembers. Each takes up to half a kilobyte. A client without a name is shown by its
- * session id.
+ * The maximum number of client names that a leader stores. Each takes up to half a kilobyte. A client without a name is
+ * shown by its session id.
  */
 export const CLIENT_NAMES_MAX = 20_000;
 /** The maximum number of client names in one message. */
@@ -100,9 +100,9 @@ export const SESSION_WINDOW = 32;
 export const SESSION_SLOTS_MAX = 4 * GRANTS_PER_SESSION_MAX;
 /** The maximum number of writes in a transaction. Their total size is limited to that of one record. */
 export const BATCH_WRITES_MAX = 128;
-/** What a decoder accepts, so that the server can refuse a transaction that is merely too long. */
+/** The decoder's limit. It is higher, so that the server can refuse an oversized transaction with a reason. */
 export const DECODED_BATCH_WRITES_MAX = 1_024;
-/** An idempotency key, as programs and HTTP headers have them: printable ASCII. */
+/** An idempotency key: printable ASCII, so that it fits an HTTP header. */
 export const IDEMPOTENCY_KEY_PATTERN = /^[\x20-\x7e]{1,255}$/;
 export const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 /** The stored prefix of a request's SHA-256, which detects an idempotency key reused for different content. */
@@ -127,7 +127,7 @@ export const CLIENT_ID_KEPT_MS = 600_000;
 export const CLIENT_ID_SALT_DIGITS = 6;
 /** A client id keeps the responses to this many sequence numbers, up to the highest that it has used. */
 export const SEQUENCE_WINDOW = 8;
-/** The longest TTL of a key. Anything longer is more likely a mistake in the unit. */
+/** The longest TTL of a key. A larger value most likely has the wrong unit. */
 export const KEY_TTL_MAX_MS = 365 * 86_400_000;
 /** How many expired keys one entry deletes, so that no entry blocks the loop for long. */
 export const KEYS_EXPIRED_AT_ONCE = 512;
@@ -193,7 +193,7 @@ export const WAITER_SILENT_INTERVALS = 3;
 /** The maximum duration of a long poll (tail, watch). The server then responds even without changes. */
 export const PARK_MS_MAX = 20_000;
 
-// The times that the coursework prescribes.
+// The fixed timing of the coursework API (core/rpc.ts).
 export const COURSEWORK_TTL_MS = 2_000;
 export const COURSEWORK_RESEND_MS = 2_000;
 export const COURSEWORK_ACK_PAUSE_MS = 1_000;
@@ -235,7 +235,7 @@ export const MESSAGE_BYTES_MAX = RECORD_BYTES_MAX + 65_536;
  */
 export const DECODED_NAME_BYTES_MAX = 1_024;
 export const DECODED_VALUE_BYTES_MAX = 131_072;
-/** How many members and metrics a status may list. No cluster has more voters, and more metrics are a mistake. */
+/** The maximum number of members and of metrics in a status. */
 export const MEMBERS_MAX = 64;
 export const STATUS_METRICS_MAX = 1_024;
 /**
@@ -333,7 +333,7 @@ export const SOCKET_BUFFER_BYTES = 4 * 1_048_576;
 export const SNAPSHOT_SYNC_BYTES = 8 * 1_048_576;
 /** The size of one part of a snapshot's state on the wire: a few hundred datagrams. */
 export const SNAPSHOT_PART_BYTES = 262_144;
-/** If a follower fetches nothing for this time, the leader assumes that it has gone away. */
+/** If a follower fetches nothing for this time, the leader abandons the snapshot transfer. */
 export const SNAPSHOT_IDLE_MS = 10_000;
 /**
  * Servers send each other probes this often. It is less than the time after which an unresponsive server is suspected.

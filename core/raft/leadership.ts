@@ -237,8 +237,8 @@ export class Leadership {
   }
 
   /**
-   * Steps down after losing the quorum. Followers may still receive this leader's messages, so it tells the most
-   * up-to-date voter to campaign at once, which saves an election timeout (dissertation §3.10).
+   * Steps down after losing the quorum. Followers may still receive this leader's messages, so it sends TimeoutNow to
+   * the most up-to-date voter, which saves an election timeout (dissertation §3.10).
    */
   #resign(now: number): void {
     const voters = [...this.#followers.members()].filter((progress) => progress.member.voter);

@@ -74,7 +74,7 @@ export type RaftBody =
       /** The highest cluster version that the follower's release supports. */
       readonly versionMax: number;
     }
-  /** The leader asks the receiver to campaign now (TimeoutNow, dissertation §3.10). */
+  /** TimeoutNow: the receiver must campaign immediately (dissertation §3.10). */
   | { readonly type: 'transfer'; readonly number: number }
   /** The reply to a message from an older term. It carries only the sender's term. */
   | { readonly type: 'newer-term' };

@@ -257,7 +257,7 @@ export class Destinations {
     const before = destination.channel;
     destination.channel = channel;
     // The old boot may have received a complete message and started its request. If the new boot then rejected the same
-    // message, the sender could not tell whether the request was executed. So notify the sender, which sends a new
+    // message, the sender would not know whether the request was executed. So notify the sender, which sends a new
     // message.
     if (before !== null && before !== channel && !before.closed) {
       this.#drop(before.cancel(address), 'unreachable');

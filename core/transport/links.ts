@@ -1,6 +1,6 @@
 /**
  * Counters for each watched address. A server watches its peers. Senders number their datagrams without gaps, so the
- * receiver can tell which ones are missing.
+ * receiver can detect which ones are missing.
  */
 
 import { PEERS_KNOWN_MAX } from '../base/limits.ts';

@@ -46,7 +46,7 @@ export interface ClientRequest {
 
 /**
  * A client-chosen id shared by all page requests of one listing, so that the server serves them from one snapshot
- * (server/service/listings.ts). Without it, each page shows the current state.
+ * (server/service/reads/listings.ts). Without it, each page shows the current state.
  */
 type ListingId = number;
 

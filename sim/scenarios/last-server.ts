@@ -12,7 +12,7 @@ const ELECTION_MS_MAX = 10_000;
 /** Time for one membership change. The leader rejects concurrent changes, and the administrator retries. */
 const CHANGE_MS_MAX = 1_000;
 const TRIES = 10;
-/** Longer than a leader stays in office without a quorum. */
+/** Longer than a leader takes to step down without a quorum. */
 const STEP_DOWN_MS_MAX = 3_000;
 
 export function* leaveOneServer({ network, leader, administer, advance, fail }: ScenarioContext): Steps {

@@ -3,7 +3,7 @@ import test from 'ava';
 import { canonicalAddress, canonicalIPv6 } from '#core/base/addresses.ts';
 import { Prng } from '#core/base/prng.ts';
 
-test('canonicalIPv6: returns the RFC 5952 form forevery spelling, and null for text that is no IPv6 address', (t) => {
+test('canonicalIPv6: returns the RFC 5952 form for every spelling, and null for a string that is not an IPv6 address', (t) => {
   const forms = {
     'fd00:0::2': 'fd00::2',
     'FD00:0:0:0:0:0:0:02': 'fd00::2',

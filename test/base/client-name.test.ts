@@ -1,7 +1,7 @@
 import test from 'ava';
 import { CLIENT_NAME_CHARACTERS_MAX, isClientName, toClientName } from '#core/base/client-name.ts';
 
-test('toClientName: turns any text into a name that servers accept, or into null if nothing is left', (t) => {
+test('toClientName: converts any string to a valid name, or to null if no valid character remains', (t) => {
   const right = '\u202e';
   const cases: [string, string | null][] = [
     ['backup.sh', 'backup.sh'],

@@ -1,4 +1,4 @@
-// The error classes. Each class stands for one decision that the caller has to make.
+// The error classes. Each class corresponds to one way in which the caller must react.
 
 import test from 'ava';
 import {
@@ -23,7 +23,7 @@ const CLASSES = {
 const classesOf = (error: Error): string[] =>
   Object.entries(CLASSES).flatMap(([name, type]) => (error instanceof type ? [name] : []));
 
-test('BrambleError: each error is an instance of the class for its decision, and keeps the class that programs already know', (t) => {
+test("BrambleError: each error is an instance of its category's class, and of the class that earlier releases threw", (t) => {
   t.deepEqual(classesOf(new UsageError('x')), ['UsageError']);
   t.deepEqual(classesOf(new UnreachableError('x')), ['UnavailableError', 'UnreachableError']);
   t.deepEqual(classesOf(new RefusedError('x', 5, 'disk-full')), ['UnavailableError', 'RefusedError']);

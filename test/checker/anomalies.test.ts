@@ -434,7 +434,7 @@ test('checkHistory: a holder may release as often as it acquired, and append in 
   t.is(checkHistory(historyOf([...twice, otherOwner])).verdict, 'not-linearizable');
 });
 
-test('checkHistory: a read that stopped at its limit says nothing about later records', (t) => {
+test('checkHistory: a read that stopped at its limit does not constrain later records', (t) => {
   const history = historyOf([
     line(1, free('a'), [0, 1], offset(0)),
     line(1, free('b'), [2, 3], offset(1)),
@@ -444,7 +444,7 @@ test('checkHistory: a read that stopped at its limit says nothing about later re
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: operations that touch at the same instant are concurrent', (t) => {
+test('checkHistory: operations whose intervals share an endpoint are concurrent', (t) => {
   const at = (from: number) =>
     historyOf([line(1, ['put', 'x', 'a'], [0, 5]), line(2, ['get', 'x', null], [from, 9], { result: null })]);
   t.is(checkHistory(at(5)).verdict, 'linearizable');

@@ -52,7 +52,7 @@ test('checkHistory: a violation decides the verdict even if another partition is
   t.is(checkHistory(historyOf([...hard, wrong]), { statesMax: 500 }).verdict, 'not-linearizable');
 });
 
-test('checkHistory: writes of unknown outcome whose values are never read count as one', (t) => {
+test('checkHistory: treats writes with unknown outcome as interchangeable if their values are never read', (t) => {
   const unknown = Array.from({ length: 1_100 }, (_, at) =>
     line(10 + at, ['put', 'x', `unseen ${at}`], [0, null]),
   );

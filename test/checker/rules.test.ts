@@ -246,7 +246,7 @@ test('checkHistory: reports unknown for a truncated history, even if the part th
   t.is(checkHistory({ ...history, truncated: true }).verdict, 'unknown');
 });
 
-test('checkHistory: does not blame a read that a write at the same moment explains', (t) => {
+test('checkHistory: the counterexample omits a read that a concurrent write explains', (t) => {
   const wrong = line(3, get, [20, 21], { result: null });
   const around = [line(1, put('a'), [4, 6]), line(2, get, [4, 4], { result: 'a' })];
   t.deepEqual(checkHistory(historyOf([...around, wrong])).finding?.impossible.source, wrong);

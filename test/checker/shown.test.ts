@@ -64,7 +64,7 @@ test('drawing: the page loads nothing from elsewhere and runs no script', (t) =>
   t.notRegex(page, /<script|https?:|src=|url\((?!#)/);
 });
 
-test('drawing: text from a history cannot inject markup into the page', (t) => {
+test('drawing: strings from a history cannot inject markup into the page', (t) => {
   const evil = '</title><script>alert(1)</script>\u0001"\'&';
   const page = drawing(
     checkHistory(historyOf([line(1, ['get', evil, null], [0, 1], { result: evil })])),

@@ -49,7 +49,7 @@ test('checkHistory: accepts every prefix of a correct history', (t) => {
   t.true(alarms > 0);
 });
 
-test('HistoryReader: leaves out what came after the first operation that has no line yet', (t) => {
+test('HistoryReader: drops the operations after the first one that is still in flight', (t) => {
   const before = line(1, ['put', 'x', 'a'], [0, 1]);
   const during = line(2, ['put', 'x', 'b'], [2, 6]);
   const after = line(3, ['get', 'x', null], [5, 7], { result: 'c' });

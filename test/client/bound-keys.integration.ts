@@ -80,7 +80,7 @@ test('kv put: get and watch return a value of 64 KiB under a UTF-8 key', async (
   t.like(await t.throwsAsync(one.kv.put('large', `${value}x`)), { code: 4, reason: 'bad-value' });
 });
 
-test('bramble restore: the locks of a backup are free, and the keys that were bound to them are gone', async (t) => {
+test('bramble restore: the locks of a backup are free, and their ephemeral keys are deleted', async (t) => {
   const own = await startServer(t);
   const one = await connect({ servers: [own.address], insecure: true });
   t.teardown(() => one.close());

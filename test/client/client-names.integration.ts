@@ -97,7 +97,7 @@ test('locks.incidents: a late write names its client and the current holder', as
   await held.release();
 });
 
-test('RPC_lock_acquire: a connection of the coursework has a name, too', async (t) => {
+test('RPC_lock_acquire: a coursework connection also has a client name', async (t) => {
   const watcher = await named(t, '');
   const port = Number(server().address.split(':')[1]);
   for (const profile of ['coursework', 'default'] as const) {

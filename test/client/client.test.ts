@@ -123,7 +123,7 @@ test('Client: throws UnreachableError when no server responds, because the reque
   await settled(clock, client.close());
 });
 
-test('Client: a refusal carries code and reason, and its message says what the caller tried and why it failed', async (t) => {
+test('Client: a refusal carries a code and a reason, and its message names the action and the cause', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ append: (_request, reply) => reply(noAnswer(2, 'token-not-current', 6)) }),
   });
@@ -169,7 +169,7 @@ test('Client: refuses invalid arguments without sending anything', async (t) => 
     () => client.lock('x', { waitMs: -1 }),
     () => client.read('log', { from: -1 }),
     () => client.logs.trim('log', 0.5),
-    // Mistakes that a program without type checks can make.
+    // Invalid arguments that a caller without type checks can pass.
     () => client.lock(undefined as unknown as string),
     () => client.lock(5 as unknown as string),
     () => client.lock('x', 10_000 as unknown as object),

@@ -139,7 +139,7 @@ test('duplicate request: every datagram arrives twice and is executed once', asy
   t.is(await fileOf(scene, 'file_4', 10), '0123456789');
 });
 
-test('delayed old duplicate: a request that comes again after later ones has no effect', async (t) => {
+test('delayed old duplicate: a duplicate that arrives after later requests has no effect', async (t) => {
   const scene = await stage(t);
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);
@@ -162,7 +162,7 @@ test('in progress: a waiting acquire is resent, acknowledged, and granted in the
   const waiter = await scene.connect();
   const before = scene.relay.passed.up;
   const waits = RPC_lock_acquire(waiter);
-  // The first transmission is not answered; the second, 2 s later, finds the request in progress.
+  // The first transmission gets no response; the second, 2 s later, finds the request in progress.
   await eventually(async () => (await scene.counter('repeated.pending')) >= 1, 'an ACK');
   t.true(scene.relay.passed.up - before >= 2);
   holder.kill('SIGINT');
@@ -182,7 +182,7 @@ test('five tries and a clear error: the client gives up on an unresponsive serve
   t.is(scene.file('file_7'), '');
 });
 
-test('holder crashes while another waits: the lock passes on when the lease is over', async (t) => {
+test('holder crashes while another waits: the waiter gets the lock when the lease expires', async (t) => {
   const scene = await stage(t);
   const { server } = scene;
   const holder = startBramble(t, ['lock', 'files', '--ttl', '2s'], { environment: server.environment });
@@ -207,12 +207,12 @@ test('holder crashes and no client waits: the next requester gets the lock', asy
   t.is(await scene.counter('grant.expired'), 1);
 });
 
-test('holder pauses past its lease while another waits: its late append and release are refused, and leave no byte', async (t) => {
+test('holder pauses past its lease while another waits: its late append and release are refused, and nothing is written', async (t) => {
   const scene = await stage(t);
   const [first, second] = [await scene.connect(), await scene.connect()];
   t.is(await RPC_lock_acquire(first), 0);
   t.is(await RPC_append_file(first, 'file_9', 'before '), 0);
-  // The first client stays unresponsive, so the second waits until the lease is over.
+  // The first client stays unresponsive, so the second waits until the lease expires.
   t.is(await RPC_lock_acquire(second), 0);
   t.is(await RPC_append_file(second, 'file_9', 'second '), 0);
   t.is(await RPC_append_file(first, 'file_9', 'late'), 2);

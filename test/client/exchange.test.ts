@@ -277,7 +277,7 @@ test('Exchange: if servers refuse every one of very many attempts, the client re
   await t.throwsAsync(appending, { instanceOf: RefusedError });
 });
 
-test('Exchange: a refusal does not end the request while an earlier attempt may still be answered', async (t) => {
+test('Exchange: a refusal does not end the request while an earlier attempt may still get a response', async (t) => {
   const answers = [undefined, refused(5, 'disk-full'), answer(1)];
   const { clock, client } = scene({
     [A]: willing({

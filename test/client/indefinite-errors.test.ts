@@ -27,14 +27,17 @@ const always =
     reply(body);
 const silent: Handler = () => {};
 
-/** Drops the first attempt of each request, and answers the others with `body`. */
+/** Drops the first attempt of each request, and responds to the others with `body`. */
 const afterLoss =
   (body: ResponseBody): Handler =>
   ({ attempt }, reply) => {
     if (attempt > 1) reply(body);
   };
 
-/** A keyed write gets no response in session 1, which then ends. `open` and `write` serve what follows. */
+/**
+ * A write with an idempotency key gets no response in session 1, which then ends. `open` and `write` serve the later
+ * requests.
+ */
 function moving(next: { open?: Handler; write?: Handler; first?: Handler }, clock = new ManualClock()) {
   const { open = always({ type: 'opened', session: 2, hasTable: true }), write = always(answer(17)) } = next;
   const { first = afterLoss(ENDED) } = next;
@@ -72,7 +75,7 @@ const FAILURES: Record<string, Parameters<typeof moving>[0]> = {
 };
 
 for (const [failure, next] of Object.entries(FAILURES)) {
-  test(`indefinite outcome: a keyed write that moves to a new session stays indefinite if ${failure}`, async (t) => {
+  test(`indefinite outcome: a write with an idempotency key that moves to a new session stays indefinite if ${failure}`, async (t) => {
     const writes =
       failure === 'the disk is full' ? Object.entries(WRITES) : Object.entries(WRITES).slice(0, 1);
     for (const [name, write] of writes) {
@@ -82,7 +85,7 @@ for (const [failure, next] of Object.entries(FAILURES)) {
   });
 }
 
-test('indefinite outcome: a keyed write stays indefinite if its lock ended with the session', async (t) => {
+test('indefinite outcome: a write with an idempotency key stays indefinite if its lock ended with the session', async (t) => {
   const { clock, client } = moving({});
   const lock = await settled(clock, client.lock('shop'));
   const error = await t.throwsAsync(settled(clock, client.append('orders', 'x', { ...KEYED, lock })), {
@@ -92,7 +95,7 @@ test('indefinite outcome: a keyed write stays indefinite if its lock ended with 
   t.true(lock.signal.aborted);
 });
 
-test('indefinite outcome: a keyed write stays indefinite if the client closes while it moves', async (t) => {
+test('indefinite outcome: a write with an idempotency key stays indefinite if the client closes while it changes sessions', async (t) => {
   const { clock, client, servers } = moving({ open: silent });
   const failing = t.throwsAsync(client.append('orders', 'x', KEYED), { instanceOf: UnknownOutcomeError });
   while (servers.of('open-session').length < 2) await pass(clock, 1);
@@ -114,7 +117,7 @@ test('indefinite outcome: a write that was never indefinite fails definitely in 
   t.like(error, { definite: true, reason: 'disk-full' });
 });
 
-test('indefinite outcome: a keyed write is not sent again once the servers may have forgotten its key', async (t) => {
+test('indefinite outcome: a write is not retried once its idempotency key may have expired', async (t) => {
   let sleptMs = 0;
   const first: Handler = (request, ...rest) => {
     sleptMs = FIRST_ANSWER_KEPT_MS;

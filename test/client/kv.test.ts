@@ -110,7 +110,7 @@ test('kv.watch: yields nothing after an abort, not even the remaining initial en
   t.deepEqual(got, ['a/1']);
 });
 
-test('kv.watch: when the history it needs is trimmed, it lists again and yields the differences', async (t) => {
+test('kv.watch: when the history it needs is compacted, it lists again and yields the differences', async (t) => {
   const store = new Store();
   store.put('a/changed', '1');
   store.put('a/same', '1');
@@ -118,7 +118,7 @@ test('kv.watch: when the history it needs is trimmed, it lists again and yields 
   const stage = store.scene();
   const { got, stop } = await watch(stage, {});
   await pass(stage.clock, 20);
-  // The client is cut off while more changes happen than the server keeps.
+  // The client is partitioned while more changes happen than the server retains.
   const handler = stage.servers.handlers.get(A);
   stage.servers.handlers.delete(A);
   // The server still completes the pending long poll.
@@ -242,7 +242,7 @@ for (const begins of ['with what is there', 'with a list after a gap'] as const)
   });
 }
 
-test('kv.watch: with since, it yields nothing older than that revision, even if the history was trimmed', async (t) => {
+test('kv.watch: with since, it yields nothing older than that revision, even if the history was compacted', async (t) => {
   const store = new Store();
   for (const key of ['a/old', 'a/new', 'a/new']) store.put(key, `${store.revision}`);
   store.forget();

@@ -75,7 +75,7 @@ test('leases.acquire: a wait that is aborted keeps its queue position only if th
   await one.leases.release(lease);
 });
 
-test('leases: without a renewal the lease ends by itself, and its session with it', async (t) => {
+test('leases: without a renewal the lease expires, and its session ends', async (t) => {
   const one = await client(t);
   const { lease, token } = await one.leases.acquire('ends', { ttlMs: 1_600 });
   t.not(token, null);
@@ -93,7 +93,7 @@ test('leases: a lease survives kill -9 of the server', async (t) => {
   t.is((await one.leases.renew(lease)).token, token);
 });
 
-test('bramble lease: acquire, renew and release in processes of their own', async (t) => {
+test('bramble lease: acquire, renew and release work from separate processes', async (t) => {
   const acquired = await shared().run(['lease', 'acquire', 'cli', '--ttl', '1m']);
   t.is(acquired.code, 0, acquired.stderr);
   const [lease = '', token] = String(acquired.stdout).trim().split(' ');

@@ -65,7 +65,7 @@ test('connect: the error for an invalid option says what is wrong', async (t) =>
   }
 });
 
-test('lock, append, read, tail: one client after the other, each record once', async (t) => {
+test('lock, append, read, tail: clients take the lock in turn, and each record is stored once', async (t) => {
   const [one, two] = [await client(t), await client(t)];
   const first = await one.lock('files');
   let queued = false;
@@ -117,7 +117,7 @@ test('lock: after a forced release, the holder’s signal reports that the lock 
   await t.throwsAsync(lock.release(), { instanceOf: LockLostError });
 });
 
-test('kv: a thousand puts at once, list, and a watch that sees a change and a deletion', async (t) => {
+test('kv: a thousand concurrent puts are listed, and a watch reports a change and a deletion', async (t) => {
   const one = await client(t);
   await Promise.all(
     Array.from({ length: 1_000 }, (_, index) => one.kv.put(`many/${index}`, `value ${index}`)),
@@ -134,7 +134,7 @@ test('kv: a thousand puts at once, list, and a watch that sees a change and a de
   t.is(await one.kv.get('watched/a'), null);
 });
 
-test('connect: a server that listens on IPv6 alone is found behind an IPv4 address that is unresponsive', async (t) => {
+test('connect: reaches an IPv6-only server whose IPv4 address is unresponsive', async (t) => {
   const { address } = await startServer(t, { listen: '[::1]:0' });
   const one = await connect({ servers: ['127.0.0.1:9', address], insecure: true });
   t.teardown(() => one.close());
@@ -242,7 +242,7 @@ test('RPC_init: connects if any one of several servers responds', async (t) => {
   t.is(await RPC_close(rpc), 0);
 });
 
-test('bramble/rpc: without options, or without a host, it says what is missing', async (t) => {
+test('bramble/rpc: reports missing options or a missing host', async (t) => {
   t.throws(() => new RpcConnection(undefined as never), {
     instanceOf: UsageError,
     message: /the options are/,

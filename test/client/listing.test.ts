@@ -50,7 +50,7 @@ test('kv.snapshot: shows exactly its revision while keys are created, changed an
   }
 });
 
-test('kv.snapshot: gives up, and returns no mixture, if the changes between two pages are always gone', async (t) => {
+test('kv.snapshot: fails instead of mixing revisions if the changes between two pages are always compacted', async (t) => {
   const store = filled(4);
   const { clock, client } = earlierRelease(store, () => {
     store.put('a/0', 'again');

@@ -1,4 +1,4 @@
-// How a program that works under a lock learns that the lock is lost, whichever way it leaves its block.
+// A program that works under a lock must learn of its loss, however it leaves its `await using` block.
 
 import test from 'ava';
 import { BrambleError, LockLostError, RefusedError } from '#core/base/errors.ts';

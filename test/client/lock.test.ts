@@ -55,7 +55,7 @@ test('LockHandle: if the grant names the first attempt, the deadline counts from
   t.is(lock.deadline, (servers.of('acquire')[0]?.at ?? 0) + 2_000 * SHARE);
 });
 
-test('LockHandle: if the grant names no attempt, the client renews before it hands the lock to the caller', async (t) => {
+test('LockHandle: if the grant names no attempt, the client renews before it returns the lock to the caller', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ acquire: (_request, reply) => reply(answer(5, 2_000, 0)) }),
   });
@@ -106,7 +106,7 @@ test('LockHandle: renews every quarter of its ttl, and each renewal moves the de
 test('LockHandle: the client retransmits a renewal, and counts the deadline from the attempt that the leader confirms', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
-      // The server answers the third attempt, and confirms that the second arrived before its heartbeat round.
+      // The server responds to the third attempt, and confirms that the second arrived before its heartbeat round.
       renew: (request, reply) => (request.attempt === 3 ? reply(renewed(2)) : undefined),
     }),
   });
@@ -150,7 +150,7 @@ test('LockHandle: after many renewals, the signal aborts at the deadline that th
   t.true(signal.aborted);
 });
 
-test('LockHandle: a renewal that was answered while the process was paused counts, even after the old deadline', async (t) => {
+test('LockHandle: a renewal that was confirmed while the process was paused counts, even after the old deadline', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ renew: () => {} }) });
   const lock = await hold(clock, client);
   await pass(clock, 510);
@@ -182,7 +182,7 @@ test('LockHandle: if the deadline passed while the process was stopped, the next
   t.is(servers.of('append').length, 0);
 });
 
-test('LockHandle: after the machine has slept, the client renews at once, however long the lease is', async (t) => {
+test('LockHandle: after the machine was suspended, the client renews at once, however long the lease is', async (t) => {
   const ttlMs = 3_600_000;
   let isOver = false;
   const { clock, servers, client } = scene({

@@ -1,4 +1,4 @@
-// Getting a lock: the wait, how a timeout or a signal ends it, and the two ways in which a cancel can race a grant.
+// Acquiring a lock: the wait, its timeout or abort, and the two outcomes of a race between a cancel and a grant.
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError, UsageError } from '#core/base/errors.ts';
@@ -86,7 +86,7 @@ test('lock: a refused acquire frees the capacity reserved for its release, so ma
   t.is(servers.of('open-session').length, 1);
 });
 
-test('lock: when waitMs is over, the client sends a cancel and the server’s response ends the wait', async (t) => {
+test('lock: when waitMs expires, the client sends a cancel and the server’s response ends the wait', async (t) => {
   let cancelled = false;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -109,7 +109,7 @@ test('lock: when waitMs is over, the client sends a cancel and the server’s re
   t.is(servers.of('release').length, 0);
 });
 
-test('lock: when the grant beats the cancel, the client releases the lock at once', async (t) => {
+test('lock: when the grant wins the race with the cancel, the client releases the lock at once', async (t) => {
   let cancelled = false;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -265,7 +265,7 @@ test('lock: without any server, it throws UnreachableError after waitMs, but all
   t.is(await lasting(10_000, { try: true }), 10_000);
 });
 
-test('lock: when the servers stop responding in an open session, the call ends just as soon, with an unknown outcome', async (t) => {
+test('lock: when the servers stop responding in an open session, the call ends within the same time, with an unknown outcome', async (t) => {
   const lasting = async (options: LockOptions): Promise<number> => {
     const { clock, client, servers } = scene({ [A]: willing() });
     await settled(clock, client.lock('first', { autoRenew: false }));
@@ -468,7 +468,7 @@ test('Client.close: sends no close-session if an unanswered release keeps the se
     {
       [A]: willing({
         acquire: (_request, reply) => reply(isGranted ? answer(5, 2_000, 0) : ack),
-        // The grant beat the cancel, so the client has to release it.
+        // The grant won the race with the cancel, so the client has to release it.
         cancel: (_request, reply) => {
           isGranted = true;
           reply(noAnswer(1, 'no-such-lock', 5));

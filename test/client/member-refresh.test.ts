@@ -23,7 +23,9 @@ const server = (answer: ResponseBody, members: readonly string[]) =>
     status: (_request, reply) => reply(statusWith(members)),
   });
 
-/** A client whose request waits at A and B for good. Each datagram takes `latencyMs`, and `laterMs` after 100 ms. */
+/**
+ * A client whose request waits at A and B indefinitely. Each datagram takes `latencyMs`, and `laterMs` after 100 ms.
+ */
 function election(latencyMs: number, laterMs = latencyMs) {
   const voter = server(NO_LEADER, [A, B]);
   const { clock, servers, client } = scene(

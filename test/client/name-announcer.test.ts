@@ -9,7 +9,7 @@ const keptAlive = {
     reply({ type: 'kept-alive' }),
 };
 
-/** The announcer that the client has sent, and the server that each went to. */
+/** The announcements that the client has sent, and the server that each went to. */
 function announced(servers: FakeServers): { to: string; session: number; names: readonly ClientName[] }[] {
   return servers.of('introduce').map(({ to, request: { session, body } }) => ({
     to,

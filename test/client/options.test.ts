@@ -1,4 +1,4 @@
-// Options from callers without types: near misses are refused before anything is sent, and foreign fields are
+// Options from untyped callers: misspelled names are refused before anything is sent, and unrelated fields are
 // tolerated.
 
 import test from 'ava';
@@ -62,7 +62,7 @@ for (const [title, [call, ...names]] of Object.entries(CALLS)) {
   });
 }
 
-test('options: foreign fields, undefined values and a near miss beside the real option are tolerated', async (t) => {
+test('options: unrelated fields, undefined values and a misspelling beside the real option are tolerated', async (t) => {
   const { clock, client } = scene({ [A]: willing() });
   const foreign = {
     traceId: 1,

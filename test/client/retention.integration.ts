@@ -4,7 +4,7 @@ import test from 'ava';
 import { connect } from '#core/index.ts';
 import { eventually, startServer } from '../support/processes.ts';
 
-test('keep: a log loses its older half when it is too large, and its records when they are too old', async (t) => {
+test('keep: retention deletes the older half of an oversized log, and records beyond the age limit', async (t) => {
   const server = await startServer(t);
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());

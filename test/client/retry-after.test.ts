@@ -7,7 +7,10 @@ import { A, B, C, pass, refused, scene, settled, willing } from '../support/fake
 const VALUE = { type: 'kv-value', entry: null, revision: 1 } as const;
 const later = (retryAfterMs: number) => ({ ...refused(5, 'no-leader'), retryAfterMs });
 
-/** A client that knows the servers in `says`. A server that says null stays unresponsive. */
+/**
+ * A client that knows the servers in `says`, which maps each to its response. Null means that the server is
+ * unresponsive.
+ */
 function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60_000) {
   const handlers = Object.entries(says).map(([address, say]) => {
     const handler = willing({

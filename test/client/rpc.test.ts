@@ -72,7 +72,7 @@ const statusOf = (given: {
   },
 });
 
-/** A fake server with one holder and token 5. It answers as the state machine would. */
+/** A fake server with one holder and token 5. It responds as the state machine would. */
 function lockServer(overrides: Parameters<typeof willing>[0] = {}): Handler {
   let depth = 0;
   const holds = (token: number): boolean => depth > 0 && token === 5;
@@ -122,7 +122,7 @@ for (const profile of ['coursework', 'default'] as const) {
     await t.throwsAsync(rpc.acquire(), { message: /call RPC_init first/ });
   });
 
-  test(`rpc, ${profile}: a call waits until the one before has ended`, async (t) => {
+  test(`rpc, ${profile}: calls are serialized`, async (t) => {
     const { clock, servers, rpc } = connection(lockServer(), profile);
     const codes = Promise.all([
       rpc.init(0, 7_700, 'host'),

@@ -140,7 +140,7 @@ test('Sessions: a request stays queued beyond its timeout, as long as earlier re
   t.true(clock.now() - startedAt > 1.5 * REQUEST_TIMEOUT_MS);
 });
 
-test('Sessions: when responses stop, queued requests fail as soon as those in flight', async (t) => {
+test('Sessions: when responses stop, queued requests fail together with those in flight', async (t) => {
   const { clock, client, held } = holdingAppends();
   const appends = Array.from({ length: 300 }, () => client.append('log', 'x'));
   const outcomes = Promise.allSettled(appends);
@@ -369,7 +369,7 @@ test('Sessions: closing a client ends its waits for locks', async (t) => {
   await announced;
 });
 
-test('Sessions: a client that holds as many locks as it can gets an error that says so', async (t) => {
+test('Sessions: a client at its lock limit gets an error that names the limit', async (t) => {
   const { clock, client } = scene({ [A]: willing() }, { timeoutMs: 2_000 });
   const requested = Array.from({ length: 2_000 }, (_, at) => client.lock(`l${at}`, { ttlMs: 60_000 }));
   const results = await settled(clock, Promise.allSettled(requested));

@@ -1,4 +1,4 @@
-// Reading a log over a slow, lossy line in simulated time. The server must not retransmit data that has arrived.
+// Reading a log over a slow, lossy link in simulated time. The server must not retransmit data that has arrived.
 
 import test from 'ava';
 import { PAGE_BYTES_MAX } from '#core/base/limits.ts';

@@ -50,7 +50,7 @@ test('ping: lists the servers in the given order, and reports a problem for each
     ],
   );
   t.is(typeof pinged[1]?.problem, 'string');
-  // The client does not wait much longer for an unresponsive server than for those that answer.
+  // The client does not wait much longer for an unresponsive server than for those that respond.
   t.true(clock.now() - started < 2_000);
   const { clock: other, client: alone } = scene({}, { servers: [A, B], timeoutMs: 500 });
   await t.throwsAsync(settled(other, alone.ping()), {
@@ -159,7 +159,7 @@ test('mergeStatus: takes a member’s state from the member and its address from
   t.is(lost.term, 7);
 });
 
-test('mergeStatus: when servers of two clusters answer, it uses the first cluster and reports the others as problems', (t) => {
+test('mergeStatus: when servers of two clusters respond, it uses the first cluster and reports the others as problems', (t) => {
   // Both clusters call their servers n1, n2 and so on.
   const stranger = view('n1', { clusterId: '11', cluster: 'other', term: 9, leader: 'n2' });
   const views = [view('n2', { clusterId: '' }), view('n1'), stranger].map((status, index) => ({

@@ -55,7 +55,7 @@ test('Sessions: one client holds many locks, and waits for others, in one sessio
   t.true(Math.max(...slots) < 300 + REQUESTS_IN_FLIGHT_MAX);
 });
 
-test('lock: when waitMs is over, the client cancels the acquire by slot and number, even if no server acknowledged it', async (t) => {
+test('lock: when waitMs expires, the client cancels the acquire by slot and number, even if no server acknowledged it', async (t) => {
   let isTakenBack = false;
   const { clock, servers, client } = scene({
     [A]: withTable({
@@ -122,7 +122,7 @@ for (const how of ['stopped', 'asleep'] as const) {
     hasEnded = true;
     if (how === 'asleep') {
       sleptMs += 2 * SESSION_TIMEOUT_MS;
-      // The client notices a sleep within a second.
+      // The client detects a suspension within a second.
       await pass(clock, 1_000, 100);
     } else clock.skip(2 * SESSION_TIMEOUT_MS);
     const sent = servers.of('append').length;

@@ -12,7 +12,7 @@ async function client(t: { teardown(undo: () => Promise<void>): void }) {
   return opened;
 }
 
-test('client.write: all writes happen under the lock, and each has its result', async (t) => {
+test('client.write: all writes are fenced by the lock, and each returns its result', async (t) => {
   const one = await client(t);
   await one.logs.create('jobs', { guard: 'worker' });
   const lock = await one.lock('worker');
@@ -36,7 +36,7 @@ test('client.write: all writes happen under the lock, and each has its result', 
   t.is((await one.kv.get('state'))?.value, 'new');
 });
 
-test('client.write: the error names the write that fails, as the caller counts them', async (t) => {
+test("client.write: the error identifies the failing write by its position in the caller's list", async (t) => {
   const one = await client(t);
   await one.kv.put('changed', '1');
   const writes: readonly Write[] = [
@@ -52,7 +52,7 @@ test('client.write: the error names the write that fails, as the caller counts t
   t.notRegex(String(taken), /operation 1/, 'it is the whole request that is refused');
 });
 
-test('client.write: refuses malformed writes, and says what is wrong', async (t) => {
+test('client.write: refuses malformed writes, and names the problem', async (t) => {
   const one = await client(t);
   const wrong: [unknown, RegExp][] = [
     [[], /0 writes, not 1 to 128/],

@@ -3,10 +3,10 @@
 import test from 'ava';
 import { recoversFromCorruption, survivesDiskFault } from './bad-disks.ts';
 
-test.serial('three servers: a follower with a damaged log rejoins by itself as a new disk', (t) =>
+test.serial('three servers: a follower with a damaged log rejoins automatically with a new storage id', (t) =>
   recoversFromCorruption(t, 'follower'),
 );
-test.serial('three servers: a leader with a damaged log rejoins by itself as a new disk', (t) =>
+test.serial('three servers: a leader with a damaged log rejoins automatically with a new storage id', (t) =>
   recoversFromCorruption(t, 'leader'),
 );
 

@@ -1,4 +1,5 @@
-// Clusters of real server processes under load: servers are killed, stopped and wiped, and members come and go.
+// Clusters of real server processes under load: servers are killed, stopped and wiped, and members are added and
+// removed.
 
 import test from 'ava';
 import type { ClusterStatus } from '#core/index.ts';
@@ -52,34 +53,37 @@ test.serial('three servers: a rolling restart by SIGTERM fails no request', asyn
   t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
 });
 
-test.serial('members: one server becomes three, five and three again, under load', async (t) => {
-  const cluster = await Cluster.start(t, 1);
-  const client = await cluster.connect();
-  const work = await startWorkload(cluster, 3);
-  for (const id of ['n2', 'n3', 'n4', 'n5']) {
-    const { address } = await cluster.join(id);
-    await client.members.add(id, address);
-    // Clients learn of servers from those that they know.
-    if (id === 'n3') await cluster.until(client, 'three vote', (status) => votersIn(status) === 3);
-  }
-  await cluster.until(client, 'five vote', (status) => votersIn(status) === 5);
-  // The clients were given only the first server. It is removed too, even if it leads.
-  const gone = [cluster.member('n1'), cluster.member('n4')];
-  const watcher = await cluster.connect();
-  for (const member of gone) {
-    await client.members.remove(member.id);
-    await cluster.until(watcher, `${member.id} is gone`, ({ members }) =>
-      members.every(({ id }) => id !== member.id),
-    );
-  }
-  const before = work.ledger.acknowledged;
-  await eventually(() => work.ledger.acknowledged > before + 20, 'the remaining servers make progress');
-  for (const member of gone) await cluster.kill(member);
-  t.deepEqual(await work.stop(), [], 'no request failed');
-  t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
-});
+test.serial(
+  'members: a cluster grows from one server to three and five, and shrinks to three, under load',
+  async (t) => {
+    const cluster = await Cluster.start(t, 1);
+    const client = await cluster.connect();
+    const work = await startWorkload(cluster, 3);
+    for (const id of ['n2', 'n3', 'n4', 'n5']) {
+      const { address } = await cluster.join(id);
+      await client.members.add(id, address);
+      // Clients learn of servers from those that they know.
+      if (id === 'n3') await cluster.until(client, 'three vote', (status) => votersIn(status) === 3);
+    }
+    await cluster.until(client, 'five vote', (status) => votersIn(status) === 5);
+    // The clients were given only the first server. It is removed too, even if it leads.
+    const gone = [cluster.member('n1'), cluster.member('n4')];
+    const watcher = await cluster.connect();
+    for (const member of gone) {
+      await client.members.remove(member.id);
+      await cluster.until(watcher, `${member.id} is gone`, ({ members }) =>
+        members.every(({ id }) => id !== member.id),
+      );
+    }
+    const before = work.ledger.acknowledged;
+    await eventually(() => work.ledger.acknowledged > before + 20, 'the remaining servers make progress');
+    for (const member of gone) await cluster.kill(member);
+    t.deepEqual(await work.stop(), [], 'no request failed');
+    t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
+  },
+);
 
-test.serial('members: a wiped server comes back as a new disk, under load', async (t) => {
+test.serial('members: a wiped server rejoins with a new storage id, under load', async (t) => {
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   const work = await startWorkload(cluster, 3);

@@ -4,7 +4,7 @@ import test from 'ava';
 import { CURRENT, release } from '../support/releases.ts';
 import { Upgrade } from './release-upgrade.ts';
 
-test('a cluster of f2b6ee89 is upgraded and raised, with one rollback, and no request fails', async (t) => {
+test('a cluster of f2b6ee89 is upgraded, rolled back once and raised to the new cluster version, and no request fails', async (t) => {
   const old = await release('f2b6ee89');
   const upgrade = await Upgrade.start(t, old);
   await upgrade.replace('n1', CURRENT, 'kill');

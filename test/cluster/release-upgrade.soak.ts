@@ -13,7 +13,7 @@ for (const commit of Object.keys(RELEASES) as (keyof typeof RELEASES)[]) {
       const upgrade = await Upgrade.start(t, old);
       const byOld = await upgrade.backUp(old);
 
-      // Snapshots travel from the old program to the new one, and back.
+      // Snapshots are transferred from the old release to the new one, and back.
       await upgrade.replace('n1', CURRENT, 'miss-a-snapshot');
       await upgrade.useCommandLines();
       const ofDirectory = await upgrade.backUpDirectory('n2');

@@ -173,7 +173,7 @@ export class Upgrade {
     }
   }
 
-  /** Below version 4 a keyed write is refused, whatever its size, and the leader survives it. */
+  /** Below version 4 a write with an idempotency key is refused, whatever its size, and the leader survives it. */
   async expectKeyedWriteRefused(): Promise<void> {
     const append = this.#client.append('current-plain', 'x'.repeat(5_000), { idempotencyKey: 'early' });
     // After a retransmission the same refusal is reported as an unknown outcome.

@@ -21,12 +21,12 @@ export interface Rule {
 }
 
 export interface Verdict {
-  /** What the servers, the clients and the clocks did before an invariant was violated. Empty if none can be. */
+  /** The steps of the servers, clients and clocks that lead to an invariant violation. Empty if there is none. */
   readonly steps: readonly string[];
   /** The violated invariant, or null. */
   readonly broken: string | null;
   readonly states: number;
-  /** Whether the search went through all states that can be reached. */
+  /** Whether the search explored all reachable states. */
   readonly isWhole: boolean;
 }
 

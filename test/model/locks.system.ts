@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { check, rules } from './check.ts';
 
-test.serial('with all rules no order of events violates an invariant', async (t) => {
+test.serial('with all rules enabled, no interleaving violates an invariant', async (t) => {
   const { steps, broken, states, isWhole } = await check(null);
   t.is(broken, null, steps.join('\n'));
   t.true(isWhole);

@@ -16,7 +16,7 @@ function commit(stage: Stage): void {
   stage.settle('a,b');
 }
 
-/** Tells the leader that a snapshot of all applied entries is durable. Returns the snapshot's index. */
+/** Notifies the leader that a snapshot of all applied entries is durable. Returns the snapshot's index. */
 function save(stage: Stage): number {
   const { commitIndex } = stage.raft('a');
   stage.raft('a').compact(commitIndex, stage.now);
@@ -24,7 +24,7 @@ function save(stage: Stage): number {
   return commitIndex;
 }
 
-/** Runs four heartbeat rounds among these servers. The other servers stay silent. */
+/** Runs four heartbeat rounds among these servers. The others are unresponsive. */
 function beat(stage: Stage, among: string): void {
   for (let round = 0; round < 4; round++) {
     stage.now += T / 2;

@@ -15,7 +15,7 @@ test('decodeConfiguration: a configuration without a version, as the first relea
     for (const version of [1, 2, 3]) {
       const bytes = encodeConfiguration({ ...configuration, version });
       t.deepEqual(decodeConfiguration(bytes), { ok: true, value: { ...configuration, version } });
-      // The version follows the format byte and two texts, each with its length.
+      // The version follows the format byte and two length-prefixed strings.
       const at = 1 + 1 + 32 + 1 + clusterName.length;
       const first = Uint8Array.from([...bytes.subarray(0, at), ...bytes.subarray(at + 1)]);
       t.deepEqual(decodeConfiguration(first), { ok: true, value: { ...configuration, version: 1 } });

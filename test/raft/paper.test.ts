@@ -29,7 +29,7 @@ test('§5.1: a server ignores a message from an older term, and replies with its
   );
 });
 
-test('§5.2: a follower remains a follower while it receives heartbeats, and campaigns after T of silence', (t) => {
+test('§5.2: a follower remains a follower while it receives heartbeats, and campaigns after an election timeout without one', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   for (let round = 0; round < 10; round++) {
@@ -44,7 +44,7 @@ test('§5.2: a follower remains a follower while it receives heartbeats, and cam
   t.is(stage.raft('b').role, 'pre-candidate');
 });
 
-test('§5.2: a server votes once a term, for the first candidate that asks, and remembers that after a restart', (t) => {
+test('§5.2: a server votes once per term, for the first candidate that requests its vote, and the vote survives a restart', (t) => {
   const stage = new Stage(ABC);
   const vote = { type: 'vote', lastIndex: 1, lastTerm: 1, transfer: 0 } as const;
   const granted = () => stage.take('c>*').map(({ to, body }) => [to, 'granted' in body && body.granted]);
@@ -103,7 +103,7 @@ test('§5.3: the leader probes for lost acknowledgements, even without a new ent
   t.deepEqual(stage.actor('a').applied, ['x']);
 });
 
-test('§5.3: the leader resends a fragmented append that was overtaken only if it never arrives', (t) => {
+test('§5.3: the leader retransmits a reordered, fragmented append only if it is lost', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.settle();
@@ -227,7 +227,7 @@ test('diss. 3.10: a server that resumes after a pause ignores a transfer that th
   t.deepEqual([stage.raft('b').role, stage.raft('a').role], ['follower', 'leader']);
 });
 
-test('diss. 3.10: a server whose disk stalls does not campaign, even if the leader asks it to', (t) => {
+test('diss. 3.10: a server whose disk stalls does not campaign, even on TimeoutNow', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const disk = { roomy: true, stalledMs: 2_000, syncP99Ms: 0 };
@@ -286,7 +286,7 @@ test('diss. 4.2.1: a learner gets the log but does not count for a majority, and
   t.deepEqual(stage.actor('c').applied, ['x']);
 });
 
-test('diss. 4.2.1: when a member gets a new disk, the leader forgets what it had acknowledged', (t) => {
+test("diss. 4.2.1: when a member's disk is replaced, the leader resets its match index", (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const replace = (change: { readonly voter?: false; readonly storageId?: string }) => {

@@ -34,7 +34,7 @@ function randomRun(seed: number): { committed: number; leaders: number } {
   network.cut.clear();
   network.faults = { loss: 0, duplicate: 0, delayMs: 2 };
   for (const name of down) network.start(name);
-  // A leader that was cut off may still think that it leads, and take the first proposal. So the test proposes again.
+  // A partitioned leader may still accept the first proposal, so the test retries it.
   let index = Number.POSITIVE_INFINITY;
   let proposedAt = Number.NEGATIVE_INFINITY;
   network.until(() => {

@@ -1,10 +1,10 @@
-// What a leader resends when it gets no reply, when it does so, and how often.
+// The leader's retransmissions: their content, timing and number.
 
 import test from 'ava';
 import { REPEAT_FLOOR_MS } from '#core/base/limits.ts';
 import { Stage, T } from './stage.ts';
 
-/** `a` leads, and knows how long acknowledgements usually take. */
+/** `a` is the leader, and has measured the acknowledgement latency. */
 function scene(): Stage {
   const stage = new Stage(['a', 'b', 'c']);
   stage.elect('a');
@@ -146,8 +146,8 @@ test('Raft: a restarted follower learns that all its entries are committed, even
   t.is(stage.take('a>c append').length, 0);
 });
 
-// The follower can trust only its committed entries to match the leader's. It either asks for the gap, or searches for
-// the point where the logs agree.
+// Only the follower's committed entries are known to match the leader's. It either reports the gap, or searches for the
+// index at which the logs agree.
 for (const written of [10, 5]) {
   test(`Raft: a follower whose disk was restored from an older image catches up, with ${written} of its 10 entries committed`, (t) => {
     const stage = scene();

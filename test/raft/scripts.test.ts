@@ -18,7 +18,7 @@ class Player {
   #stage = new Stage([]);
   #kept: RaftMessage[] = [];
 
-  /** Carries out one line and returns what it prints. */
+  /** Executes one line and returns its output. */
   play(line: string): string[] {
     const [verb = '', ...words] = line.split(' ');
     const [first = '', second = ''] = words;

@@ -138,7 +138,7 @@ export class Stage {
     }
   }
 
-  /** The process ends and starts again with what was durable. */
+  /** Restarts the server from its durable state. */
   restart(name: string): void {
     const actor = this.actor(name);
     actor.writes = [];
@@ -181,15 +181,15 @@ export class Stage {
     this.pump(name);
   }
 
-  /** Lets more than T pass in silence, and lets `name` notice first. Its messages stay queued. */
+  /** Advances the clock by more than T without messages, and ticks `name` first. Its messages stay queued. */
   timeout(name: string): void {
     this.now += 2 * T + 1;
     this.tick(name);
   }
 
-  /** Has `name` elected by the servers that it can reach. */
+  /** Elects `name` with the votes of the servers that it can reach. */
   elect(name: string, pattern = '*'): void {
-    // A server that was away first has to learn the newer term, so it may need several tries.
+    // A server that was partitioned must first learn the newer term, so it may need several attempts.
     for (let tries = 3; tries > 0 && this.raft(name).role !== 'leader'; tries--) {
       this.timeout(name);
       this.settle(pattern);

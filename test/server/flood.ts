@@ -47,7 +47,7 @@ function refused(before: Metrics, after: Metrics): Map<string, number> {
   return counts;
 }
 
-/** What well-behaved clients do while the flood lasts; returns how many operations succeeded. */
+/** Runs the workload of the well-behaved clients during the flood. Returns the number of successful operations. */
 async function work(server: TestServer, isOver: () => boolean): Promise<number> {
   let done = 0;
   const steady = async (client: Client, name: string) => {

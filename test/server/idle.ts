@@ -1,4 +1,4 @@
-// A server that has sessions, held locks and an agent that polls it, and nothing to do: it must not write a byte.
+// An idle server must not write to its disk, even with open sessions, held locks and an agent that polls it.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { ExecutionContext } from 'ava';
@@ -38,7 +38,7 @@ async function settled<Seen>(sample: () => Seen | Promise<Seen>): Promise<Seen> 
   return before;
 }
 
-/** Each client holds a lock of its own, and one together with all others. */
+/** Each client holds one exclusive lock, and shares another with all other clients. */
 async function holdLocks(connected: () => Promise<Client>): Promise<LockHandle[]> {
   const handles: LockHandle[] = [];
   for (let count = 0; count < CLIENTS; count++) {
@@ -49,7 +49,7 @@ async function holdLocks(connected: () => Promise<Client>): Promise<LockHandle[]
   return handles;
 }
 
-/** Lets `renewals` renewals of every lock pass, and returns how many seconds that took. */
+/** Waits for `renewals` renewals of every lock. Returns the elapsed seconds. */
 async function renewed(
   t: ExecutionContext,
   handles: readonly LockHandle[],
@@ -70,7 +70,7 @@ async function renewed(
   return Math.round((performance.now() - since) / 1_000);
 }
 
-/** Lets `renewals` renewals of every held lock pass. */
+/** Waits for `renewals` renewals of every held lock. */
 export async function idle(t: ExecutionContext, options: { readonly renewals: number }): Promise<void> {
   const server = await startServer(t);
   const agent = await startAgent(t, server);
@@ -114,7 +114,7 @@ export async function idleCluster(
     const bytes = written().map((now, at) => now - (before[at] as number));
     return { before, seconds, bytes, hadElection: (await term()) !== first };
   };
-  // On a busy machine the leader may stall for so long that the others elect another one. An election writes.
+  // On a busy machine the leader may stall for long enough to cause an election, which writes to the disk.
   let seen = await watch();
   for (let tries = 1; seen.hadElection && tries < WATCHES_MAX; tries++) seen = await watch();
   const { before, seconds, bytes } = seen;

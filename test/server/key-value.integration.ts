@@ -1,4 +1,4 @@
-// The list of tests that a key-value store must pass, item by item, against a real server over real UDP.
+// A conformance checklist for key-value stores, run against a real server over UDP.
 
 import test, { type ExecutionContext } from 'ava';
 import { KEY_CHARACTERS_MAX, VALUE_BYTES_MAX } from '#core/base/limits.ts';
@@ -41,7 +41,7 @@ async function stillServes(t: ExecutionContext, { client }: Stage): Promise<void
   t.is((await client.kv.get('still'))?.value, 'here');
 }
 
-test('1 volume: after many puts at once, every one is there', async (t) => {
+test('1 volume: every one of many concurrent puts is stored', async (t) => {
   const { client } = await stage(t);
   const count = scale(20_000);
   const startedAt = performance.now();
@@ -72,7 +72,7 @@ test('2 consistency: a read returns the latest write at once, and never an older
   t.is(await other.kv.get('x'), null);
 });
 
-test('3 killing the server: what was acknowledged is there after kill -9', async (t) => {
+test('3 durability: acknowledged writes survive kill -9', async (t) => {
   const { client, server } = await stage(t, await startServer(t));
   await client.kv.put('kept', 'yes');
   await client.kv.put('gone', 'no');
@@ -83,7 +83,7 @@ test('3 killing the server: what was acknowledged is there after kill -9', async
   t.is(await client.kv.get('gone'), null);
 });
 
-test('4.1–4.4 keys and values that are too long or have wrong characters: refused with a reason, nothing is set', async (t) => {
+test('4.1–4.4 invalid input: keys and values that are too long or have invalid characters are refused with a reason, and not stored', async (t) => {
   const scene = await stage(t);
   const { client, raw } = scene;
   const longest = '漢'.repeat(KEY_CHARACTERS_MAX);
@@ -147,10 +147,10 @@ test('4.4–4.10 requests with parts that are missing, duplicated or not UTF-8: 
   await stillServes(t, scene);
 });
 
-test('4.11 requests that begin in one packet and are never completed: memory stays bounded, and other clients are served', async (t) => {
+test('4.11 incomplete fragmented requests: memory stays bounded, and other clients are served', async (t) => {
   const scene = await stage(t, await startServer(t));
   const { server } = scene;
-  // Many senders, each of which begins messages of 1 MiB and vanishes in the middle of them.
+  // Many senders each start messages of 1 MiB and never finish them.
   for (let sender = 0; sender < 5; sender++) {
     const gone = await connect({ servers: [server.address], insecure: true, timeoutMs: 200 });
     await gone.logs.create(`half-${sender}`).catch(() => {});
@@ -163,7 +163,7 @@ test('4.11 requests that begin in one packet and are never completed: memory sta
   t.true(resident < 400 * 1_048_576, `${resident} bytes resident`);
 });
 
-test('5 random keys: those that are not there are absent, and all keys come in order, page by page', async (t) => {
+test('5 random keys: unwritten keys are absent, and a paginated listing returns all keys in order', async (t) => {
   const { client } = await stage(t, await startServer(t));
   const prng = new Prng(5);
   const keys = new Set<string>();
@@ -175,7 +175,7 @@ test('5 random keys: those that are not there are absent, and all keys come in o
   t.deepEqual(listed, [...keys].sort());
 });
 
-test('6 requests without waiting for responses: the server serves other clients while one floods it', async (t) => {
+test('6 pipelining: the server serves other clients while one floods it with requests', async (t) => {
   const scene = await stage(t);
   const { raw } = scene;
   const session = await raw.openSession();
@@ -186,7 +186,7 @@ test('6 requests without waiting for responses: the server serves other clients 
   await stillServes(t, scene);
 });
 
-test('7 cache hits: the same key read again and again gives the same, and then the new value', async (t) => {
+test('7 cache hits: repeated reads of a key return the same value, and the new value after a write', async (t) => {
   const { client } = await stage(t);
   await client.kv.put('hot', 'a');
   for (let count = 0; count < 200; count++) t.is((await client.kv.get('hot'))?.value, 'a');
@@ -194,7 +194,7 @@ test('7 cache hits: the same key read again and again gives the same, and then t
   t.is((await client.kv.get('hot'))?.value, 'b');
 });
 
-test('8 misordered requests: all of a window are executed, each once, in the order in which they came', async (t) => {
+test('8 reordered requests: each request in the window is executed once, in arrival order', async (t) => {
   const { client, raw } = await stage(t);
   const session = await raw.openSession();
   const numbers = Array.from({ length: 32 }, (_, index) => 32 - index);

@@ -14,7 +14,7 @@ import {
   temporaryFolder,
 } from '../support/processes.ts';
 
-/** Held by one client from the first kill to the last; longer than any restart takes on a busy machine. */
+/** The TTL of a lock that one client holds across all kills. It exceeds any restart on a busy machine. */
 const LONG_TTL_MS = 60_000;
 /** So short that a restart leaves some outcomes unknown. */
 const IMPATIENT_MS = 250;
@@ -27,7 +27,7 @@ class Workload {
   readonly clients: Client[] = [];
   lostLocks = 0;
   counterIncrements = { acknowledged: 0, unknown: 0 };
-  /** By key: the values that it may have, the last acknowledged one and the unknown ones after it. */
+  /** By key: its possible values, which are the last acknowledged write and any later ones with unknown outcome. */
   readonly possibleValues = new Map<string, (string | null)[]>();
   #stopping = false;
   readonly #workers: Promise<void>[] = [];
@@ -50,7 +50,7 @@ class Workload {
     return client;
   }
 
-  /** Runs `round` again and again, and tolerates the failures that bramble's guarantees allow. */
+  /** Runs `round` in a loop, and tolerates the failures that bramble's guarantees allow. */
   async work(client: Client, round: (client: Client, serial: number) => Promise<void>): Promise<void> {
     const loop = async () => {
       for (let serial = 1; !this.#stopping; serial++) {

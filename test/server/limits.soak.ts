@@ -96,7 +96,7 @@ class Bench {
     });
   }
 
-  /** Stops a follower during `meanwhile`, and prints how long it then needs to respond. */
+  /** Stops a follower while `meanwhile` runs, and prints how long it takes to respond after its restart. */
   async restartFollower(meanwhile: () => Promise<void>): Promise<Member> {
     const leader = await this.cluster.leader(this.client);
     const follower = this.cluster.members.find((member) => member !== leader) as Member;

@@ -1,4 +1,4 @@
-// After a pause of its own, a server must not count that time as silence of the others.
+// A server must not count its own pauses towards the timeouts of other servers.
 
 import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';

@@ -1,4 +1,4 @@
-// How a server starts and ends: what keeps it from starting, with which code, and what it leaves in its directory.
+// Server startup and shutdown: startup failures, their exit codes, and the files left in the data directory.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -61,7 +61,7 @@ test('server: exits 0 if it is stopped while it waits for the other servers of a
   t.false(existsSync(join(dataDir, 'bramble.pid')));
 });
 
-test('server: serves also where its pid cannot be written, as on a full disk', async (t) => {
+test('server: serves even if it cannot write its pid file, as on a full disk', async (t) => {
   const dataDir = join(temporaryFolder(t), 'data');
   mkdirSync(dataDir);
   symlinkSync('/dev/full', join(dataDir, 'bramble.pid'));

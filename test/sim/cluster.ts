@@ -1,5 +1,5 @@
-// Three shipped servers on the simulated network, and clients of them: for measurements in simulated time, which do not
-// depend on the machine or its load.
+// Three production servers and their clients on the simulated network. Measurements in simulated time do not depend on
+// the machine or its load.
 
 import { CLIENT_BOOTS_MAX, SEGMENT_BYTES } from '#core/base/limits.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
@@ -15,12 +15,12 @@ import { Network } from '#sim/world/network.ts';
 import { ServerProcess } from '#sim/world/server-process.ts';
 
 export interface Times {
-  /** The shortest and the longest time for a datagram's way and for an fsync, in milliseconds. */
+  /** The ranges of the one-way network latency and of the fsync latency, in milliseconds. */
   readonly latencyMs: readonly [number, number];
   readonly syncMs: readonly [number, number];
-  /** 100,000 unless given. */
+  /** The default is 100,000. */
   readonly snapshotAfterEntries?: number;
-  /** Gets what the servers log. */
+  /** Receives the servers' log messages. */
   readonly log?: (who: string, message: string) => void;
 }
 
@@ -82,7 +82,7 @@ export class Cluster {
     return Math.max(...this.servers.map((one) => one.server?.inside.raft.term ?? 0));
   }
 
-  /** The server that serves clients now, as far as a majority knows. */
+  /** The serving leader, as a majority knows it. */
   get leader(): ServerProcess | null {
     const leaders = this.servers.filter(({ life, server }) => !life?.paused && server?.inside.raft.serving);
     return leaders.toSorted((a, b) => termOf(b) - termOf(a))[0] ?? null;
@@ -92,7 +92,7 @@ export class Cluster {
     return this.servers.filter((server) => server !== this.leader);
   }
 
-  /** A client on a machine of its own; `run` is what it does. */
+  /** Starts a client on its own host, with `run` as its workload. */
   client(run: (client: Client) => Promise<void>, servers = this.addresses): { readonly isDone: boolean } {
     const { events, prng, network } = this;
     const host = `client-${++this.#clients}`;
@@ -118,7 +118,7 @@ export class Cluster {
     return running;
   }
 
-  /** Cuts a server off from the other servers, not from clients. */
+  /** Partitions a server from the other servers, but not from clients. */
   isolate(node: string): void {
     for (const { node: other } of this.servers) {
       if (other === node) continue;
@@ -127,7 +127,7 @@ export class Cluster {
     }
   }
 
-  /** Lets time pass until `done`, or for so many milliseconds. */
+  /** Advances time until `done` returns true, or by the given number of milliseconds. */
   pass(done: () => boolean, forMs = Number.POSITIVE_INFINITY): void {
     const until = this.events.now + forMs;
     let isOver = false;
@@ -142,7 +142,7 @@ export class Cluster {
 
 const termOf = ({ server }: ServerProcess): number => server?.inside.raft.term ?? 0;
 
-/** Runs in a callback of its own: microtasks cannot be run from within one. */
+/** Runs in a new macrotask, because a microtask cannot drain the microtask queue. */
 export function simulated<T>(run: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     setImmediate(() => {

@@ -80,7 +80,7 @@ testRelease('shares the synced write of the next entry', (t, fixture) => {
   t.true(Math.abs(counted - 20) <= 1, `${counted} syncs`);
 });
 
-testRelease('comes before the acquire of another client that does not wait', (t, fixture) => {
+testRelease("precedes another client's non-blocking acquire", (t, fixture) => {
   const other = fixture.run(async (client) => {
     await client.kv.put('has', 'a session');
     return client;
@@ -138,28 +138,31 @@ testRelease('is retried at the next leader', (t, fixture) => {
   );
 });
 
-testRelease('is written first if the caller asks for that', (t, fixture) => {
+testRelease('is written before the response if the caller requests durability', (t, fixture) => {
   fixture.run(async (client) => (await client.lock('a')).release({ durable: true }));
   t.false(fixture.isHeld);
 });
 
 for (const when of ['after', 'during']) {
-  testRelease(`is written at once if the caller asks for that ${when} a plain release`, (t, fixture) => {
-    const written = fixture.run(async (client) => {
-      const lock = await client.lock('a');
-      const plain = lock.release();
-      if (when === 'after') await plain;
-      await lock.release({ durable: true });
-      const { isHeld, lastIndex } = fixture;
-      await lock.release({ durable: true });
-      return { isHeld, more: fixture.lastIndex - lastIndex };
-    });
-    t.deepEqual(written, { isHeld: false, more: 0 });
-  });
+  testRelease(
+    `is written at once if the caller requests durability ${when} a plain release`,
+    (t, fixture) => {
+      const written = fixture.run(async (client) => {
+        const lock = await client.lock('a');
+        const plain = lock.release();
+        if (when === 'after') await plain;
+        await lock.release({ durable: true });
+        const { isHeld, lastIndex } = fixture;
+        await lock.release({ durable: true });
+        return { isHeld, more: fixture.lastIndex - lastIndex };
+      });
+      t.deepEqual(written, { isHeld: false, more: 0 });
+    },
+  );
 }
 
 testRelease(
-  'has an indefinite outcome if the caller asks for durability after the leader that deferred it is gone',
+  'has an indefinite outcome if the caller requests durability after the leader that deferred it is gone',
   (t, fixture) => {
     const name = fixture.run(async (client) => {
       const lock = await client.lock('a', { ttlMs: TTL_MS });
@@ -172,7 +175,7 @@ testRelease(
 );
 
 for (const change of ['transferLeader', 'remove'] as const) {
-  testRelease(`is written if it arrives while ${change} takes the leadership away`, (t, fixture) => {
+  testRelease(`is written if it arrives while ${change} ends the leadership`, (t, fixture) => {
     const { cluster, leader: old } = fixture;
     const lock = fixture.run((client) => client.lock('a', { ttlMs: TTL_MS }));
     // The release follows the entry that starts the change: the request's own, or the new configuration.
@@ -189,7 +192,7 @@ for (const change of ['transferLeader', 'remove'] as const) {
   });
 }
 
-testRelease('is written first if it deletes ephemeral keys', (t, fixture) => {
+testRelease('is written before the response if it deletes ephemeral keys', (t, fixture) => {
   fixture.run(async (client) => {
     const lock = await client.lock('a');
     await client.kv.put('here', 'yes', { lock, bound: true });
@@ -198,17 +201,20 @@ testRelease('is written first if it deletes ephemeral keys', (t, fixture) => {
   t.deepEqual([fixture.isHeld, fixture.leader.server?.inside.machine.kv.get('here')], [false, null]);
 });
 
-testRelease('is written first if a client waits, and passes the lock on', (t, fixture) => {
-  const holders = fixture.run(async (client) => {
-    const lock = await client.lock('a');
-    await new Promise<void>((onQueued) => void client.lock('a', { onQueued }));
-    await lock.release();
-    return [lock.token + 1, fixture.leader.server?.inside.machine.holderOf('a')?.token];
-  });
-  t.is(holders[1], holders[0]);
-});
+testRelease(
+  'is written before the response if a client waits, and that client gets the lock',
+  (t, fixture) => {
+    const holders = fixture.run(async (client) => {
+      const lock = await client.lock('a');
+      await new Promise<void>((onQueued) => void client.lock('a', { onQueued }));
+      await lock.release();
+      return [lock.token + 1, fixture.leader.server?.inside.machine.holderOf('a')?.token];
+    });
+    t.is(holders[1], holders[0]);
+  },
+);
 
-testRelease('is written first if the lock was entered twice', (t, fixture) => {
+testRelease('is written before the response if the lock was entered twice', (t, fixture) => {
   const depth = fixture.run(async (client) => {
     const lock = await client.lock('a');
     await lock.reenter();
@@ -267,6 +273,6 @@ testRelease('of 1,000 locks leaves room for other requests', (t, fixture) => {
   t.is(left, 0);
 });
 
-test('release: survives leaders that are killed, paused and cut off before they write it', async (t) => {
+test('release: survives leaders that are killed, paused and partitioned before they write it', async (t) => {
   for (let seed = 1; seed <= 20; seed++) t.is((await runSeed(seed, { releasesOnly: true })).failure, null);
 });

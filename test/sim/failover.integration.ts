@@ -117,7 +117,7 @@ function isLost(seed: number): boolean {
   return isOver;
 }
 
-test('lock: a hold outlives the leader, however long its first response took', async (t) => {
+test('lock: a grant survives a failover, however long its first response took', async (t) => {
   const lost: number[] = [];
   for (let seed = 1; seed <= 24; seed++) if (await simulated(() => isLost(seed))) lost.push(seed);
   t.deepEqual(lost, []);

@@ -1,4 +1,4 @@
-// From any full state, a deletion or a trim is accepted and the space comes back.
+// However the disks filled up, the cluster accepts a deletion or a trim and reclaims the space.
 
 import test, { type ExecutionContext } from 'ava';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
@@ -119,7 +119,7 @@ for (const name of ['deletion', 'trim'] as const) {
 }
 
 test.serial(
-  'a follower that values have filled catches up once they are deleted, although a log has grown',
+  'a follower whose disk is full of values catches up once they are deleted, although a log has grown',
   (t) =>
     simulated(() => {
       const cluster = start();
@@ -178,7 +178,7 @@ for (const [where, version] of [
   ['followers', CLUSTER_VERSION],
   ['followers', 4],
 ] as const) {
-  test.serial(`at cluster version ${version} a burst leaves the reserves of the ${where} whole`, (t) =>
+  test.serial(`at cluster version ${version} a burst leaves the reserves of the ${where} intact`, (t) =>
     simulated(() => {
       const cluster = start({ syncMs: [50, 100] }, version);
       const reserves = (): unknown[] => cluster.servers.map(({ disk }) => disk.read('/data/reserve')?.length);

@@ -18,7 +18,7 @@ function farApart(isFarFromTheStart: boolean): { readonly terms: number; readonl
 }
 
 for (const isFar of [true, false]) {
-  test(`timingFor: servers far apart keep one leader, ${isFar ? 'from the start' : 'also when the latency rises later'}`, async (t) => {
+  test(`timingFor: servers with high latency keep one leader, ${isFar ? 'from the start' : 'also when the latency rises later'}`, async (t) => {
     const { terms, writes } = await simulated(() => farApart(isFar));
     t.is(terms, 0);
     t.true(writes > 10, `${writes} writes`);

@@ -31,7 +31,7 @@ for (const { name, p99MsMax, ...times } of NETWORKS) {
   });
 }
 
-test('append: with two servers left, the leader stays in office at 20% packet loss', async (t) => {
+test('append: with two servers left, the leader stays stable at 20% packet loss', async (t) => {
   const runs = [1, 2, 3].map((seed) =>
     appends({ seed, count: 500, loss: 0.2, isOneAway: true, latencyMs: [0.1, 0.3], syncMs: [0.2, 0.4] }),
   );
@@ -62,7 +62,7 @@ function electionsOnSlowLinks(seed: number): number {
   return cluster.term - term;
 }
 
-test('with two servers left, the leader stays in office despite latency spikes', async (t) => {
+test('with two servers left, the leader stays stable despite latency spikes', async (t) => {
   for (let seed = 1; seed <= 3; seed++) {
     t.is(await simulated(() => electionsOnSlowLinks(seed)), 0, `seed ${seed}`);
   }

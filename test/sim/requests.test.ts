@@ -3,7 +3,7 @@
 import test from 'ava';
 import { Cluster, simulated } from './cluster.ts';
 
-test('lock: a wait that ends while its leader is cut off leaves no waiter behind, and readers get in', async (t) => {
+test('lock: a wait that ends while its leader is partitioned leaves no waiter behind, and readers get the lock', async (t) => {
   for (let seed = 1; seed <= 5; seed++) {
     const { waiters, isShared } = await simulated(() => {
       const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });

@@ -6,7 +6,7 @@ import { Cluster, simulated } from './cluster.ts';
 
 interface Load {
   readonly clients: number;
-  /** How long a server works on one datagram. */
+  /** The CPU time that a server spends on one datagram. */
   readonly datagramMs: number;
   readonly killsLeader: boolean;
   readonly withinMs: number;
@@ -75,6 +75,6 @@ function lostLocks(seed: number, clients: number): number {
   return locks.filter(({ held }) => !held).length;
 }
 
-test('overload: 200 holders keep their locks at 0.5 ms per datagram, and the leader dies', async (t) => {
+test('overload: 200 holders keep their locks across a leader crash at 0.5 ms per datagram', async (t) => {
   for (let seed = 1; seed <= 3; seed++) t.is(await simulated(() => lostLocks(seed, 200)), 0, `seed ${seed}`);
 });

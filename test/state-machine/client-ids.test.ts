@@ -17,7 +17,7 @@ function numbering() {
   return { driver, issue, add };
 }
 
-test('within the window numbers may arrive in any order; below it they are never executed', (t) => {
+test('sequence numbers within the window may arrive in any order; those below it are never executed', (t) => {
   const { driver, issue, add } = numbering();
   const id = issue()?.value;
   const sequences = [SEQUENCE_WINDOW, 1, 1, SEQUENCE_WINDOW + 2, 1, 2, 3, SEQUENCE_WINDOW];
@@ -29,7 +29,7 @@ test('within the window numbers may arrive in any order; below it they are never
   t.is(driver.machine.image().clientIds[0]?.responses.length, SEQUENCE_WINDOW);
 });
 
-test('an id expires ten minutes after its last use, and is never issued again', (t) => {
+test('a client id expires ten minutes after its last use, and is never issued again', (t) => {
   const { issue, add } = numbering();
   const [used, idle] = [issue()?.value, issue()?.value];
   t.is(add(used, 1, CLIENT_ID_KEPT_MS), 1);

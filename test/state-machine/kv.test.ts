@@ -198,7 +198,7 @@ test('Kv.changesSince: keeps the last KV_CHANGES_KEPT changes, and drops the old
   t.true(all !== 'trimmed' && all.changes.length === KV_CHANGES_KEPT && all.revision === kv.revision);
 });
 
-test('Kv.load: trimmed changes stay trimmed, and new changes continue in the same ring buffer', (t) => {
+test('Kv.load: compacted changes stay compacted, and new changes continue in the same ring buffer', (t) => {
   const kv = filled(KV_CHANGES_KEPT + 10);
   const image = kv.image();
   t.is(image.changes.length, KV_CHANGES_KEPT);

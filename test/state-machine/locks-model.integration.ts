@@ -110,7 +110,7 @@ class Model {
     this.settle(lock);
   }
 
-  /** Locks are handed over in the order that determines the new tokens: held ones by token, then awaited ones. */
+  /** Locks are granted in the order that determines the new tokens: held ones by token, then awaited ones. */
   endSession(session: number, places: ReadonlyMap<string, number>): void {
     const locks = [...new Set([...this.held.keys(), ...this.waiting.keys()])];
     const held = locks.flatMap((lock) =>

@@ -198,7 +198,7 @@ test('Locks.passOver: the named waiters leave the queue, and the readers behind 
   t.false(driver.apply({ type: 'pass-over', silent: named }).executed);
 });
 
-test('Locks.expire: one command ends grants of many locks and hands each over', (t) => {
+test('Locks.expire: one command ends grants of many locks, and grants each lock to its next waiter', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   const grants = ['a', 'b', 'c'].map((lock) => ({ lock, token: driver.hold(first, lock) }));
@@ -224,7 +224,7 @@ test('Locks.expire: when a lease ends, the holder loses the lock however often i
   t.is(driver.machine.lock('a'), null);
 });
 
-test('Locks: an unresponsive waiter is skipped only by the entry that hands the lock over', (t) => {
+test('Locks: an unresponsive waiter is skipped only by the entry that frees the lock', (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');
@@ -325,7 +325,7 @@ test('Locks.cancel: when the first waiter leaves, the waiters behind it get the 
   );
 });
 
-test("Locks.endSession: ends the session's grants and waits, and hands its locks over", (t) => {
+test("Locks.endSession: ends the session's grants and waits, and grants its locks to the next waiters", (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');

@@ -65,7 +65,7 @@ test('RequestTable: slots beyond the last, and requests without one, are refused
   t.is(driver.machine.requestState(driver.open(), 1, 1, 0).type, 'above');
 });
 
-test('take-back: a waiting acquire leaves the queue, and both requests get the same result', (t) => {
+test('take-back: cancels a waiting acquire, and both requests get the same result', (t) => {
   const driver = new Driver();
   const reader = driver.open();
   driver.hold(reader, 'a', { mode: 'shared' });

@@ -150,7 +150,7 @@ test('Machine.apply: the end of a session that does not exist executes nothing',
   t.deepEqual(effects.endedSessions, []);
 });
 
-test("Machine.apply: close-session returns a result, hands the session's locks over and ends its waits", (t) => {
+test("Machine.apply: close-session returns a result, grants the session's locks to the next waiters and ends its waits", (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   driver.hold(first, 'a');

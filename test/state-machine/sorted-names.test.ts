@@ -22,7 +22,7 @@ test('SortedNames: agrees with a sorted array after any additions and removals',
   const name = () => `${rng.pick(['a', 'b', 'B', ''])}${rng.between(0, 3_000)}`;
   for (let round = 0; round < scale(200_000); round++) {
     const one = name();
-    // Growing for a while, then shrinking for a while.
+    // The set alternates between phases of growth and shrinkage.
     if (rng.chance(round % 10_000 < 6_000 ? 0.9 : 0.2)) {
       if (!model.has(one)) names.add(one);
       model.add(one);

@@ -21,7 +21,7 @@ export function storageContract(
   name: string,
   make: (t: { teardown(work: () => Promise<void> | void): void }) => Promise<StorageUnderTest>,
 ): void {
-  test(`${name}: a fresh one is empty and keeps its identity`, async (t) => {
+  test(`${name}: a new storage is empty and keeps its storage id`, async (t) => {
     const disk = await make(t);
     const first = await disk.open();
     t.true(first.recovered.fresh);
@@ -124,7 +124,7 @@ export function storageContract(
     await again.close();
   });
 
-  test(`${name}: records are read back at once, before and after they are in their files`, async (t) => {
+  test(`${name}: records are readable immediately, before and after they are written to their files`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
     const model = new LogModel();

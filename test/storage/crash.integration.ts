@@ -272,7 +272,7 @@ test('saveSnapshot: writes no snapshot file until the entries that it covers are
   await storage.close();
 });
 
-test('saveSnapshot: once a snapshot that conflicts with the log survives a power cut, no entry of that log comes back', async (t) => {
+test('saveSnapshot: once a snapshot that conflicts with the log survives a power cut, no entry of that log is recovered', async (t) => {
   const script = async (fileSystem: FaultyFileSystem) => {
     const storage = await openTest(DIRECTORY, { clock, fileSystem });
     storage.write({ entries: [entry(1), entry(2), entry(3)] });

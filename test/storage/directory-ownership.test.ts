@@ -15,7 +15,7 @@ async function folderWith(t: ExecutionContext, paths: readonly string[]): Promis
   return folder;
 }
 
-test('openStorage: refuses a folder that holds foreign files, and leaves it unchanged', async (t) => {
+test('openStorage: refuses a directory that holds foreign files, and leaves it unchanged', async (t) => {
   for (const paths of [
     ['package.json', 'src/index.ts', 'src/a.ts', 'README.md', '.git/HEAD'],
     ['store/index.ts', 'files/a.txt'],
@@ -35,7 +35,7 @@ test('openStorage: refuses a folder that holds foreign files, and leaves it unch
   t.regex(error?.message ?? '', /\(a, b, c and 2 more\)/);
 });
 
-test('openStorage: accepts a new disk, the remains of a first start, and its own directory with foreign files added', async (t) => {
+test('openStorage: accepts a new disk, the leftovers of an interrupted first start, and its own directory with foreign files added', async (t) => {
   const folder = await folderWith(t, ['lost+found/', 'wal/', 'files/', 'bramble.pid', 'identity.new']);
   await (await openTest(folder)).close();
   await writeFile(join(folder, 'notes'), 'mine');

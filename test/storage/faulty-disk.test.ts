@@ -36,7 +36,7 @@ test('FaultyDisk: during a full-disk fault, only freed space can be written agai
   await file.close();
 });
 
-test('FaultyDisk: a slow disk adds the given delay to each sync, and is quick again afterwards', async (t) => {
+test('FaultyDisk: a slow disk adds the given delay to each sync, until the fault ends', async (t) => {
   const folder = temporaryFolder(t);
   const disk = new FaultyDisk(realFileSystem, testClock);
   const file = await disk.fileSystem.open(`${folder}/log`, 'create');

@@ -91,7 +91,7 @@ for (const [name, make] of Object.entries(MAKERS)) {
   });
 }
 
-test('realFileSystem.makeDirectory: other users of the machine cannot look into the directory', async (t) => {
+test('realFileSystem.makeDirectory: other users of the machine cannot access the directory', async (t) => {
   const root = await temporaryDirectory(t);
   await realFileSystem.makeDirectory(`${root}/data`);
   t.is((await stat(`${root}/data`)).mode & 0o007, 0);

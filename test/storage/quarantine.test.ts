@@ -25,7 +25,7 @@ async function damaged(
   return { directory, id: storage.recovered.storageId };
 }
 
-test('openStorage: refuses a damaged directory, or with setsDamageAside moves the files aside and logs where', async (t) => {
+test('openStorage: refuses a corrupt directory, or with setsDamageAside quarantines its files and logs their location', async (t) => {
   const { directory, id } = await damaged(t);
   await t.throwsAsync(() => openTest(directory), { instanceOf: DamageError });
   const logger = new TestLogger();

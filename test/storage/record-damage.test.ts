@@ -103,7 +103,7 @@ test('openStorage: data beyond the startup verification limit is scrubbed later,
   );
   while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
   await storage.close();
-  // The start finds damage in the tail at once.
+  // Startup detects corruption in the tail immediately.
   bytes[300_000 + 17] = '1'.charCodeAt(0);
   bytes[bytes.length - 1] = 0;
   disk.put(path, bytes);

@@ -160,7 +160,7 @@ test('below cluster version 5 a remainder that cannot fit is not copied, and the
   await storage.close();
 });
 
-test('a write that waits for space does not hold up the deletion that frees it', async (t) => {
+test('a write that waits for space does not block the deletion that frees it', async (t) => {
   const { disk, book: model, storage, pass, fill } = await withLog({});
   await writtenBy(storage, [model.create(2, 'b'), ...appends(model, 50, 2)]);
   await fill();

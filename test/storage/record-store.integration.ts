@@ -171,7 +171,7 @@ for (const [what, at] of [
   });
 }
 
-test('close: a stop on a slow disk leaves the record files unfinished, and the next start can apply the effects again', async (t) => {
+test('close: a shutdown on a slow disk leaves the record files incomplete, and the next start can replay the effects', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const clock = new ManualClock();
   const logger = new TestLogger();
@@ -179,7 +179,7 @@ test('close: a stop on a slow disk leaves the record files unfinished, and the n
   const model = new LogModel();
   const effects = Array.from({ length: 20 }, (_, id) => model.create(id + 1, `log-${id}`));
   fileSystem.intercept = ({ path }) => {
-    // Creating one log uses up all the time that a stop allows.
+    // Creating one log exhausts the shutdown deadline.
     if (path.endsWith('.data')) clock.advance(CLOSE_FILES_MS);
   };
   storage.applyFiles(effects);
@@ -191,7 +191,7 @@ test('close: a stop on a slow disk leaves the record files unfinished, and the n
   await again.close();
 });
 
-test('applyFiles: records do not pile up for the snapshot to sync at once', async (t) => {
+test('applyFiles: unsynced records do not accumulate until the next snapshot', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
   const model = new LogModel();

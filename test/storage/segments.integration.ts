@@ -10,7 +10,7 @@ import { bramble, eventually, freePort, startServer, temporaryFolder } from '../
 const RECORDS = Array.from({ length: 60 }, (_, at) => `${at} `.padEnd(10_000, '.'));
 const KEPT_FROM = 17;
 
-test('a trimmed log in segments is whole after a restart, and in a restore of backup and backup --data', async (t) => {
+test('a trimmed, segmented log is intact after a restart, and after restoring from backup and backup --data', async (t) => {
   const start = async (options: Parameters<typeof startServer>[1]) => {
     const server = await startServer(t, options);
     const client = await connect({ servers: [server.address], insecure: true });

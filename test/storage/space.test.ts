@@ -30,7 +30,7 @@ async function until(what: string, holds: () => boolean): Promise<void> {
   }
 }
 
-/** Leaves `bytes` free, whatever else there is. */
+/** Fills the disk until only `bytes` are free. */
 async function leaveFree(fileSystem: FaultyFileSystem, bytes: number): Promise<void> {
   fileSystem.capacityBytes = 2 ** 40;
   const { freeBytes } = await fileSystem.space();
@@ -140,7 +140,7 @@ test('openStorage: a fresh directory on a small file system gets a reserve file 
   t.pass();
 });
 
-test('saveSnapshot: gives up when the disk has no room, and loses nothing', async (t) => {
+test('saveSnapshot: aborts when the disk is full, and loses nothing', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -226,7 +226,7 @@ test('close: returns while writes wait for room, and keeps what was durable', as
 });
 
 for (const what of ['state', 'records']) {
-  test(`close: returns while the ${what} of another server's snapshot waits for room, and the old log stays whole`, async (t) => {
+  test(`close: returns while the ${what} of another server's snapshot waits for free space, and the old log stays intact`, async (t) => {
     const fileSystem = new FaultyFileSystem();
     const storage = await open(fileSystem);
     const failures: Error[] = [];

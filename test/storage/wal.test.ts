@@ -193,7 +193,7 @@ test('recoverLog: a write after a clean shutdown unseals the WAL, so a torn last
   t.is(torn.recovered.cutBytes, whole.length - 1 - size);
 });
 
-test('Wal: a stop without a write in between writes no second seal', async (t) => {
+test('Wal: a restart without any write adds no second seal', async (t) => {
   const disk = await writeBatches(BATCHES, { close: true });
   const before = disk.get(FIRST).toString('hex');
   await (await open(disk)).close();
@@ -399,7 +399,7 @@ test('Wal: starts a new segment when one is full, and gives an oversized batch i
   t.deepEqual(again.recovered.entries, written);
 });
 
-test('recoverLog: an entry may replace the end of a segment that a snapshot has made superfluous', async (t) => {
+test('recoverLog: an entry may replace the end of a segment that a snapshot has made obsolete', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -413,7 +413,7 @@ test('recoverLog: an entry may replace the end of a segment that a snapshot has 
   t.deepEqual(again.recovered.entries, [entry(3, 'of the next leader', 2)]);
 });
 
-test('recoverLog: a later entry may replace even more of a segment that a snapshot has made superfluous', async (t) => {
+test('recoverLog: a later entry may replace even more of a segment that a snapshot has made obsolete', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);

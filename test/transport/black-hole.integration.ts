@@ -69,7 +69,7 @@ for (const insecure of [false, true]) {
   });
 }
 
-test('a path that shrinks while in use is detected, and its size recovers when it grows', (t) => {
+test('a path MTU that shrinks while in use is detected, and the datagram size recovers when it grows', (t) => {
   const { echo, narrow, way, clock } = start({ seed: 2 });
   echo(5_000);
   for (const [carries, found] of [
@@ -90,7 +90,7 @@ test('a path that shrinks while in use is detected, and its size recovers when i
   t.is(echo(20_000, 5_000), 1);
 });
 
-test('messages that were queued for a narrow path arrive after it has grown', (t) => {
+test('messages that were queued under a small path MTU arrive after the MTU has grown', (t) => {
   const { echo, narrow, client, server, clock } = start({ seed: 3 });
   narrow(BASE_DATAGRAM_BYTES);
   echo(1_000);
@@ -102,7 +102,7 @@ test('messages that were queued for a narrow path arrive after it has grown', (t
   t.is(new Set(client.received.map(({ message }) => message.length)).size, 200);
 });
 
-test('small messages that share a datagram cross a narrow path, and each direction has its own size', (t) => {
+test('coalesced small messages cross a path with a small MTU, and each direction has its own MTU', (t) => {
   const { client, server, clock, path, way } = start({ seed: 4 });
   path.downBytes = BASE_DATAGRAM_BYTES;
   for (let round = 0; round < 2; round++) {
@@ -122,7 +122,7 @@ test('a path of fixed size, such as a tunnel that ends on loopback, falls back a
   t.like(way(), { datagramBytes: DATAGRAM_BYTES_MAX, lostBytes: 8_192 });
 });
 
-test('a narrow path is found despite 20 % packet loss', (t) => {
+test('a small path MTU is detected despite 20 % packet loss', (t) => {
   for (let seed = 1; seed <= 20; seed++) {
     const { echo, narrow } = start({ seed, loss: 0.2 });
     narrow(BASE_DATAGRAM_BYTES);

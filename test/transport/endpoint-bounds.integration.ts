@@ -1,5 +1,5 @@
-// An endpoint limits what it remembers about remotes and what it queues for them. These tests check which remotes it
-// forgets, and what follows.
+// An endpoint limits its state and its send queues for remotes. These tests check which remotes it evicts, and the
+// consequences.
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
@@ -87,7 +87,7 @@ test("Remote.isBusy: is true from when the remote's queue is half full until the
   t.false(from.isBusy);
 });
 
-test('Endpoint: forged boots, however many, make a server forget no sender and cost it a bounded number of derivations', (t) => {
+test('Endpoint: any number of forged boot ids evicts no sender, and causes a bounded number of key derivations', (t) => {
   let derivations = 0;
   const crypto = {
     ...nodeCrypto,
@@ -120,7 +120,7 @@ test('Endpoint: forged boots, however many, make a server forget no sender and c
   t.deepEqual(client.texts(), ['still known']);
 });
 
-test('Endpoint: with too many clients, a server forgets the least recently used one, which can connect again', (t) => {
+test('Endpoint: with too many clients, a server evicts the least recently used one, which can reconnect', (t) => {
   const { clock, network, entropy, server } = pair({
     seed: 19,
     server: { bootsMax: { peers: 2, others: 2 } },
@@ -205,7 +205,7 @@ test('Channels: the limit on the number of clients also bounds how many dormant 
   );
 });
 
-test('Endpoint: forgetting a client frees its half-received messages and its send queue', (t) => {
+test('Endpoint: evicting a client frees its partly received messages and its send queue', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 29, server: { bootsMax: { others: 1 } } });
   const message = new Uint8Array(MESSAGE_BYTES_MAX);
   const clients = 2 + Math.max(REASSEMBLY_BYTES_TOTAL, SEND_QUEUE_BYTES_TOTAL) / (4 * MESSAGE_BYTES_MAX);
@@ -228,7 +228,7 @@ test('Endpoint: forgetting a client frees its half-received messages and its sen
   t.is(server.endpoint.counters.dropped['reassembly-full'], 0);
 });
 
-test('Endpoint: a server that forgot a client never repeats a counter towards it', (t) => {
+test('Endpoint: a server that evicted a client never reuses a counter for it', (t) => {
   const { clock, network, entropy, server } = pair({
     seed: 20,
     server: { bootsMax: { others: 2 } },
@@ -241,13 +241,13 @@ test('Endpoint: a server that forgot a client never repeats a counter towards it
   let repeated = 0;
   network.filter = ({ datagram, from, to }) => {
     if (from !== SERVER_ADDRESS || datagram[3] !== 2) return true;
-    // Another boot of the server means other keys.
+    // A different server boot id implies different keys.
     const key = `${to} ${datagram.subarray(4, 28).join()}`;
     if (seen.has(key)) repeated++;
     seen.add(key);
     return true;
   };
-  // The order is random, so the server sometimes forgets a rarely answered client after an often answered one.
+  // The order is random, so the server sometimes evicts a client with a low counter after one with a high counter.
   for (let count = 0; count < 100; count++) {
     const { endpoint } = entropy.pick(clients);
     endpoint.suspect(server.address);
@@ -261,7 +261,7 @@ test('Endpoint: a server that forgot a client never repeats a counter towards it
   t.is(taken, 100, 'the clients accept every datagram');
 });
 
-test('Endpoint: a server does not reuse the counter of a datagram that was still unsent when it forgot the client', (t) => {
+test('Endpoint: a server does not reuse the counter of a datagram that was still unsent when it evicted the client', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 26, server: { bootsMax: { others: 1 } } });
   const [first, second] = [1, 2].map((number) =>
     party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
@@ -269,7 +269,7 @@ test('Endpoint: a server does not reuse the counter of a datagram that was still
   first!.endpoint.send(server.address, utf8('a'));
   clock.advance(50);
   const { from } = server.received[0]!;
-  // Slows the event loop, so that the second client arrives in the turn in which the server answers the first.
+  // Slows the event loop, so that the second client arrives in the turn in which the server responds to the first.
   clock.soon = (callback) => void clock.after(1, callback);
   second!.endpoint.send(server.address, utf8('b'));
   clock.advance(0.5);
@@ -285,7 +285,7 @@ test('Endpoint: a server does not reuse the counter of a datagram that was still
   t.deepEqual(first!.texts(), ['last', 'new']);
 });
 
-test('Endpoint.send: destinations are bounded; one in use is not forgotten for a new one', (t) => {
+test('Endpoint.send: the number of destinations is bounded, and one in use is never evicted', (t) => {
   const { clock, client } = pair({ seed: 21 });
   for (let count = 0; count < DESTINATIONS_MAX; count++)
     t.true(client.endpoint.send(`10.1.0.${count}:1`, utf8('x')));

@@ -1,4 +1,4 @@
-// The endpoint over a network in memory: hello, sealing, coalescing, restart, and everything that it refuses.
+// The endpoint over an in-memory network: handshake, encryption, coalescing, restarts and rejected datagrams.
 
 import test from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
@@ -105,7 +105,7 @@ for (const insecure of [false, true]) {
   });
 }
 
-test('Endpoint: sealed and insecure endpoints cannot communicate', (t) => {
+test('Endpoint: encrypted and insecure endpoints cannot communicate', (t) => {
   const sealed = pair({ seed: 4, client: { keys: null } });
   sealed.client.endpoint.send(SERVER_ADDRESS, utf8('x'));
   sealed.clock.advance(2_000);
@@ -117,7 +117,7 @@ test('Endpoint: sealed and insecure endpoints cannot communicate', (t) => {
   t.is(sealed.server.received.length + insecure.server.received.length, 0);
 });
 
-test('Endpoint: an endpoint with another cluster key cannot open any datagram', (t) => {
+test('Endpoint: an endpoint with another cluster key cannot decrypt any datagram', (t) => {
   const keys = clientKeyRing(nodeCrypto, newClusterKey(new Prng(99)));
   const { clock, client, server } = pair({ seed: 5, client: { keys } });
   client.endpoint.send(server.address, utf8('x'));
@@ -292,7 +292,7 @@ test('Endpoint.send: drops an empty message and one beyond MESSAGE_BYTES_MAX wit
   t.is(server.received[0]!.message.length, MESSAGE_BYTES_MAX);
 });
 
-test('Endpoint.send: every size around the edges of a datagram arrives whole', (t) => {
+test('Endpoint.send: messages of every size near the datagram boundary arrive intact', (t) => {
   for (const datagramBytesMax of [DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_LOOPBACK, DATAGRAM_BYTES_ACCEPTED]) {
     const step = datagramBytesMax === DATAGRAM_BYTES_ACCEPTED ? 7 : 1;
     const more = { datagramBytesMax };
@@ -315,7 +315,7 @@ test('Endpoint.send: every size around the edges of a datagram arrives whole', (
   }
 });
 
-test('Endpoint: small messages are not held up by a large one', (t) => {
+test('Endpoint: a large message does not block small ones', (t) => {
   const { clock, client, server } = pair({ seed: 16, delayMs: [5, 5] });
   client.endpoint.send(server.address, utf8('known'));
   clock.advance(100);

@@ -120,7 +120,7 @@ test('FragmentSender: an acknowledgement for another message marks no fragment a
   for (let count = 0; count < 4; count++) subject.add(outgoing(10), 0);
   const before = subject.window;
   drain(subject, 0);
-  // All arrived, and the acknowledgements come one message after the other, the last message's first.
+  // All fragments arrived. The acknowledgements come one message at a time, in reverse order.
   for (const id of [4, 3, 2, 1]) subject.acknowledge(below(id, 4), 1);
   drain(subject, 1);
   t.is(subject.resent, 0);
@@ -146,7 +146,7 @@ test('FragmentSender: the RTO follows the measured round trip, backs off without
   t.is(subject.resendMs, RESEND_MAX_MS);
 });
 
-test('FragmentSender: a fragment that was sent twice is not measured (Karn)', (t) => {
+test('FragmentSender: a retransmitted fragment yields no round-trip sample (Karn)', (t) => {
   const subject = sender();
   subject.add(outgoing(2), 0);
   drain(subject, 0);

@@ -10,7 +10,7 @@ import { scale } from '../support/scale.ts';
 const MEBIBYTE = 1_048_576;
 
 for (const insecure of [false, true]) {
-  test(`Endpoint.send: 1 MiB at 20 % loss each way arrives once and whole (${insecure ? 'insecure' : 'sealed'})`, (t) => {
+  test(`Endpoint.send: 1 MiB at 20 % loss in each direction arrives once and intact (${insecure ? 'insecure' : 'encrypted'})`, (t) => {
     for (let seed = 0; seed < scale(20); seed++) {
       const { clock, client, server } = pair({ seed, insecure, loss: 0.2, delayMs: [1, 4] });
       const message = new Prng(seed).bytes(MEBIBYTE);
@@ -26,7 +26,7 @@ for (const insecure of [false, true]) {
   });
 }
 
-test('Endpoint.reply: 1 MiB under loss, duplicates, reordering and corruption arrives once and whole', (t) => {
+test('Endpoint.reply: 1 MiB under loss, duplicates, reordering and corruption arrives once and intact', (t) => {
   for (let seed = 100; seed < 100 + scale(20); seed++) {
     const { clock, client, server } = pair({
       seed,
@@ -48,7 +48,7 @@ test('Endpoint.reply: 1 MiB under loss, duplicates, reordering and corruption ar
   }
 });
 
-test('Endpoint.send: many messages at once, large and small, all arrive whole under loss', (t) => {
+test('Endpoint.send: many messages at once, large and small, all arrive intact under loss', (t) => {
   const { clock, client, server } = pair({ seed: 7, loss: 0.1, delayMs: [1, 3] });
   const prng = new Prng(7);
   const sizes = Array.from({ length: 200 }, () => prng.pick([2_000, 5_000, 20_000, 60_000]));
@@ -65,7 +65,7 @@ test('Endpoint.send: many messages at once, large and small, all arrive whole un
   }
 });
 
-test('Endpoint.send: a transfer without any acknowledgement times out after TRANSFER_SILENT_MS and counted', (t) => {
+test('Endpoint.send: a transfer without any acknowledgement times out after TRANSFER_SILENT_MS and is counted', (t) => {
   const { clock, network, client, server } = pair({ seed: 8, delayMs: [1, 1] });
   client.endpoint.send(server.address, Uint8Array.of(1));
   clock.advance(100);
@@ -92,7 +92,7 @@ test('Endpoint.send: a lost last fragment is resent after a delay based on the l
   t.is(client.endpoint.counters.fragmentsResent, 1);
 });
 
-test('Endpoint.send: while nothing is acknowledged, resends are few', (t) => {
+test('Endpoint.send: retransmissions are rare while nothing is acknowledged', (t) => {
   const { clock, network, client, server } = pair({ seed: 9, delayMs: [1, 1] });
   client.endpoint.send(server.address, Uint8Array.of(1));
   clock.advance(100);

@@ -42,7 +42,7 @@ test('Endpoint: authentic datagrams of random, false and mutated frames are refu
   const { clock, network, entropy, client, server } = pair({ seed: 1 });
   const sealed = sealer(server.endpoint.boot, entropy.bytes(16));
   const prng = new Prng(2);
-  // The server answers every message, so that the hostile acknowledgements have transfers to refer to.
+  // The server responds to every message, so that the hostile acknowledgements have transfers to refer to.
   server.endpoint.onMessage((from, message) => {
     server.received.push({ from, message });
     if (message.length < 100) server.endpoint.reply(from, new Uint8Array(20_000));
@@ -105,7 +105,7 @@ test('Endpoint: a sender that never finishes its messages hits its own limit, an
 });
 
 for (const greedy of ['client', 'observer'] as const) {
-  test(`Endpoint: a greedy ${greedy} that acknowledges nothing does not keep a server from its peers`, (t) => {
+  test(`Endpoint: a greedy ${greedy} that acknowledges nothing does not block traffic between servers`, (t) => {
     const { clock, network, entropy, client, server } = pair({ seed: 3 });
     const common = { network, clock, entropy };
     const peer = party({ ...common, address: '10.0.0.2:7700', role: 'server' });
@@ -114,7 +114,7 @@ for (const greedy of ['client', 'observer'] as const) {
       for (const size of [MESSAGE_BYTES_MAX, 30_000, 2_000])
         while (server.endpoint.reply(from, new Uint8Array(size)));
     });
-    // The greedy senders receive the hello reply with the server's boot, but no longer datagram.
+    // The greedy senders receive the hello reply with the server's boot id, but no larger datagram.
     network.filter = ({ to, datagram }) => !to.startsWith('10.6.6.6') || datagram.length < 500;
     for (let host = 1; host <= 8; host++) {
       const address = `10.6.6.6:${host}`;
@@ -134,7 +134,7 @@ for (const greedy of ['client', 'observer'] as const) {
   });
 }
 
-test('Endpoint: does not answer a hello that is shorter than the answer would be', (t) => {
+test('Endpoint: ignores a hello that is shorter than its reply would be', (t) => {
   const { clock, network, server } = pair({ seed: 5, insecure: true });
   const body = { challenge: new Uint8Array(1), clusterId: new Uint8Array(1) };
   const fields = {

@@ -5,7 +5,7 @@ import { Prng } from '#core/base/prng.ts';
 import { Links, LossDetector } from '#core/transport/links.ts';
 import { ReplayWindow } from '#core/wire/replay-window.ts';
 
-/** How many are found lost when these numbers arrive in this order. */
+/** Returns how many datagrams count as lost when these counters arrive in this order. */
 function lostAmong(counters: Iterable<number>): number {
   const seen = new ReplayWindow();
   const gaps = new LossDetector();
@@ -31,7 +31,7 @@ test('Gaps: each missing number counts once, as soon as it is late', (t) => {
   t.is(lostAmong(without), 46);
 });
 
-test('Gaps: a datagram that others have overtaken does not count as lost', (t) => {
+test('Gaps: a reordered datagram does not count as lost', (t) => {
   const prng = new Prng(3);
   const shuffled = range(1, 1_000).sort((a, b) => a - b);
   for (let at = 0; at + 20 < shuffled.length; at += 20) {

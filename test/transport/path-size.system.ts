@@ -13,7 +13,7 @@ const SIZES = [
   1, 460, 480, 700, 1_100, 1_160, 1_180, 1_200, 1_232, 1_300, 1_400, 1_500, 2_500, 10_000, 300_000, 1_048_576,
 ];
 
-test('a path that shrinks to 576 bytes without ICMP carries records of every size, and status names it', async (t) => {
+test('a path that shrinks to 576 bytes without ICMP carries records of every size, and status reports the size', async (t) => {
   const network = await KernelNetwork.start(t);
   const client = await connect({ servers: network.servers, insecure: true });
   t.teardown(() => client.close());

@@ -26,7 +26,7 @@ function narrow(options: { seed: number; carriesBytes: number; packetBytesMax?: 
   return { ...rest, client, server, path, way, send };
 }
 
-test('Endpoint.send: messages of every size cross a path that loses what is larger than 1,280-byte packets', (t) => {
+test('Endpoint.send: messages of every size cross a path that drops packets above 1,280 bytes', (t) => {
   const { clock, path, way, send, client, server } = narrow({ seed: 1, carriesBytes: DATAGRAM_BYTES_MAX });
   const sizes = [1, 1_000, 1_180, 1_181, 1_184, 1_232, 1_300, 1_400, 1_500, 5_000, 100_000];
   for (const size of sizes) {
@@ -54,7 +54,7 @@ test('Endpoint.send: messages of every size cross a path that loses what is larg
   t.is(way()?.lostBytes, 0);
 });
 
-test('Endpoint.send: a path that carries more is used to the full, and its timers end', (t) => {
+test('Endpoint.send: uses the full MTU of a larger path, and leaves no timer behind', (t) => {
   const { clock, path, way, send, client } = narrow({ seed: 2, carriesBytes: 65_535 });
   send(100);
   t.is(path.largest, 150, 'small messages need no probe');

@@ -43,7 +43,7 @@ test('Endpoint.reply: insecure: an address that acknowledges nothing gets one da
   t.true(sent().every((size) => size <= DATAGRAM_BYTES_MAX));
 });
 
-test('Endpoint.reply: insecure: a forged path report earns one large datagram and one check', (t) => {
+test('Endpoint.reply: insecure: a forged path report triggers only one large datagram and one check', (t) => {
   const { say, sent, sizes } = verboseServer(4);
   const boot = new Uint8Array(16).fill(1);
   say(boot, encodeMessageFrame(Uint8Array.of(1)));
@@ -53,7 +53,7 @@ test('Endpoint.reply: insecure: a forged path report earns one large datagram an
   t.true(sizes().length <= 10);
 });
 
-test('Endpoint.reply: insecure: a client gets its whole response; one that pretends to have moved does not', (t) => {
+test('Endpoint.reply: insecure: a client gets its complete response, but a spoofed new address does not', (t) => {
   const { clock, client, say, sent } = verboseServer(2);
   const boot = unhex(client.endpoint.boot) as Uint8Array;
   client.endpoint.send(SERVER_ADDRESS, Uint8Array.of(1));

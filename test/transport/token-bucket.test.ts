@@ -3,7 +3,7 @@
 import test from 'ava';
 import { FairBuckets, TokenBucket } from '#core/transport/token-bucket.ts';
 
-test('TokenBucket: allows a full burst at once, refills over time, and never saves up more than one burst', (t) => {
+test('TokenBucket: allows a full burst at once, refills over time, and never accumulates more than one burst', (t) => {
   const bucket = new TokenBucket(10, 0);
   const taken = (nowMs: number) => {
     let count = 0;
@@ -49,7 +49,7 @@ test('FairBuckets: a flood from all ports of one host leaves room for others', (
   }
 });
 
-test('FairBuckets: clients that come at once from behind one address are let in nearly at the full rate', (t) => {
+test('FairBuckets: a burst of clients behind one address is admitted at nearly the full rate', (t) => {
   const buckets = new FairBuckets({ perSecond: 800, nowMs: 0, salt: 1 });
   let served = 0;
   for (let port = 1_024; port < 1_724; port++) if (buckets.take(`192.168.0.1:${port}`, 0)) served++;

@@ -39,7 +39,7 @@ test('openUdpSocket: carries datagrams both ways and reports its address and buf
   t.is(await answer, 'echo');
 });
 
-test('UdpSocket.send: what cannot be sent is counted, not thrown', async (t) => {
+test('UdpSocket.send: counts send errors instead of throwing', async (t) => {
   const socket = await openUdpSocket(ANY);
   t.teardown(() => socket.close());
   for (const address of ['nonsense', '127.0.0.1:0', '127.0.0.1:99999', '[::1]:7700', '']) {

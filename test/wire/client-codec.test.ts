@@ -97,7 +97,7 @@ test('decodeRequest, decodeResponse: each refuses the messages of the other', (t
   t.false(decodeResponse(encodeRequest(PING)).ok);
 });
 
-test('decodeRequest: text that is not UTF-8 is refused', (t) => {
+test('decodeRequest: a string that is not UTF-8 is refused', (t) => {
   const bytes = encodeRequest({ ...PING, body: { type: 'kv-get', key: 'k', stale: false } });
   t.is(bytes[bytes.length - 2], 'k'.charCodeAt(0));
   bytes[bytes.length - 2] = 0xff;

@@ -20,8 +20,8 @@ export interface Fuzzing<Value> {
 }
 
 /**
- * Asserts that the decoder never throws, names a problem when it refuses, and accepts only bytes that the encoder
- * would have written. Both outcomes must occur for changed bytes, or the run has shown nothing.
+ * Asserts that the decoder never throws, names a problem when it refuses, and accepts only bytes that the encoder would
+ * have written. The mutated inputs must produce both outcomes, or the run proves nothing.
  */
 export function fuzzDecoder<Value>(t: ExecutionContext, fuzzing: Fuzzing<Value>): void {
   const {

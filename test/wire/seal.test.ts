@@ -1,4 +1,4 @@
-// The envelope, with the real cipher: what was sealed opens, and nothing else does.
+// The envelope with the real cipher: only unmodified datagrams decrypt.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -41,7 +41,7 @@ for (const [name, aead, extra] of [
     }
   });
 
-  test(`open: ${name}: every shortened datagram is refused`, (t) => {
+  test(`open: ${name}: every truncated datagram is refused`, (t) => {
     const datagram = seal({ aead, header, nonce, plaintext: prng.bytes(40) });
     for (let size = HEADER_BYTES; size < datagram.length; size++) {
       t.is(open({ aead, datagram: datagram.subarray(0, size), headerBytes: HEADER_BYTES, nonce }), null);

@@ -231,7 +231,7 @@ for (const [name, make, chunkBytes] of [
   });
 }
 
-test('Machine.load: pauses within a large state', (t) => {
+test('Machine.load: yields while it loads a large state', (t) => {
   const image = large();
   const { value: machine, pauses } = countPauses(Machine.load(large()));
   t.true(pauses >= 40, `${pauses} pauses`);

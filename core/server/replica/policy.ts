@@ -126,7 +126,7 @@ export class Policy {
     }
     if ((!stalled && storage.space === 'ok') || now - this.#transferAt < TRANSFER_PAUSE_MS) return;
     const best = this.bestSuccessor({ needsRoom: !stalled });
-    // Do not start the pause while another transfer is in progress: if that one fails, this must retry soon.
+    // Do not start the retry interval while another transfer is in progress: if that one fails, this must retry soon.
     if (best === null || (raft.transferring && !stalled)) return;
     this.#transferAt = now;
     const because = stalled ? `disk stalled for ${Math.round(stalledMs)} ms` : `disk ${storage.space}`;

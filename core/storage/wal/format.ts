@@ -55,9 +55,9 @@ export const SALT_BYTES = 16;
 export const RECORD_PREFIX_BYTES = MARKER_BYTES + 8;
 const HEADER_PREFIX_BYTES = MAGIC.length + 8;
 const HEADER_BODY_BYTES_MAX = 1_024;
-/** Generous: a vote is a node and a storage id. */
+/** An upper bound for a vote, which is a node name and a storage id. */
 const VOTE_BYTES_MAX = 256;
-/** The type, the durable position, and two empty parts. */
+/** The type (1), the durable position (16), an absent hard state (1) and an empty list of entries (1). */
 const PAYLOAD_BYTES_MIN = 1 + 16 + 2;
 const ENTRIES_PER_RECORD_MAX = 0x1000_0000;
 

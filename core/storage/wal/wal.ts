@@ -180,7 +180,10 @@ export class Wal {
     this.#onFatal(error);
   }
 
-  /** The disk has failed elsewhere. From now on nothing is written or reported. */
+  /**
+   * Called when another storage component reports a fatal error. The WAL then writes nothing and reports no write as
+   * durable.
+   */
   stop(): void {
     this.#failed = true;
     for (const item of this.#queue) {
@@ -363,7 +366,7 @@ export class Wal {
       } catch (error) {
         if (!isNoSpace(error)) throw error;
         await this.#segments.rollBack();
-        // The seal is optional: without it, the next start just cannot tell that the shutdown was clean.
+        // The seal is optional: without it, the next start cannot detect that the shutdown was clean.
         if (!(await this.#space.makeRoom(0))) return;
       }
     }

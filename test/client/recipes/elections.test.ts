@@ -64,7 +64,7 @@ test('a paused leader is replaced, and can no longer proclaim', async (t) => {
   });
 });
 
-test('an observer that is cut off reports unknown within its timeout, and recovers', async (t) => {
+test('an observer that is partitioned reports unknown within its timeout, and recovers', async (t) => {
   await inCluster(async ({ cluster, a, pause }) => {
     await a.elections.campaign('db', 'pi1');
     const node = startNode(cluster, 'observer');

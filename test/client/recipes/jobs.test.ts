@@ -162,7 +162,7 @@ test('calls that queued behind a hung run do not run their past periods', async 
   });
 });
 
-test('invalid options and foreign values are refused by name', async (t) => {
+test('invalid options and values written by other programs are refused by name', async (t) => {
   await inCluster(async ({ cluster }) => {
     const { jobs, kv } = startNode(cluster, 'pi1').client;
     await kv.put('_bramble/jobs/backup', '{}');

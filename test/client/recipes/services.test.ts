@@ -33,7 +33,7 @@ test('a watch follows instances that register, die, pause and deregister', async
   });
 });
 
-test('a registration returns after a long outage, and ends with its client', async (t) => {
+test('a registration is restored after a long outage, and ends with its client', async (t) => {
   await inCluster(async ({ cluster, a, pause }) => {
     const node = startNode(cluster, 'pi1');
     await node.client.services.register('web', 'pi1');

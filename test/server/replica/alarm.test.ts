@@ -2,7 +2,7 @@ import test from 'ava';
 import { Alarm } from '#core/server/replica/alarm.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-test('Alarm: fires when it is due, and uses one timer however often the due time moves', (t) => {
+test('Alarm: fires at its deadline, and uses one timer however often the deadline moves', (t) => {
   const clock = new ManualClock(0);
   const firings: number[] = [];
   let dueAt = Number.POSITIVE_INFINITY;

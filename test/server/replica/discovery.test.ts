@@ -6,7 +6,7 @@ import { encodePeerMessage } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { TestLogger } from '../../support/storage-kit.ts';
 
-test('Discovery: a server at once logs another server with its own name, because the cluster could never form', (t) => {
+test('Discovery: a server immediately logs a peer with a duplicate name, because the cluster could never bootstrap', (t) => {
   let receive: (remote: Remote, message: Uint8Array) => void = () => {};
   const endpoint = {
     onMessage: (listener: typeof receive) => {
@@ -43,7 +43,7 @@ test('Discovery: a server at once logs another server with its own name, because
   discovery.stop();
 });
 
-test('Discovery: a client learns that the cluster has yet to form', (t) => {
+test('Discovery: a client is notified that the cluster is not bootstrapped yet', (t) => {
   let receive: (remote: Remote, message: Uint8Array) => void = () => {};
   const replies: Uint8Array[] = [];
   const endpoint = {

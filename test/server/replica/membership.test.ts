@@ -67,7 +67,7 @@ function leaderHearing(
   return { membership, proposed, commit, standStill };
 }
 
-test('Membership: the leader refuses to remove a voter if the remaining live voters would be no majority', (t) => {
+test('Membership: the leader refuses to remove a voter if the remaining live voters would not form a quorum', (t) => {
   const refusals: (string | null)[] = [];
   const { membership, proposed } = leaderHearing(['n2']);
   for (const node of ['n1', 'n2']) {
@@ -109,7 +109,7 @@ test('Membership: after a pause, the leader does not raise the version on report
   standStill(5_000);
   membership.request({ type: 'raise-version' }, (refused) => refusals.push(refused));
   t.deepEqual(refusals, ['version-not-supported']);
-  // The pause does not count as silence, so the leader does not take the others for dead.
+  // The pause does not count towards the members' timeouts, so the leader still considers them alive.
   membership.request({ type: 'member-remove', node: 'n3' }, () => {});
   t.is(proposed.length, 1);
 });

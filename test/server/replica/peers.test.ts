@@ -84,11 +84,11 @@ test('Peers.sendRaft: does not resend entries while their fragments are still in
   t.true(isSent(append(0, 3)), 'the transport abandoned it');
 });
 
-test('Peers.copied: a disk is cloned if a member requests to join from another address and then sends from its own', (t) => {
+test('Peers.copied: detects a cloned disk if a member requests to join from another address and then sends from its own', (t) => {
   const clock = new ManualClock();
   const peers = peersWith({ boot: 'own', suspect: () => {} }, clock);
   const elsewhere = (boot: string): Remote => ({ boot, keyClass: 'peer', address: '10.0.0.9:7700' });
-  /** The member requests to join from `asking`, later sends from its own address, and requests again. */
+  /** The member requests to join from `source`, later sends from its own address, and retries the join request. */
   const isCopied = (
     asking: Remote,
     home: string | null,

@@ -11,11 +11,11 @@ interface Disk {
   readonly roomy: boolean;
   readonly stalledMs: number;
   readonly matchIndex: number;
-  /** How long the leader has not heard this member. The default is 0. */
+  /** The time since the leader's last contact with this member. The default is 0. */
   readonly silentMs?: number;
 }
 
-/** A leader n1 whose own disk is like `own`, and what it knows of the others. */
+/** A leader n1 whose disk has the status `own`, and its view of the other members. */
 function leader(own: { readonly space: SpaceState; readonly stalledMs: number }, others: readonly Disk[]) {
   const clock = new ManualClock();
   const nodes = ['n1', ...others.map((_, at) => `n${at + 2}`)];
@@ -57,7 +57,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
 
 const HEALTHY = { roomy: true, stalledMs: 0 };
 
-test('Policy: a leader whose disk is full knows that a better disk exists, and transfers leadership to the best member with room', (t) => {
+test('Policy: a leader whose disk is full transfers leadership to the best member with free space', (t) => {
   const { policy, transfers } = leader({ space: 'low', stalledMs: 0 }, [
     { ...HEALTHY, roomy: false, matchIndex: 9 },
     { ...HEALTHY, matchIndex: 7 },
@@ -69,14 +69,14 @@ test('Policy: a leader whose disk is full knows that a better disk exists, and t
   t.deepEqual(transfers, ['n4']);
 });
 
-test('Policy: data may grow only if the leader and a majority have room on their disks', (t) => {
+test('Policy: data may grow only if the leader and a majority have free disk space', (t) => {
   const [well, full] = [true, false].map((roomy) => ({ ...HEALTHY, roomy, matchIndex: 9 })) as [Disk, Disk];
   t.true(leader({ space: 'ok', stalledMs: 0 }, [well, full]).policy.majorityHasRoom());
   t.false(leader({ space: 'ok', stalledMs: 0 }, [full, full]).policy.majorityHasRoom());
   t.false(leader({ space: 'low', stalledMs: 0 }, [well, well]).policy.majorityHasRoom());
 });
 
-test('Policy: a leader with a bad disk keeps leading if no other member has a better one', (t) => {
+test("Policy: a leader with an unhealthy disk stays leader if no other member's disk is healthier", (t) => {
   const full = leader({ space: 'full', stalledMs: 0 }, [{ ...HEALTHY, roomy: false, matchIndex: 9 }]);
   t.false(full.policy.hasHealthierSuccessor());
   const stalled = leader({ space: 'ok', stalledMs: 5_000 }, [
@@ -136,7 +136,7 @@ test('Policy: a leader whose disk is full transfers leadership as soon as an ear
   t.deepEqual(transfers, ['n2']);
 });
 
-test('Policy: a new disk may replace a member that is gone, but not the leader or a member that has had no time to reply', (t) => {
+test('Policy: a new disk may replace an unresponsive member, but not the leader or a member that has had no time to reply', (t) => {
   const { policy, proposed, clock } = leader({ space: 'ok', stalledMs: 0 }, [
     { ...HEALTHY, matchIndex: 9 },
     { ...HEALTHY, matchIndex: 9, silentMs: 1_000 },

@@ -33,7 +33,7 @@ test('SnapshotSchedule: a large state waits until the log has outgrown it, also 
   t.true(schedule.isDue(4_000_000));
 });
 
-test('SnapshotSchedule: a nearly full disk gets deleted records back, whatever the size of the state', (t) => {
+test('SnapshotSchedule: a nearly full disk reclaims deleted records, whatever the size of the state', (t) => {
   const { schedule, storage } = scheduleFor(200 * MB);
   storage.replacedBytes = 100 * MB;
   storage.room.isScarce = true;
@@ -51,7 +51,7 @@ test('SnapshotSchedule: on a full disk a snapshot is due once it frees records o
   t.true(schedule.isDue(0), 'even without a new entry');
 });
 
-test('SnapshotSchedule: after a snapshot that did not fit, a deletion shortens the pause', (t) => {
+test('SnapshotSchedule: after a snapshot that did not fit, a deletion shortens the retry delay', (t) => {
   const { schedule, storage, clock } = scheduleFor(1_000);
   storage.room.isShort = true;
   storage.room.walBytes = 5 * MB;

@@ -61,7 +61,7 @@ test('SnapshotSender: does not resend a part that is in flight, however often th
   t.is(sent.length, 2, 'the transport abandoned it');
 });
 
-test('SnapshotSender: a follower that refuses a snapshot gets the next one after a pause', async (t) => {
+test('SnapshotSender: a follower that refuses a snapshot is offered the next one after a backoff', async (t) => {
   const { sender, finished, clock } = await offered();
   sender.tick();
   sender.receive({ type: 'snapshot-result', from: FROM, index: 10, installed: false });

@@ -79,8 +79,7 @@ class Follower {
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /**
- * The leaders take over one after the other. Each has applied `applied` entries when it offers a snapshot, and leads
- * for `turns` turns.
+ * The successive leaders. Each has applied `applied` entries when it offers a snapshot, and leads for `turns` turns.
  */
 async function fetchFrom(
   leaders: readonly { readonly applied: number; readonly turns: number }[],

@@ -32,7 +32,7 @@ const from = (node: string, body: RaftBody): RaftMessage => ({
 });
 const reply = (durableIndex: number): RaftBody => ({ type: 'append-reply', durableIndex });
 
-test('Notebook: records each vote and each change of state, and nothing if the state stays', (t) => {
+test('TraceBuffer: records each vote and each state change, and nothing while the state is unchanged', (t) => {
   const { raft, book, all } = trace();
   book.observeState(1);
   for (const now of [2, 3]) book.record('received', from('n3', { type: 'vote-reply', granted: true }), now);
@@ -47,7 +47,7 @@ test('Notebook: records each vote and each change of state, and nothing if the s
   ]);
 });
 
-test('Notebook: in a flood of messages it records one per peer and interval, and the first after a change of state', (t) => {
+test('TraceBuffer: under load it samples one message per peer and interval, and the first after a state change', (t) => {
   const { raft, book, all } = trace();
   for (let now = 0; now < 2 * SAMPLE_GAP_MS; now += 0.25)
     for (const peer of ['n2', 'n3']) book.record('received', from(peer, reply(now * 4)), now);
@@ -58,7 +58,7 @@ test('Notebook: in a flood of messages it records one per peer and interval, and
   t.deepEqual(noted, ['n2 0', 'n3 0', 'n2 160', 'n3 160', 'n2 999']);
 });
 
-test('Notebook: stays within its limit, reports skipped events to a slow reader, and keeps a state event', (t) => {
+test('TraceBuffer: stays within its limit, reports skipped events to a slow reader, and keeps a state event', (t) => {
   const { book, all } = trace();
   for (let now = 0; now < 3 * TRACE_EVENTS_MAX; now++)
     book.record('received', from(`n${now}`, reply(1)), now);

@@ -15,7 +15,7 @@ import { stubbedClientService } from './stubbed-client-service.ts';
 import { UNGUARDED } from './unguarded.ts';
 
 /**
- * A server that thinks that it leads, and whose log is empty. `confirm` gives the majority's verdict on that: null
+ * A server with an empty log that believes it is the leader. `confirm` completes the leadership confirmation: null
  * means that another server leads.
  */
 function unconfirmedLeader(): {

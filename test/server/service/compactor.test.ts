@@ -3,7 +3,7 @@ import { inCluster, reasonOf } from '../../support/simulated.ts';
 
 const VALUE = 'v'.repeat(60_000);
 
-test('deleting a key whose old values have filled the disks frees them, and a connected watcher sees no gap', async (t) => {
+test('Compactor: deleting a key whose history has filled the disks frees the space, and a connected watcher sees no gap', async (t) => {
   const result = await inCluster(async ({ cluster, a, b, pause }) => {
     await a.kv.put('k', '');
     for (const { disk } of cluster.servers) disk.capacityBytes = disk.usedBytes + 2_000_000;
@@ -22,7 +22,7 @@ test('deleting a key whose old values have filled the disks frees them, and a co
   t.deepEqual(result, { gaps: 0, history: [0, 0, 0], put: 'done' });
 });
 
-test('with room on the disks the history stays', async (t) => {
+test('Compactor: keeps the history while the disks have free space', async (t) => {
   const bytes = await inCluster(async ({ cluster, a, pause }) => {
     await a.kv.put('k', VALUE);
     await a.kv.delete('k');

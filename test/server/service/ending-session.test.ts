@@ -16,7 +16,9 @@ import { stubbedClientService } from './stubbed-client-service.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
 
-/** A leader's memory, its keeper, and a machine with two sessions: 1 holds the lock, 2 waits for it. */
+/**
+ * A leader's SessionMemory and LeaseKeeper, and a state machine with two sessions: 1 holds the lock, 2 waits for it.
+ */
 function contended(clock = new ManualClock()) {
   const machine = new Machine();
   const memory = new SessionMemory();
@@ -98,7 +100,7 @@ test('the leader refuses a request of a session whose end is in the log, and the
   t.is(leaseKeeper.pendingEnds(grant?.token ?? 0), 0, 'its holder still renews');
 });
 
-test('a new leader counts the silence of sessions from when it began to serve', (t) => {
+test('a new leader starts the session timeouts when it begins to serve', (t) => {
   const { clock, leaseKeeper, proposed } = contended();
   clock.advance(2 * SESSION_TIMEOUT_MS);
   leaseKeeper.startServing();

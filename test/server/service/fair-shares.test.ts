@@ -1,7 +1,7 @@
 import test from 'ava';
 import { FairShares } from '#core/server/service/writes/fair-shares.ts';
 
-test('a lone sender fills fifteen sixteenths, each further one leaves room for the next, and shares expire', (t) => {
+test('FairShares: a single sender may fill 15/16 of the table, each further sender leaves room for the next, and usage expires', (t) => {
   const shares = new FairShares(160_000, 600_000);
   let used = 0;
   const fill = (sender: string): number => {

@@ -44,14 +44,14 @@ function bench(allowed = true, clock = new ManualClock()) {
   return { clock, state, faults, add, logged };
 }
 
-test('Faults: a server that was not started with faults allowed refuses them, and lists none', (t) => {
+test('Faults: a server without --allow-fault-injection refuses faults, and lists none', (t) => {
   const { add, faults } = bench(false);
   t.is(add('a'), 'faults-not-allowed');
   t.is(faults.serve({ type: 'fault-clear', id: '' }), 'faults-not-allowed');
   t.deepEqual(faults.serve({ type: 'fault-list' }), []);
 });
 
-test('Faults: each fault ends at its own time, and leaves no timer behind', (t) => {
+test('Faults: each fault expires at its own deadline, and leaves no timer behind', (t) => {
   const { add, clock, state, faults } = bench();
   add('a');
   add('b', { kind: 'slow-disk', delayMs: 200 }, 5_000);

@@ -85,7 +85,7 @@ test('Incidents: an incident names the token’s owner and not the writer, accep
   names.introduce(1, [{ owner: 7, name: 'late to say so' }]);
   const [, refused] = incidents.since(0);
   t.like(refused, { type: 'write-refused', token, client: 'late to say so', current: null });
-  // A write that is refused for another reason is no incident.
+  // A write that is refused for another reason is not an incident.
   send(3, { type: 'append', log: 'none', data: Uint8Array.of(1), fence: { lock: 'files', token } });
   t.is(incidents.since(0).length, 2);
 });

@@ -40,7 +40,7 @@ function held() {
   return { clock, leaseKeeper, proposed, token: grant?.token ?? 0 };
 }
 
-test('LeaseKeeper: the leader ends an expired lease for a client that does not wait, too', (t) => {
+test('LeaseKeeper: the leader also revokes an expired lease for a non-blocking acquire', (t) => {
   const { clock, leaseKeeper, proposed, token } = held();
   clock.advance(TTL_MS - 1);
   t.false(leaseKeeper.mayBecomeFree(REQUESTER), 'it is held');
@@ -52,7 +52,7 @@ test('LeaseKeeper: the leader ends an expired lease for a client that does not w
   t.false(leaseKeeper.mayBecomeFree(REQUESTER), 'a new acquire is ordered after the expiry entry');
 });
 
-test('LeaseKeeper: a renewal that has already arrived wins over a client that does not wait', (t) => {
+test('LeaseKeeper: a renewal that has already arrived takes precedence over a non-blocking acquire', (t) => {
   const { clock, leaseKeeper, proposed, token } = held();
   clock.advance(TTL_MS);
   t.true(leaseKeeper.mayBecomeFree(REQUESTER));
@@ -80,7 +80,7 @@ test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its ea
 
 /**
  * Sessions 1 to `holders` share the lock, and as many others wait for exclusive access. `checks` counts how often the
- * keeper checks a waiter's silence.
+ * keeper checks whether a waiter is unresponsive.
  */
 function crowd(holders: number, version = 2, clock = new ManualClock()) {
   const machine = new Machine();
@@ -176,7 +176,7 @@ test('LeaseKeeper: an expired short lease ends soon, even if the lock was also s
   t.like(proposed, [{ type: 'expire', grants: [{ lock: 'b', token: 2 }] }]);
 });
 
-/** Session 1 shares lock b for an hour. Session 2 waits for exclusive access, and has gone silent. */
+/** Session 1 shares lock b for an hour. Session 2 waits for exclusive access, and is unresponsive. */
 function writerGone(version = 2) {
   const stage = crowd(0, version);
   stage.acquire(1, 'b', 'shared', 3_600_000);
@@ -212,7 +212,7 @@ test('LeaseKeeper: after a pause, the leader gives waiters time to retry before 
   t.true(isSilent());
 });
 
-test('LeaseKeeper: behind a silent writer, a reader that comes later or does not wait joins at once', (t) => {
+test('LeaseKeeper: a later or non-blocking reader joins immediately if only an unresponsive writer is ahead of it', (t) => {
   const later = writerGone();
   later.clock.advance(3_000);
   t.deepEqual(later.proposed, [], 'no reader can join');
@@ -229,7 +229,7 @@ test('LeaseKeeper: behind a silent writer, a reader that comes later or does not
   t.false(leaseKeeper.mayBecomeFree({ ...reader, session: 1 }), 'a current holder reenters');
 });
 
-test('LeaseKeeper: an acquire that does not wait ends only expired leases', (t) => {
+test('LeaseKeeper: a non-blocking acquire revokes only expired leases', (t) => {
   const { clock, leaseKeeper, proposed, acquire } = crowd(0);
   acquire(1, 'b', 'shared');
   clock.advance(TTL_MS);

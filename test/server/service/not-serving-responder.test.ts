@@ -35,7 +35,7 @@ function server(leadership: Partial<ServingState>, lagMs = 0) {
   return { clock, responses, send, pauses };
 }
 
-test('NotServingResponder: a few clients choose their own retry time, but in a burst the server assigns each one', (t) => {
+test('NotServingResponder: a few clients use their own backoff, but in a burst the server assigns each a retry-after time', (t) => {
   const { clock, send, pauses } = server({});
   for (let count = 0; count < 10; count++) t.true(send());
   t.deepEqual([...new Set(pauses())], [0]);
@@ -48,7 +48,7 @@ test('NotServingResponder: a few clients choose their own retry time, but in a b
   t.is(pauses().at(-1), 0, 'the burst is over');
 });
 
-test('NotServingResponder: a server whose event loop lags tells clients to wait longer', (t) => {
+test("NotServingResponder: the retry-after time grows with the event loop's lag", (t) => {
   const { send, pauses } = server({}, 200);
   for (let count = 0; count < 20; count++) send();
   t.true((pauses().at(-1) as number) > 300);
@@ -61,7 +61,7 @@ test('NotServingResponder: a server that knows the leader names it, and requests
   t.deepEqual(responses.at(-1), { type: 'refused', code: 5, reason: 'not-leader', leader });
 });
 
-test('NotServingResponder: lets through requests that need no leader, and requests that the key does not allow at all', (t) => {
+test('NotServingResponder: passes on requests that need no leader, and requests that the key class does not permit', (t) => {
   t.false(server({ serving: true }).send());
   const { send, responses } = server({});
   t.false(send({ type: 'status' }));

@@ -126,7 +126,7 @@ for (const end of [RELEASE, { type: 'force-release', lock: 'a' }, { type: 'close
   });
 }
 
-test('the leader grants no renewal once the end of a silent session is in the log', (t) => {
+test('the leader grants no renewal once the end of an expired session is in the log', (t) => {
   const { perform, renew, apply, clock } = leader();
   perform(1, ENTER);
   apply();

@@ -63,7 +63,7 @@ test('Reads: the server completes a watch at its timeout, however often other ke
   t.is(reads.parkedCount, 0);
 });
 
-test('Reads: a watch on quiet keys still works after other keys have pushed its revision out of the history', (t) => {
+test('Reads: a watch on unchanged keys still works after other keys have pushed its revision out of the history', (t) => {
   const { responses, put } = watched();
   for (let count = 1; count <= KV_CHANGES_KEPT + 1; count++) put('other');
   t.deepEqual(responses, []);
@@ -154,7 +154,7 @@ test('Reads: the server reports a read error of the disk as damaged, not as trim
   t.like(await read(), { type: 'refused', code: 8, reason: 'trimmed-away' });
 });
 
-/** A log with records of 1 MiB. Each read of its file finishes when the test says so. */
+/** A log with records of 1 MiB. The test decides when each file read completes. */
 function slowFiles() {
   const log = { id: 1, name: 'log', start: 0, count: 100, bytes: 100 * RECORD_BYTES_MAX };
   const reading: (() => void)[] = [];

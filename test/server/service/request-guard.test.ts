@@ -43,7 +43,7 @@ for (const [name, [partOf, method, call]] of Object.entries(CASES)) {
 }
 
 for (const method of ['propose', 'confirm']) {
-  test(`a failed invariant in Raft's ${method} ends the server, though a request led to it`, async (t) => {
+  test(`a failed invariant in Raft's ${method} crashes the server, even if a request triggered it`, async (t) => {
     const run = inCluster(async ({ cluster, a }) => {
       await a.kv.put('a', 'b');
       Object.assign(cluster.leader?.server?.inside.raft ?? {}, { [method]: () => assert(false, 'injected') });
@@ -54,7 +54,7 @@ for (const method of ['propose', 'confirm']) {
   });
 }
 
-test('an exception while an entry is applied ends the server', async (t) => {
+test('an exception while applying an entry crashes the server', async (t) => {
   const run = inCluster(async ({ cluster, a }) => {
     await a.kv.put('a', 'b');
     Object.assign(cluster.leader?.server?.inside.machine.kv ?? {}, { put: fail });

@@ -5,7 +5,7 @@ import type { Remote } from '#core/transport/interface.ts';
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
 const KEY = { session: 1, sequence: 1 };
 
-/** A memory that has received attempts 1, 2, …, each while the log ended at the given indexes. */
+/** A SessionMemory that has received attempts 1, 2, …, each at the given last log index. */
 function heard(...arrivals: readonly { readonly lastIndex: number; readonly appliedIndex: number }[]) {
   const memory = new SessionMemory();
   for (const [index, at] of arrivals.entries())

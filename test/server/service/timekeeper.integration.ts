@@ -3,7 +3,7 @@ import { FIRST_ANSWER_KEPT_MS, FIRST_ANSWERS_BYTES_MAX } from '#core/base/limits
 import type { Cluster } from '../../sim/cluster.ts';
 import { inCluster, reasonOf } from '../../support/simulated.ts';
 
-/** Makes the leader see its table of idempotency keys as full but for 10 kB. */
+/** Makes the leader's idempotency table appear to have only 10 kB free. */
 function crowd(cluster: Cluster): void {
   const table = cluster.leader?.server?.inside.machine.cachedResults ?? {};
   const real = () => Reflect.get(Object.getPrototypeOf(table), 'bytes', table);

@@ -105,7 +105,7 @@ test('Trimmer: trims nothing if a client raises the log’s limit while the lead
   trimmer.stopServing();
 });
 
-test('Trimmer: the records of a quiet log expire even if leaders change often, and afterwards the leader writes nothing', async (t) => {
+test('Trimmer: the records of an idle log expire even if leaders change often, and afterwards the leader writes nothing', async (t) => {
   const { driver, session, trimmer, proposed, pass, append, lead } = trimming();
   driver.run(session, { type: 'create-log', log: 'l', guard: null, keep: { ageMs: 3_600_000 } });
   append(3);

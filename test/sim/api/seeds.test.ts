@@ -75,7 +75,7 @@ const grant = (token: number, fromMs: number, toMs: number): Step => ({
   apply: (model) => model.grant(token, { lock: `lock-${token}`, holdersMax: 1 }),
 });
 
-test('checkSteps: many concurrent grants find their order, and a token that shrinks has none', (t) => {
+test('checkSteps: linearizes many concurrent grants, and rejects a decreasing fencing token', (t) => {
   const falling = Array.from({ length: 40 }, (_, at) => grant(40 - at, 0, 1));
   t.is(checkSteps(new Model(), falling), null);
   t.regex(

@@ -3,7 +3,7 @@
  *
  * Addresses come from the configuration. A server that is not in it yet (it has an empty log or is about to join) is
  * reached at the source address of its messages. An unresponsive member may have restarted with a new boot id, so the
- * endpoint is told to repeat the handshake.
+ * endpoint must repeat the handshake.
  *
  * Followers exchange no Raft messages, so every server probes every other one. That reveals a broken or slow link
  * before an election needs it.
@@ -140,8 +140,8 @@ export class Peers {
 
   /**
    * Detects a cloned disk, such as a copied SD card, from a join request. If the member's configured address stays
-   * active after the request, two processes share one storage id; a member that merely moved would be silent there.
-   * Returns the configured address if there is a clone, else null.
+   * active after the request, two processes share one storage id; a member that merely moved would send nothing from
+   * there. Returns the configured address if there is a clone, else null.
    */
   copied({ node, storageId }: ServerId, { boot, address }: Remote): string | null {
     const { self, endpoint, clock, configuration } = this.#options;
@@ -296,8 +296,8 @@ export class Peers {
   }
 
   /**
-   * Tells the endpoint which members may have restarted. This includes responsive members: a delayed handshake reply
-   * can carry the previous boot id, and messages sent to that id would be lost forever.
+   * Reports the members that may have restarted to the endpoint. This includes responsive members: a delayed handshake
+   * reply can carry the previous boot id, and messages sent to that id would be lost forever.
    */
   suspectRestarts(): void {
     const { endpoint, clock } = this.#options;

@@ -149,7 +149,8 @@ export class SnapshotReceiver<State> {
   }
 
   /**
-   * Tells the leader how the fetch ended. `installed` is also true if this server did not need the snapshot any more.
+   * Reports the outcome of the fetch to the leader. `installed` is also true if this server did not need the snapshot
+   * any more.
    */
   #report({ from, index }: Pick<SnapshotFetch<State>, 'from' | 'index'>, installed: boolean): void {
     const { self, peers } = this.#options;
@@ -250,7 +251,7 @@ export class SnapshotReceiver<State> {
   }
 
   /**
-   * Tells the leader that the last entry of the newest snapshot is committed. A snapshot contains only committed
+   * Notifies the leader that the last entry of the newest snapshot is committed. A snapshot contains only committed
    * entries, so this server knows it.
    *
    * The leader has that entry, but may be unable to commit it: without this server there may be no majority, and this

@@ -20,7 +20,7 @@ const MANY_ITEMS = 200_000;
 const ESTIMATE_MARGIN = 17 / 16;
 /** With less room than this the leader may refuse a record, although the disk is not low yet. */
 const TIGHT_BYTES = costOf(MESSAGE_BYTES_MAX);
-/** The time between two snapshots on a full disk, and after one that did not fit. */
+/** The minimum interval between snapshots on a full disk, and the retry delay after one that did not fit. */
 const FULL_PAUSE_MS = 1_000;
 const NO_ROOM_PAUSE_MS = 10_000;
 

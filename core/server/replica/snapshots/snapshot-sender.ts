@@ -1,7 +1,7 @@
 /**
  * The leader's side of a snapshot transfer. The leader offers the snapshot and the follower fetches it at its own pace,
- * so a slow follower delays nobody else. From the append-only record files the leader sends only what the follower
- * lacks, and only if their chain checksums match at that offset.
+ * so a slow follower does not delay the others. From the append-only record files the leader sends only what the
+ * follower lacks, and only if their chain checksums match at that offset.
  *
  * The follower requests each part by position and retries every second, however slow the link is. So the leader tracks
  * the parts in flight and does not send them twice.
@@ -24,7 +24,7 @@ import type { Capture } from './capture.ts';
 const OFFER_EVERY_MS = 500;
 /** A larger state is freed as soon as the follower has received it. */
 const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
-/** The pause after a refusal doubles up to this time. */
+/** The maximum backoff after a follower refuses a snapshot. */
 const REFUSED_PAUSE_MS_MAX = 8_000;
 
 /** One part's worth of records from a given offset. `bytes` and `chain` describe the log before that offset. */
@@ -80,7 +80,7 @@ export class SnapshotSender {
    * reason, and each snapshot is expensive for both sides.
    */
   readonly #refusedBy = new Map<string, number>();
-  /** The last such pause, by follower. */
+  /** The last backoff, by follower. */
   readonly #pausesMs = new Map<string, number>();
   readonly #taking = new Set<string>();
   #offeredAt = Number.NEGATIVE_INFINITY;

@@ -212,7 +212,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     this.#sender.clear();
   }
 
-  /** Called after every turn. Also tells the storage how much room the next snapshot needs. */
+  /** Called after every turn. Also reserves disk space for the next snapshot. */
   saveIfDue(): void {
     const { raft, storage, replica, onFatal } = this.#options;
     if (this.installing || replica.hasEnded || replica.appliedIndex < this.#recoveredIndex) return;

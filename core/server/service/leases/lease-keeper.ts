@@ -202,7 +202,7 @@ export class LeaseKeeper {
 
   /**
    * The silent waiters that an entry must list when it frees these locks. Only waiters ahead of the first live
-   * exclusive waiter matter, since nobody behind it can get the lock.
+   * exclusive waiter matter, since no waiter behind it can get the lock.
    *
    * @param listed - waiters that the preceding entries already list, and locks whose waiters are all listed; this call
    * adds to it

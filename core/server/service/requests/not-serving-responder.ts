@@ -2,8 +2,8 @@
  * The fast path for refusing requests while this server is not serving. The response names the leader or says when to
  * retry. It is cheap because the server may be short of CPU, which it needs for the election.
  *
- * With few clients, none is told to wait longer than its own backoff. With many, each gets its own retry time, and the
- * spacing grows with event loop lag.
+ * With few clients, no retry-after time exceeds the client's own backoff. With many, each gets its own retry time, and
+ * the spacing grows with event loop lag.
  */
 
 import { CODES } from '../../../base/codes.ts';
