@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build, type OutputFile } from 'esbuild';
+import { packFiles } from '../../lab/monitoring/files.ts';
 import { buildConsole } from '../../web/console/build.ts';
 import { buildPlayground } from '../../web/playground/build.ts';
 import { ROOT } from './places.ts';
@@ -68,6 +69,7 @@ export async function bundleProgram(
       'import.meta.dirname': 'undefined',
       // In a checkout the gateway reads this file.
       BRAMBLE_PY: JSON.stringify(readFileSync(join(ROOT, 'agent', 'gateway', 'bramble.py'), 'utf8')),
+      BRAMBLE_MONITORING_FILES: JSON.stringify(packFiles()),
     },
     banner: { js: preamble.join('\n') },
   });

@@ -31,7 +31,7 @@ export const LAB: Command = {
     {
       name: 'monitoring',
       type: 'switch',
-      help: 'also start Prometheus, node_exporter and Grafana, if they are installed',
+      help: 'also start Prometheus, node_exporter and Grafana, or print how to install them',
     },
     { name: 'smoke', type: 'switch', help: 'inject faults, check the history, and exit with the verdict' },
     JSON_FLAG,

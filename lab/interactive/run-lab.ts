@@ -10,6 +10,8 @@ import { scenarioNamed } from '../chaos/scenarios.ts';
 import type { LabCluster } from '../local/cluster.ts';
 import { Stop } from '../local/stop.ts';
 import { withLab } from '../local/with-lab.ts';
+import { localPlaces } from '../monitoring/installations.ts';
+import { agentFlagsOf, planMonitoring } from '../monitoring/monitoring.ts';
 import { supervise } from './supervisor.ts';
 
 const NODES_MAX = 9;
@@ -22,6 +24,8 @@ export async function runLab(context: Context): Promise<number> {
     throw wrongUsage('bramble lab: --smoke needs the workload, so it cannot be combined with --no-workload');
   }
   const dir = settings.text('dir');
+  const monitoring =
+    settings.switch('monitoring') && !smoke ? await planMonitoring(localPlaces(context.folder)) : null;
   const stop = new Stop();
   if (smoke) context.outliveStdout(stop.unread);
   const options = {
@@ -29,6 +33,7 @@ export async function runLab(context: Context): Promise<number> {
     nodes: numberInRange(context, 'nodes', 1, NODES_MAX) as number,
     port: numberInRange(context, 'port', 1, 65_535),
     stop,
+    agentFlags: monitoring === null ? [] : agentFlagsOf(monitoring),
     introduce: (cluster: LabCluster) =>
       smoke ? [] : introduction(cluster, { dir, entry: context.entry, workload }),
   };
@@ -45,7 +50,7 @@ export async function runLab(context: Context): Promise<number> {
             historyFile: dir === null ? null : lab.historyFile,
             reportFile: null,
           })
-        : supervise(lab, { stop, workload, monitoring: settings.switch('monitoring') }),
+        : supervise(lab, { stop, workload, monitoring }),
     );
     if (stop.failure !== null) throw new CommandError(`The lab ended: ${stop.failure}`, EXIT.no);
     const code = exit ?? (smoke ? stop.exit : EXIT.fine);

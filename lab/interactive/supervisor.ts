@@ -1,13 +1,12 @@
 /** Runs an interactive lab until it is stopped: drives the workload and prints a line for each cluster event. */
 
-import { join } from 'node:path';
 import type { ClusterView, ScenarioView } from '../../agent/api.ts';
 import { EXIT } from '../../core/cli/index.ts';
 import type { Agents } from '../chaos/agents.ts';
 import { agentsOf } from '../chaos/run-scenario.ts';
-import { Monitoring } from '../local/monitoring.ts';
 import { type Stop, untilAborted } from '../local/stop.ts';
 import type { Lab } from '../local/with-lab.ts';
+import { Monitoring, type MonitoringPlan } from '../monitoring/monitoring.ts';
 import type { Audit } from './audit.ts';
 import { follow } from './follow.ts';
 import { StallMeter } from './stall.ts';
@@ -20,7 +19,7 @@ const NAME = 'lab';
 export interface SupervisorOptions {
   readonly stop: Stop;
   readonly workload: boolean;
-  readonly monitoring: boolean;
+  readonly monitoring: MonitoringPlan | null;
 }
 
 export async function supervise(
@@ -30,7 +29,7 @@ export async function supervise(
   const { signal } = stop;
   const board = new LabStatusBoard(lab);
   void board.follow(signal);
-  const stopMonitoring = monitoring ? await startMonitoring(lab) : null;
+  const stopMonitoring = monitoring && startMonitoring(monitoring, lab, stop);
   try {
     if (workload) await work({ lab, board, stop: signal, hurry: stop.hurry });
     await untilAborted(signal);
@@ -41,16 +40,16 @@ export async function supervise(
   }
 }
 
-async function startMonitoring({ cluster, directory, printer }: Lab): Promise<() => Promise<void>> {
-  const monitoring = new Monitoring({
-    directory: join(directory, 'monitoring'),
-    cluster: 'bramble',
-    agents: cluster.describe().agents,
-  });
-  for (const { program, url, text } of await monitoring.start()) {
-    printer.emit('monitoring', text, { program, url });
-  }
-  return () => monitoring.stop();
+/** Starts in the background, because Grafana can take minutes. Returns a function that stops the programs. */
+function startMonitoring(plan: MonitoringPlan, lab: Lab, stop: Stop): () => Promise<void> {
+  const monitoring = new Monitoring(plan, lab);
+  const starting = monitoring
+    .start()
+    .catch((error: Error) => stop.fail(`Cannot start monitoring: ${error.message}`));
+  return async () => {
+    await monitoring.stop();
+    await starting;
+  };
 }
 
 /** Prints the agents' events, and reports the lab's workload to them while no other scenario runs. */

@@ -54,6 +54,8 @@ export interface ClusterOptions {
   readonly nodes: number;
   /** The first node's port, or null for the first free one. */
   readonly port: number | null;
+  /** Additional flags for every agent. */
+  readonly agentFlags?: readonly string[];
   /** Called with a message when a process exits or restarts, which makes lab.json outdated. */
   readonly onChange: (text: string) => void;
   /** Called when a server cannot be kept running. */
@@ -230,6 +232,7 @@ export class LabCluster {
         ...['agent', '--node', id, '--listen', address, '--server', address, '--agents', agents],
         ...['--key-file', this.keyFile, '--token-file', this.tokenFile, '--data', agentDir],
         ...gateway,
+        ...(this.#options.agentFlags ?? []),
       ],
       env: labVariable(),
       logFile: logFile(`${id}-agent`),

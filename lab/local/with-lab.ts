@@ -25,6 +25,7 @@ export interface LabOptions {
   /** If null, the lab uses any free port. */
   readonly port: number | null;
   readonly stop: Stop;
+  readonly agentFlags?: readonly string[];
   /** Returns the banner that is printed at startup. */
   readonly introduce: (cluster: LabCluster) => readonly string[];
 }

@@ -1,8 +1,12 @@
 // `bramble lab --monitoring`: the programs it starts, its messages for missing ones, and cleanup on exit.
 
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import type { NodesView } from '../../agent/console/api.ts';
+import { bundleProgram } from '../../deploy/build/bundle.ts';
+import { jsonOf } from '../support/gateways.ts';
+import { type GrafanaReport, install, installGrafana } from '../support/grafana.ts';
 import { acquireMutex, eventually, startBramble, temporaryFolder } from '../support/processes.ts';
 import { Prometheus } from './prometheus.ts';
 
@@ -41,44 +45,61 @@ test('lab --monitoring: Prometheus scrapes every agent and node_exporter, and en
   }
 });
 
-/** A fake Grafana, because the tests cannot install the real one. It reports readiness and records its settings. */
-const FAKE_GRAFANA = `#!${process.execPath}
-const { createServer } = require('node:http');
-const { writeFileSync } = require('node:fs');
-const { GF_SERVER_HTTP_PORT, TOLD_FILE } = process.env;
-writeFileSync(TOLD_FILE, JSON.stringify({ arguments: process.argv.slice(2), environment: process.env }));
-createServer((_, response) => response.end('{}')).listen(Number(GF_SERVER_HTTP_PORT), '127.0.0.1');
-`;
+const SMALL_LAB = ['lab', '--monitoring', '--no-workload', '--nodes', '1'];
 
-test('lab --monitoring: names the packages that are missing, and shows Grafana the provisioning', async (t) => {
-  const home = join(temporaryFolder(t), 'grafana');
-  const toldFile = join(home, 'told.json');
-  for (const folder of ['bin', 'conf']) mkdirSync(join(home, folder), { recursive: true });
-  writeFileSync(join(home, 'conf', 'defaults.ini'), '');
-  writeFileSync(join(home, 'bin', 'grafana'), FAKE_GRAFANA);
-  chmodSync(join(home, 'bin', 'grafana'), 0o755);
-  // The PATH gets only the shell that supervises the programs, so the lab finds nothing else that is installed.
-  writeFileSync(join(home, 'bin', 'sh'), '#!/bin/sh\nexec /bin/sh "$@"\n');
-  chmodSync(join(home, 'bin', 'sh'), 0o755);
-  const lab = startBramble(t, ['lab', '--monitoring', '--no-workload', '--nodes', '1', '--json'], {
-    folder: temporaryFolder(t),
-    environment: { PATH: join(home, 'bin'), TOLD_FILE: toldFile },
-  });
-  t.regex(await lab.line(/"program":"Prometheus"/), /not installed: apt-get install prometheus"/);
-  t.regex(await lab.line(/"program":"node_exporter"/), /apt-get install prometheus-node-exporter"/);
-  const grafana = JSON.parse(await lab.line(/"program":"Grafana"/)) as LabEvent;
-  t.regex(grafana.url ?? '', /^http:\/\/127.0.0.1:\d+\/d\/bramble-cluster$/);
-  t.is(grafana.text, `Grafana is at ${grafana.url}`);
-  const told = JSON.parse(readFileSync(toldFile, 'utf8'));
-  t.deepEqual(told.arguments, ['server', '--homepath', home]);
-  const { BRAMBLE_DASHBOARDS, BRAMBLE_PROMETHEUS_URL, GF_PATHS_PROVISIONING } = told.environment;
-  const { GF_PATHS_DATA, GF_PATHS_LOGS, GF_PATHS_PLUGINS } = told.environment;
-  for (const path of [GF_PATHS_LOGS, GF_PATHS_PLUGINS]) t.true(path.startsWith(`${GF_PATHS_DATA}/`), path);
-  t.regex(BRAMBLE_PROMETHEUS_URL, /^http:/);
-  t.true(existsSync(join(BRAMBLE_DASHBOARDS, 'bramble', 'cluster.json')));
-  for (const kind of ['datasources', 'dashboards']) {
-    t.true(existsSync(join(GF_PATHS_PROVISIONING, kind, 'bramble.yaml')), kind);
-  }
+test('lab --monitoring: the bundled program provisions Grafana, and ends at the dashboard’s address', async (t) => {
+  const folder = temporaryFolder(t);
+  const entry = join(folder, 'main.js');
+  writeFileSync(entry, await bundleProgram({ version: '0.0.0', commit: 'test' }, {}, true));
+  const home = join(folder, 'grafana');
+  installGrafana(home);
+  await acquireMutex(t, 'monitoring');
+  const environment = { PATH: `${home}/bin:${process.env.PATH}` };
+  const lab = startBramble(t, [...SMALL_LAB, '--json'], { folder, entry, environment });
+  const { agents } = JSON.parse(await lab.line(/^\{"servers"/));
+  const prometheus: LabEvent = JSON.parse(await lab.line(/"program":"Prometheus"/));
+  const { url, text }: LabEvent = JSON.parse(await lab.line(/"program":"Grafana"/));
+  t.is(text, `Grafana is at ${url}`);
+  const { origin, pathname } = new URL(url!);
+  const report = await jsonOf<GrafanaReport>(fetch(url!));
+  t.is(pathname, `/d/${report.uid}`);
+  const { GF_PATHS_DATA, GF_PATHS_LOGS, GF_PATHS_PLUGINS, BRAMBLE_PROMETHEUS_URL } = report.environment;
+  t.deepEqual(report.arguments, ['server', '--homepath', home, '--config', `${GF_PATHS_DATA}/grafana.ini`]);
+  for (const path of [GF_PATHS_LOGS, GF_PATHS_PLUGINS]) t.true(path?.startsWith(`${GF_PATHS_DATA}/`), path);
+  t.is(BRAMBLE_PROMETHEUS_URL, prometheus.url!);
+  const { groups } = await new Prometheus(prometheus.url!).get<{ groups: { name: string }[] }>('rules');
+  t.like(groups, [{ name: 'bramble' }]);
+  const nodes = await jsonOf<NodesView>(fetch(`${agents[0].url}/api/nodes`));
+  t.is(nodes.grafana, origin);
+  t.true(Array.isArray(nodes.alerts));
   lab.kill('SIGINT');
   t.is((await lab.ended).code, 0);
+});
+
+test('lab --monitoring: reports why a program failed, how to install a missing one, and the console’s charts', async (t) => {
+  const folder = temporaryFolder(t);
+  install(join(folder, 'prometheus'), '#!/bin/sh\necho starting; echo "unknown flag" >&2; exit 2\n');
+  installGrafana(join(folder, 'grafana-v12.0.2'));
+  await acquireMutex(t, 'monitoring');
+  const lab = startBramble(t, SMALL_LAB, { folder, environment: { PATH: folder, HOME: folder } });
+  await lab.line(/Prometheus did not start: unknown flag \(see /);
+  await lab.line(/node_exporter is not installed/);
+  await lab.line(/^ +sudo apt-get install prometheus-node-exporter$/);
+  await lab.line(/Grafana did not start: it needs Prometheus$/);
+  const [url] = /http\S+/.exec(await lab.line(/Without Grafana.*\/nodes#token=/))!;
+  t.is((await fetch(url.replace('/nodes', '/api/history'))).status, 200);
+  lab.kill('SIGINT');
+  t.is((await lab.ended).code, 0);
+});
+
+test('lab --monitoring: Ctrl-C stops a program that is still starting', async (t) => {
+  const folder = temporaryFolder(t);
+  const pidFile = join(folder, 'pid');
+  install(join(folder, 'prometheus'), `#!/bin/sh\necho $$ >${pidFile}; exec /bin/sleep 600\n`);
+  await acquireMutex(t, 'monitoring');
+  const lab = startBramble(t, SMALL_LAB, { folder, environment: { PATH: folder } });
+  await eventually(async () => existsSync(pidFile) && readFileSync(pidFile).length > 0, 'it has started');
+  lab.kill('SIGINT');
+  t.is((await lab.ended).code, 0);
+  t.false(existsSync(`/proc/${readFileSync(pidFile, 'utf8').trim()}`));
 });
