@@ -12,7 +12,7 @@
  *   4   idempotency keys; entries record the cluster time; transactions; named leases; ephemeral keys;
  *       UTF-8 keys and values of 64 KiB; semaphores; log retention
  *   5   client ids with sequence numbers; keys with a TTL; a lease quota separate from sessions; changing a log's
- *       retention keeps the ages of its records; logs are stored in segments
+ *       retention keeps the ages of its records; logs are stored in segments; `/` and `:` in lock names
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
@@ -27,8 +27,11 @@ export const VERSION_FEATURES: Readonly<Record<number, string>> = {
   2: 'writes to keys under a fencing token',
   3: '10,000 locks per client, reliable cancellation of waits, deduplicated membership changes',
   4: 'idempotency keys, counters, transactions, named leases, ephemeral keys, values of 64 KiB, semaphores, log retention',
-  5: 'client ids with sequence numbers, keys with a TTL, leases that use no session, trims that free disk space at once',
+  5: 'client ids with sequence numbers, keys with a TTL, leases that use no session, trims that free disk space at once, / and : in lock names',
 };
+
+/** Whether a valid lock name needs cluster version 5. */
+export const isVersion5LockName = (lock: string | null | undefined): boolean => /[/:]/.test(lock ?? '');
 
 /** The cluster's data has a version that this release does not support. */
 export class ClusterVersionError extends Error {

@@ -5,8 +5,10 @@
 
 // --- names and values ------------------------------------------------------------------------------------------------
 
-/** Names of logs and locks. Each is a valid file name on every system, never a hidden file and never a path. */
+/** Names of logs, and of locks below cluster version 5. Each is a valid file name, never a hidden file or a path. */
 export const NAME_PATTERN = /^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$/;
+/** Names of locks. `/` and `:` are ordinary characters that form no hierarchy; they need cluster version 5. */
+export const LOCK_NAME_PATTERN = /^[A-Za-z0-9_:/-][A-Za-z0-9._:/-]{0,63}$/;
 /** The length of the name of a log or lock. */
 export const NAME_BYTES_MAX = 64;
 /** Keys: strings without control characters, line separators, lone surrogates, `[` and `]`. */

@@ -13,6 +13,7 @@ import {
   IDEMPOTENCY_KEY_PATTERN,
   KEY_PATTERN,
   KEY_TTL_MAX_MS,
+  LOCK_NAME_PATTERN,
   NAME_PATTERN,
   RECORD_BYTES_MAX,
   RECORD_BYTES_MIN,
@@ -36,28 +37,28 @@ export const NONCE_PATTERN = /^[0-9a-f]{32}$/;
 export function validateOperation(operation: Operation): Reason | null {
   switch (operation.type) {
     case 'acquire':
-      if (!isName(operation.lock)) return 'bad-name';
+      if (!isLockName(operation.lock)) return 'bad-name';
       if (!isIntegerInRange(operation.owner, 1)) return 'malformed';
       // The lowest ttl depends on the session's profile. The leader raises a lower one before it proposes the request.
       if (!isIntegerInRange(operation.ttlMs, 1, TTL_MAX_MS)) return 'bad-ttl';
       if (operation.slots !== undefined && !isSemaphore(operation)) return 'bad-slots';
       return isIntegerInRange(operation.resendMs, 1, TTL_MAX_MS) ? null : 'bad-ttl';
     case 'cancel':
-      if (!isName(operation.lock)) return 'bad-name';
+      if (!isLockName(operation.lock)) return 'bad-name';
       return isIntegerInRange(operation.owner, 1) ? null : 'malformed';
     case 'take-back':
-      if (!isName(operation.lock)) return 'bad-name';
+      if (!isLockName(operation.lock)) return 'bad-name';
       return [operation.owner, operation.sequence].every((number) => isIntegerInRange(number, 1)) &&
         isIntegerInRange(operation.slot, 0)
         ? null
         : 'malformed';
     case 'release':
-      if (!isName(operation.lock)) return 'bad-name';
+      if (!isLockName(operation.lock)) return 'bad-name';
       return isIntegerInRange(operation.owner, 1) && isIntegerInRange(operation.token, 0)
         ? null
         : 'malformed';
     case 'force-release':
-      return isName(operation.lock) ? null : 'bad-name';
+      return isLockName(operation.lock) ? null : 'bad-name';
     case 'append': {
       if (!isName(operation.log)) return 'bad-name';
       const reason = operation.fence === null ? null : validateFence(operation.fence);
@@ -70,7 +71,7 @@ export function validateOperation(operation: Operation): Reason | null {
     case 'create-log':
       if (!isName(operation.log)) return 'bad-name';
       if (!isRetention(operation.keep ?? {})) return 'bad-keep';
-      return operation.guard === null || isName(operation.guard) ? null : 'bad-name';
+      return operation.guard === null || isLockName(operation.guard) ? null : 'bad-name';
     case 'delete-log':
       return isName(operation.log) ? null : 'bad-name';
     case 'trim-log':
@@ -158,12 +159,17 @@ export function bytesOf(write: TransactionWrite): number {
 }
 
 function validateFence({ lock, token }: Fence): Reason | null {
-  if (!isName(lock)) return 'bad-name';
+  if (!isLockName(lock)) return 'bad-name';
   return isIntegerInRange(token, 0) ? null : 'malformed';
 }
 
 export function isName(name: string): boolean {
   return NAME_PATTERN.test(name);
+}
+
+/** The leader proposes no name that the cluster version does not allow (`requiredClusterVersion`). */
+function isLockName(name: string): boolean {
+  return LOCK_NAME_PATTERN.test(name);
 }
 
 function isKey(key: string): boolean {

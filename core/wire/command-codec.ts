@@ -26,6 +26,7 @@
 
 import { assert, unreachable } from '../base/assert.ts';
 import { type Decoded, decode, type Reader, utf8Bytes, Writer } from '../base/bytes.ts';
+import { isVersion5LockName } from '../base/cluster-version.ts';
 import {
   COMMAND_LIST_MAX,
   DECODED_NAME_BYTES_MAX,
@@ -33,6 +34,7 @@ import {
   OLD_VALUE_BYTES_MAX,
 } from '../base/limits.ts';
 import type { Command, Operation, SessionProfile, UnresponsiveWaiter } from '../state-machine/commands.ts';
+import { lockOf } from './lock-of.ts';
 import { decodeOperation, encodeOperation } from './operation-codec.ts';
 
 const TAGS = {
@@ -82,7 +84,10 @@ export function requiredClusterVersion(command: Command): number {
 }
 
 function requiresVersion5(operation: Operation): boolean {
+  if (isVersion5LockName(lockOf(operation))) return true;
   switch (operation.type) {
+    case 'create-log':
+      return isVersion5LockName(operation.guard);
     case 'new-client-id':
       return true;
     case 'once':

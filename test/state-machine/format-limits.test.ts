@@ -48,6 +48,7 @@ const FORMAT = {
     KEYS_EXPIRED_AT_ONCE: 512,
     KEY_TTL_MAX_MS: 31_536_000_000,
     LEASES_MAX: 10_000,
+    LOCK_NAME_PATTERN: /^[A-Za-z0-9_:/-][A-Za-z0-9._:/-]{0,63}$/,
     SEQUENCE_WINDOW: 8,
   },
 };

@@ -12,6 +12,7 @@ import {
 import type { LogInfo, Retention } from '../../state-machine/commands.ts';
 import {
   checkFunction,
+  checkLockName,
   checkName,
   checkOffset,
   checkSignal,
@@ -191,11 +192,12 @@ export class AppendLogs {
     checkName(log, action);
     CHECK_OPTIONS.createLog(options, action);
     const guard = options.guard ?? null;
-    if (guard !== null) checkName(guard, `${action} guarded by "${guard}"`);
+    if (guard !== null) checkLockName(guard, `${action} guarded by "${guard}"`);
     const keep = options.keep === undefined ? {} : { keep: parseRetention(options.keep, action) };
     const operation = makeIdempotent({ type: 'create-log', log, guard, ...keep }, options, action);
-    const result = await this.#sessions.perform({ action, log }, operation);
-    if (result.code !== CODES.done) throw refusal({ action, log }, result.code, result.reason);
+    const about = { action, log, ...(guard === null ? {} : { lock: guard }) };
+    const result = await this.#sessions.perform(about, operation);
+    if (result.code !== CODES.done) throw refusal(about, result.code, result.reason);
     return { id: result.value };
   }
 

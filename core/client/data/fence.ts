@@ -7,7 +7,7 @@ import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Fence, OperationResult, WriteOperation } from '../../state-machine/commands.ts';
 import { HeldLock } from '../lock/lock.ts';
-import { checkName, checkOffset } from '../options/arguments.ts';
+import { checkLockName, checkOffset } from '../options/arguments.ts';
 import type { FenceOptions, WriteOptions } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
 import { type RequestContext, refusal } from '../request/outcome.ts';
@@ -51,7 +51,7 @@ export async function performFenced(
         `${action}: a token must include its lock's name: { token: { lock: "files", token: 7 } }`,
       );
     }
-    checkName(fence.lock, `${action} under lock "${fence.lock}"`);
+    checkLockName(fence.lock, `${action} under lock "${fence.lock}"`);
     checkOffset(fence.token, 'the token', action);
   }
   handle?.assertHeld(action);

@@ -19,7 +19,7 @@ import {
 import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import {
-  checkName,
+  checkLockName,
   checkOffset,
   checkSignal,
   checkTtl,
@@ -93,7 +93,7 @@ export class Leases {
   async acquire(lock: string, options: LeaseOptions = {}): Promise<Lease> {
     const about: RequestContext = { action: `Cannot acquire lock "${lock}" with a lease`, lock };
     const { action } = about;
-    checkName(lock, action);
+    checkLockName(lock, action);
     CHECK_OPTIONS.lease(options, action);
     const { ttlMs = TTL_DEFAULT_MS, waitMs = WAIT_DEFAULT_MS, shared = false, signal } = options;
     const slots = parseSlots(options, action);

@@ -35,7 +35,7 @@ export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY
 export async function findLock(reader: Reader, name: string, signal?: AbortSignal): Promise<LockInfo | null> {
   for (let after = name.slice(0, -1); ; ) {
     const body = { type: 'lock-list', after, limit: 16 } as const;
-    const { locks, more } = await reader.read(LIST, body, 'locks', signal);
+    const { locks, more } = await reader.read({ ...LIST, lock: name }, body, 'locks', signal);
     const next = locks.find(({ lock }) => lock >= name);
     if (next !== undefined || !more) return next?.lock === name ? next : null;
     after = locks.at(-1)?.lock ?? name;

@@ -20,8 +20,8 @@ import type { OperationResult } from '../../state-machine/commands.ts';
 import { runCallback, whenAborted } from '../callbacks.ts';
 import {
   checkFunction,
+  checkLockName,
   checkMode,
-  checkName,
   checkSignal,
   checkTtl,
   checkWait,
@@ -129,7 +129,7 @@ export class Locks {
   }
 
   #operation(name: string, options: LockOptions, { action }: RequestContext): Acquire {
-    checkName(name, action);
+    checkLockName(name, action);
     CHECK_OPTIONS.lock(options, action);
     checkSignal(options.signal, action);
     checkFunction(options.onQueued, 'onQueued', action);
@@ -333,7 +333,7 @@ export class Locks {
   /** Revokes the lock from all its holders. */
   async forceRelease(name: string): Promise<void> {
     const about: RequestContext = { action: `Cannot release lock "${name}" by force`, lock: name };
-    checkName(name, about.action);
+    checkLockName(name, about.action);
     const result = await this.#sessions.perform(about, { type: 'force-release', lock: name });
     if (result.code !== CODES.done) throw refusal(about, result.code, result.reason);
   }

@@ -8,6 +8,7 @@ import { UsageError } from '../../base/errors.ts';
 import {
   IDEMPOTENCY_KEY_PATTERN,
   KEY_PATTERN,
+  LOCK_NAME_PATTERN,
   NAME_PATTERN,
   RECORD_BYTES_MAX,
   RECORD_BYTES_MIN,
@@ -17,11 +18,19 @@ import {
 } from '../../base/limits.ts';
 import type { LockMode, SharingMode } from '../../state-machine/commands.ts';
 
-/** Checks the name of a log or a lock. */
+/** Checks the name of a log. */
 export function checkName(name: string, action: string): void {
   if (typeof name === 'string' && NAME_PATTERN.test(name)) return;
   throw new UsageError(
     `${action}: a name is 1 to 64 characters of A-Z a-z 0-9 . _ - and does not begin with "."`,
+    'bad-name',
+  );
+}
+
+export function checkLockName(name: string, action: string): void {
+  if (typeof name === 'string' && LOCK_NAME_PATTERN.test(name)) return;
+  throw new UsageError(
+    `${action}: a name is 1 to 64 characters of A-Z a-z 0-9 . _ - / : and does not begin with "."`,
     'bad-name',
   );
 }

@@ -6,7 +6,7 @@
 import { UsageError } from '../../base/errors.ts';
 import { NAME_BYTES_MAX } from '../../base/limits.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import { checkName } from '../options/arguments.ts';
+import { checkLockName } from '../options/arguments.ts';
 
 export const ELECTIONS = '_bramble/elections/';
 export const SERVICES = '_bramble/services/';
@@ -15,7 +15,7 @@ export const JOBS = '_bramble/jobs/';
 
 /** Validates the name of a recipe, and returns the name of its lock. */
 export function lockName(name: string, action: string, { prefix = '', suffix = '' } = {}): string {
-  checkName(name, action);
+  checkLockName(name, action);
   const lock = prefix + name + suffix;
   if (lock.length <= NAME_BYTES_MAX) return lock;
   throw new UsageError(

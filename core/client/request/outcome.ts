@@ -3,6 +3,7 @@
  * only if the request cannot have taken effect.
  */
 
+import { isVersion5LockName } from '../../base/cluster-version.ts';
 import { CODES, type Code, codeRow, type Reason } from '../../base/codes.ts';
 import {
   type BrambleError,
@@ -98,8 +99,8 @@ const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
     'the remaining responsive servers would not form a majority; start or replace the unresponsive servers first',
   'version-not-supported':
     'a member is unreachable or supports no higher version; see `bramble cluster-version`',
-  'version-too-low':
-    'the cluster version is too low for this feature; once all servers run the new release, run `bramble cluster-version raise`',
+  'version-too-low': ({ lock }) =>
+    `the cluster version is too low for ${isVersion5LockName(lock) ? '"/" and ":" in lock names' : 'this feature'}; once all servers run the new release, run \`bramble cluster-version raise\``,
   'change-under-way': 'another membership change or leadership transfer is in progress',
   'no-successor': 'no other server could take over',
   'lease-ended': 'the lease has ended or never existed',
@@ -152,6 +153,8 @@ export function describeReason(reason: Reason, about: RequestContext): string {
 }
 
 export function refusal(about: RequestContext, code: Code, reason: Reason): RefusedError {
+  // The client has validated the name, so only a server of an older release refuses it.
+  if (reason === 'bad-name' && isVersion5LockName(about.lock)) return refusal(about, code, 'version-too-low');
   const description = reason === 'none' ? codeRow(code).meaning : describeReason(reason, about);
   return new RefusedError(`${about.action}: ${description}`, code, reason);
 }

@@ -8,6 +8,7 @@ import {
   ADDRESS_PATTERN,
   KEY_BYTES_MAX,
   KEY_PATTERN,
+  LOCK_NAME_PATTERN,
   NAME_PATTERN,
   NODE_ID_PATTERN,
   TTL_MAX_MS,
@@ -46,8 +47,9 @@ export function validateRequest(body: RequestBody): Reason | null {
       if (body.operation.type === 'acquire' && body.operation.ttlMs > TTL_MAX_MS) return 'bad-ttl';
       return validateOperation(body.operation);
     case 'renew':
+      return LOCK_NAME_PATTERN.test(body.lock) ? null : 'bad-name';
     case 'read-log':
-      return NAME_PATTERN.test(body.type === 'renew' ? body.lock : body.log) ? null : 'bad-name';
+      return NAME_PATTERN.test(body.log) ? null : 'bad-name';
     case 'kv-get':
       return KEY_PATTERN.test(body.key) ? null : 'bad-key';
     case 'kv-list':
@@ -63,6 +65,7 @@ export function validateRequest(body: RequestBody): Reason | null {
     case 'transfer-leader':
       return body.node === '' || NODE_ID_PATTERN.test(body.node) ? null : 'bad-name';
     case 'lock-list':
+      return body.after === '' || LOCK_NAME_PATTERN.test(body.after) ? null : 'bad-name';
     case 'log-list':
       return body.after === '' || NAME_PATTERN.test(body.after) ? null : 'bad-name';
   }
