@@ -20,7 +20,7 @@ if (!isSea()) {
 }
 
 const args = process.argv.slice(2);
-if ((args[0] === 'lock' || args[0] === 'elect') && args.includes('--')) {
+if (['lock', 'elect', 'once', 'consume', 'service'].includes(args[0]) && args.includes('--')) {
   const { startWrapper } = await import('../core/cli/start-wrapper.ts');
   await startWrapper({ argv: args, entry: fileURLToPath(import.meta.url), checkout: import.meta.dirname });
 }

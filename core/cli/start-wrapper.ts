@@ -5,7 +5,11 @@
  */
 
 import process from 'node:process';
-import { ELECT, LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
+import { CONSUME, CONSUME_DELETE, CONSUME_LIST, CONSUME_SEEK } from './commands/consume.ts';
+import { ELECT } from './commands/elect.ts';
+import { LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
+import { ONCE, ONCE_DELETE, ONCE_LIST } from './commands/once.ts';
+import { SERVICE_REGISTER } from './commands/service.ts';
 import { streamOutput } from './io/output.ts';
 import { inheritedDescriptors } from './job/inherited.ts';
 import { commandToWrap } from './job/wrapped-command.ts';
@@ -13,7 +17,21 @@ import { Wrapper } from './job/wrapper.ts';
 import { startFolder } from './parsing/paths.ts';
 import { endProcess } from './process/end-process.ts';
 
-const COMMANDS = [LOCK, LOCK_LIST, LOCK_RELEASE, ELECT];
+/** The commands that need a wrapper, and the subcommands that could be mistaken for them. */
+const COMMANDS = [
+  LOCK,
+  LOCK_LIST,
+  LOCK_RELEASE,
+  ELECT,
+  ONCE,
+  ONCE_LIST,
+  ONCE_DELETE,
+  CONSUME,
+  CONSUME_LIST,
+  CONSUME_SEEK,
+  CONSUME_DELETE,
+  SERVICE_REGISTER,
+];
 
 /** Returns only if the command line needs no wrapper. The parameter has fields of `Program`. */
 export async function startWrapper(program: {

@@ -4,16 +4,20 @@ import { BACKUP, RESTORE } from './commands/backup.ts';
 import { PING, STATUS } from './commands/cluster.ts';
 import { CLUSTER_VERSION_RAISE, CLUSTER_VERSION_SHOW } from './commands/cluster-version.ts';
 import { COMPLETION } from './commands/completion.ts';
+import { CONSUME, CONSUME_DELETE, CONSUME_LIST, CONSUME_SEEK } from './commands/consume.ts';
 import { DOCTOR } from './commands/doctor.ts';
+import { ELECT } from './commands/elect.ts';
 import { KEY_DERIVE, KEY_NEW } from './commands/key.ts';
 import { KV_CAS, KV_DELETE, KV_GET, KV_LIST, KV_PUT, KV_WATCH } from './commands/kv.ts';
 import { KV_EXPORT, KV_IMPORT } from './commands/kv-transfer.ts';
 import { LEASE_ACQUIRE, LEASE_RELEASE, LEASE_RENEW } from './commands/lease.ts';
-import { ELECT, LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
+import { LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
 import { LOG_CREATE, LOG_DELETE, LOG_KEEP, LOG_LIST, LOG_TRIM } from './commands/log.ts';
 import { MEMBERS_ADD, MEMBERS_LIST, MEMBERS_REMOVE, TRANSFER_LEADER } from './commands/members.ts';
+import { ONCE, ONCE_DELETE, ONCE_LIST } from './commands/once.ts';
 import { APPEND, READ, TAIL } from './commands/records.ts';
 import { SERVER } from './commands/server.ts';
+import { SERVICE_LIST, SERVICE_REGISTER, SERVICE_WATCH } from './commands/service.ts';
 import { VERSION } from './commands/version.ts';
 import { KV_ADD, WRITE } from './commands/writes.ts';
 import type { Command } from './parsing/command.ts';
@@ -26,12 +30,22 @@ export const COMMANDS: readonly Command[] = [
   LOCK_LIST,
   LOCK_RELEASE,
   ELECT,
+  ONCE,
+  ONCE_LIST,
+  ONCE_DELETE,
   LEASE_ACQUIRE,
   LEASE_RENEW,
   LEASE_RELEASE,
+  SERVICE_REGISTER,
+  SERVICE_LIST,
+  SERVICE_WATCH,
   APPEND,
   READ,
   TAIL,
+  CONSUME,
+  CONSUME_LIST,
+  CONSUME_SEEK,
+  CONSUME_DELETE,
   LOG_LIST,
   LOG_CREATE,
   LOG_DELETE,

@@ -1,6 +1,5 @@
-/** `bramble lock …` and `bramble elect`. */
+/** `bramble lock …`. */
 
-import process from 'node:process';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
 import { confirm, notice } from '../io/report.ts';
@@ -11,9 +10,7 @@ import { lockRows } from '../lock/lock-rows.ts';
 import { closestMatch } from '../parsing/arguments.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { isUtf8Argument } from '../parsing/raw-arguments.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { needsWsl } from '../process/windows.ts';
 
 export const SLOTS: Flag = {
   name: 'slots',
@@ -102,49 +99,11 @@ function warnIfMistyped(context: Context, name: string): void {
   notice(context, `Warning: "${name}" is used as a lock name. Did you mean bramble lock ${meant}?`);
 }
 
-export const ELECT: Command = {
-  words: ['elect'],
-  family: 'client',
-  summary: 'Leader election: wait to become leader, then run CMD',
-  details: [
-    'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait.',
-    'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
-  ],
-  positionals: [{ name: 'NAME' }],
-  child: 'required',
-  flags: [TTL, GRACE, WAIT, CLIENT_NAME, ...CLIENT_FLAGS],
-  exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
-  exitNotes: CMD_EXITS,
-  examples: ['bramble elect scheduler -- ./scheduler'],
-  async run(context) {
-    const name = context.positionals[0] as string;
-    const ttlMs = readTtl(context);
-    return hold(context, {
-      name,
-      shared: false,
-      slots: null,
-      ttlMs,
-      graceMs: readGrace(context, ttlMs),
-      waitMs: context.settings.number('wait'),
-      try: false,
-      conflictExit: EXIT.no,
-      progressLabel: `Waiting to be leader of "${name}"`,
-    });
-  },
-};
-
 /** Holds the lock. With CMD, this process is the watcher, and its parent is the wrapper that runs CMD. */
 export async function hold(context: Context, options: HoldOptions): Promise<number> {
-  const { child, command } = context;
   // Imported lazily: the wrapper also loads this file, and does not need that module.
   const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');
-  if (child === null) return holdUntilSignal(context, options);
-  if (process.platform === 'win32') throw needsWsl(`bramble ${command.words[0]} NAME -- CMD`);
-  const invalidArgument = child.find((argument) => !isUtf8Argument(argument, process.ppid));
-  if (invalidArgument === undefined) return holdForCommand(context, options, child);
-  throw wrongUsage(
-    `bramble ${command.words[0]}: ${JSON.stringify(invalidArgument)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
-  );
+  return context.child === null ? holdUntilSignal(context, options) : holdForCommand(context, options);
 }
 
 export const LOCK_LIST: Command = {

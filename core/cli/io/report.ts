@@ -1,6 +1,7 @@
 /** Reports what a command did, in the form that --json and --quiet select. */
 
 import type { Context } from '../parsing/command.ts';
+import { columns } from './record-text.ts';
 
 type Reporting = Pick<Context, 'output' | 'settings'>;
 
@@ -23,4 +24,24 @@ export async function acknowledge(
 ): Promise<void> {
   if (settings.switch('json')) await output.json(json);
   else if (!settings.switch('quiet')) await output.line(String(position));
+}
+
+export interface ListFormat<Item> {
+  readonly header: readonly string[] | null;
+  row(item: Item): readonly string[];
+  json(item: Item): object;
+  /** The notice for an empty list. */
+  readonly empty: string;
+}
+
+/** Prints a table, or with --json one object per item. */
+export async function printList<Item>(
+  context: Reporting,
+  items: readonly Item[],
+  { header, row, json, empty }: ListFormat<Item>,
+): Promise<void> {
+  const { output, settings } = context;
+  if (settings.switch('json')) for (const item of items) await output.json(json(item));
+  else if (items.length === 0) notice(context, empty);
+  else for (const line of columns([...(header ? [header] : []), ...items.map(row)])) await output.line(line);
 }

@@ -77,10 +77,18 @@ export function inheritedStdio(descriptors: readonly number[]): ('inherit' | 'ig
  */
 export function spawnWithEnvironment(
   argv: readonly string[],
-  options: { readonly folder: string; readonly descriptors: readonly number[] },
+  options: {
+    readonly folder: string;
+    readonly descriptors: readonly number[];
+    readonly input?: Uint8Array | undefined;
+  },
 ): ChildProcess {
   const child = new ChildProcess() as ChildProcess & { spawn(options: object): number };
-  child.spawn({ file: argv[0], args: argv, cwd: options.folder, stdio: inheritedStdio(options.descriptors) });
+  const [stdin, ...others] = inheritedStdio(options.descriptors);
+  const stdio = [options.input === undefined ? stdin : 'pipe', ...others];
+  child.spawn({ file: argv[0], args: argv, cwd: options.folder, stdio });
+  // The program need not read its input.
+  child.stdin?.on('error', () => {}).end(options.input);
   return child;
 }
 

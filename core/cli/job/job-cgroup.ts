@@ -25,6 +25,8 @@ export interface JobGroup {
   readonly directory: string;
   /** Moves this process, and therefore its future children, out of the cgroup. */
   leave(): void;
+  /** Moves this process back in, if it has left. */
+  enter(): void;
 }
 
 /** Moves this process, and therefore its future children, into a new cgroup. Null if none can be created. */
@@ -41,14 +43,16 @@ export function enterJobGroup(mark: string): JobGroup | null {
       rmdirSync(directory);
       return null;
     }
-    const leave = (): void => {
+    let current = directory;
+    const moveTo = (target: string): void => {
       try {
-        move(process.pid, parentGroup);
+        if (target !== current) move(process.pid, target);
+        current = target;
       } catch {
-        // This process stays in the cgroup, and listJobProcesses() excludes it by pid.
+        // Inside the cgroup, listJobProcesses() excludes this process by pid. Outside, it finds the job by its mark.
       }
     };
-    return { directory, leave };
+    return { directory, leave: () => moveTo(parentGroup), enter: () => moveTo(directory) };
   } catch {
     return null;
   }

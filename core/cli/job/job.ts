@@ -5,7 +5,7 @@
  * Invariants:
  * - No process that the watcher is permitted to kill runs past the deadline.
  * - If the wrapper dies (its socket closes), the watcher terminates the job immediately.
- * - `ended` resolves once, when all processes that must be terminated have exited.
+ * - `run` resolves when all processes that must be terminated have exited.
  */
 
 import { Socket } from 'node:net';
@@ -46,6 +46,8 @@ export interface JobOptions {
   readonly program: string;
   /** Receives the signals that reach the wrapper while CMD is not running. */
   readonly signals: Signals;
+  /** Called for every signal that reaches the wrapper, and with SIGTERM if it dies. */
+  readonly onSignal: (signal: NodeJS.Signals) => void;
   /**
    * Called with the processes that could not be killed, because they belong to another user or are blocked on a device.
    */
@@ -55,11 +57,12 @@ export interface JobOptions {
 }
 
 export class Job implements LockUser {
-  readonly ended: Promise<JobEnd>;
   readonly #options: JobOptions;
   readonly #wrapper = process.ppid;
   readonly #socket: Socket;
   #settle: (end: JobEnd) => void = () => {};
+  #idle: Promise<void> = Promise.resolve();
+  #onIdle: () => void = () => {};
   #cgroup: string | null = null;
   #guard: JobGuard | null = null;
   #isStarted = false;
@@ -71,9 +74,6 @@ export class Job implements LockUser {
 
   constructor(options: JobOptions) {
     this.#options = options;
-    this.ended = new Promise((resolve) => {
-      this.#settle = resolve;
-    });
     // The event loop reads a socket directly on every iteration. A file stream would use the thread pool, which could
     // delay messages.
     this.#socket = new Socket({ fd: options.link.descriptor });
@@ -82,13 +82,28 @@ export class Job implements LockUser {
     this.#socket.on('end', onDisconnect).on('error', onDisconnect).on('close', onDisconnect);
   }
 
-  run(run: Omit<Extract<ToWrapper, { type: 'run' }>, 'type'>): void {
-    if (this.#isWrapperGone) return this.#settle({ type: 'too-late' });
+  /** Starts CMD. Before running it again, wait for `whenIdle`. */
+  run(run: Omit<Extract<ToWrapper, { type: 'run' }>, 'type'>): Promise<JobEnd> {
+    if (this.#isWrapperGone) return Promise.resolve({ type: 'too-late' });
+    this.#isStarted = false;
+    this.#commandEnd = null;
+    this.#allExited = false;
+    this.#idle = new Promise((resolve) => {
+      this.#onIdle = resolve;
+    });
     const { program } = this.#options;
     if (changesUser(program, this.#cgroup)) this.#reportOtherUser(basename(program));
     this.#send({ type: 'run', ...run });
     // CMD may run from now on. The wrapper may be stopped or killed before it can report that.
     this.#watch(run);
+    return new Promise((resolve) => {
+      this.#settle = resolve;
+    });
+  }
+
+  /** Resolves when the wrapper has reported the end of the last run, or has died. A suspended wrapper reports late. */
+  whenIdle(): Promise<void> {
+    return this.#idle;
   }
 
   deadline(deadlineMs: number): void {
@@ -132,17 +147,22 @@ export class Job implements LockUser {
       case 'cgroup':
         this.#cgroup = message.directory;
         return;
+      case 'signalled':
+        return this.#options.onSignal(message.signal);
       case 'signal':
+        this.#options.onSignal(message.signal);
         return this.#options.signals.dispatch(message.signal);
       case 'started':
         this.#isStarted = true;
         return this.#guard?.started(message.pid);
       case 'ended':
+        this.#onIdle();
         this.#commandEnd = message;
         this.#guard?.commandEnded();
         return this.#settleEnd();
       case 'failed':
       case 'too-late':
+        this.#onIdle();
         this.#guard?.commandEnded();
         return this.#settle(message);
       default:
@@ -160,13 +180,14 @@ export class Job implements LockUser {
     const stopWatching = watchForOtherUsers({ processes: () => guard.processes(), cgroup, onOtherUser });
     void guard.done.then(() => {
       stopWatching();
+      if (this.#guard !== guard) return;
       this.#allExited = true;
       this.#settleEnd();
     });
   }
 
   /**
-   * Resolves `ended` once CMD's exit status is known. If CMD exits on its own, its processes may disappear before the
+   * Resolves `run` once CMD's exit status is known. If CMD exits on its own, its processes may disappear before the
    * wrapper reports the status, so this waits for the report.
    */
   #settleEnd(): void {
@@ -189,6 +210,8 @@ export class Job implements LockUser {
   #onWrapperExit(): void {
     if (this.#isWrapperGone) return;
     this.#isWrapperGone = true;
+    this.#onIdle();
+    this.#options.onSignal('SIGTERM');
     if (this.#guard === null) this.#options.signals.dispatch('SIGTERM');
     else this.#guard.stop();
     this.#settleEnd();

@@ -38,6 +38,8 @@ export type ToWrapper =
       readonly type: 'run';
       /** The variables in which CMD's environment differs from the wrapper's; null removes a variable. */
       readonly variables: Readonly<Record<string, string | null>>;
+      /** CMD's stdin, in base64. A job with input is one of a series: `run` may be sent again after it ends. */
+      readonly input?: string;
     } & JobLease)
   | { readonly type: 'deadline'; readonly deadlineMs: number }
   /** The wrapper must no longer start CMD. */
@@ -53,6 +55,8 @@ export type FromWrapper =
   /** The wrapper did not start CMD, because the lease was about to expire or the watcher cancelled the start. */
   | { readonly type: 'too-late' }
   | { readonly type: 'ended'; readonly exit: number | null; readonly signal: NodeJS.Signals | null }
+  /** A signal that arrived while CMD was running. */
+  | { readonly type: 'signalled'; readonly signal: NodeJS.Signals }
   /** A signal that arrived while CMD was not running. Otherwise the wrapper forwards signals to CMD itself. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 

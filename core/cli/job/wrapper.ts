@@ -70,7 +70,10 @@ export class Wrapper {
   readonly #socket: Socket;
   readonly #group: JobGroup | null;
   #lease: JobLease | null = null;
+  readonly #outerMarks = process.env.BRAMBLE_JOB;
   #isCancelled = false;
+  /** True once the wrapper has given up on its watcher. */
+  #isWatcherStalled = false;
   #child: ChildProcess | null = null;
   #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
   #fallbackTimer: NodeJS.Timeout | null = null;
@@ -128,6 +131,7 @@ export class Wrapper {
     switch (message.type) {
       case 'run':
         this.#lease = message;
+        this.#isCancelled = this.#isWatcherStalled;
         // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
         void this.#fileLimitRestored.then(() => setImmediate(() => this.#start(message)));
         return;
@@ -152,13 +156,15 @@ export class Wrapper {
     const lease = this.#lease ?? run;
     const { terminateAtMs } = stopTimes({ ...lease, stopRequestedAtMs: null });
     if (this.#isCancelled || nodeClock.now() >= terminateAtMs) return this.#send({ type: 'too-late' });
-    const outerMarks = process.env.BRAMBLE_JOB;
+    const outerMarks = this.#outerMarks;
     const marks = outerMarks === undefined ? this.#mark : `${outerMarks},${this.#mark}`;
     setVariables({ ...run.variables, BRAMBLE_JOB: marks });
     const { command, descriptors, folder } = this.#options;
     // CMD must also ignore SIGHUP. stdout is no longer a terminal, so a second nohup has no other effect.
     const argv = isUnderNohup(process.env) ? ['nohup', ...command] : command;
-    const child = spawnWithEnvironment(argv, { folder, descriptors });
+    const input = run.input === undefined ? undefined : Buffer.from(run.input, 'base64');
+    this.#group?.enter();
+    const child = spawnWithEnvironment(argv, { folder, descriptors, input });
     this.#group?.leave();
     child.on('error', (error: NodeJS.ErrnoException) => {
       if (child.pid !== undefined) return;
@@ -169,8 +175,10 @@ export class Wrapper {
     this.#send({ type: 'started', pid: child.pid });
     child.on('exit', (exit, signal) => {
       this.#child = null;
-      this.#commandEnd = { type: 'ended', exit, signal };
-      this.#send(this.#commandEnd);
+      const end = { type: 'ended', exit, signal } as const;
+      // The result of one run in a series is not the result of the command line.
+      if (input === undefined) this.#commandEnd = end;
+      this.#send(end);
     });
     this.#watchLease();
   }
@@ -185,6 +193,7 @@ export class Wrapper {
       this.#fallbackTimer = setTimeout(recheck, Math.min(0x7fff_ffff, Math.ceil(remainingMs)));
       return;
     }
+    this.#isWatcherStalled = true;
     void this.#terminateJob().then(() => {
       setTimeout(() => {
         this.#report(
@@ -237,6 +246,7 @@ export class Wrapper {
 
   async #signal(signal: NodeJS.Signals): Promise<void> {
     const hadCommand = this.#child !== null;
+    if (hadCommand) this.#send({ type: 'signalled', signal });
     const wasForGroup = await this.#probe.wasForGroup();
     if (wasForGroup && signal === 'SIGINT') this.#isInterrupted = true;
     if (!hadCommand) this.#send({ type: 'signal', signal });

@@ -1,5 +1,6 @@
 /** Acquires a lock, waiting through outages for as long as the user allows, and shows the current holder meanwhile. */
 
+import { once } from 'node:events';
 import { constants } from 'node:os';
 import process from 'node:process';
 import { CODES } from '../../base/codes.ts';
@@ -28,6 +29,8 @@ export interface HoldOptions {
   readonly conflictExit: number;
   /** The start of the progress line, such as `Waiting for lock "files"`. */
   readonly progressLabel: string;
+  /** Called before the lock is used. */
+  readonly onAcquired?: (client: Client, lock: LockHandle) => Promise<void>;
 }
 
 interface AcquireRequest {
@@ -70,7 +73,7 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
   });
   const line = showWaiting(context, client, options);
   try {
-    return await acquireThroughOutages(request, (waitMs) =>
+    const lock = await acquireThroughOutages(request, (waitMs) =>
       client.lock(options.name, {
         ...(options.slots === null ? { shared: options.shared } : { slots: options.slots }),
         ...(options.ttlMs === null ? {} : { ttlMs: options.ttlMs }),
@@ -87,6 +90,11 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
         },
       }),
     );
+    if (options.onAcquired !== undefined) {
+      await Promise.race([options.onAcquired(client, lock), once(interrupt.signal, 'abort')]);
+      interrupt.signal.throwIfAborted();
+    }
+    return lock;
   } catch (error) {
     if (interruptedBy !== null) {
       const exit = EXIT.signalBase + constants.signals[interruptedBy];

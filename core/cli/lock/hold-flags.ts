@@ -14,6 +14,9 @@ export const TTL: Flag = {
   default: '2s',
 };
 
+/** Longer than a lock's, so that a short outage does not terminate CMD. */
+export const JOB_TTL: Flag = { ...TTL, default: '10s' };
+
 export const GRACE: Flag = {
   name: 'grace',
   type: 'duration',

@@ -7,21 +7,18 @@
 
 import { constants } from 'node:os';
 import process from 'node:process';
-import { assert } from '../../base/assert.ts';
 import { LockLostError } from '../../base/errors.ts';
 import type { LockHandle } from '../../index.ts';
 import { withClient } from '../client.ts';
 import { notice } from '../io/report.ts';
-import { Job } from '../job/job.ts';
-import { jobVariables } from '../job/job-environment.ts';
-import { JobReporter, lostError } from '../job/job-report.ts';
-import { createYieldCheck } from '../job/stopped-job.ts';
+import { lostError } from '../job/job-report.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
 import { Signals } from '../process/signals.ts';
 import { acquireLock, type HoldOptions } from './acquire.ts';
 import { holderName } from './holder-name.ts';
+import { supervise } from './supervisor.ts';
 
 /**
  * How long a release may continue after a further signal. With responsive servers, two quick signals then behave like
@@ -80,76 +77,29 @@ function ignoreSuspend({ output }: Context, name: string): () => void {
 }
 
 /** Lets the wrapper run CMD while the lock is held. Resolves to the exit code. */
-export async function holdForCommand(
-  context: Context,
-  options: HoldOptions,
-  argv: readonly string[],
-): Promise<number> {
-  const { wrapper } = context;
-  assert(wrapper !== undefined, 'CMD has a wrapper that runs it');
-  context.outliveStdout();
-  // Ignore signals in this process. A service manager signals every process, so the wrapper also receives and handles
-  // them.
-  const stopListening = new Signals().listen();
-  const signals = new Signals();
-  const program = argv[0] as string;
-  const reporter = new JobReporter({ output: context.output, name: options.name, program });
-  const job = new Job({
-    link: wrapper,
-    program,
-    signals,
-    onStuck: (processes) => reporter.reportStuck(processes),
-    onOtherUser: (other) => reporter.warnOtherUser(other),
+export function holdForCommand(context: Context, options: HoldOptions): Promise<number> {
+  return supervise(context, async (client, supervisor) => {
+    const { signals, job } = supervisor;
+    const lock = await acquireLock({ context, client, options, signals, user: job });
+    signals.setHandler((signal) => job.signal(signal));
+    if (context.settings.switch('json')) await context.output.json({ lock: options.name, token: lock.token });
+    const { end, exitCode } = await supervisor.run(client, lock, { graceMs: options.graceMs });
+    const lost = lock.signal.aborted;
+    const isStopped = end.type === 'ended' && end.stopped;
+    // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease expires,
+    // so that the caller gets the exit code promptly.
+    const timeoutMs = isStopped ? lock.remainingMs : null;
+    await releaseLock(lock, signals, timeoutMs).catch((error: Error) => {
+      // In these cases `exitCode` reports the lost lock below.
+      if (lost || isStopped) return;
+      const isExpired = error instanceof LockLostError;
+      const outcome = isExpired
+        ? 'expired before it was released'
+        : 'was not released and will expire with its lease';
+      context.output.message(`The lock ${outcome}: ${error.message}`);
+    });
+    return exitCode(lost);
   });
-  try {
-    return await withClient(
-      context,
-      async (client) => {
-        const lock = await acquireLock({ context, client, options, signals, user: job });
-        reporter.lock = lock;
-        signals.setHandler((signal) => job.signal(signal));
-        if (context.settings.switch('json')) {
-          await context.output.json({ lock: options.name, token: lock.token });
-        }
-        job.run({
-          variables: jobVariables(context, options.name, lock.token),
-          ttlMs: lock.ttlMs,
-          graceMs: options.graceMs ?? null,
-          deadlineMs: lock.deadline,
-        });
-        whenLost(lock, () => job.lost());
-        const shouldYield = createYieldCheck({ client, lock, isStopped: () => job.isStopped });
-        lock.onRenewed((deadlineMs) => {
-          job.deadline(deadlineMs);
-          void shouldYield().then((mustYield) => {
-            if (!mustYield) return;
-            reporter.reportYielded();
-            job.lost();
-          });
-        });
-        const end = await job.ended;
-        const lost = lock.signal.aborted;
-        const isStopped = end.type === 'ended' && end.stopped;
-        // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease
-        // expires, so that the caller gets the exit code promptly.
-        const timeoutMs = isStopped ? lock.remainingMs : null;
-        await releaseLock(lock, signals, timeoutMs).catch((error: Error) => {
-          // In these cases `exitCode` reports the lost lock below.
-          if (lost || isStopped) return;
-          const isExpired = error instanceof LockLostError;
-          const outcome = isExpired
-            ? 'expired before it was released'
-            : 'was not released and will expire with its lease';
-          context.output.message(`The lock ${outcome}: ${error.message}`);
-        });
-        return reporter.exitCode(end, lost);
-      },
-      { endless: true, handlesSignals: true, name: holderName(context) },
-    );
-  } finally {
-    job.close();
-    stopListening();
-  }
 }
 
 /**

@@ -1,0 +1,165 @@
+/** `bramble consume …`: named log consumers that remember their position. */
+
+import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { confirm, printList } from '../io/report.ts';
+import { GRACE, JOB_TTL, readGrace, readTtl } from '../lock/hold-flags.ts';
+import { CLIENT_NAME } from '../lock/holder-name.ts';
+import { name as commandName } from '../parsing/arguments.ts';
+import type { Command, Context, Flag } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+import { CMD_EXITS } from './lock.ts';
+
+const NAME: Flag = {
+  name: 'name',
+  type: 'text',
+  placeholder: 'NAME',
+  help: 'the consumer’s name, under which its position is stored (required)',
+  isFlagOnly: true,
+};
+
+function readConsumer({ command, settings, positionals }: Context): { log: string; name: string } {
+  const name = settings.text('name');
+  if (name === null)
+    throw wrongUsage(`${commandName(command)}: --name NAME is required (the consumer’s name)`);
+  return { log: positionals[0] as string, name };
+}
+
+export const CONSUME: Command = {
+  words: ['consume'],
+  family: 'client',
+  summary: 'Run CMD for each record of a log, resuming where it left off',
+  details: [
+    'CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_CONSUMER, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, bramble commits the position; with --json it then prints {"log","consumer","offset"}. Delivery is at least once: after a crash, CMD can receive a record again.',
+    'If CMD fails, bramble exits with its code, and the next start receives the same record. bramble consume seek skips it.',
+    'One instance of a consumer runs at a time, and the others wait to take over. If the consumer’s lock is lost, bramble terminates CMD and waits for the lock again. A termination signal is passed to CMD, and no further record is started.',
+  ],
+  positionals: [{ name: 'LOG' }],
+  child: 'required',
+  flags: [
+    NAME,
+    {
+      name: 'from',
+      type: 'text',
+      placeholder: 'start|end',
+      help: 'where a new consumer begins (default: start)',
+      isFlagOnly: true,
+    },
+    { name: 'no-follow', type: 'switch', help: 'exit at the end of the log', isFlagOnly: true },
+    {
+      name: 'skip-gaps',
+      type: 'switch',
+      help: 'continue with a warning if unconsumed records were trimmed, or the log was recreated',
+    },
+    JOB_TTL,
+    GRACE,
+    CLIENT_NAME,
+    ...CLIENT_FLAGS,
+  ],
+  exits: [...CONNECTION_EXITS, EXIT.lockLost],
+  exitNotes: CMD_EXITS,
+  examples: [
+    'bramble consume orders --name mailer -- ./send-receipt',
+    'bramble consume orders --name archive --no-follow -- sh -c "cat >> orders.txt"',
+  ],
+  async run(context) {
+    const { settings } = context;
+    const from = settings.text('from') ?? 'start';
+    if (from !== 'start' && from !== 'end') {
+      throw wrongUsage(
+        `bramble consume: --from must be start or end, not ${JSON.stringify(from)}; bramble consume seek sets an offset`,
+      );
+    }
+    const ttlMs = readTtl(context);
+    const plan = {
+      ...readConsumer(context),
+      from,
+      follow: !settings.switch('no-follow'),
+      skipGaps: settings.switch('skip-gaps'),
+      ttlMs,
+      graceMs: readGrace(context, ttlMs),
+    } as const;
+    // Imported lazily: the wrapper also loads this file.
+    const { runConsumer } = await import('../recipes/run-consumer.ts');
+    return runConsumer(context, plan);
+  },
+};
+
+export const CONSUME_LIST: Command = {
+  words: ['consume', 'list'],
+  family: 'client',
+  summary: 'List the consumers of all logs or of LOG, with their lag',
+  details: [
+    'NEXT is the offset of the next record to consume, and LAG the number of unconsumed records. A state other than ok is a gap: trimmed, log-replaced or log-deleted.',
+    'With --json, each line is {"log","consumer","lock","offset","lag","state"}.',
+  ],
+  positionals: [{ name: 'LOG', optional: true }],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble consume list orders'],
+  async run(context) {
+    const [only] = context.positionals;
+    return withClient(context, async (client) => {
+      await printList(context, await client.consumers.list(only), {
+        header: ['LOG', 'CONSUMER', 'NEXT', 'LAG', 'STATE'],
+        row: ({ log, name, offset, lag, state }) => [log, name, String(offset), String(lag), state],
+        json: ({ log, name, ...rest }) => ({ log, consumer: name, ...rest }),
+        empty: only === undefined ? 'No log has consumers.' : `Log "${only}" has no consumers.`,
+      });
+      return EXIT.fine;
+    });
+  },
+};
+
+export const CONSUME_SEEK: Command = {
+  words: ['consume', 'seek'],
+  family: 'client',
+  summary: 'Set a stopped consumer’s position to an offset, start or end',
+  details: ['POSITION is the next record to consume. The consumer is created if it does not exist.'],
+  positionals: [{ name: 'LOG' }, { name: 'POSITION' }],
+  flags: [NAME, ...CLIENT_FLAGS],
+  exits: CONNECTION_EXITS,
+  examples: ['bramble consume seek orders 42 --name mailer', 'bramble consume seek orders end --name mailer'],
+  async run(context) {
+    const { log, name } = readConsumer(context);
+    const text = context.positionals[1] as string;
+    if (!/^(start|end|\d{1,15})$/.test(text)) {
+      throw wrongUsage(
+        `bramble consume seek: POSITION must be an offset, start or end, not ${JSON.stringify(text)}`,
+      );
+    }
+    const position = text === 'start' || text === 'end' ? text : Number(text);
+    return withClient(context, async (client) => {
+      await client.consumers.seek(log, name, position);
+      const target = typeof position === 'number' ? `offset ${position}` : `the ${position}`;
+      await confirm(
+        context,
+        { log, consumer: name, position },
+        `Moved consumer "${name}" to ${target} of "${log}".`,
+      );
+      return EXIT.fine;
+    });
+  },
+};
+
+export const CONSUME_DELETE: Command = {
+  words: ['consume', 'delete'],
+  family: 'client',
+  summary: 'Delete a stopped consumer’s position',
+  positionals: [{ name: 'LOG' }],
+  flags: [NAME, ...CLIENT_FLAGS],
+  exits: CONNECTION_EXITS,
+  examples: ['bramble consume delete orders --name mailer'],
+  async run(context) {
+    const { log, name } = readConsumer(context);
+    return withClient(context, async (client) => {
+      await client.consumers.delete(log, name);
+      await confirm(
+        context,
+        { log, consumer: name, deleted: true },
+        `Deleted consumer "${name}" of "${log}".`,
+      );
+      return EXIT.fine;
+    });
+  },
+};

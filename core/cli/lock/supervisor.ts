@@ -1,0 +1,154 @@
+/**
+ * Runs CMD through the wrapper, for every command that takes one. This process is the watcher.
+ *
+ * Invariant: under a lock, CMD runs only between the grant and the end of the lease.
+ */
+
+import { constants } from 'node:os';
+import process from 'node:process';
+import { assert } from '../../base/assert.ts';
+import type { Client, LockHandle } from '../../index.ts';
+import { withClient } from '../client.ts';
+import { Job, type JobEnd } from '../job/job.ts';
+import { connectionVariables, jobVariables } from '../job/job-environment.ts';
+import { JobReporter } from '../job/job-report.ts';
+import { isUnderNohup } from '../job/nohup.ts';
+import { createYieldCheck } from '../job/stopped-job.ts';
+import type { Context } from '../parsing/command.ts';
+import { isUtf8Argument } from '../parsing/raw-arguments.ts';
+import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import { Signals } from '../process/signals.ts';
+import { needsWsl } from '../process/windows.ts';
+import { holderName } from './holder-name.ts';
+
+export interface RunOptions {
+  readonly graceMs?: number | null | undefined;
+  /** Set for CMD, besides the lock and the connection settings. */
+  readonly variables?: Readonly<Record<string, string>>;
+  /** CMD's stdin, instead of the wrapper's. */
+  readonly input?: Uint8Array;
+}
+
+export interface RunResult {
+  readonly end: JobEnd;
+  /** Whether CMD was terminated or not started, because of the lock or the wrapper's death. */
+  readonly isStopped: boolean;
+  /** Returns the exit code. If it is not CMD's own, this also reports why. */
+  exitCode(isLost?: boolean): number;
+}
+
+/** Calls `use` with a client and a supervisor for the command line's CMD. */
+export async function supervise(
+  context: Context,
+  use: (client: Client, supervisor: Supervisor) => Promise<number>,
+): Promise<number> {
+  const command = `bramble ${context.command.words.join(' ')}`;
+  if (process.platform === 'win32') throw needsWsl(`${command} NAME -- CMD`);
+  const invalidArgument = context.child?.find((argument) => !isUtf8Argument(argument, process.ppid));
+  if (invalidArgument !== undefined) {
+    throw wrongUsage(
+      `${command}: ${JSON.stringify(invalidArgument)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
+    );
+  }
+  context.outliveStdout();
+  // Ignore signals in this process. A service manager signals every process, so the wrapper also receives and handles
+  // them.
+  const stopListening = new Signals().listen();
+  const supervisor = new Supervisor(context);
+  try {
+    const options = { endless: true, handlesSignals: true, name: holderName(context) };
+    return await withClient(context, (client) => use(client, supervisor), options);
+  } finally {
+    supervisor.job.close();
+    stopListening();
+  }
+}
+
+export class Supervisor {
+  readonly job: Job;
+  readonly program: string;
+  /** Receives the signals that reach the wrapper while CMD is not running. */
+  readonly signals = new Signals();
+  readonly #context: Context;
+  readonly #interrupt = new AbortController();
+  /** Null until CMD runs under a lock. */
+  #reporter: JobReporter | null = null;
+
+  constructor(context: Context) {
+    const { wrapper, child } = context;
+    assert(wrapper !== undefined && child !== null, 'CMD has a wrapper that runs it');
+    this.#context = context;
+    this.program = child[0] as string;
+    this.job = new Job({
+      link: wrapper,
+      program: this.program,
+      signals: this.signals,
+      onSignal: (signal) => this.#onSignal(signal),
+      onStuck: (processes) => this.#reporter?.reportStuck(processes),
+      onOtherUser: (other) => this.#reporter?.warnOtherUser(other),
+    });
+  }
+
+  /** Aborted with a CommandError when the wrapper receives a termination signal or dies, even while CMD runs. */
+  get interrupted(): AbortSignal {
+    return this.#interrupt.signal;
+  }
+
+  /** Runs CMD once, and terminates it if `lock` is lost. */
+  async run(client: Client, lock: LockHandle, options: RunOptions = {}): Promise<RunResult> {
+    const { job, program } = this;
+    const { graceMs = null, variables, input } = options;
+    const reporter = new JobReporter({ output: this.#context.output, name: lock.name, program });
+    reporter.lock = lock;
+    this.#reporter = reporter;
+    this.signals.setHandler((signal) => job.signal(signal));
+    const ended = job.run({
+      variables: { ...jobVariables(this.#context, lock.name, lock.token), ...variables },
+      ...(input === undefined ? {} : { input: Buffer.from(input).toString('base64') }),
+      ttlMs: lock.ttlMs,
+      graceMs,
+      deadlineMs: lock.deadline,
+    });
+    const onLost = (): void => job.lost();
+    if (lock.signal.aborted) onLost();
+    lock.signal.addEventListener('abort', onLost);
+    let isRunning = true;
+    const shouldYield = createYieldCheck({ client, lock, isStopped: () => job.isStopped });
+    const unsubscribe = lock.onRenewed((deadlineMs) => {
+      job.deadline(deadlineMs);
+      void shouldYield().then((mustYield) => {
+        if (!mustYield || !isRunning) return;
+        reporter.reportYielded();
+        job.lost();
+      });
+    });
+    const end = await ended;
+    isRunning = false;
+    unsubscribe();
+    lock.signal.removeEventListener('abort', onLost);
+    return runResult(end, reporter);
+  }
+
+  /** Runs CMD without a lease, so only the wrapper's death terminates it. `ttlMs` determines the grace period. */
+  async runWithoutLock(ttlMs: number): Promise<RunResult> {
+    const { job, program } = this;
+    this.signals.setHandler((signal) => job.signal(signal));
+    const variables = connectionVariables(this.#context);
+    const end = await job.run({ variables, ttlMs, deadlineMs: Number.MAX_SAFE_INTEGER });
+    return runResult(end, new JobReporter({ output: this.#context.output, name: '', program }));
+  }
+
+  #onSignal(signal: NodeJS.Signals): void {
+    if (signal.startsWith('SIGUSR') || (signal === 'SIGHUP' && isUnderNohup(process.env))) return;
+    const message = `bramble ${this.#context.command.words.join(' ')}: interrupted by ${signal}`;
+    this.#interrupt.abort(new CommandError(message, EXIT.signalBase + constants.signals[signal]));
+  }
+}
+
+function runResult(end: JobEnd, reporter: JobReporter): RunResult {
+  return {
+    end,
+    isStopped: end.type === 'too-late' || (end.type === 'ended' && end.stopped),
+    exitCode: (isLost = false) => reporter.exitCode(end, isLost),
+  };
+}

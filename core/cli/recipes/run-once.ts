@@ -1,0 +1,44 @@
+/** Runs the CMD of `bramble once`, unless another node has. */
+
+import { LockLostError } from '../../base/errors.ts';
+import type { JobContext, JobOptions } from '../../index.ts';
+import { supervise } from '../lock/supervisor.ts';
+import type { Context } from '../parsing/command.ts';
+import { EXIT } from '../process/exit.ts';
+
+/** `jobs.once` records `exitCode` as the result of the run. */
+class RunFailed extends Error {
+  readonly exitCode: number;
+  constructor(exitCode: number) {
+    super(`CMD exited with ${exitCode}`);
+    this.exitCode = exitCode;
+  }
+}
+
+export function runOnce(context: Context, options: JobOptions, graceMs: number | null): Promise<number> {
+  const { output, settings } = context;
+  const name = context.positionals[0] as string;
+  const report = (json: object): Promise<void> | undefined =>
+    settings.switch('json') ? output.json({ job: name, ...json }) : undefined;
+  return supervise(context, async (client, supervisor) => {
+    const signal = supervisor.interrupted;
+    const run = async ({ lock, period, attempt }: JobContext): Promise<void> => {
+      await report({ period, attempt, token: lock.token });
+      signal.throwIfAborted();
+      const variables = { BRAMBLE_PERIOD: period, BRAMBLE_ATTEMPT: String(attempt) };
+      const exitCode = (await supervisor.run(client, lock, { variables, graceMs })).exitCode();
+      if (exitCode !== EXIT.fine) throw new RunFailed(exitCode);
+    };
+    try {
+      const result = await client.jobs.once(name, { ...options, signal }, run);
+      if (result.type === 'skipped') await report({ period: result.period, skipped: result.reason });
+      return EXIT.fine;
+    } catch (error) {
+      if (error instanceof RunFailed) return error.exitCode;
+      // The supervisor has already reported this loss.
+      const cause = error instanceof LockLostError ? error.cause : null;
+      if (cause instanceof RunFailed && cause.exitCode === EXIT.lockLost) return EXIT.lockLost;
+      throw error;
+    }
+  });
+}

@@ -1,0 +1,43 @@
+/** Keeps the address of `bramble service register` registered, until a signal or for as long as CMD runs. */
+
+import process from 'node:process';
+import type { Client } from '../../index.ts';
+import { withClient } from '../client.ts';
+import { confirm } from '../io/report.ts';
+import { isUnderNohup } from '../job/nohup.ts';
+import { holderName } from '../lock/holder-name.ts';
+import { supervise } from '../lock/supervisor.ts';
+import type { Context } from '../parsing/command.ts';
+import { EXIT } from '../process/exit.ts';
+import { watchParentPipe } from '../process/parent-pipe.ts';
+import { Signals } from '../process/signals.ts';
+
+export async function runService(context: Context, ttlMs: number): Promise<number> {
+  const [service, address] = context.positionals as [string, string];
+  const register = async (client: Client, signal: AbortSignal): Promise<void> => {
+    await client.services.register(service, address, { ttlMs, signal });
+    await confirm(context, { service, address }, `Registered ${address} with service "${service}".`);
+  };
+  // In both cases, closing the client removes the address.
+  if (context.child !== null) {
+    return supervise(context, async (client, supervisor) => {
+      await register(client, supervisor.interrupted);
+      supervisor.interrupted.throwIfAborted();
+      return (await supervisor.runWithoutLock(ttlMs)).exitCode();
+    });
+  }
+  const stop = new AbortController();
+  const stopped = new Promise((resolve) => stop.signal.addEventListener('abort', resolve));
+  const signals = new Signals();
+  signals.setHandler((signal) => {
+    if (signal !== 'SIGHUP' || !isUnderNohup(process.env)) stop.abort();
+  });
+  context.onEnd(signals.listen());
+  watchParentPipe(() => stop.abort());
+  const hold = async (client: Client): Promise<number> => {
+    await Promise.race([register(client, stop.signal), stopped]);
+    await stopped;
+    return EXIT.fine;
+  };
+  return withClient(context, hold, { endless: true, handlesSignals: true, name: holderName(context) });
+}

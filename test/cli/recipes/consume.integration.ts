@@ -1,0 +1,65 @@
+// `bramble consume` against a real server.
+
+import test from 'ava';
+import { isRunning, sharedServer } from '../../support/processes.ts';
+
+const server = sharedServer(test);
+
+async function createLog(log: string, input: string | Uint8Array, ...flags: string[]): Promise<void> {
+  await server().run(['log', 'create', log]);
+  await server().run(['append', log, ...flags], { input });
+}
+
+const consume = (log: string, script: string, ...flags: string[]) =>
+  server().start(['consume', log, '--name', 'c', ...flags, '--', 'sh', '-c', script]);
+
+const positions = async (log: string): Promise<string> =>
+  (await server().run(['consume', 'list', log])).stdout.toString();
+
+test('a failure leaves the position at its record, seek skips it, and delete starts again', async (t) => {
+  const binary = Buffer.from([0, 255, 10, 10]);
+  const records = [{ data: 'one' }, { data: 'bad' }, { data: binary.toString('base64'), encoding: 'base64' }];
+  await createLog('a', records.map((record) => `${JSON.stringify(record)}\n`).join(''), '--from-json');
+  const script = '[ $BRAMBLE_OFFSET != 1 ] || exit 9; cat';
+  const first = await consume('a', script).ended;
+  t.like(first, { code: 9, stderr: 'sh failed with exit code 9 at record 1 of "a"\n' });
+  t.is(first.stdout.toString(), 'one');
+  t.regex(await positions('a'), /\na +c +1 +2 +ok\n$/);
+  await server().run(['consume', 'seek', 'a', '2', '--name', 'c']);
+  t.like(await consume('a', script, '--no-follow').ended, { code: 0, stdout: binary });
+  await server().run(['consume', 'delete', 'a', '--name', 'c']);
+  await server().run(['log', 'trim', 'a', '--before', '2']);
+  t.like(await consume('a', script, '--no-follow').ended, { code: 0, stdout: binary });
+  await server().run(['log', 'delete', 'a']);
+  await createLog('a', 'new\n');
+  t.is((await consume('a', script, '--no-follow').ended).code, 4);
+  const skipping = await consume('a', script, '--no-follow', '--skip-gaps').ended;
+  t.regex(skipping.stdout.toString(), /^new/);
+  t.regex(skipping.stderr, /earlier log of this name; continuing with the oldest record\n$/);
+});
+
+test('a lost lock stops CMD and redelivers its record; SIGTERM ends the consumer after that record', async (t) => {
+  await createLog('b', 'one\ntwo\n', '--lines');
+  const script = 'trap "exit 0" TERM; echo $BRAMBLE_OFFSET $$; sleep 600 & wait';
+  const consumer = consume('b', script, '--ttl', '4s');
+  const pid = Number((await consumer.line(/^0 /)).slice(2));
+  await server().run(['lock', 'release', 'b.consumer.c', '--force']);
+  await consumer.line(new RegExp(`^0 (?!${pid}$)`));
+  t.false(isRunning(pid));
+  consumer.kill('SIGTERM');
+  t.is((await consumer.ended).code, 0);
+  t.notRegex(consumer.stdout, /^1 /m);
+  t.regex(await positions('b'), /\nb +c +1 +1 +ok\n$/);
+});
+
+test('a second instance waits, and takes over at the committed position', async (t) => {
+  await createLog('c', 'one\n');
+  const first = consume('c', 'true', '--json');
+  t.deepEqual(JSON.parse(await first.line(/offset/)), { log: 'c', consumer: 'c', offset: 0 });
+  const second = consume('c', 'echo $BRAMBLE_LOG $BRAMBLE_CONSUMER $BRAMBLE_OFFSET');
+  await second.errorLine(/running elsewhere/);
+  first.kill('SIGKILL');
+  await first.ended;
+  await server().run(['append', 'c', 'two']);
+  t.is(await second.line(/./), 'c c 1');
+});
