@@ -12,6 +12,7 @@ import {
 } from '../core/cli/index.ts';
 
 import { agentAddress, readAgents } from './commands/agents-flags.ts';
+import { parseWebAddress, type WebAddress } from './console/web-address.ts';
 import { readToken, tokenWarning } from './token.ts';
 
 export interface AgentConfig {
@@ -27,7 +28,7 @@ export interface AgentConfig {
   readonly gateway: string | null;
   /** Base URL of the gateway behind the console's data pages, or null. */
   readonly consoleGateway: string | null;
-  readonly prometheus: string | null;
+  readonly prometheus: WebAddress | null;
   readonly grafana: string | null;
   /** The agent token. Without one, the agent refuses all mutating requests. */
   readonly token: string | null;
@@ -53,12 +54,13 @@ function readGateway({ settings }: Pick<Context, 'settings'>, flag: string): str
   );
 }
 
-/** Credentials are refused, because the console shows the address to everyone. */
-function readWebAddress({ settings }: Pick<Context, 'settings'>, flag: string): string | null {
+function readWebAddress({ settings }: Pick<Context, 'settings'>, flag: string): WebAddress | null {
   const text = settings.text(flag);
   if (text === null || text === '') return null;
-  if (/^https?:\/\/[^/@]+(\/|$)/.test(text) && URL.canParse(text)) return text.replace(/\/$/, '');
-  throw badConfiguration(`--${flag} must be a URL that begins with http:// or https://, without credentials`);
+  const address = parseWebAddress(text);
+  if (address !== null) return address;
+  // The message omits the value, which may contain a password.
+  throw badConfiguration(`--${flag} must be a URL such as http://pi1:9090`);
 }
 
 export function readAgentConfig({ settings, folder }: Context): AgentConfig {
@@ -87,9 +89,12 @@ export function readAgentConfig({ settings, folder }: Context): AgentConfig {
     agents: readAgents({ settings }),
     keyFile: insecure || keyFile === null ? null : fromFolder(folder, keyFile),
     gateway,
-    consoleGateway: readGateway({ settings }, 'console-gateway') ?? gateway,
+    consoleGateway:
+      settings.text('console-gateway') === 'none'
+        ? null
+        : (readGateway({ settings }, 'console-gateway') ?? gateway),
     prometheus: readWebAddress({ settings }, 'prometheus'),
-    grafana: readWebAddress({ settings }, 'grafana'),
+    grafana: readWebAddress({ settings }, 'grafana')?.url ?? null,
     token,
     sendToken: settings.switch('send-token'),
     hostNames: settings.list('host-names') ?? [],

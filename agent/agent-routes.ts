@@ -10,6 +10,7 @@ import { fetchGatewayMetrics, fetchRecipeMetrics } from './collectors/gateway.ts
 import type { LocalServer } from './collectors/local-server.ts';
 import type { OtherAgents } from './collectors/other-agents.ts';
 import type { Pi } from './collectors/pi.ts';
+import { RecipeCollector } from './collectors/recipe-metrics.ts';
 import type { Recorder } from './collectors/recorder.ts';
 import { socketDrops } from './collectors/socket-drops.ts';
 import { GatewayProxy } from './console/gateway-proxy.ts';
@@ -86,10 +87,12 @@ function scraper({ config, server, faultValues, watch, pi }: AgentParts) {
     // Omit the label while the cluster name is unknown: an empty value would override Prometheus' target label.
     return server.status === null ? { node } : { cluster: server.status.cluster, node };
   });
+  const { gateway } = config;
+  const recipeCollector =
+    gateway === null ? null : new RecipeCollector(nodeClock, () => fetchRecipeMetrics(gateway));
   return async () => {
-    const { gateway } = config;
     const gatewayMetrics = gateway === null ? undefined : fetchGatewayMetrics(gateway);
-    const recipes = gateway === null ? null : fetchRecipeMetrics(gateway);
+    const recipes = recipeCollector?.collect() ?? null;
     await pi.poll();
     const sample = buildSample({
       isResponsive: server.isResponsive,

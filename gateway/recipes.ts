@@ -1,7 +1,9 @@
 /** Routes that list elections, log consumers and periodic jobs, for the console and for the agent's metrics. */
 
+import type { Client } from 'bramble';
 import * as z from 'zod';
 import { isLocalAddress } from '../http/local-addresses.ts';
+import { paced } from '../http/paced.ts';
 import { isInScope } from './access.ts';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
@@ -11,7 +13,7 @@ import { Signed as int64 } from './schemas.ts';
 
 /** Bounds the series that an agent exports for consumers, and for jobs. */
 const SERIES_MAX = 100;
-/** Requests without an API token share one read for this long, so that they cannot load the servers. */
+/** Requests without an API token share one read for at least this long, so that they cannot load the servers. */
 const METRICS_VALID_MS = 4_000;
 
 const text = z.string();
@@ -61,7 +63,7 @@ async function list({ client, principal }: Call): Promise<Reply> {
   return json(Recipes, Recipes.parse(visible));
 }
 
-async function readMetrics({ client }: Call): Promise<Reply> {
+async function readMetrics(client: Client): Promise<Reply> {
   const [consumers, jobs] = await Promise.all([client.consumers.list(), client.jobs.list()]);
   const beyondLimit = ({ length }: readonly unknown[]): number => Math.max(0, length - SERIES_MAX);
   const metrics = {
@@ -72,20 +74,14 @@ async function readMetrics({ client }: Call): Promise<Reply> {
   return json(RecipeMetrics, RecipeMetrics.parse(metrics));
 }
 
+/** Needs no API token, since it reveals only what the node's agent then publishes in /metrics. */
 function sharedMetrics(): Route['run'] {
-  let reading: Promise<Reply> | null = null;
-  let validUntil = 0;
-  return async (call) => {
-    const { clock } = call.parts;
-    const { peer, headers } = call.request;
+  let read: (() => Promise<Reply>) | null = null;
+  return async ({ client, parts, request: { peer, headers } }) => {
     if (!isLocalAddress(peer) || headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined)
       throw problem('not-allowed', 'Only the gateway’s own machine may read these metrics; use /v1/recipes');
-    if (reading !== null && clock.now() < validUntil) return reading;
-    validUntil = Number.POSITIVE_INFINITY;
-    reading = readMetrics(call).finally(() => {
-      validUntil = clock.now() + METRICS_VALID_MS;
-    });
-    return reading;
+    read ??= paced(parts.clock, METRICS_VALID_MS, () => readMetrics(client));
+    return read();
   };
 }
 

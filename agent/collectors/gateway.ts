@@ -4,20 +4,11 @@ import { type ClientRequest, type RequestOptions, request as requestPlain } from
 import { request as requestSecure } from 'node:https';
 import { json } from 'node:stream/consumers';
 import { isLocalAddress } from '../../http/local-addresses.ts';
+import type { RecipeMetrics } from './recipe-metrics.ts';
 import { StatusMetrics } from './status-metrics.ts';
 
 const RESPONSE_TIMEOUT_MS = 2_000;
-
-export interface RecipeMetrics {
-  readonly consumers: readonly { readonly log: string; readonly name: string; readonly lag: number }[];
-  readonly jobs: readonly {
-    readonly name: string;
-    readonly lastSuccessAt: number | null;
-    readonly overdue: boolean;
-  }[];
-  /** How many of each exceed the gateway's limit. */
-  readonly omitted: { readonly consumers: number; readonly jobs: number };
-}
+const RECIPES_TIMEOUT_MS = 30_000;
 
 /**
  * A certificate is issued for the gateway's public name, so it is not verified for an address of this machine, where
@@ -38,13 +29,13 @@ export async function fetchGatewayMetrics(url: string): Promise<StatusMetrics | 
   });
 }
 
-/** The agent's own key cannot read the keys that these derive from. Null if the gateway cannot provide them. */
+/** Null if the gateway cannot provide them. */
 export const fetchRecipeMetrics = (url: string): Promise<RecipeMetrics | null> =>
-  read(url, '/v1/recipe-metrics');
+  read(url, '/v1/recipe-metrics', RECIPES_TIMEOUT_MS);
 
-function read<T>(url: string, path: string): Promise<T | null> {
+function read<T>(url: string, path: string, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<T | null> {
   // The request carries no secret, so any certificate will do.
-  const options = { path, signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS), rejectUnauthorized: false };
+  const options = { path, signal: AbortSignal.timeout(timeoutMs), rejectUnauthorized: false };
   return new Promise((resolve) => {
     requestGateway(url, options)
       .on('response', async (response) => {

@@ -63,13 +63,13 @@ export const AGENT: Command = {
       name: 'console-gateway',
       type: 'text',
       placeholder: 'URL',
-      help: 'another node’s gateway for the console’s data pages (default: --gateway)',
+      help: 'the gateway for the console’s data pages, or none to forward no data (default: --gateway)',
     },
     {
       name: 'prometheus',
       type: 'text',
       placeholder: 'URL',
-      help: 'the Prometheus whose firing alerts the console shows',
+      help: 'the Prometheus whose firing alerts the console shows; the URL may include USER:PASSWORD@',
     },
     {
       name: 'grafana',

@@ -3,6 +3,7 @@
 import * as z from 'zod/mini';
 import { list, readJson, text } from '../collectors/read-json.ts';
 import type { AlertView } from './api.ts';
+import type { WebAddress } from './web-address.ts';
 
 const RESPONSE_TIMEOUT_MS = 2_000;
 const RESPONSE_BYTES_MAX = 4 * 1_048_576;
@@ -14,10 +15,13 @@ const alertList = z.object({
 });
 
 /** Returns only bramble's alerts for this cluster, because a shared Prometheus may have private ones. */
-export async function fetchAlerts(prometheus: string, cluster: string): Promise<AlertView[] | 'unreachable'> {
+export async function fetchAlerts(
+  { url, headers }: WebAddress,
+  cluster: string,
+): Promise<AlertView[] | 'unreachable'> {
   try {
     const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-    const response = await fetch(`${prometheus}/api/v1/alerts`, { signal });
+    const response = await fetch(`${url}/api/v1/alerts`, { signal, headers });
     const { alerts } = alertList.parse(await readJson(response, RESPONSE_BYTES_MAX)).data;
     return alerts
       .filter(({ state, labels }) => state === 'firing' && (labels.cluster ?? cluster) === cluster)

@@ -5,13 +5,14 @@
  * Invariants:
  * - The agent adds no credentials: the gateway authorizes each request by the user's own API token.
  * - A request is forwarded only after the gateway has confirmed that it knows the token. An open gateway would otherwise
- *   be open to everyone who can reach the agent.
+ *   be open to everyone who can reach the agent. The `Forwarded` header covers a token that is revoked in between.
  * - Only a bearer token counts. A browser never attaches one by itself, so other sites cannot forge requests.
  */
 
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
+import { FORWARDED_BY_AGENT } from '../../http/forwarded.ts';
 import { requestGateway } from '../collectors/gateway.ts';
 import { ApiProblem, notFound } from '../http/problem.ts';
 import type { Request, Stream } from '../http/server.ts';
@@ -52,7 +53,11 @@ export class GatewayProxy {
     const gateway = this.#gateway;
     const path = target.slice(GATEWAY_PATH.length);
     if (gateway === null)
-      throw new ApiProblem(501, 'no-gateway', 'This agent knows no gateway; start it with --gateway URL');
+      throw new ApiProblem(
+        501,
+        'no-gateway',
+        'This agent forwards to no gateway; see --gateway and --console-gateway',
+      );
     if (FORWARDED[method]?.test(path.split('?')[0] as string) !== true)
       throw notFound(`The agent does not forward ${method} ${request.path}; send it to the gateway`);
     const { authorization = '' } = headers;
@@ -66,7 +71,12 @@ export class GatewayProxy {
     if (this.#inFlight >= IN_FLIGHT_MAX)
       throw new ApiProblem(429, 'too-many-requests', `The agent already forwards ${IN_FLIGHT_MAX} requests`);
     const kept = Object.entries(headers).filter(([name]) => REQUEST_HEADERS.includes(name));
-    const options = { method, path, headers: Object.fromEntries(kept), timeout: IDLE_MS_MAX };
+    const options = {
+      method,
+      path,
+      headers: { ...Object.fromEntries(kept), forwarded: FORWARDED_BY_AGENT },
+      timeout: IDLE_MS_MAX,
+    };
     return {
       stream: (response) => {
         if (response.destroyed) return;
@@ -107,6 +117,8 @@ async function verify(gateway: string, authorization: string): Promise<IncomingM
 async function relay(reply: IncomingMessage, response: ServerResponse): Promise<void> {
   const type = reply.headers['content-type'] ?? 'application/octet-stream';
   response.writeHead(reply.statusCode ?? 502, { ...RESPONSE_HEADERS, 'content-type': type });
+  // A stream may be idle for a while, and the page waits for its headers.
+  response.flushHeaders();
   // If either side fails, the pipeline closes both, and the page sees an incomplete response.
   await pipeline(reply, response).catch(() => {});
 }

@@ -1,6 +1,7 @@
 /** Assembles the responses for the console's Nodes and Locks pages, with the agent's observer rights. */
 
 import { BrambleError, type Client, type Clock, type LockInfo } from 'bramble';
+import { paced } from '../../http/paced.ts';
 import { FRESH_MS } from '../cluster/view.ts';
 import type { Watch } from '../cluster/watch.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
@@ -9,7 +10,7 @@ import type { OtherAgents } from '../collectors/other-agents.ts';
 import { ApiProblem, badRequest } from '../http/problem.ts';
 import { fetchAlerts } from './alerts.ts';
 import { LOCKS_PER_PAGE, type LockPage, type NodesView } from './api.ts';
-import { paced } from './paced.ts';
+import type { WebAddress } from './web-address.ts';
 
 const LOCKS_VALID_MS = 500;
 const LOGS_VALID_MS = 15_000;
@@ -22,7 +23,7 @@ export interface InventoryOptions {
   readonly watch: Watch;
   readonly server: LocalServer;
   readonly others: OtherAgents;
-  readonly prometheus: string | null;
+  readonly prometheus: WebAddress | null;
   readonly grafana: string | null;
 }
 

@@ -2,8 +2,8 @@
 
 import type { ServerStatus } from 'bramble';
 import type { ScenarioView } from '../api.ts';
-import type { RecipeMetrics } from '../collectors/gateway.ts';
 import type { PiHealth } from '../collectors/pi.ts';
+import type { RecipeMetrics } from '../collectors/recipe-metrics.ts';
 import type { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { FaultValue } from './fault-values.ts';
 import { METRICS, type Metric, type MetricName } from './table.ts';

@@ -39,6 +39,11 @@ test('the agent forwards only the console’s requests, and only with a token th
   t.is((await send('kv/other')).status, 403);
   t.is((await send('kv/app', undefined, 'DELETE')).status, 403);
   t.is((await send('recipe-metrics')).status, 404);
+  t.is((await gateway.ask('/recipe-metrics', { headers: { 'x-forwarded-for': '192.0.2.1' } })).status, 403);
+  const tokenless = await startGateway(t, [server.address]);
+  const second = await startAgent(t, server, { flags: ['--gateway', tokenless.url] });
+  const headers = { authorization: `Bearer ${API_TOKEN}` };
+  t.is((await fetch(`${second.url}/gateway/v1/kv/app`, { headers })).status, 401, 'it knows no tokens');
 
   await client.logs.create('events');
   await client.append('events', 'one');
@@ -59,7 +64,7 @@ test('the agent forwards only the console’s requests, and only with a token th
   t.like(await jsonOf(send('kv/app')), { error: { code: 'gateway-unreachable' } });
 });
 
-test('without a gateway the agent still reports vitals, history and this cluster’s firing alerts', async (t) => {
+test('without forwarding, the agent still reports vitals, history and this cluster’s firing alerts', async (t) => {
   const alert = (alertname: string, cluster: string, state = 'firing') => ({
     state,
     labels: { alertname, cluster, severity: 'warning' },
@@ -71,13 +76,21 @@ test('without a gateway the agent still reports vitals, history and this cluster
     alert('BrambleNoLeader', 'another'),
     alert('Private', 'bramble'),
   ];
-  const prometheus = createServer((_, response) => response.end(JSON.stringify({ data: { alerts } })));
+  const prometheus = createServer(({ headers }, response) =>
+    response.end(
+      headers.authorization === `Basic ${btoa('me:p@ss')}` ? JSON.stringify({ data: { alerts } }) : '',
+    ),
+  );
   await once(prometheus.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => void prometheus.close());
   const url = `http://127.0.0.1:${(prometheus.address() as AddressInfo).port}`;
+  const secret = url.replace('//', '//me:p%40ss@');
   const board = join(import.meta.dirname, '..', 'fixtures', 'raspberry-pi');
   const agent = await startAgent(t, await startServer(t), {
-    flags: ['--prometheus', url, '--grafana', `${url}/grafana/`, '--sys-root', board],
+    flags: [
+      ...['--prometheus', secret, '--grafana', `${secret}/grafana/`, '--sys-root', board],
+      ...['--gateway', url, '--console-gateway', 'none'],
+    ],
   });
   await eventually(async () => (await agent.view()).leader !== null, 'there is a leader');
   const nodes = await jsonOf<NodesView>(agent.get('/api/nodes'));

@@ -1,4 +1,4 @@
-/** Limits the load that the console's unauthenticated routes put on other services. */
+/** Limits the load that unauthenticated routes put on other services. */
 
 import type { Clock } from 'bramble';
 
