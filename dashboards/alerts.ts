@@ -142,6 +142,13 @@ export const ALERTS: readonly Alert[] = [
       'An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline',
   },
   {
+    name: 'BrambleJobOverdue',
+    severity: 'warning',
+    expression: `${expr.jobOverdue} == 1`,
+    forSeconds: 60,
+    summary: 'Periodic job {{ $labels.name }} of {{ $labels.cluster }} has not succeeded in time',
+  },
+  {
     name: 'BrambleBackupTooOld',
     severity: 'warning',
     expression: `${expr.backupAge} > on (cluster) group_left () ${expr.backupAgeMax}`,

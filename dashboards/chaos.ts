@@ -53,7 +53,7 @@ export const chaos = dashboard({
         stat({
           title: 'Election duration',
           description:
-            'Mean time without a leader after losing one, over the selected range (median across servers). Above 1 s is slow; above 5 s means that elections fail.',
+            'Median time from detecting the loss of a leader to learning the next. "Recovery time" also includes the detection. Above 1 s is slow; above 5 s is bad: the quorum was lost, or elections fail.',
           unit: 's',
           width: 6,
           queries: [{ expression: expr.leaderlessOverPeriod, legend: 'election' }],

@@ -1,7 +1,7 @@
 // The "Cluster" dashboard: availability, failure tolerance and latency.
 
 import { CLUSTER_SCOPE, expressions, withMissingNodes } from './expressions.ts';
-import { ALERT, ROLES } from './labels.ts';
+import { ALERT, ROLES, YES_IS_BAD } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
 import { matrix, stat, stateTimeline, timeSeries } from './panels.ts';
 
@@ -218,6 +218,31 @@ export const cluster = dashboard({
             { expression: expr.leaseExpiries, legend: 'expired leases' },
             { expression: expr.lateAppendsRefused, legend: 'fenced writes' },
           ],
+        }),
+      ],
+    },
+    {
+      title: 'Consumers and periodic jobs (empty without any, or without a gateway)',
+      panels: [
+        timeSeries({
+          title: 'Consumer lag',
+          description:
+            'Records that each log consumer has not processed yet. A steadily rising line is bad: the consumer has stopped or cannot keep up.',
+          unit: 'short',
+          width: 12,
+          min: 0,
+          softMax: 10,
+          queries: [{ expression: expr.consumerLag, legend: '{{consumer}} of {{log}}' }],
+        }),
+        stateTimeline({
+          title: 'Job overdue',
+          description:
+            'Whether each periodic job has missed its deadline for a success. Red is bad: "bramble once list" shows its last run.',
+          unit: 'none',
+          width: 12,
+          height: 8,
+          queries: [{ expression: expr.jobOverdue, legend: '{{name}}' }],
+          valueLabels: YES_IS_BAD,
         }),
       ],
     },

@@ -212,6 +212,7 @@ function networkExpressions(promql: Promql) {
 function diskExpressions(promql: Promql) {
   const { series, rate, byCluster, byNode, quantile, window, period } = promql;
   const fsyncP99 = quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket');
+  const cardWrites = series('node_disk_written_bytes_total', 'device=~"mmcblk[0-9]+"');
   const diskState = byCluster('max', series('bramble_disk_space_state'));
   return {
     /** The worst of the cluster's disks: 2 full, 1 slow, 0 fine. */
@@ -229,8 +230,11 @@ function diskExpressions(promql: Promql) {
       `${series('node_filesystem_avail_bytes', OWN_DISKS)} / ${series('node_filesystem_size_bytes', OWN_DISKS)}`,
     ),
     writtenPerDay: `sum by (cluster, node, device) (${rate('node_disk_written_bytes_total', DISKS)}) * 86400`,
-    /** Years until the busiest disk reaches its rated endurance, at the period's average write rate. */
-    cardLifeYears: `$endurance * 1e12 / ${byNode('max', `rate(${series('node_disk_written_bytes_total', DISKS)}[${period}]) * 86400 * 365 > 0`)}`,
+    /**
+     * Years until the SD card reaches its rated endurance, at the period's average write rate. -1 without an SD card,
+     * since that rating says nothing about other disks, and -2 without writes.
+     */
+    cardLifeYears: `$endurance * 1e12 / (${byNode('max', `rate(${cardWrites}[${period}])`)} * 86400 * 365 > 0) or 0 * ${byNode('max', cardWrites)} - 2 or 0 * ${byNode('max', series('node_boot_time_seconds'))} - 1`,
   };
 }
 
@@ -293,7 +297,7 @@ function gatewayExpressions(promql: Promql) {
 
 /** Injected faults, and the scenarios that inject them. */
 function faultExpressions(promql: Promql) {
-  const { series, rate, byCluster, byNode, highest, median, zero, window, period } = promql;
+  const { series, rate, byCluster, byNode, highest, median, zero, window, period, interval } = promql;
   const faultsWith = (peer: string): string =>
     `max by (cluster, node, kind, peer, direction, hand) (${highest(series('bramble_fault_active', peer))}) == 1`;
   const arrows = Object.entries({ both: '↔', out: '→', in: '←' }).reduce(
@@ -302,11 +306,10 @@ function faultExpressions(promql: Promql) {
     faultsWith('peer!="none"'),
   );
   const fault = `label_join(${arrows}, "link", " ", "node", "arrow", "peer") or label_join(${faultsWith('peer="none"')}, "link", "", "node")`;
-  const elections = (part: 'sum' | 'count', range: string): string =>
-    `increase(${series(`bramble_election_duration_seconds_${part}`)}[${range}])`;
+  const elections = (part: 'sum' | 'count'): string =>
+    `increase(${series(`bramble_election_duration_seconds_${part}`)}[${window}])`;
   /** The median across nodes, because a partitioned node stays leaderless while the others have a leader. */
-  const meanElection = (range: string): string =>
-    `${median(elections('sum', range))} / (${median(elections('count', range))} > 0)`;
+  const leaderless = `${median(elections('sum'))} / (${median(elections('count'))} > 0)`;
   return {
     /** The label `link` says where a fault acts: `n1 ↔ all`, `n1 ← n2`, or `n1` if it acts on no link. */
     fault,
@@ -320,9 +323,19 @@ function faultExpressions(promql: Promql) {
     scenarioOperations: `sum by (cluster, outcome) (${rate('bramble_scenario_operations_total')})`,
     clientSuccess: `${byCluster('sum', rate('bramble_scenario_operations_total', 'outcome="ok"'))} / (${byCluster('sum', rate('bramble_scenario_operations_total'))} > 0)`,
     recovery: byCluster('max', series('bramble_scenario_recovery_seconds')),
-    leaderless: meanElection(window),
-    leaderlessOverPeriod: meanElection(period),
+    leaderless,
+    /** The median over time. In a mean, one outage without a quorum would outweigh many elections. */
+    leaderlessOverPeriod: `quantile_over_time(0.5, (${leaderless})[${period}:${interval}])`,
     violations: byCluster('max', series('bramble_scenario_violations')),
+  };
+}
+
+/** Every gateway reports the consumers and periodic jobs of the whole cluster. */
+function recipeExpressions({ series }: Promql) {
+  return {
+    consumerLag: `max by (cluster, log, consumer) (${series('bramble_consumer_lag_records')})`,
+    /** All gateways must agree, because each judges by its own clock. */
+    jobOverdue: `min by (cluster, name) (${series('bramble_job_overdue')})`,
   };
 }
 
@@ -348,6 +361,7 @@ export function expressions(scope: Scope) {
     ...machineExpressions(promql),
     ...gatewayExpressions(promql),
     ...faultExpressions(promql),
+    ...recipeExpressions(promql),
     ...backupExpressions(promql),
   };
 }

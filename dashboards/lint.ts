@@ -36,7 +36,8 @@ function lintExpression(expression: string, variables: ReadonlySet<string>): str
     .filter((name) => !SERIES_NAMES.has(name))
     .map((name) => `unknown metric ${name}`);
   for (const [, range] of expression.replace(STRINGS, '""').matchAll(/\[([^\]]+)\]/g)) {
-    if (!RANGES.has(range)) problems.push(`the fixed range [${range}]`);
+    // A subquery has a range and a step.
+    if (!range?.split(':').every((part) => RANGES.has(part))) problems.push(`the fixed range [${range}]`);
   }
   for (const [, name = ''] of expression.matchAll(/\$(\w+)/g)) {
     if (!name.startsWith('__') && !variables.has(name)) problems.push(`undefined variable $${name}`);

@@ -525,6 +525,25 @@ export const ALERT_CASES: readonly AlertCase[] = [
     expectedAlerts: [],
   },
   {
+    alert: 'BrambleJobOverdue',
+    when: 'two gateways report an overdue job, and the third is down',
+    series: each('bramble_job_overdue', [always(1), always(1), '0 stale'], ',name="report"'),
+    at: '2m',
+    expectedAlerts: [
+      {
+        labels: { ...cluster, name: 'report' },
+        summary: 'Periodic job report of c has not succeeded in time',
+      },
+    ],
+  },
+  {
+    alert: 'BrambleJobOverdue',
+    when: 'only a gateway with a wrong clock reports it',
+    series: each('bramble_job_overdue', [always(0), always(0), always(1)], ',name="report"'),
+    at: '2m',
+    expectedAlerts: [],
+  },
+  {
     alert: 'BrambleBackupTooOld',
     when: 'local backups continue, but no node has copied one for too long',
     series: { ...backups('n1', 'local', '0+5x400'), ...backups('n1', 'remote', always(0)) },

@@ -1,15 +1,13 @@
 // End-to-end test of the dashboards and alerts: a real cluster, real faults of every kind, and Debian's Prometheus with
 // the provisioned files. Every panel must get data that it can draw, every fault must appear as an annotation, and the
 // right alerts must fire.
-//
-// With BRAMBLE_PICTURES=DIR the test also renders the dashboards, which is how dashboards/pictures is generated.
 
 import test, { type ExecutionContext } from 'ava';
 import type { FaultKind, FaultRequest } from '../../agent/api.ts';
 import { ALERTS } from '../../dashboards/alerts.ts';
 import type { PanelJson } from '../../dashboards/json.ts';
 import { bramble, eventually } from '../support/processes.ts';
-import { committedDashboard, DASHBOARD_NAMES, drawn, screenshots } from './pictures.ts';
+import { committedDashboard, DASHBOARD_NAMES, drawn } from './pictures.ts';
 import { annotationRegions, type TimeWindow, type Variables } from './prometheus.ts';
 import { needsPi, shapeProblems } from './shape.ts';
 import { PI, startTestbed, type Testbed } from './testbed.ts';
@@ -128,14 +126,12 @@ async function panels(t: ExecutionContext, testbed: Testbed, window: TimeWindow)
   const fed: string[] = [];
   let count = 0;
   const variables = (panel: PanelJson): Variables => (needsPi(panel) ? { ...lab, ...PI } : lab);
-  const pages = new Map<string, string>();
   for (const name of DASHBOARD_NAMES) {
-    const { html, data } = await drawn(testbed.prometheus, {
+    const { data } = await drawn(testbed.prometheus, {
       dashboard: committedDashboard(name),
       variables,
       window,
     });
-    pages.set(name, html);
     for (const one of data) {
       t.deepEqual(shapeProblems(one, testbed.nodes.length), [], `${name}, "${one.panel.title}"`);
       if (needsPi(one.panel)) fed.push(one.panel.title!);
@@ -143,8 +139,6 @@ async function panels(t: ExecutionContext, testbed: Testbed, window: TimeWindow)
     }
   }
   t.log(`${count} panels have data; from the files of a Raspberry Pi: ${fed.join(', ')}`);
-  const { BRAMBLE_PICTURES } = process.env;
-  if (BRAMBLE_PICTURES !== undefined) await screenshots(pages, BRAMBLE_PICTURES);
 }
 
 test('dashboards: with faults of every kind, every panel has data, faults show as regions, and the right alerts fire', async (t) => {

@@ -190,6 +190,34 @@ test('leaderless: one server that was cut off does not make the cluster count as
   });
 });
 
+test('leaderlessOverPeriod: one outage without a quorum does not make elections look slow', async (t) => {
+  const metric = (part: string) => `bramble_election_duration_seconds_${part}{cluster="c",node="n1"}`;
+  const { leaderlessOverPeriod } = expressions({ ...ALERT_SCOPE, window: '20s' });
+  await check(t, {
+    series: { [metric('sum')]: '0x9 0.25x9 0.5x9 24x9', [metric('count')]: '0x9 1x9 2x9 3x9' },
+    expression: `round(${leaderlessOverPeriod}, 0.25)`,
+    expected: { '190s': { '{cluster="c"}': 0.25 } },
+  });
+});
+
+test('cardLifeYears: counts only the writes to an SD card', async (t) => {
+  const node = (id: string, more = '') => `{${more}cluster="c",node="${id}"}`;
+  const machine = (id: string, device: string, bytesPerScrape: number) => ({
+    [`node_boot_time_seconds${node(id, 'job="node",')}`]: '1x200',
+    [`node_disk_written_bytes_total${node(id, `job="node",device="${device}",`)}`]: `0+${bytesPerScrape}x200`,
+  });
+  await check(t, {
+    series: {
+      ...machine('n1', 'mmcblk0', 5e5),
+      ...machine('n1', 'sda', 5e7),
+      ...machine('n2', 'vda', 5e7),
+      ...machine('n3', 'mmcblk0', 0),
+    },
+    expression: `round(${expr.cardLifeYears.replace('$endurance', '30')}, 0.5)`,
+    expected: { '1000s': { [node('n1')]: 9.5, [node('n2')]: -1, [node('n3')]: -2 } },
+  });
+});
+
 test('withMissingNodes: a node that is missing still gets a series, without a value', async (t) => {
   const node = (id: string) => `{cluster="c",node="${id}"}`;
   await check(t, {

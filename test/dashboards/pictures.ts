@@ -1,5 +1,4 @@
-// Screenshots of the three dashboards: `node test/dashboards/pictures.ts PROMETHEUS_URL FOLDER [MINUTES]` queries the
-// last minutes and writes FOLDER/{cluster,node,chaos}.webp with Chromium.
+// Draws dashboards from a Prometheus, and takes their screenshots with Chromium.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +9,7 @@ import { PAGE_WIDTH, page } from './page.ts';
 import {
   annotationRegions,
   type PanelData,
-  Prometheus,
+  type Prometheus,
   type TimeWindow,
   type Variables,
 } from './prometheus.ts';
@@ -72,27 +71,4 @@ export async function screenshots(pages: ReadonlyMap<string, string>, target: st
   } finally {
     await browser.close();
   }
-}
-
-if (import.meta.main) {
-  const [url = 'http://127.0.0.1:9090', target = '.', minutes = '5'] = process.argv.slice(2);
-  const prometheus = new Prometheus(url);
-  const to = Date.now() / 1_000;
-  const window = { from: to - Number(minutes) * 60, to };
-  const variables = (): Variables => ({ cluster: 'bramble', node: 'n1', endurance: '30' });
-  const pages = new Map<string, string>();
-  for (const name of DASHBOARD_NAMES) {
-    const { html, data } = await drawn(prometheus, {
-      dashboard: committedDashboard(name),
-      variables,
-      window,
-    });
-    pages.set(name, html);
-    for (const { panel, series, errors } of data) {
-      const told = errors.length > 0 ? errors.join('; ') : `${series.length} series`;
-      if (errors.length > 0 || series.length === 0)
-        process.stdout.write(`${name}, "${panel.title}": ${told}\n`);
-    }
-  }
-  await screenshots(pages, target);
 }

@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { connect } from 'bramble';
 import type { FaultRequest, FaultView } from '../../agent/api.ts';
 import { rulesFile } from '../../dashboards/build.ts';
 import { freePorts } from '../../lab/local/ports.ts';
@@ -22,8 +23,9 @@ import { Prometheus } from './prometheus.ts';
 export const PI = { cluster: 'pi', node: 'pi1' } as const;
 
 interface LabJson {
-  readonly servers: readonly { readonly id: string }[];
+  readonly servers: readonly { readonly id: string; readonly address: string }[];
   readonly agents: readonly { readonly id: string; readonly url: string }[];
+  readonly keyFile: string;
   readonly tokenFile: string;
 }
 
@@ -94,10 +96,32 @@ export async function startTestbed(
   const configuration = join(folder, 'monitoring', 'prometheus');
   await writeFile(join(configuration, 'rules', 'bramble.yml'), rulesFile({ forSecondsMax }));
   await startPi(t, join(configuration, 'targets'));
+  await lab.line(/"program":"Grafana"/);
   await leave();
+  await startRecipes(t, description);
   const reloaded = await fetch(`${url}/-/reload`, { method: 'POST' });
   if (!reloaded.ok) throw new Error(`Prometheus does not take the rules: ${await reloaded.text()}`);
   return new Testbed(new Prometheus(url), folder, description);
+}
+
+/** Runs a periodic job once, and starts a consumer that processes its log in batches. */
+async function startRecipes(t: Teardown, { servers, keyFile }: LabJson): Promise<void> {
+  const client = await connect({ servers: servers.map(({ address }) => address), keyFile });
+  await client.jobs.once('report', { everyMs: 86_400_000 }, () => {});
+  await client.logs.create('orders');
+  let ticks = 0;
+  const timer = setInterval(() => {
+    const step =
+      ticks++ % 30 === 0
+        ? client.consumers.seek('orders', 'mailer', 'end')
+        : client.append('orders', 'order');
+    // Injected faults make some steps fail.
+    step.catch(() => {});
+  }, 1_000);
+  t.teardown(async () => {
+    clearInterval(timer);
+    await client.close();
+  });
 }
 
 async function startPi(t: Teardown, targets: string): Promise<void> {

@@ -1,0 +1,37 @@
+// Retakes the manual's dashboard pictures: `node test/dashboards/manual-pictures.ts dashboards/pictures` runs a
+// monitored lab for two and a half minutes, and kills its leader once. Run it on an idle machine.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '../support/processes.ts';
+import { committedDashboard, DASHBOARD_NAMES, drawn, screenshots } from './pictures.ts';
+import { startTestbed } from './testbed.ts';
+
+const [target = '.'] = process.argv.slice(2);
+const undos: (() => Promise<void> | void)[] = [];
+try {
+  const t = { teardown: (undo: (typeof undos)[number]) => void undos.push(undo) };
+  const testbed = await startTestbed(t, { forSecondsMax: Number.POSITIVE_INFINITY });
+  const { prometheus } = testbed;
+  const now = (): number => Date.now() / 1_000;
+  const rates = 'rate(bramble_commit_index{cluster="bramble"}[20s])';
+  await eventually(
+    async () => (await prometheus.query(rates, { from: 0, to: now() }, null)).length === 3,
+    'rates',
+  );
+  const from = now();
+  await sleep(45_000);
+  await testbed.inject({ kind: 'kill', node: (await testbed.leader())!, ttlSeconds: 15 });
+  await sleep(75_000);
+  const window = { from, to: now() };
+  const node = (await testbed.leader())!;
+  const variables = () => ({ cluster: 'bramble', node, endurance: '30' });
+  const pages = new Map<string, string>();
+  for (const name of DASHBOARD_NAMES)
+    pages.set(
+      name,
+      (await drawn(prometheus, { dashboard: committedDashboard(name), variables, window })).html,
+    );
+  await screenshots(pages, target);
+} finally {
+  for (const undo of undos.reverse()) await undo();
+}
