@@ -283,7 +283,7 @@ export class Disk {
   }
 
   /** Notifies a process that its operation has completed. */
-  tell(life: Life, done: () => void): void {
+  notify(life: Life, done: () => void): void {
     this.#events.soon(life, done);
   }
 }

@@ -38,7 +38,7 @@ class Mounted implements FileSystem {
       // The fsync completes even if the process dies, but only a live process is notified.
       this.#disk.whenSynced(() => {
         work();
-        this.#disk.tell(this.#life, resolve);
+        this.#disk.notify(this.#life, resolve);
       });
     });
   }

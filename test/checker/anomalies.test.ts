@@ -4,10 +4,10 @@
 import test from 'ava';
 import { checkHistory, shortest } from '#checker/index.ts';
 import { Prng } from '#core/base/prng.ts';
-import { historyOf, type Line, line, lostLine, rightHistory } from './history-kit.ts';
+import { historyOf, type Line, line, lostLine, validHistory } from './history-kit.ts';
 
 /** Valid concurrent operations with other keys and clients, to surround the anomaly. */
-const noise = rightHistory(new Prng(1), {
+const noise = validHistory(new Prng(1), {
   operations: 300,
   clients: 6,
   registers: 2,
@@ -29,7 +29,7 @@ const records = (...data: string[]) => ({ result: data.map((each, offset) => ({ 
 const token = (number: number) => ({ result: { token: number } });
 const offset = (number: number) => ({ result: { offset: number } });
 
-interface Planted {
+interface Anomaly {
   readonly name: string;
   /** Lines of the same partition that are correct by themselves. Some of them may be part of the anomaly. */
   readonly around?: readonly Line[];
@@ -53,7 +53,7 @@ const begun = [
   line(1001, append('other', 5, 'file_2'), [19, 20], offset(0)),
 ];
 
-const anomalies: readonly Planted[] = [
+const anomalies: readonly Anomaly[] = [
   {
     name: 'a lost record: a later read does not show it',
     around: [line(1001, free('a'), [1, 2], offset(0)), line(1002, read('audit'), [3, 4], records('a'))],
@@ -314,8 +314,8 @@ for (const { name, around = [], anomaly, more = 0, expectedMessage } of anomalie
   test(`checkHistory: rejects ${name}`, (t) => {
     const right = checkHistory(historyOf([...noise, ...around]));
     t.is(right.verdict, 'linearizable', `the surrounding operations are valid: ${right.why.join(' ')}`);
-    const planted = anomaly.filter((each) => !around.includes(each));
-    const verdict = checkHistory(historyOf([...noise, ...around, ...planted]));
+    const injected = anomaly.filter((each) => !around.includes(each));
+    const verdict = checkHistory(historyOf([...noise, ...around, ...injected]));
     t.is(verdict.verdict, 'not-linearizable');
     t.regex(verdict.why.join('\n'), expectedMessage);
     const shown = shortest(verdict.finding).map((each) => JSON.stringify(each));

@@ -53,7 +53,7 @@ interface Grant {
   observed: number | null;
 }
 
-interface Under {
+interface PendingRequest {
   readonly op: string;
   readonly key: string;
   readonly arg: Line | string | null;
@@ -63,7 +63,7 @@ interface Under {
 
 interface Client {
   number: number;
-  under: Under | null;
+  inFlight: PendingRequest | null;
   /** The lock that the client believes it holds. */
   held: { lock: string; token: number; owner: string; depth: number } | null;
 }
@@ -86,7 +86,7 @@ export interface ServiceOptions {
 }
 
 /** Runs clients against a sequential service and returns their history lines. */
-export function rightHistory(prng: Prng, options: ServiceOptions): Line[] {
+export function validHistory(prng: Prng, options: ServiceOptions): Line[] {
   return new Service(prng, options).run();
 }
 
@@ -96,7 +96,7 @@ class Service {
   readonly #lines: Line[] = [];
   readonly #clients: Client[];
   /** Requests whose clients have stopped waiting for the response. */
-  #ghosts: Under[] = [];
+  #abandoned: PendingRequest[] = [];
   readonly #registers = new Map<string, string | null>();
   readonly #logs = new Map<string, string[]>();
   readonly #grants = new Map<string, Grant[]>();
@@ -115,73 +115,73 @@ class Service {
     const { operations } = this.#options;
     for (let turns = 0; turns < operations * 200; turns++) {
       this.#time += this.#prng.between(1, 4);
-      const busy = this.#clients.filter(({ under }) => under !== null);
+      const busy = this.#clients.filter(({ inFlight }) => inFlight !== null);
       if (this.#started >= operations && busy.length === 0) break;
       this.#turn(this.#prng.pick(this.#started >= operations ? busy : this.#clients));
     }
     // A client that is still waiting never received a response.
-    for (const client of this.#clients) if (client.under !== null) this.#abandon(client);
+    for (const client of this.#clients) if (client.inFlight !== null) this.#abandon(client);
     return this.#lines.sort(
       (a, b) => Number(a.invokeNs ?? a.heldUntilNs) - Number(b.invokeNs ?? b.heldUntilNs),
     );
   }
 
   #client(): Client {
-    return { number: ++this.#next, under: null, held: null };
+    return { number: ++this.#next, inFlight: null, held: null };
   }
 
   #turn(client: Client): void {
     const { unknown = 0, expiry = 0 } = this.#options;
-    if (this.#ghosts.length > 0 && this.#prng.chance(0.1)) {
-      const ghost = this.#prng.pick(this.#ghosts);
+    if (this.#abandoned.length > 0 && this.#prng.chance(0.1)) {
+      const ghost = this.#prng.pick(this.#abandoned);
       if (this.#prng.chance(0.3)) this.#apply(ghost, -1);
-      this.#ghosts = this.#ghosts.filter((each) => each !== ghost);
+      this.#abandoned = this.#abandoned.filter((each) => each !== ghost);
     }
     if (this.#prng.chance(expiry)) this.#expire();
-    const { under } = client;
-    if (under === null) {
-      client.under = this.#ask(client);
+    const { inFlight } = client;
+    if (inFlight === null) {
+      client.inFlight = this.#nextRequest(client);
       this.#started++;
     } else if (this.#prng.chance(unknown)) this.#abandon(client);
-    else if (under.answer === null) under.answer = this.#apply(under, client.number);
-    else this.#observed(client, under, under.answer);
+    else if (inFlight.answer === null) inFlight.answer = this.#apply(inFlight, client.number);
+    else this.#observed(client, inFlight, inFlight.answer);
   }
 
   #abandon(client: Client): void {
-    const under = client.under as Under;
-    this.#write(client.number, under, null);
-    if (under.answer === null) this.#ghosts.push(under);
+    const inFlight = client.inFlight as PendingRequest;
+    this.#write(client.number, inFlight, null);
+    if (inFlight.answer === null) this.#abandoned.push(inFlight);
     // The client's handle is gone too, so the lease is no longer renewed.
     client.number = ++this.#next;
-    client.under = null;
+    client.inFlight = null;
     client.held = null;
   }
 
-  #observed(client: Client, under: Under, answer: Answer): void {
-    this.#write(client.number, under, answer);
-    client.under = null;
-    if (under.op === 'acquire' && (answer.code ?? 0) !== 0) client.held = null;
-    else if (under.op === 'acquire') {
-      const arg = under.arg as Line;
+  #observed(client: Client, inFlight: PendingRequest, answer: Answer): void {
+    this.#write(client.number, inFlight, answer);
+    client.inFlight = null;
+    if (inFlight.op === 'acquire' && (answer.code ?? 0) !== 0) client.held = null;
+    else if (inFlight.op === 'acquire') {
+      const arg = inFlight.arg as Line;
       const { token } = answer.result as { token: number };
-      client.held = { lock: under.key, token, owner: arg.owner as string, depth: arg.depth as number };
-      for (const grant of this.#grants.get(under.key) ?? [])
+      client.held = { lock: inFlight.key, token, owner: arg.owner as string, depth: arg.depth as number };
+      for (const grant of this.#grants.get(inFlight.key) ?? [])
         if (grant.token === token) grant.observed ??= this.#time;
-    } else if (under.op === 'release' && client.held !== null) {
+    } else if (inFlight.op === 'release' && client.held !== null) {
       client.held = { ...client.held, depth: client.held.depth - 1 };
       if (answer.code === 2 || client.held.depth === 0) client.held = null;
     }
   }
 
-  #write(client: number, under: Under, answer: Answer | null): void {
-    const { op, key, arg, from } = under;
+  #write(client: number, inFlight: PendingRequest, answer: Answer | null): void {
+    const { op, key, arg, from } = inFlight;
     const to = answer === null ? null : this.#time;
     this.#lines.push(line(client, [op, key, arg], [from, to], answer ?? {}));
   }
 
   // --- client requests ---
 
-  #ask(client: Client): Under {
+  #nextRequest(client: Client): PendingRequest {
     const { registers, locks, logsPerLock, freeLogs } = this.#options;
     const kinds = [
       ...Array<string>(registers > 0 ? 4 : 0).fill('register'),
@@ -189,23 +189,27 @@ class Service {
       ...Array<string>(freeLogs > 0 ? 2 : 0).fill('free'),
     ];
     const from = this.#time;
-    const made = (op: string, key: string, arg: Line | string | null): Under => ({
+    const makeRequest = (op: string, key: string, arg: Line | string | null): PendingRequest => ({
       op,
       key,
       arg,
       from,
       answer: null,
     });
-    const read = (log: string): Under => {
+    const read = (log: string): PendingRequest => {
       const length = this.#log(log).length;
-      return made('read', log, { from: this.#prng.between(0, length + 1), limit: this.#prng.between(1, 6) });
+      return makeRequest('read', log, {
+        from: this.#prng.between(0, length + 1),
+        limit: this.#prng.between(1, 6),
+      });
     };
     const kind = client.held !== null ? 'lock' : this.#prng.pick(kinds);
-    if (kind === 'register') return this.#askRegister(made, `r${this.#prng.between(0, registers)}`);
+    if (kind === 'register')
+      return this.#registerRequest(makeRequest, `r${this.#prng.between(0, registers)}`);
     if (kind === 'free') {
       const log = `free${this.#prng.between(0, freeLogs)}`;
       if (this.#prng.chance(0.4)) return read(log);
-      return made('append', log, { data: this.#data(), lock: null, token: null });
+      return makeRequest('append', log, { data: this.#data(), lock: null, token: null });
     }
     const { held } = client;
     const lock = held?.lock ?? `lock${this.#prng.between(0, locks)}`;
@@ -213,23 +217,26 @@ class Service {
     if (held === null) {
       if (logsPerLock > 0 && this.#prng.chance(0.3)) return read(log);
       const owner = `${client.number}.${this.#started}`;
-      return made('acquire', lock, { shared: this.#prng.chance(0.25), owner, depth: 1 });
+      return makeRequest('acquire', lock, { shared: this.#prng.chance(0.25), owner, depth: 1 });
     }
     if (logsPerLock > 0 && this.#prng.chance(0.6)) {
-      return made('append', log, { data: this.#data(), lock, token: held.token });
+      return makeRequest('append', log, { data: this.#data(), lock, token: held.token });
     }
     if (this.#prng.chance(0.15)) {
       const shared = (this.#grants.get(lock) ?? []).some(
         (grant) => grant.token === held.token && grant.shared,
       );
       return this.#current(lock, held.token)
-        ? made('acquire', lock, { shared, owner: held.owner, depth: held.depth + 1 })
-        : made('release', lock, { token: held.token });
+        ? makeRequest('acquire', lock, { shared, owner: held.owner, depth: held.depth + 1 })
+        : makeRequest('release', lock, { token: held.token });
     }
-    return made('release', lock, { token: held.token });
+    return makeRequest('release', lock, { token: held.token });
   }
 
-  #askRegister(made: (op: string, key: string, arg: Line | string | null) => Under, key: string): Under {
+  #registerRequest(
+    makeRequest: (op: string, key: string, arg: Line | string | null) => PendingRequest,
+    key: string,
+  ): PendingRequest {
     const values = this.#options.values ?? 0;
     const value = values > 0 ? String(this.#prng.between(0, values)) : `v${this.#started}`;
     const present = this.#registers.get(key) ?? null;
@@ -237,14 +244,17 @@ class Service {
       case 0:
       case 1:
       case 2:
-        return made('get', key, null);
+        return makeRequest('get', key, null);
       case 3:
       case 4:
-        return made('put', key, value);
+        return makeRequest('put', key, value);
       case 5:
-        return made('delete', key, null);
+        return makeRequest('delete', key, null);
       default:
-        return made('cas', key, { expect: this.#prng.chance(0.6) ? present : value, value: `${value}` });
+        return makeRequest('cas', key, {
+          expect: this.#prng.chance(0.6) ? present : value,
+          value: `${value}`,
+        });
     }
   }
 
@@ -265,7 +275,7 @@ class Service {
   }
 
   /** Returns null if the request has to wait. */
-  #apply({ op, key, arg }: Under, client: number): Answer | null {
+  #apply({ op, key, arg }: PendingRequest, client: number): Answer | null {
     const fields = (arg ?? {}) as Line;
     switch (op) {
       case 'get':
@@ -368,15 +378,15 @@ export function mutated(prng: Prng, lines: readonly Line[]): Line[] {
       Object.assign(chosen, { completeNs: null, result: null, code: null, definite: false });
       break;
     default:
-      if (to !== null) misanswered(prng, chosen);
-      else if (prng.chance(0.5)) misasked(prng, chosen);
+      if (to !== null) mutateResult(prng, chosen);
+      else if (prng.chance(0.5)) mutateArgument(prng, chosen);
   }
   return [...rest, chosen];
 }
 
 const near = (prng: Prng, value: unknown): number => Math.max(0, Number(value) + prng.pick([-2, -1, 1, 2]));
 
-function misanswered(prng: Prng, chosen: Line): void {
+function mutateResult(prng: Prng, chosen: Line): void {
   const { op, code, result } = chosen;
   if (code !== 0) {
     if (op === 'release' || op === 'delete' || op === 'cas') chosen.code = 0;
@@ -385,10 +395,10 @@ function misanswered(prng: Prng, chosen: Line): void {
     else chosen.result = { token: near(prng, (result as Line).token) };
   } else if (op === 'append') {
     if (prng.chance(0.7)) chosen.result = { offset: near(prng, (result as Line).offset) };
-    else misasked(prng, chosen);
+    else mutateArgument(prng, chosen);
   } else if (op === 'release') {
     if (prng.chance(0.5)) chosen.code = 2;
-    else misasked(prng, chosen);
+    else mutateArgument(prng, chosen);
   } else if (op === 'get') chosen.result = prng.pick(['0', '1', 'v1', null]);
   else if (op === 'cas') chosen.code = 6;
   else if (op === 'delete') chosen.code = 1;
@@ -405,7 +415,7 @@ function misanswered(prng: Prng, chosen: Line): void {
   }
 }
 
-function misasked(prng: Prng, chosen: Line): void {
+function mutateArgument(prng: Prng, chosen: Line): void {
   const arg = chosen.arg as Line | string | null;
   if (arg === null) return;
   if (typeof arg === 'string') chosen.arg = prng.pick(['0', '1', 'v1']);

@@ -1,12 +1,12 @@
 // Histories of any size with twenty clients and twenty keys. The checker must check them in bounded time and memory.
 
 import { Prng } from '#core/base/prng.ts';
-import { historyOf, rightHistory } from './history-kit.ts';
+import { historyOf, validHistory } from './history-kit.ts';
 
 /** Twenty keys: ten registers, three locks that guard three logs each, and one unguarded log. */
 export function largeHistory(operations: number) {
   return historyOf(
-    rightHistory(new Prng(7), {
+    validHistory(new Prng(7), {
       operations,
       clients: 20,
       registers: 10,
@@ -22,7 +22,7 @@ export function largeHistory(operations: number) {
 /** The worst case: all clients use one register with few values, and many outcomes are unknown. */
 export function crowdedHistory(operations: number) {
   return historyOf(
-    rightHistory(new Prng(7), {
+    validHistory(new Prng(7), {
       operations,
       clients: 20,
       registers: 1,

@@ -107,14 +107,16 @@ function next(state: State, operation: Operation, all: readonly Operation[]): St
       if (!refused) return current ? grown : same;
       if (code === 1) return log.length === 0 ? same : [];
       if (code !== 2 || action.lock === null || action.token === null) return same;
-      return overAfter(state, operation, { lock: action.lock, token: action.token }, all);
+      return statesAfterRefusal(state, operation, { lock: action.lock, token: action.token }, all);
     }
     case 'acquire':
       return refused ? same : acquired(state, operation, all);
     case 'release': {
       if (!done && !refused) return [state, ...released(state, key, action.token)];
       if (done) return released(state, key, action.token);
-      return code === 2 ? overAfter(state, operation, { lock: key, token: action.token }, all) : same;
+      return code === 2
+        ? statesAfterRefusal(state, operation, { lock: key, token: action.token }, all)
+        : same;
     }
   }
 }
@@ -148,7 +150,7 @@ interface Token {
 }
 
 /** A refusal proves that a token has ended only if the client could know the token and the request was valid. */
-function saysOver(
+function provesTokenEnded(
   { action: refused, code, key, invoke, client }: Operation,
   of: Token,
   all: readonly Operation[],
@@ -166,8 +168,8 @@ function saysOver(
   );
 }
 
-function overAfter(state: State, refusal: Operation, of: Token, all: readonly Operation[]): State[] {
-  if (!saysOver(refusal, of, all)) return [state];
+function statesAfterRefusal(state: State, refusal: Operation, of: Token, all: readonly Operation[]): State[] {
+  if (!provesTokenEnded(refusal, of, all)) return [state];
   const { lock, token } = of;
   const left = (state.grants.get(lock) ?? []).filter((each) => each.token !== token);
   return [{ ...state, grants: put(state.grants, lock, left) }];
@@ -235,7 +237,7 @@ function hasOverlap(history: History): boolean {
       (each) => each.action.type === 'acquire' && each.key === key && each.action.token === token,
     ).length;
     const isRefused = operations.some(
-      (each) => saysOver(each, { lock: key, token }, operations) && !isOwnRefusal(each, history),
+      (each) => provesTokenEnded(each, { lock: key, token }, operations) && !isOwnRefusal(each, history),
     );
     const releases = operations
       .filter((each) => each.action.type === 'release' && each.key === key && each.action.token === token)

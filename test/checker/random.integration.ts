@@ -5,11 +5,11 @@ import test from 'ava';
 import { checkHistory, shortest } from '#checker/index.ts';
 import { Prng } from '#core/base/prng.ts';
 import { scale } from '../support/scale.ts';
-import { historyOf, type Line, line, mutated, rightHistory } from './history-kit.ts';
+import { historyOf, type Line, line, mutated, validHistory } from './history-kit.ts';
 import { naiveVerdict } from './naive-check.ts';
 
 function seededService(prng: Prng): Line[] {
-  return rightHistory(prng, {
+  return validHistory(prng, {
     operations: prng.between(3, 120),
     clients: prng.between(1, 9),
     registers: prng.between(0, 3),
@@ -89,7 +89,7 @@ for (const kind of kinds) {
     const counts = { linearizable: 0, 'not-linearizable': 0, unknown: 0 };
     for (let seed = 1; seed <= scale(20_000); seed++) {
       const prng = new Prng(seed);
-      let lines = rightHistory(prng, {
+      let lines = validHistory(prng, {
         operations: prng.between(2, 8),
         clients: prng.between(1, 5),
         registers: kind === 'register' ? 1 : 0,

@@ -145,7 +145,7 @@ const rules: readonly Rule[] = [
     wrong: line(3, guarded('z', 1), [3, 3], { code: 2 }),
   },
   {
-    name: 'a refused release ends the token only if the holder asked for it',
+    name: 'a refused release ends the token only if the holder requested it',
     right: [
       line(1, acquire('a'), [0, 1], token(1)),
       line(2, release(1), [2, 3], { code: 2 }),

@@ -4,7 +4,7 @@ import test from 'ava';
 import { checkHistory, HistoryReader } from '#checker/index.ts';
 import { Prng } from '#core/base/prng.ts';
 import { scale } from '../support/scale.ts';
-import { historyOf, type Line, line, rightHistory } from './history-kit.ts';
+import { historyOf, type Line, line, validHistory } from './history-kit.ts';
 
 /** Returns the lines in the order in which they are written: at completion, or when the client times out. */
 function asWritten(prng: Prng, lines: readonly Line[]): Line[] {
@@ -28,7 +28,7 @@ test('checkHistory: accepts every prefix of a correct history', (t) => {
     const prng = new Prng(seed);
     const written = asWritten(
       prng,
-      rightHistory(prng, {
+      validHistory(prng, {
         operations: 40,
         clients: prng.between(3, 9),
         registers: prng.between(0, 2),

@@ -168,7 +168,7 @@ test('tail: with onOutage, it survives long outages and reports each of them onc
   for (const count of [1, 2]) {
     servers.handlers.delete(A);
     await pass(clock, 120_000, 10);
-    t.is(outages.length, count, 'told once');
+    t.is(outages.length, count, 'reported once');
     servers.handlers.set(A, answers);
     grow(1);
     await pass(clock, 13_000, 2);

@@ -200,7 +200,7 @@ test('Exchange: the client retries slowly while a server’s disk stalls, and re
   const slowed = client.append('log', 'x');
   await pass(clock, 500);
   const requested = servers.of('append').length;
-  t.true(requested > 1 && requested < 20, `asked ${requested} times`);
+  t.true(requested > 1 && requested < 20, `${requested} requests`);
   behind = false;
   t.deepEqual(await settled(clock, slowed), { offset: 1 });
   behind = true;

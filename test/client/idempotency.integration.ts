@@ -12,7 +12,7 @@ async function client(t: Parameters<typeof startServer>[0], server: TestServer):
 
 test('idempotencyKey: another client gets the cached result of every write, also after kill -9', async (t) => {
   const before = await startServer(t);
-  const ask = async (each: Client) => [
+  const writeAll = async (each: Client) => [
     await each.logs.create('audit', { idempotencyKey: 'create' }),
     await each.append('audit', 'one', { idempotencyKey: 'append' }),
     await each.logs.trim('audit', 1, { idempotencyKey: 'trim' }),
@@ -21,11 +21,11 @@ test('idempotencyKey: another client gets the cached result of every write, also
     await each.kv.delete('k', { idempotencyKey: 'delete' }),
     await each.logs.delete('audit', { idempotencyKey: 'delete log' }),
   ];
-  const first = await ask(await client(t, before));
+  const first = await writeAll(await client(t, before));
   await before.kill();
   const server = await startServer(t, { dataDir: before.dataDir, listen: before.address });
   const other = await client(t, server);
-  t.deepEqual(await ask(other), first);
+  t.deepEqual(await writeAll(other), first);
   t.is(await other.kv.get('k'), null);
   t.false((await other.logs.list()).some(({ name }) => name === 'audit'));
   const error = await t.throwsAsync(other.kv.put('k', 'other', { idempotencyKey: 'put' }));

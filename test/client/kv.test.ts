@@ -194,7 +194,7 @@ test('kv.watch: with onOutage, it survives a long outage and reports it once', a
   const handler = stage.servers.handlers.get(A);
   stage.servers.handlers.delete(A);
   await pass(stage.clock, 120_000, 10);
-  t.is(outages.length, 1, 'told once');
+  t.is(outages.length, 1, 'reported once');
   t.regex(outages[0] ?? '', /no response within/);
   store.put('a/deleted', null);
   store.forget();

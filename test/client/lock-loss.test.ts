@@ -56,7 +56,7 @@ test('LockLostError: when both the work and a disposal throw after the loss, the
     throw stopped;
   };
   const error: unknown = await settled(clock, block()).catch((thrown: unknown) => thrown);
-  t.is(Reflect.get(error as object, 'code'), 2, 'before anything asks for the class');
+  t.is(Reflect.get(error as object, 'code'), 2, 'before any instanceof check');
   t.is((error as Error).name, 'LockLostError');
   if (!(error instanceof LockLostError)) return t.fail(String(error));
   t.regex(error.message, /is lost/);

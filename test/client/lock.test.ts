@@ -199,7 +199,7 @@ test('LockHandle: after the machine was suspended, the client renews at once, ho
   sleptMs += 60_000;
   await pass(clock, 1_500);
   t.is(servers.of('renew').length, 1);
-  t.true(lock.held, 'the leader has slept too, or nobody wanted the lock');
+  t.true(lock.held, 'the leader was suspended too, or the lock had no waiter');
   await pass(clock, 5_000);
   t.is(servers.of('renew').length, 1);
   sleptMs += 2 * ttlMs;

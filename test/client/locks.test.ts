@@ -49,7 +49,7 @@ test('lock: a waiter with a long lease keeps waiting, and still retransmits ever
       ended = true;
     });
   await pass(clock, 60_000, 10);
-  t.false(ended, 'the timeout bounds an answer, not the wait');
+  t.false(ended, 'the timeout limits the response time, not the wait');
   t.true(servers.of('acquire').length >= 20, String(servers.of('acquire').length));
 });
 

@@ -8,35 +8,35 @@ const VALUE = { type: 'kv-value', entry: null, revision: 1 } as const;
 const later = (retryAfterMs: number) => ({ ...refused(5, 'no-leader'), retryAfterMs });
 
 /**
- * A client that knows the servers in `says`, which maps each to its response. Null means that the server is
+ * A client that knows the servers in `responses`, which maps each to its response. Null means that the server is
  * unresponsive.
  */
-function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60_000) {
-  const handlers = Object.entries(says).map(([address, say]) => {
+function cluster(responses: Record<string, () => ResponseBody | null>, timeoutMs = 60_000) {
+  const handlers = Object.entries(responses).map(([address, respond]) => {
     const handler = willing({
       'kv-get': (_request, reply) => {
-        const body = say();
+        const body = respond();
         if (body !== null) reply(body);
       },
     });
     return [address, handler] as const;
   });
   const { clock, servers, client } = scene(Object.fromEntries(handlers), {
-    servers: Object.keys(says),
+    servers: Object.keys(responses),
     timeoutMs,
   });
   const get = () => client.kv.get('key');
-  const ask = (count: number): void => {
+  const startRequests = (count: number): void => {
     for (let left = count; left > 0; left--) get().catch(() => {});
   };
   const requested = (address?: string) =>
     servers.of('kv-get').filter(({ to }) => to === (address ?? to)).length;
-  return { clock, get, ask, requested };
+  return { clock, get, startRequests, requested };
 }
 
 test('retry-after: the client does not retry at its only server before the time has passed', async (t) => {
-  const { clock, ask, requested } = cluster({ [A]: () => later(1_500) });
-  ask(20);
+  const { clock, startRequests, requested } = cluster({ [A]: () => later(1_500) });
+  startRequests(20);
   await pass(clock, 4_000);
   t.is(requested(), 20 + 2);
 });
@@ -50,9 +50,9 @@ test('retry-after: servers without a leader do not keep the client from the one 
 });
 
 test('retry-after: if all servers are overloaded, the client tries each once, and then one after each delay', async (t) => {
-  const say = () => later(1_500);
-  const { clock, ask, requested } = cluster({ [A]: say, [B]: say, [C]: say });
-  ask(1);
+  const respond = () => later(1_500);
+  const { clock, startRequests, requested } = cluster({ [A]: respond, [B]: respond, [C]: respond });
+  startRequests(1);
   await pass(clock, 1_400);
   t.is(requested(), 3);
   await pass(clock, 2_600);
@@ -60,9 +60,9 @@ test('retry-after: if all servers are overloaded, the client tries each once, an
 });
 
 test('retry-after: a dead server does not make the client retry the overloaded ones more often', async (t) => {
-  const say = () => later(1_500);
-  const { clock, ask, requested } = cluster({ [A]: () => null, [B]: say, [C]: say });
-  ask(1);
+  const respond = () => later(1_500);
+  const { clock, startRequests, requested } = cluster({ [A]: () => null, [B]: respond, [C]: respond });
+  startRequests(1);
   await pass(clock, 30_000);
   t.true(requested(B) + requested(C) <= 2 + 30_000 / 1_500, `${requested(B)} and ${requested(C)} questions`);
 });
@@ -81,9 +81,9 @@ for (const requests of [1, 2, 20]) {
 
   test(`retry-after, ${requests} waiting: the client obeys servers that become overloaded during an election`, async (t) => {
     let waitMs = 0;
-    const say = () => later(waitMs);
-    const { clock, ask, requested } = cluster({ [A]: say, [B]: say, [C]: say });
-    ask(requests);
+    const respond = () => later(waitMs);
+    const { clock, startRequests, requested } = cluster({ [A]: respond, [B]: respond, [C]: respond });
+    startRequests(requests);
     await pass(clock, 100);
     waitMs = 2_000;
     await pass(clock, 500);
@@ -95,11 +95,11 @@ for (const requests of [1, 2, 20]) {
 
 test('retry-after: a time from an earlier outage does not delay a later request', async (t) => {
   let leads = false;
-  const { clock, get, ask, requested } = cluster(
+  const { clock, get, startRequests, requested } = cluster(
     { [A]: () => later(2_000), [B]: () => (leads ? VALUE : later(2_000)) },
     1_000,
   );
-  ask(1);
+  startRequests(1);
   await pass(clock, 60_000, 10);
   leads = true;
   t.is(await settled(clock, get()), null);

@@ -363,7 +363,11 @@ test('rpc, coursework: an idle connection keeps its session alive; if the sessio
   ended = true;
   t.is(await settled(clock, rpc.acquire()), 7);
   await settled(clock, rpc.append('file_1', 'x'));
-  t.like(servers.of('append')[0]?.request.body, { operation: { fence: null } }, 'its token went with it');
+  t.like(
+    servers.of('append')[0]?.request.body,
+    { operation: { fence: null } },
+    'the token ended with the session',
+  );
   ended = false;
   t.is(await settled(clock, rpc.acquire()), 0);
   t.is(servers.of('open-session').length, 2);

@@ -116,7 +116,7 @@ test('status: with everyMember, the client queries all members although it was g
     ['follower', true],
     ['follower', true],
   ]);
-  t.true(clock.now() - started < 2_000, 'a silent leader is not waited for');
+  t.true(clock.now() - started < 2_000, 'the client does not wait for an unresponsive leader');
 });
 
 test('status: the client suspects a slow server that stops responding, even if it had time for only one transmission', async (t) => {

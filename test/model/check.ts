@@ -50,14 +50,14 @@ export async function check(without: Rule | null): Promise<Verdict> {
     // compiler.
     const effort = without === null ? '-O2' : '-O0';
     await run('gcc', effort, '-w', '-DSAFETY', '-DBFS', '-DNOREDUCE', '-DMEMLIM=4000', '-o', 'pan', 'pan.c');
-    const said = await run(join(folder, 'pan'));
-    const errors = Number(/errors: (\d+)/.exec(said)?.[1] ?? Number.NaN);
-    const states = Number(/(\d+) states, stored/.exec(said)?.[1] ?? 0);
-    const isWhole = errors === 0 && !said.includes('Search not completed');
+    const output = await run(join(folder, 'pan'));
+    const errors = Number(/errors: (\d+)/.exec(output)?.[1] ?? Number.NaN);
+    const states = Number(/(\d+) states, stored/.exec(output)?.[1] ?? 0);
+    const isWhole = errors === 0 && !output.includes('Search not completed');
     if (errors === 0) return { steps: [], broken: null, states, isWhole };
-    const told = await run('spin', '-t', '-T', '-k', 'locks.pml.trail', setting, MODEL);
-    const steps = told.split('\n').filter((line) => /^(n\d|A|B|time) /.test(line));
-    return { steps, broken: /^BROKEN: (.*)$/m.exec(told)?.[1] ?? said, states, isWhole };
+    const trace = await run('spin', '-t', '-T', '-k', 'locks.pml.trail', setting, MODEL);
+    const steps = trace.split('\n').filter((line) => /^(n\d|A|B|time) /.test(line));
+    return { steps, broken: /^BROKEN: (.*)$/m.exec(trace)?.[1] ?? output, states, isWhole };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,29 +1,29 @@
 /*
- * One lock, two clients and three servers, in every order in which requests, elections and clocks can meet.
+ * One lock, two clients and three servers, under every interleaving of requests, elections and clock ticks.
  * docs/internals/testing.md says how to run it, and what it leaves out.
  */
 
 /* The rules. WITHOUT names the one that is left out; 0 leaves out none. */
-#define MAJORITY       1  /* replicas: a leader answers from what a majority has on disk */
-#define NEWEST_LOG     2  /* replicas: a server votes only for a log that is at least as new as its own */
-#define ONCE           3  /* sessions: a request that comes again does not run again */
-#define SENT           4  /* leases: a holder counts its lease from when it asked, not from the answer */
-#define ANEW           5  /* leases: a new leader starts every lease anew */
+#define MAJORITY       1  /* replicas: a leader responds only from committed state */
+#define NEWEST_LOG     2  /* replicas: a server votes only for a log that is at least as up to date as its own */
+#define ONCE           3  /* sessions: a duplicate request is not executed again */
+#define SENT           4  /* leases: a holder counts its lease from the request, not from the response */
+#define RESTART        5  /* leases: a new leader restarts every lease */
 #define CONFIRMED      6  /* leases: a leader renews only after a majority has confirmed that it still leads */
-#define REPEATED       7  /* early release: the client repeats it until it is answered for good */
-#define SAME_TERM      8  /* early release: until then, only the leader of that term may take the client's next acquire */
-#define FIRST          9  /* early release: the leader writes it before any other entry */
-#define NOBODY_WAITS  10  /* early release: only of a lock for which no client waits */
-#define NONE_ON_WAY   11  /* early release: only if no entry for that lock is on its way */
+#define RETRIED        7  /* deferred release: the client retries it until it gets the final response */
+#define SAME_TERM      8  /* deferred release: until then, only that term's leader may accept the client's next acquire */
+#define FIRST          9  /* deferred release: the leader writes it before any other entry */
+#define NO_WAITER     10  /* deferred release: only if the lock has no waiter */
+#define NONE_PENDING  11  /* deferred release: only if no entry for that lock is in flight */
 
 #ifndef WITHOUT
 #define WITHOUT 0
 #endif
 #define keeps(rule) (WITHOUT != rule)
 
-/* How much happens. */
+/* The bounds of the search. */
 #ifndef TERMS
-#define TERMS 2           /* elections, of the first leader and of one after it */
+#define TERMS 2           /* the number of elections */
 #endif
 #ifndef ROUNDS_A
 #define ROUNDS_A 2        /* how often each client takes the lock */
@@ -31,51 +31,51 @@
 #ifndef ROUNDS_B
 #define ROUNDS_B 1
 #endif
-#define TTL 2             /* ticks of the clocks */
+#define TTL 2             /* in clock ticks */
 
 #define A 0
 #define B 1
 #define NOBODY 2
 
-/* What the entries of a log make of the lock. Requests have numbers: a client's first acquire, its second, and so on. */
+/* The lock's state after applying a log. Each client numbers its acquires from 1. */
 typedef Lock {
   byte holder = NOBODY;
   byte waiter = NOBODY;
-  byte acquired[2];       /* by client: the newest acquire that ran */
-  byte released[2];       /* by client: the newest release that ran */
+  byte acquired[2];       /* by client: the last acquire executed */
+  byte released[2];       /* by client: the last release executed */
   bool granted[2];        /* by client: whether its newest acquire got the lock, now or earlier */
 }
 
 typedef Server {
   byte term;
-  /* On its disk: the log, as the state that it makes. Of two logs, the one with the newer last term is newer, then the longer. */
+  /* Durable state: the log, represented by the state that it produces. Logs compare by last term, then by length. */
   Lock log;
   byte lastTerm;
   byte length;            /* entries of that term, without the leader's first */
-  /* In its memory while it leads, or believes so. */
+  /* Volatile state, while it considers itself the leader. */
   bool leads;
-  bool serves;            /* its first entry is on a majority */
-  Lock applied;          /* what a majority has */
-  byte lease;             /* ticks that are left to the holder */
+  bool serves;            /* its first entry is committed */
+  Lock applied;          /* the committed state */
+  byte lease;             /* the remaining ticks of the holder's lease */
   byte early = NOBODY;    /* the client whose release it has acknowledged and not written */
 }
 
-mtype = { idle, asks, holds, leaves };
+mtype = { idle, acquiring, holding, releasing };
 
 typedef Client {
-  mtype does = idle;
+  mtype phase = idle;
   byte acquire;           /* the number of its newest acquire */
   byte release;           /* and of its newest release, which ends the grant of the acquire with that number */
-  byte sent;              /* ticks that would be left of a lease that began when it asked */
+  byte sent;              /* the remaining ticks of a lease counted from the request */
   byte left;              /* ticks until its deadline */
-  byte early;             /* the term whose leader acknowledged its release early; 0 once that is answered for good */
+  byte early;             /* the term whose leader deferred its release; 0 after the final response */
 }
 
 Server server[3];
 Client client[2];
-byte terms;               /* the newest */
+byte terms;               /* the latest term */
 
-/* For what a counterexample says. */
+/* Names for the counterexample trace. */
 #define name(i) (i + 1)
 #define letter(c) ('A' + c)
 
@@ -134,7 +134,7 @@ inline runRelease(state, c, request) {
 
 /* --- replicas ------------------------------------------------------------------------------------------------------ */
 
-/* Whether the leader's last entries are not on a majority yet. */
+/* Whether the leader has uncommitted entries. */
 #define isOnWay(s) (!isApplied(s))
 #define isApplied(s) ( \
   s.log.holder == s.applied.holder && s.log.waiter == s.applied.waiter && \
@@ -155,10 +155,10 @@ inline forget(s) {
   s.early = NOBODY
 }
 
-/* The leader learns that a majority has its log. A lease begins with its grant, and anew with each leader. */
+/* The leader commits its log. A lease starts with its grant, and restarts with each leader. */
 inline apply(s) {
   if
-  :: !s.serves -> s.lease = (keeps(ANEW) -> TTL : 0)
+  :: !s.serves -> s.lease = (keeps(RESTART) -> TTL : 0)
   :: s.serves && (s.log.holder != s.applied.holder ||
                   s.log.holder != NOBODY && grantOf(s.log, s.log.holder) != grantOf(s.applied, s.log.holder)) -> s.lease = TTL
   :: else
@@ -179,11 +179,11 @@ inline written(s) {
   fi
 }
 
-/* The release that the leader has only acknowledged so far. */
+/* The deferred release: acknowledged, but not written yet. */
 inline writeEarly(i) {
   if
   :: server[i].early != NOBODY ->
-     printf("n%d writes the release of %c that it kept\n", name(i), letter(server[i].early));
+     printf("n%d writes the deferred release of %c\n", name(i), letter(server[i].early));
      runRelease(server[i].log, server[i].early, grantOf(server[i].applied, server[i].early));
      server[i].early = NOBODY;
      written(server[i])
@@ -191,7 +191,7 @@ inline writeEarly(i) {
   fi
 }
 
-/* The servers are alike, so one way to begin is enough. */
+/* The servers are symmetric, so one initial election is enough. */
 #define isFirst(i, j) (i == 0 && j == 1)
 
 inline isElectedBy(i, j) {
@@ -238,18 +238,18 @@ inline takesAcquire(i, c) {
     fi;
     if
     :: isNew(i, c) -> printf("n%d writes %c's acquire\n", name(i), letter(c))
-    :: else -> printf("n%d writes %c's acquire, which came again\n", name(i), letter(c))
+    :: else -> printf("n%d writes %c's duplicate acquire\n", name(i), letter(c))
     fi;
     runAcquire(server[i].log, c, client[c].acquire);
     written(server[i])
   }
 }
 
-#define repeatsRelease(c) (client[c].does == leaves || client[c].early != 0)
+#define repeatsRelease(c) (client[c].phase == releasing || client[c].early != 0)
 
 #define mayKeep(s, c) ( \
   s.early == NOBODY && s.applied.holder == c && grantOf(s.applied, c) == client[c].release && \
-  (s.applied.waiter == NOBODY || !keeps(NOBODY_WAITS)) && (!isOnWay(s) || !keeps(NONE_ON_WAY)))
+  (s.applied.waiter == NOBODY || !keeps(NO_WAITER)) && (!isOnWay(s) || !keeps(NONE_PENDING)))
 
 inline takesRelease(i, c) {
   d_step {
@@ -257,7 +257,7 @@ inline takesRelease(i, c) {
     if
     :: mayKeep(server[i], c) ->
        server[i].early = c;
-       printf("n%d keeps %c's release in memory\n", name(i), letter(c))
+       printf("n%d defers %c's release\n", name(i), letter(c))
     :: else ->
        writeEarly(i);
        runRelease(server[i].log, c, client[c].release);
@@ -273,7 +273,7 @@ inline writesKept(i) {
   }
 }
 
-/* Nothing but an entry ends a grant. The leader proposes one if the lease is over and another client waits. */
+/* Only an entry ends a grant. The leader proposes one if the lease has expired and another client waits. */
 inline endsLease(i) {
   d_step {
     server[i].serves && server[i].lease == 0 && server[i].applied.waiter != NOBODY && !isOnWay(server[i]) ->
@@ -283,13 +283,13 @@ inline endsLease(i) {
   }
 }
 
-/* --- answers: one that a client gets late is worth less, so these arrive at once ----------------------------------- */
+/* --- responses: they arrive at once, since a late one would guarantee less ----------------------------------------- */
 
 inline answersAcquire(i, c) {
   d_step {
-    server[i].serves && client[c].does == asks &&
+    server[i].serves && client[c].phase == acquiring &&
       server[i].applied.acquired[c] == client[c].acquire && server[i].applied.granted[c] ->
-    client[c].does = holds;
+    client[c].phase = holding;
     client[c].left = (keeps(SENT) -> client[c].sent : TTL);
     client[c].sent = 0;
     printf("n%d tells %c that it has the lock\n", name(i), letter(c))
@@ -299,12 +299,12 @@ inline answersAcquire(i, c) {
 inline answersEarly(i, c) {
   d_step {
     server[i].early == c && repeatsRelease(c) && client[c].early != server[i].term ->
-    client[c].early = (keeps(REPEATED) -> server[i].term : 0);
+    client[c].early = (keeps(RETRIED) -> server[i].term : 0);
     if
-    :: client[c].does == leaves -> client[c].does = idle
+    :: client[c].phase == releasing -> client[c].phase = idle
     :: else
     fi;
-    printf("n%d acknowledges %c's release early\n", name(i), letter(c))
+    printf("n%d acknowledges %c's deferred release\n", name(i), letter(c))
   }
 }
 
@@ -313,16 +313,16 @@ inline answersRelease(i, c) {
     server[i].serves && repeatsRelease(c) && server[i].applied.released[c] == client[c].release ->
     client[c].early = 0;
     if
-    :: client[c].does == leaves -> client[c].does = idle
+    :: client[c].phase == releasing -> client[c].phase = idle
     :: else
     fi;
-    printf("n%d answers %c's release for good\n", name(i), letter(c))
+    printf("n%d sends the final response to %c's release\n", name(i), letter(c))
   }
 }
 
 inline renews(i, c) {
   d_step {
-    server[i].serves && client[c].does == holds && client[c].left > 0 && client[c].left < TTL &&
+    server[i].serves && client[c].phase == holding && client[c].left > 0 && client[c].left < TTL &&
       server[i].applied.holder == c && server[i].early != c && (isConfirmed(i) || !keeps(CONFIRMED)) ->
     client[c].left = TTL;
     server[i].lease = TTL;
@@ -330,7 +330,7 @@ inline renews(i, c) {
   }
 }
 
-/* --- who acts ------------------------------------------------------------------------------------------------------ */
+/* --- processes ----------------------------------------------------------------------------------------------------- */
 
 #define serves(i, c) \
   :: takesAcquire(i, c) \
@@ -362,18 +362,18 @@ inline acts(c) {
 end:
   do
   :: d_step {
-       client[c].does == idle && client[c].acquire < rounds(c) ->
-       client[c].does = asks;
+       client[c].phase == idle && client[c].acquire < rounds(c) ->
+       client[c].phase = acquiring;
        client[c].acquire++;
        client[c].sent = TTL;
        printf("%c asks for the lock\n", letter(c))
      }
   :: d_step {
-       client[c].does == holds ->
-       client[c].does = leaves;
+       client[c].phase == holding ->
+       client[c].phase = releasing;
        client[c].left = 0;
        client[c].release = client[c].acquire;
-       printf("%c lets go of the lock\n", letter(c))
+       printf("%c releases the lock\n", letter(c))
      }
   od
 }
@@ -404,13 +404,13 @@ end:
   od
 }
 
-/* --- what is promised ---------------------------------------------------------------------------------------------- */
+/* --- invariants ---------------------------------------------------------------------------------------------------- */
 
-#define hasLock(c) (client[c].does == holds && client[c].left > 0)
+#define hasLock(c) (client[c].phase == holding && client[c].left > 0)
 
-/* The client thinks that it is through, the leader still takes it for the holder, and neither will ever end that. */
+/* The client has finished, the leader still lists it as the holder, and neither will ever end the grant. */
 #define isForgotten(i, c) ( \
-  client[c].does == idle && client[c].early == 0 && \
+  client[c].phase == idle && client[c].early == 0 && \
   server[i].serves && isConfirmed(i) && !isOnWay(server[i]) && server[i].applied.holder == c && server[i].early != c)
 
 #define waitsForNobody(i) (server[i].early != NOBODY && server[i].applied.waiter != NOBODY)
@@ -423,7 +423,7 @@ end:
   :: d_step {
        isForgotten(0, A) || isForgotten(1, A) || isForgotten(2, A) ||
          isForgotten(0, B) || isForgotten(1, B) || isForgotten(2, B) ->
-       printf("BROKEN: the lock stays with a client that let go\n");
+       printf("BROKEN: a client keeps a lock that it released\n");
        assert(false)
      }
   :: d_step {
@@ -437,8 +437,8 @@ end:
        assert(false)
      }
   :: atomic {
-       timeout && (client[A].does != idle || client[B].does != idle) ->
-       printf("BROKEN: a client waits for ever\n");
+       timeout && (client[A].phase != idle || client[B].phase != idle) ->
+       printf("BROKEN: a client waits forever\n");
        assert(false)
      }
   fi

@@ -16,15 +16,15 @@ test.serial('with all rules enabled, no interleaving violates an invariant', asy
 const EXPECTED: Readonly<Record<string, readonly [broken: string, step: RegExp]>> = {
   MAJORITY: ['two clients have the lock', /tells . that it has the lock/],
   NEWEST_LOG: ['two clients have the lock', /n3 is elected by n2/],
-  ONCE: ['the lock stays with a client that let go', /acquire, which came again/],
+  ONCE: ['a client keeps a lock that it released', /duplicate acquire/],
   SENT: ['two clients have the lock', /time passes/],
-  ANEW: ['two clients have the lock', /lease is over/],
+  RESTART: ['two clients have the lock', /lease is over/],
   CONFIRMED: ['two clients have the lock', /renews .'s lease/],
-  REPEATED: ['the lock stays with a client that let go', /acknowledges .'s release early/],
-  SAME_TERM: ['a client waits for itself', /acknowledges .'s release early/],
-  FIRST: ['a client waits for a lock that was released', /keeps .'s release in memory/],
-  NOBODY_WAITS: ['a client waits for a lock that was released', /keeps .'s release in memory/],
-  NONE_ON_WAY: ['a client waits for a lock that was released', /keeps .'s release in memory/],
+  RETRIED: ['a client keeps a lock that it released', /acknowledges .'s deferred release/],
+  SAME_TERM: ['a client waits for itself', /acknowledges .'s deferred release/],
+  FIRST: ['a client waits for a lock that was released', /defers .'s release/],
+  NO_WAITER: ['a client waits for a lock that was released', /defers .'s release/],
+  NONE_PENDING: ['a client waits for a lock that was released', /defers .'s release/],
 };
 
 test('every rule of the model has a test that leaves it out', (t) => {
@@ -37,10 +37,10 @@ test('every rule of the model has a test that leaves it out', (t) => {
 for (const rule of rules()) {
   test.serial(`without ${rule.name} an invariant is violated (${rule.text})`, async (t) => {
     const { steps, broken } = await check(rule);
-    const [promise, step] = EXPECTED[rule.name] ?? ['', /^$/];
-    const said = steps.join('\n');
-    t.is(broken, promise, said);
-    t.regex(said, step);
+    const [invariant, step] = EXPECTED[rule.name] ?? ['', /^$/];
+    const trace = steps.join('\n');
+    t.is(broken, invariant, trace);
+    t.regex(trace, step);
     t.log(`${steps.length} steps`);
   });
 }

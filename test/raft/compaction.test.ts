@@ -41,7 +41,7 @@ test('Raft: a live member gets the last entries even though a snapshot already c
   stage.take();
   beat(stage, 'a,b,c');
   t.is(stage.raft('a').progress('c')?.matchIndex, index);
-  t.is(stage.raft('a').log.snapshotIndex, index, 'nobody needs them any more');
+  t.is(stage.raft('a').log.snapshotIndex, index, 'no member needs them any more');
 });
 
 test('Raft: the leader keeps the entries that a live member needs, however many snapshots it takes meanwhile', (t) => {

@@ -54,7 +54,7 @@ test('§5.2: a server votes once per term, for the first candidate that requests
   stage.say('b', 'c', 2, vote);
   t.deepEqual(granted(), [['b', false]]);
   stage.say('a', 'c', 2, vote);
-  t.deepEqual(granted(), [['a', true]], 'the same one may ask again');
+  t.deepEqual(granted(), [['a', true]], 'the same candidate may retry');
 });
 
 test('§5.2: an election in the next term resolves a split vote', (t) => {
@@ -254,7 +254,11 @@ test('diss. 4.1: the leader refuses to change more than one server at once, or t
   t.is(raft.proposeConfiguration(without('d', 'e')), 'not-one-change');
   const [first, ...others] = raft.configuration.members as [Member, ...Member[]];
   const wiped = { ...raft.configuration, members: [...others, { ...first, storageId: 'another' }] };
-  t.is(raft.proposeConfiguration(wiped), 'not-one-change', 'one disk goes, and another comes');
+  t.is(
+    raft.proposeConfiguration(wiped),
+    'not-one-change',
+    'replacing a disk removes one voter and adds another',
+  );
   t.is(typeof raft.proposeConfiguration(without('e')), 'number');
   t.is(raft.proposeConfiguration(without('d', 'e')), 'change-under-way');
   stage.pump('a');
@@ -276,7 +280,7 @@ test('diss. 4.2.1: a learner gets the log but does not count for a majority, and
   stage.take();
   stage.propose('a', 'x');
   stage.settle('a,c');
-  t.deepEqual(stage.actor('a').applied, [], 'a and a learner are no majority of two');
+  t.deepEqual(stage.actor('a').applied, [], 'a learner does not count towards the quorum');
   for (let round = 0; round < 6; round++) {
     stage.now += T / 3;
     stage.tick('a');

@@ -228,7 +228,7 @@ export async function killLoop(
   await workload.stop();
 
   t.true(held.held, 'a lock with a long lease is held through every kill');
-  t.is(granted, null, 'and nobody else gets it meanwhile');
+  t.is(granted, null, 'and no other client gets it meanwhile');
   await held.release();
   const handle = await waiting;
   t.true(handle.token > held.token, 'the client that waited through every kill gets it then');

@@ -66,7 +66,7 @@ test('once: a result is cached for exactly ten minutes of cluster time', (t) => 
   const session = driver.open();
   driver.run(session, once('17', put('1')), [], 1_000);
   driver.run(session, once('18', put('2')), [], 500);
-  t.is(driver.machine.timeMs, 1_000, 'the time never goes back');
+  t.is(driver.machine.timeMs, 1_000, 'the time is monotonic');
   t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + FIRST_ANSWER_KEPT_MS - 1), done(1));
   t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + FIRST_ANSWER_KEPT_MS), done(3));
   t.is(driver.machine.counts.cachedResults, 1);
@@ -90,21 +90,21 @@ test('once: a restored state has the cached results and their times', (t) => {
 test('IdempotencyTable.once: a full table rejects new keys until its oldest results expire, and evicts none early', (t) => {
   const answers = new IdempotencyTable();
   const digest = '';
-  let asked = 0;
+  let executed = 0;
   const operation = put('1');
-  const ask = () =>
-    answers.once({ key: `${asked}`.padStart(200, '0'), digest, operation }, () => done(++asked));
-  while (ask().code === 0);
-  t.is(asked, Math.floor(FIRST_ANSWERS_BYTES_MAX / 400));
-  t.deepEqual(ask(), refusal(5, 'too-many-idempotency-keys'));
+  const sendNewKey = () =>
+    answers.once({ key: `${executed}`.padStart(200, '0'), digest, operation }, () => done(++executed));
+  while (sendNewKey().code === 0);
+  t.is(executed, Math.floor(FIRST_ANSWERS_BYTES_MAX / 400));
+  t.deepEqual(sendNewKey(), refusal(5, 'too-many-idempotency-keys'));
   t.deepEqual(
     answers.once({ key: '0'.repeat(200), digest, operation }, () => done(0)),
     done(1),
   );
   answers.advanceTime(FIRST_ANSWER_KEPT_MS - 1);
-  t.is(ask().code, 5);
+  t.is(sendNewKey().code, 5);
   answers.advanceTime(FIRST_ANSWER_KEPT_MS);
-  t.is(ask().code, 0);
+  t.is(sendNewKey().code, 0);
 });
 
 test('IdempotencyTable.once: a transaction is charged in proportion to its number of results', (t) => {
@@ -112,14 +112,14 @@ test('IdempotencyTable.once: a transaction is charged in proportion to its numbe
   const results = Array.from({ length: 100 }, (_, at) => at);
   const writes = results.map(() => ({ type: 'kv-delete', key: 'k' }) as const);
   const operation = { type: 'batch', fence: null, writes } as const;
-  let asked = 0;
-  const ask = () =>
-    answers.once({ key: `${asked}`.padStart(200, '0'), digest: '', operation }, () => {
-      asked += 1;
+  let executed = 0;
+  const sendNewKey = () =>
+    answers.once({ key: `${executed}`.padStart(200, '0'), digest: '', operation }, () => {
+      executed += 1;
       return { ...done(), results };
     });
-  while (ask().code === 0);
-  t.is(asked, Math.floor(FIRST_ANSWERS_BYTES_MAX / 1_200));
+  while (sendNewKey().code === 0);
+  t.is(executed, Math.floor(FIRST_ANSWERS_BYTES_MAX / 1_200));
 });
 
 test('IdempotencyTable: results expire individually, in time order', (t) => {

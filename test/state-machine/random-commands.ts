@@ -78,13 +78,13 @@ export class RandomCommands {
     }
     if (rng.chance(0.01)) return { type: 'pass-over', silent: this.#silent(machine) };
     if (rng.chance(0.01)) return { type: 'trim', log: rng.between(1, 9), before: rng.between(0, 20) };
-    if (rng.chance(0.01)) return this.#told();
+    if (rng.chance(0.01)) return this.#timeOnly();
     if (rng.chance(0.01)) return { type: 'expire-keys', timeMs: (this.#timeMs += rng.between(0, 60_000)) };
     return this.#request(machine, this.#session(sessions));
   }
 
   /** A command that only advances the cluster time. */
-  #told(): Command {
+  #timeOnly(): Command {
     this.#timeMs += this.#rng.between(0, 60_000);
     const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, silent: [] } as const;
     return { ...request, operation: { type: 'close-session' }, timeMs: this.#timeMs };

@@ -21,11 +21,11 @@ function withTable(driver = new Driver()) {
     return driver.answerOf(session, sequence);
   };
   const state = (slot: number, sequence: number) => driver.machine.requestState(session, sequence, 0, slot);
-  return { driver, session, ask: send, state };
+  return { driver, session, send, state };
 }
 
 test('RequestTable: a completed request gets the cached result until its slot is reused, and never runs again', (t) => {
-  const { driver, ask: send, state } = withTable();
+  const { driver, send, state } = withTable();
   t.deepEqual(send(0, 1, put('first')), done(1));
   t.is(send(0, 1, put('again')), null);
   t.deepEqual(state(0, 1), { type: 'answered', answer: done(1) });
@@ -36,7 +36,7 @@ test('RequestTable: a completed request gets the cached result until its slot is
 });
 
 test('RequestTable: the next request in a slot closes an abandoned one, even if that one never arrived', (t) => {
-  const { ask: send, state } = withTable();
+  const { send, state } = withTable();
   send(0, 7, put('next'));
   t.is(state(0, 3).type, 'below');
   t.is(send(0, 3, put('late')), null);
@@ -46,7 +46,7 @@ test('RequestTable: a waiting request blocks only its own slot', (t) => {
   const driver = new Driver();
   const holder = driver.open();
   const token = driver.hold(holder, 'a');
-  const { ask: send, state } = withTable(driver);
+  const { send, state } = withTable(driver);
   t.is(send(0, 1, acquire('a')), null);
   for (let sequence = 2; sequence < 200; sequence++) t.is(send(1, sequence, put('v'))?.code, 0);
   t.is(state(0, 1).type, 'pending');
@@ -69,7 +69,7 @@ test('take-back: cancels a waiting acquire, and both requests get the same resul
   const driver = new Driver();
   const reader = driver.open();
   driver.hold(reader, 'a', { mode: 'shared' });
-  const { ask: send, session } = withTable(driver);
+  const { send, session } = withTable(driver);
   send(0, 1, acquire('a'));
   driver.acquire(driver.open(), 'a', { mode: 'shared' });
   const answer = refusal(2, 'wait-cancelled');
@@ -81,7 +81,7 @@ test('take-back: cancels a waiting acquire, and both requests get the same resul
 test('take-back: an acquire that arrives after its take-back never waits', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
-  const { ask: send, state } = withTable(driver);
+  const { send, state } = withTable(driver);
   const answer = refusal(2, 'wait-cancelled');
   t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
   t.is(send(0, 1, acquire('a')), null);
@@ -90,7 +90,7 @@ test('take-back: an acquire that arrives after its take-back never waits', (t) =
 });
 
 test('take-back: if the lock was already granted, the grant stays and is the result', (t) => {
-  const { driver, ask: send } = withTable();
+  const { driver, send } = withTable();
   const granted = send(0, 1, acquire('a'));
   t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), granted);
   t.is(driver.machine.holderOf('a')?.token, granted?.value);
@@ -99,7 +99,7 @@ test('take-back: if the lock was already granted, the grant stays and is the res
 test('take-back: is malformed if it names another lock, itself or a closed request', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
-  const { ask: send } = withTable(driver);
+  const { send } = withTable(driver);
   send(0, 1, acquire('a'));
   send(1, 2, put('v'));
   send(1, 3, put('v'));

@@ -59,7 +59,7 @@ function startOn(t: ExecutionContext, dataDir: string): Promise<Ended> {
  * Flips bits at random places in [from, the last record). Each time the server must refuse to start, name the segment
  * and the offset, and change nothing.
  */
-export async function refusesFlips(
+export async function assertRefusesBitFlips(
   t: ExecutionContext,
   log: WrittenLog,
   options: { readonly flips: number; readonly prng: Prng; readonly from?: number },
@@ -81,7 +81,7 @@ export async function refusesFlips(
 }
 
 /** The server starts on a log whose last record has a flipped bit, and `expected` is what it still holds. */
-export async function cutsFlip(
+export async function assertTruncatesBitFlip(
   t: ExecutionContext,
   log: WrittenLog,
   options: { readonly at: number; readonly expected: readonly string[] },

@@ -105,7 +105,7 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   t.true(held.held, 'renewals continue');
   await held.release();
   const next = await waiting;
-  t.true(next.token > held.token, 'a release succeeds and hands the lock to the waiter');
+  t.true(next.token > held.token, 'a release succeeds and the waiter gets the lock');
   await next.release();
   // Far more than the WAL has preallocated, so the reserve file must shrink.
   const reserveFileBytes = statSync(join(dataDir, 'reserve')).size;

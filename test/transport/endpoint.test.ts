@@ -228,7 +228,7 @@ test('Endpoint: after suspect, one hello reaches a restarted server, which gets 
 test('Endpoint: when another cluster takes over an address, the client is notified and its old messages are not sent there', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 12, delayMs: [1, 1] });
   const found: unknown[] = [];
-  client.endpoint.onFound((...told) => void found.push(told));
+  client.endpoint.onFound((...args) => void found.push(args));
   client.endpoint.send(SERVER_ADDRESS, utf8('before'));
   clock.advance(1_000);
   const joining = { address: '10.0.0.2:7700', role: 'server', more: { clusterId: null } } as const;

@@ -70,13 +70,13 @@ test('Endpoint.send: a transfer without any acknowledgement times out after TRAN
   client.endpoint.send(server.address, Uint8Array.of(1));
   clock.advance(100);
   network.filter = () => false;
-  const told: boolean[] = [];
-  client.endpoint.send(server.address, new Uint8Array(50_000), (isDelivered) => told.push(isDelivered));
+  const settled: boolean[] = [];
+  client.endpoint.send(server.address, new Uint8Array(50_000), (isDelivered) => settled.push(isDelivered));
   clock.advance(TRANSFER_STALL_MS - 1);
   t.is(client.endpoint.counters.dropped.unreachable, 0);
   clock.advance(1_000);
   t.is(client.endpoint.counters.dropped.unreachable, 1);
-  t.deepEqual(told, [false]);
+  t.deepEqual(settled, [false]);
   t.is(clock.timers, 0, 'and nothing is sent any more');
 });
 

@@ -15,7 +15,7 @@ import type { Storage } from '../../storage/interface.ts';
 import type { PauseAwareClock } from '../pause-aware-clock.ts';
 
 /** The minimum time between two transfer attempts. */
-const TRANSFER_PAUSE_MS = 5_000;
+const TRANSFER_RETRY_MS = 5_000;
 /** A join request expires after this time. A joining server sends one every second. */
 const JOIN_FRESH_MS = 5_000;
 /** A member that replied within this time is alive, so a join request with its name comes from a different server. */
@@ -124,7 +124,7 @@ export class Policy {
       if (stalled) raft.stepDown(now);
       return;
     }
-    if ((!stalled && storage.space === 'ok') || now - this.#transferAt < TRANSFER_PAUSE_MS) return;
+    if ((!stalled && storage.space === 'ok') || now - this.#transferAt < TRANSFER_RETRY_MS) return;
     const best = this.bestSuccessor({ needsRoom: !stalled });
     // Do not start the retry interval while another transfer is in progress: if that one fails, this must retry soon.
     if (best === null || (raft.transferring && !stalled)) return;
@@ -143,7 +143,7 @@ export class Policy {
   transferAfterCorruption(problem: string): void {
     const { raft, clock, logger } = this.#options;
     const now = clock.now();
-    if (now - this.#transferAt < TRANSFER_PAUSE_MS) return;
+    if (now - this.#transferAt < TRANSFER_RETRY_MS) return;
     this.#transferAt = now;
     const successor = raft.role === 'leader' ? this.bestSuccessor({ needsRoom: true }) : null;
     const advice = 'restore this node from its peers or a backup';

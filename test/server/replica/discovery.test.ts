@@ -21,15 +21,15 @@ test('Discovery: a server immediately logs a peer with a duplicate name, because
   const self = { node: 'n1', storageId: '1'.repeat(32) };
   const clock = new ManualClock();
   const discovery = new Discovery({ self, peers, join: [], clusterName: 'a', endpoint, clock, logger });
-  const ask = (node: string, storageId: string): void => {
+  const receiveWho = (node: string, storageId: string): void => {
     const remote = { address: '10.0.0.2:7700', keyClass: 'peer' } as Remote;
     receive(remote, encodePeerMessage({ type: 'who', from: { node, storageId }, peers: [] }));
   };
-  ask('n1', self.storageId);
-  ask('n2', '2'.repeat(32));
+  receiveWho('n1', self.storageId);
+  receiveWho('n2', '2'.repeat(32));
   t.deepEqual(logger.lines, []);
-  ask('n1', '2'.repeat(32));
-  ask('n1', '2'.repeat(32));
+  receiveWho('n1', '2'.repeat(32));
+  receiveWho('n1', '2'.repeat(32));
   t.deepEqual(
     logger.lines.map(({ message, fields }) => [message, fields.at, fields.do]),
     [

@@ -155,11 +155,11 @@ test('Membership: a repeated transfer request shares the result of the running t
     pauseAwareClock,
     logger: SILENT_LOGGER,
   });
-  const told: (string | null)[] = [];
+  const results: (string | null)[] = [];
   for (const node of ['', '', 'n2', 'n3']) {
-    membership.request({ type: 'transfer-leader', node }, (refused) => told.push(refused));
+    membership.request({ type: 'transfer-leader', node }, (refused) => results.push(refused));
   }
-  t.deepEqual(told, ['change-under-way']);
+  t.deepEqual(results, ['change-under-way']);
   membership.stopServing();
-  t.deepEqual(told, ['change-under-way', null, null, null]);
+  t.deepEqual(results, ['change-under-way', null, null, null]);
 });

@@ -45,8 +45,8 @@ test('Outbox: while the disk is stalled, it keeps only the newest message of eac
   const answers = (to: number): RaftMessage => message({ type: 'append-gap', from: 1, to });
   const entry = { index: 1, term: 2, type: 'no-op', data: new Uint8Array() } as const;
   box.put({ hardState: null, entries: [entry], messages: [held(acknowledges(1))] });
-  for (let asked = 1; asked <= 1_000; asked++)
-    box.put({ hardState: null, entries: [], messages: [held(acknowledges(1)), held(answers(asked))] });
+  for (let round = 1; round <= 1_000; round++)
+    box.put({ hardState: null, entries: [], messages: [held(acknowledges(1)), held(answers(round))] });
   box.put({ hardState: null, entries: [{ ...entry, index: 2 }], messages: [held(acknowledges(2))] });
   box.durable(1);
   t.deepEqual(sent, [acknowledges(1), answers(1_000)]);

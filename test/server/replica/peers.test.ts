@@ -90,16 +90,16 @@ test('Peers.copied: detects a cloned disk if a member requests to join from anot
   const elsewhere = (boot: string): Remote => ({ boot, keyClass: 'peer', address: '10.0.0.9:7700' });
   /** The member requests to join from `source`, later sends from its own address, and retries the join request. */
   const isCopied = (
-    asking: Remote,
+    source: Remote,
     home: string | null,
     { disk = member.storageId, afterMs = 2_500 } = {},
   ): boolean => {
     const id = { ...member, storageId: disk };
-    const before = peers.copied(id, asking);
+    const before = peers.copied(id, source);
     clock.advance(afterMs);
     if (home !== null) peers.heard('n1', from(home));
     clock.advance(500);
-    return before === null && peers.copied(id, asking) === member.address;
+    return before === null && peers.copied(id, source) === member.address;
   };
   peers.heard('n1', from('first'));
   t.false(isCopied(elsewhere('second'), null), 'it has moved');
@@ -128,7 +128,7 @@ test('Peers.moved: without a leader, the server replies to a member at its new a
   clock.advance(3_000);
   t.is(peers.moved({ ...member, storageId: 'another' }, elsewhere, true), null);
   t.is(peers.moved(member, elsewhere, false), member.address);
-  t.is(peers.moved(member, elsewhere, false), null, 'no news');
+  t.is(peers.moved(member, elsewhere, false), null, 'the new address is already known');
   peers.send('n1', new Uint8Array(1));
   t.deepEqual(sentTo, [member.address], 'the address stays while there is a leader');
   t.is(peers.moved(member, elsewhere, true), null);
@@ -148,10 +148,10 @@ test('Peers.moved: the server sends to the address that a member’s name resolv
   const peers = peersWith({ suspect: () => {} });
   const away = { ...from('second'), address: '10.0.0.7:7700' };
   t.is(peers.moved(member, away, false), member.address);
-  t.is(peers.addressOf('n1'), member.address, 'it may be a copy of its disk');
+  t.is(peers.addressOf('n1'), member.address, 'the sender may run on a clone of its disk');
   t.is(peers.relocatedMember(), null);
   homeNow = away.address;
-  t.is(peers.moved(member, away, false), null, 'told once');
+  t.is(peers.moved(member, away, false), null, 'reported once');
   t.is(peers.addressOf('n1'), away.address);
   t.deepEqual(peers.relocatedMember(), { ...member, address: away.address });
 });

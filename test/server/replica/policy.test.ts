@@ -127,9 +127,9 @@ test('Policy: a leader whose disk is full transfers leadership as soon as an ear
   const { policy, transfers, clock } = leader({ space: 'low', stalledMs: 0 }, [
     { ...HEALTHY, matchIndex: 9 },
   ]);
-  transfers.push('by hand');
+  transfers.push('manual');
   policy.lead();
-  t.deepEqual(transfers, ['by hand']);
+  t.deepEqual(transfers, ['manual']);
   transfers.pop();
   clock.advance(10);
   policy.lead();

@@ -21,7 +21,7 @@ const TAKES_ANY_STATE: Partial<SnapshotTarget<unknown>> = {
 /**
  * A follower that has just received the last part of a snapshot at index 10. The turn of its event loop is not over.
  */
-function lastPartCame() {
+function followerAfterLastPart() {
   const clock = new ManualClock();
   const installed: number[] = [];
   const results: boolean[] = [];
@@ -61,7 +61,7 @@ function lastPartCame() {
 }
 
 test('SnapshotReceiver: installs only after the current turn, so that the entries of that turn reach the log first', (t) => {
-  const { clock, receiver, installed } = lastPartCame();
+  const { clock, receiver, installed } = followerAfterLastPart();
   t.deepEqual(installed, []);
   t.true(receiver.installing, 'and nothing more is appended');
   clock.settle();
@@ -69,7 +69,7 @@ test('SnapshotReceiver: installs only after the current turn, so that the entrie
 });
 
 test('SnapshotReceiver: skips the snapshot if the follower has applied entries beyond it in the same turn', (t) => {
-  const { clock, receiver, installed, results, state } = lastPartCame();
+  const { clock, receiver, installed, results, state } = followerAfterLastPart();
   state.applied = 12;
   clock.settle();
   t.deepEqual(installed, []);
@@ -78,14 +78,10 @@ test('SnapshotReceiver: skips the snapshot if the follower has applied entries b
 });
 
 test('SnapshotReceiver: skips the snapshot if entries of the same turn have brought the log up to its index', (t) => {
-  const { clock, receiver, installed, results, state } = lastPartCame();
+  const { clock, receiver, installed, results, state } = followerAfterLastPart();
   state.lastIndex = 10;
   clock.settle();
-  t.deepEqual(
-    installed,
-    [],
-    'on a full disk it would fail, after logs have gone that those entries still need',
-  );
+  t.deepEqual(installed, [], 'on a full disk it would fail after deleting logs that those entries need');
   t.false(receiver.installing);
   t.deepEqual(results, [true], 'the leader continues from there');
 });

@@ -181,7 +181,7 @@ async function fetchFrom(
     assert(isFinished || at < leaders.length - 1, 'the last leader completes the transfer');
     sender.clear();
     await settled();
-    assert.equal(holders, 0, 'nobody needs the old records any more');
+    assert.equal(holders, 0, 'no reader holds the old records any more');
   }
 }
 

@@ -123,5 +123,5 @@ test('sessions survive a pause of their server, even if their messages are lost 
   }
   t.is(ended(), 0);
   clock.advance(SESSION_TIMEOUT_MS);
-  t.is(ended(), 2, 'silence counts while the server runs');
+  t.is(ended(), 2, 'sessions time out while the server runs');
 });

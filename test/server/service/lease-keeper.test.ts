@@ -45,7 +45,7 @@ test('LeaseKeeper: the leader also revokes an expired lease for a non-blocking a
   clock.advance(TTL_MS - 1);
   t.false(leaseKeeper.mayBecomeFree(REQUESTER), 'it is held');
   clock.advance(1);
-  t.deepEqual(proposed, [], 'nobody wants it');
+  t.deepEqual(proposed, [], 'the lock has no waiter');
   t.true(leaseKeeper.mayBecomeFree(REQUESTER));
   clock.advance(5);
   t.deepEqual(proposed, [{ type: 'expire', term: 1, grants: [{ lock: 'a', token }], silent: [] }]);

@@ -40,9 +40,9 @@ test('NotServingResponder: a few clients use their own backoff, but in a burst t
   for (let count = 0; count < 10; count++) t.true(send());
   t.deepEqual([...new Set(pauses())], [0]);
   for (let count = 0; count < 5_000; count++) send();
-  const told = pauses();
-  t.is(Math.max(...told), RESEND_CEILING_MS);
-  t.true(told.every((pause) => pause === 0 || pause > NO_LEADER_PAUSE_MS));
+  const delays = pauses();
+  t.is(Math.max(...delays), RESEND_CEILING_MS);
+  t.true(delays.every((pause) => pause === 0 || pause > NO_LEADER_PAUSE_MS));
   clock.advance(RESEND_CEILING_MS);
   send();
   t.is(pauses().at(-1), 0, 'the burst is over');

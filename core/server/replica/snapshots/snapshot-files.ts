@@ -59,13 +59,13 @@ export function bytesFrom(
 export function missingBytes(
   storage: Storage,
   manifest: readonly LogInfo[],
-): { least: number; most: number } {
-  const missing = { least: 0, most: 0 };
+): { bytesMin: number; bytesMax: number } {
+  const missing = { bytesMin: 0, bytesMax: 0 };
   for (const log of manifest) {
     const current = storage.fileState(log.id) ?? { count: 0, bytes: 0 };
     const bytes = log.start === log.count ? 0 : bytesFrom(log, current);
-    missing.most += bytes;
-    if (current.count >= log.start) missing.least += bytes;
+    missing.bytesMax += bytes;
+    if (current.count >= log.start) missing.bytesMin += bytes;
   }
   return missing;
 }

@@ -284,16 +284,16 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     // The reserve covers a state as large as this server's own.
     const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
     this.#savedBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
-    const { least, most } = missingBytes(storage, logs);
-    const fits = most + addedBytes <= room.followerBytes;
-    storage.requestSpace(fits ? 0 : most + addedBytes);
+    const { bytesMin, bytesMax } = missingBytes(storage, logs);
+    const fits = bytesMax + addedBytes <= room.followerBytes;
+    storage.requestSpace(fits ? 0 : bytesMax + addedBytes);
     if (fits) return true;
     // Only a local snapshot frees the trimmed records, and none can be taken once the fetch has changed the files.
     if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
     if (clock.now() - this.#trimmedAt < TRIM_MS) return false;
     const canFree =
       storage.replacedBytes > 0 && manifestOf(storage, replica.machine.logsAfter('', LOGS_MAX).logs);
-    return !canFree && this.hasRoom(least + addedBytes);
+    return !canFree && this.hasRoom(bytesMin + addedBytes);
   }
 
   hasRoom(bytes: number): boolean {
