@@ -17,7 +17,7 @@ function layerViolations({ path, text }: Source): Violation[] {
   const forbidden = TYPES_ONLY[/^core\/([^/]+)\/.*\.ts$/.exec(path)?.[1] ?? ''];
   if (forbidden === undefined) return [];
   return [...text.matchAll(/^(?:import|export) (?!type )[^;=(]*? from '([^']+)';/gm)]
-    .filter((match) => forbidden.test(match[1]))
+    .filter((match) => forbidden.test(match[1]!))
     .map((match) => `${path}:${lineAt(text, match.index)}: may import only types from ${match[1]}`);
 }
 
