@@ -7,6 +7,7 @@
  *   at the gateway (DNS rebinding) and pass as same-origin.
  */
 
+import { FORWARDED_BY_AGENT } from '../http/forwarded.ts';
 import type { Request } from './messages.ts';
 import { Origins } from './origins.ts';
 import { type OwnReason, type Problem, problem } from './problem.ts';
@@ -41,9 +42,10 @@ export class Access {
     if (isOpen && head.host !== null && !isOwnName(head.host)) throw otherHost(head.host);
     if (tokens === null || right === null) return ANONYMOUS;
     const authorization = head.headers.authorization ?? '';
-    const principal = isOpen
-      ? (tokens.find(bearerOf(authorization) ?? passwordOf(authorization) ?? '') ?? ANONYMOUS)
-      : authenticate(authorization, tokens);
+    const principal =
+      isOpen && head.headers.forwarded !== FORWARDED_BY_AGENT
+        ? (tokens.find(bearerOf(authorization) ?? passwordOf(authorization) ?? '') ?? ANONYMOUS)
+        : authenticate(authorization, tokens);
     checkRight(principal, right);
     return principal;
   }

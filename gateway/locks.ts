@@ -17,7 +17,7 @@ import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
 import type { Reply, Stream } from './messages.ts';
 import { inPath, inQuery, LINES, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
 import { json, type Route } from './route.ts';
-import { duration, LeaseName, Lock, LockLine, Name, ReleasedLock } from './schemas.ts';
+import { decimal, duration, LeaseName, Lock, LockLine, Name, Positive, ReleasedLock } from './schemas.ts';
 
 const LOCK = inPath('lock', Name, 'The name of the lock.', { names: 'one' });
 const WAIT = inQuery(
@@ -29,6 +29,12 @@ const LEASE = inQuery(
   'lease',
   LeaseName,
   '32 hexadecimal digits that the client chooses, a secret. The lock then belongs to this lease, which the client renews (`POST /v1/leases/…`). If the gateway dies, send the same request to another one. A lease that has lost its lock is refused with `lease-ended`.',
+);
+
+const UP_TO_TOKEN = inQuery(
+  'up-to-token',
+  decimal(Positive),
+  'Spare the holders with a higher fencing token; 409 if there are only such. Needs cluster version 5.',
 );
 
 async function holdLock(call: Call): Promise<Stream> {
@@ -86,7 +92,7 @@ async function list(call: Call): Promise<Reply> {
 
 async function forceRelease(call: Call): Promise<Reply> {
   const lock = call.required(LOCK);
-  await call.client.locks.forceRelease(lock);
+  await call.client.locks.forceRelease(lock, { upToToken: call.get(UP_TO_TOKEN) });
   return json(ReleasedLock, { lock });
 }
 
@@ -125,7 +131,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     summary: 'Force-release a lock',
     details: 'The next waiter gets the lock immediately. A holder finds out at its next renewal.',
     right: 'administer',
-    parameters: [LOCK],
+    parameters: [LOCK, UP_TO_TOKEN],
     responses: { 200: { help: 'The lock', schema: ReleasedLock } },
     run: forceRelease,
   },

@@ -132,9 +132,13 @@ export class Client {
      * Revokes a lock from its holders and grants it to the next waiter at once. A holder detects the loss at its next
      * renewal or fenced write. Until then only the fencing token protects the data.
      *
-     * @throws RefusedError code 1 if no client holds the lock or waits for it
+     * With `upToToken`, only holders with at most that fencing token lose the lock, so that it is not revoked from a
+     * client that acquired it in the meantime. This needs cluster version 5.
+     *
+     * @throws RefusedError code 1 if no client holds the lock or waits for it; reason token-not-current if all holders
+     * are later than `upToToken`
      */
-    forceRelease(name: string): Promise<void>;
+    forceRelease(name: string, options?: { readonly upToToken?: number }): Promise<void>;
   };
   /** Locks that are not tied to a connection. Any client that knows a lease's id can renew or release it. */
   readonly leases: Leases;
@@ -197,7 +201,7 @@ export class Client {
     this.locks = {
       list: (limit) => listLocks(this.#reader, limit),
       incidents: (since) => listIncidents(this.#channel, timeoutMs, since),
-      forceRelease: (name) => locks.forceRelease(name),
+      forceRelease: (name, options) => locks.forceRelease(name, options),
     };
   }
 

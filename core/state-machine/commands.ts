@@ -173,7 +173,8 @@ export type Operation =
       readonly sequence: number;
     }
   | { readonly type: 'release'; readonly lock: string; readonly owner: number; readonly token: number }
-  | { readonly type: 'force-release'; readonly lock: string }
+  /** With `upToToken`, ends only the grants with at most that fencing token, which needs cluster version 5. */
+  | { readonly type: 'force-release'; readonly lock: string; readonly upToToken?: number }
   | WriteOperation
   /**
    * Executes the operation, unless an earlier request had the same idempotency key, in which case it returns the cached

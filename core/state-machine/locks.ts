@@ -164,11 +164,18 @@ export class Locks {
     return done();
   }
 
-  /** Ends all grants of a lock, regardless of their holders. */
-  forceRelease(lock: string, unresponsive: UnresponsiveByLock, draft: EffectsDraft): OperationResult {
+  /** Ends the grants of a lock up to a fencing token, regardless of their holders. */
+  forceRelease(
+    { lock, upToToken }: Extract<Operation, { type: 'force-release' }>,
+    unresponsive: UnresponsiveByLock,
+    draft: EffectsDraft,
+  ): OperationResult {
     const record = this.#locks.get(lock);
     if (record === undefined) return refused(CODES.notFound, 'no-such-lock');
-    for (const grant of [...record.grants.values()]) this.#end(grant, 'forced', draft);
+    const grants = [...record.grants.values()].filter(({ token }) => token <= (upToToken ?? token));
+    if (upToToken !== undefined && grants.length === 0)
+      return refused(CODES.notHolder, 'token-not-current', exclusiveToken(record));
+    for (const grant of grants) this.#end(grant, 'forced', draft);
     this.#handOver(record, unresponsive, draft);
     return done();
   }

@@ -434,7 +434,7 @@ export class Machine {
       case 'release':
         return this.#locks.release(operation, session, groupByLock(request.silent), draft);
       case 'force-release':
-        return this.#locks.forceRelease(operation.lock, groupByLock(request.silent), draft);
+        return this.#locks.forceRelease(operation, groupByLock(request.silent), draft);
       case 'once':
         return this.#once(operation, draft);
       case 'new-client-id':

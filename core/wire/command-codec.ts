@@ -92,6 +92,8 @@ function requiresVersion5(operation: Operation): boolean {
       return true;
     case 'once':
       return typeof operation.key !== 'string' || requiresVersion5(operation.operation);
+    case 'force-release':
+      return operation.upToToken !== undefined;
     case 'keep-log':
       return operation.keepsAges === true;
     case 'batch':

@@ -72,6 +72,9 @@ const SEQUENCE_TAG = 25;
 /** A keep-log that preserves the ages of existing records. Fields: those of a keep-log. */
 const KEEPS_AGES_TAG = 26;
 
+/** A force-release that spares later holders. Fields: lock, upToToken varint. */
+const UP_TO_TOKEN_TAG = 28;
+
 /** Tags of writes that occur only in a transaction. Other writes use their operation's tag. */
 const BATCH_TAGS = { 'kv-add': 18, 'kv-check': 19, 'kv-bind': 20, 'kv-expire': 27 } as const;
 
@@ -80,6 +83,7 @@ function tagOf(operation: Operation): number {
   if (operation.type === 'create-log' && operation.keep !== undefined) return CREATE_WITH_RETENTION_TAG;
   if (operation.type === 'once' && typeof operation.key !== 'string') return SEQUENCE_TAG;
   if (operation.type === 'keep-log' && operation.keepsAges) return KEEPS_AGES_TAG;
+  if (operation.type === 'force-release' && operation.upToToken !== undefined) return UP_TO_TOKEN_TAG;
   return TAGS[operation.type];
 }
 
@@ -103,6 +107,7 @@ export function encodeOperation(writer: Writer, operation: Operation): void {
       return;
     case 'force-release':
       writer.text(operation.lock);
+      if (operation.upToToken !== undefined) writer.varint(operation.upToToken);
       return;
     case 'append':
       writer.text(operation.log).bytes(operation.data);
@@ -237,6 +242,8 @@ export function decodeOperation(reader: Reader, tag = reader.u8()): Operation {
       return { type: 'release', lock: name(), owner: reader.varint(), token: reader.varint() };
     case TAGS['force-release']:
       return { type: 'force-release', lock: name() };
+    case UP_TO_TOKEN_TAG:
+      return { type: 'force-release', lock: name(), upToToken: reader.varint() };
     case TAGS.append:
       return {
         type: 'append',

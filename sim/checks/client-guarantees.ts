@@ -429,6 +429,8 @@ function releasedLevels(command: Command, token: number, grant: Grant | null): n
   const { operation, session } = command;
   if (operation.type === 'close-session') return session === grant?.session ? Number.POSITIVE_INFINITY : 0;
   if (operation.type === 'force-release')
-    return operation.lock === grant?.lock ? Number.POSITIVE_INFINITY : 0;
+    return operation.lock === grant?.lock && token <= (operation.upToToken ?? token)
+      ? Number.POSITIVE_INFINITY
+      : 0;
   return operation.type === 'release' && operation.token === token && session === grant?.session ? 1 : 0;
 }

@@ -360,6 +360,20 @@ test('Locks.forceRelease: ends all grants with cause forced; code 1 if the lock 
   t.deepEqual(driver.run(third, { type: 'force-release', lock: 'b' }), refusal(1, 'no-such-lock'));
 });
 
+test('Locks.forceRelease: with upToToken, spares the holders that came later', (t) => {
+  const { driver, sessions } = withSessions(2);
+  const [first, second] = sessions as [number, number];
+  for (const session of sessions) driver.hold(session, 'a', { mode: 'shared' });
+  const [upToToken = 0] = [...driver.machine.grants('a')].map(({ token }) => token);
+  const operation = { type: 'force-release', lock: 'a', upToToken } as const;
+  t.deepEqual(driver.run(first, operation), done());
+  t.like(driver.run(first, operation), { reason: 'token-not-current' });
+  t.deepEqual(
+    [...driver.machine.grants('a')].map(({ session }) => session),
+    [second],
+  );
+});
+
 test('Machine: the iterators list existing grants and waiters, and nothing for an unknown lock or session', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];

@@ -111,7 +111,7 @@ export function operation(prng: Prng, type: Operation['type'] = prng.pick(OPERAT
     case 'release':
       return { type, lock: name, owner: counter(prng), token: counter(prng) };
     case 'force-release':
-      return { type, lock: name };
+      return { type, lock: name, ...(name.length % 2 === 0 ? { upToToken: name.length } : {}) };
     case 'append':
       return {
         type,

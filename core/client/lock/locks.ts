@@ -37,6 +37,7 @@ import { checkClientName, type NameAnnouncer } from '../session/name-announcer.t
 import type { Session, StartedRequest } from '../session/session.ts';
 import type { Admission, Sessions } from '../session/sessions.ts';
 import { type Acquire, type Cancellation, cancellationFor } from './cancel-acquire.ts';
+import { type ForceReleaseOptions, forceRelease } from './force-release.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 
 /** Signals that a wait must end early. `reason` is null until then. */
@@ -330,12 +331,8 @@ export class Locks {
       .catch((error: unknown) => this.#channel.logger.log('debug', String(error), { lock: operation.lock }));
   }
 
-  /** Revokes the lock from all its holders. */
-  async forceRelease(name: string): Promise<void> {
-    const about: RequestContext = { action: `Cannot release lock "${name}" by force`, lock: name };
-    checkLockName(name, about.action);
-    const result = await this.#sessions.perform(about, { type: 'force-release', lock: name });
-    if (result.code !== CODES.done) throw refusal(about, result.code, result.reason);
+  forceRelease(name: string, options?: ForceReleaseOptions): Promise<void> {
+    return forceRelease(this.#sessions, name, options);
   }
 
   /** Ends every handle, because the client is closing. */

@@ -228,7 +228,8 @@ export class Operations {
     if (operation.type === 'release') leaseKeeper.markEnding(operation.token, 1);
     if (operation.type === 'force-release') {
       for (const grant of machine.grants(operation.lock))
-        leaseKeeper.markEnding(grant.token, Number.POSITIVE_INFINITY);
+        if (grant.token <= (operation.upToToken ?? grant.token))
+          leaseKeeper.markEnding(grant.token, Number.POSITIVE_INFINITY);
     }
     if (operation.type === 'close-session') {
       this.#options.memory.markEnding(session);
