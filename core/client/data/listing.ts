@@ -1,7 +1,7 @@
 /**
  * Paginated listings that are consistent as of one revision.
  *
- * The server pins its state for each listing id (server/service/listings.ts). A new leader does not have that state,
+ * The server pins its state for each listing id (server/service/reads/listings.ts). A new leader does not have that state,
  * and servers of older releases pin none. A page of keys then has a different revision than the earlier pages, and the
  * client applies the changes between the two revisions to what it has read. If those changes are compacted, or the
  * server refuses a page of logs or locks, the listing restarts. So a snapshot returns no entry before the last page

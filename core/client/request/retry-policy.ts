@@ -30,6 +30,16 @@
  * A pinned request never changes servers. NO_LEADER_REASONS fail it, except that it retries no-cluster until its
  * deadline. A backoff with `triesMax` keeps its fixed delays and does not use the queues.
  *
+ * Some calls send a new request after the previous one has ended:
+ *
+ * | Call                     | After                                 | Limit                  | File                 |
+ * | ------------------------ | ------------------------------------- | ---------------------- | -------------------- |
+ * | blocking acquire         | a lost session, queue position, grant | the caller's `waitMs`  | lock/locks.ts        |
+ * | membership change        | server-not-heard, change-under-way    | the call's timeout     | admin/members.ts     |
+ * | listing                  | history-trimmed, another cluster      | 8 attempts             | data/listing.ts      |
+ * | idempotent write         | a lost session (d)                    | half the key's life    | indefinite-errors.ts |
+ * | a recipe's write         | unavailability, an unknown outcome    | 60 s, every 250 ms     | recipes/steps.ts     |
+ *
  * exchange.ts executes the decisions. backoff.ts computes the delays, and leader-tracker.ts holds what all requests of
  * a client know about the servers.
  */
