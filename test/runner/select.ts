@@ -27,8 +27,10 @@ export function selectFiles(
       ? tests.filter((path) => `/${path}`.endsWith(`/${name}`))
       : ofKinds.filter((path) => `/${path}`.includes(`/${name}/`));
     if (found.length > 0) return found;
-    const areas = [...new Set(ofKinds.map(areaOf))].join(', ');
-    throw new Error(`no test file matches "${filter}"; the areas are ${areas}`);
+    const areas = [...new Set(tests.map(areaOf))];
+    if (areas.includes(name))
+      throw new Error(`"${filter}" has tests only in other tiers; try npm run test:all -- ${name}`);
+    throw new Error(`no test file matches "${filter}"; the areas are ${areas.join(', ')}`);
   });
   return [...new Set(matches)];
 }
