@@ -97,9 +97,23 @@ export function checkRight({ name, may }: Principal, right: Right, why = ''): vo
   );
 }
 
-/** Throws unless a name, or every name with that prefix, is in the principal's scope. */
-export function checkScope({ name: tokenName, prefixes }: Principal, name: string): void {
-  if (isInScope({ prefixes }, name)) return;
+/** The key of a recipe has the recipe's name, or a consumer's log, up to any `@` (docs/internals/recipes.md). */
+const RECIPE_KEY = /^_bramble\/(?:elections|services|consumers|jobs)\/([^@]+)/;
+
+/** `name` is that of a log or lock. */
+export type NameKind = 'name' | 'key';
+
+/**
+ * Throws unless a name, or every name with that prefix, is in the principal's scope. The scope of a recipe's name
+ * includes its keys, but no lock that is named like them.
+ */
+export function checkScope(
+  { name: tokenName, prefixes }: Principal,
+  name: string,
+  kind: NameKind = 'name',
+): void {
+  const recipe = kind === 'key' ? RECIPE_KEY.exec(name)?.[1] : undefined;
+  if (isInScope({ prefixes }, name) || (recipe !== undefined && isInScope({ prefixes }, recipe))) return;
   const allowed = (prefixes ?? []).map((prefix) => JSON.stringify(prefix)).join(' and ');
   throw problem(
     'not-allowed',

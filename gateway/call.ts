@@ -6,7 +6,7 @@
  */
 
 import type { Client, Clock } from 'bramble';
-import { type Access, checkScope } from './access.ts';
+import { type Access, checkScope, type NameKind } from './access.ts';
 import type { Feeds } from './feed.ts';
 import { checkDigests, checkHeaders } from './headers.ts';
 import type { LeaseAcquires } from './lease-acquires.ts';
@@ -47,7 +47,7 @@ export class Call {
   readonly #route: RouteSpec;
   readonly #query: ReadonlyMap<string, string>;
   readonly #values = new Map<string, unknown>();
-  readonly #checkedNames: string[] = [];
+  readonly #checkedNames: [string, NameKind][] = [];
   #body: Buffer = Buffer.alloc(0);
   readonly request: Request;
   readonly parts: Components;
@@ -72,7 +72,8 @@ export class Call {
             ? this.#query.get(name)
             : percentDecode(names[name] as string);
       const named = text ?? (parameter.names === 'all' ? '' : undefined);
-      if (parameter.names !== undefined && named !== undefined) this.checkScope(named);
+      if (parameter.names !== undefined && named !== undefined)
+        this.checkScope(named, parameter.names === 'one' ? 'name' : 'key');
       if (text !== undefined || parameter.isRequired) this.#values.set(name, validate(schema, text, name));
     }
   }
@@ -109,9 +110,9 @@ export class Call {
   }
 
   /** Throws unless the name is in the API token's scope. */
-  checkScope(name: string): void {
-    checkScope(this.principal, name);
-    this.#checkedNames.push(name);
+  checkScope(name: string, kind: NameKind = 'name'): void {
+    checkScope(this.principal, name, kind);
+    this.#checkedNames.push([name, kind]);
   }
 
   /** Throws unless the API token still allows this request after a reload. */
@@ -119,7 +120,7 @@ export class Call {
     const principal = access.admit(this.request, this.#route.right);
     // An open gateway would otherwise continue the request as anonymous.
     if (!principal.isNamed) throw problem('token-unknown', 'The API token was revoked');
-    for (const name of this.#checkedNames) checkScope(principal, name);
+    for (const [name, kind] of this.#checkedNames) checkScope(principal, name, kind);
   }
 
   /** Returns the response format selected by the `as` parameter, or else by the `Accept` header. */

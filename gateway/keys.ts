@@ -36,7 +36,7 @@ const ATTEMPTS_MAX = 100;
  */
 const WRITE_ONLY_INCREMENT_MAX = 2 ** 32;
 
-const KEY = inPath('key', Key, 'The key. It may contain slashes.', { names: 'one' });
+const KEY = inPath('key', Key, 'The key. It may contain slashes.', { names: 'key' });
 const IF_MATCH = inHeader(
   'If-Match',
   Text,

@@ -14,7 +14,7 @@ import type { Reply, Stream } from './messages.ts';
 import { CLIENT, holderOptions, inPath, inQuery, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
 import { asIndefinite, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
-import { decimal, duration, Lease, LeaseName, Name, Positive, ReleasedLease } from './schemas.ts';
+import { decimal, duration, Lease, LeaseName, LockName, Positive, ReleasedLease } from './schemas.ts';
 import { ReaderGone } from './stream-writer.ts';
 
 /** The maximum wait of one acquire call. The next call keeps the same position in the queue. */
@@ -23,7 +23,7 @@ const ABANDONED_MS = 30_000;
 const WAIT_OVER = new Error('The wait is over');
 
 const LEASE = inPath('lease', LeaseName, '32 hexadecimal digits that the client chooses, a secret.');
-const LOCK = inQuery('lock', Name, 'The name of the lock.', { names: 'one', isRequired: true });
+const LOCK = inQuery('lock', LockName, 'The name of the lock.', { names: 'one', isRequired: true });
 const WAIT = inQuery(
   'wait',
   duration(),

@@ -17,9 +17,11 @@ import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
 import type { Reply, Stream } from './messages.ts';
 import { inPath, inQuery, LINES, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
 import { json, type Route } from './route.ts';
-import { decimal, duration, LeaseName, Lock, LockLine, Name, Positive, ReleasedLock } from './schemas.ts';
+import { decimal, duration, LeaseName, Lock, LockLine, LockName, Positive, ReleasedLock } from './schemas.ts';
 
-const LOCK = inPath('lock', Name, 'The name of the lock.', { names: 'one' });
+const LOCK = inPath('lock', LockName, 'The name of the lock. It may contain slashes and colons.', {
+  names: 'one',
+});
 const WAIT = inQuery(
   'wait',
   duration(),
@@ -112,7 +114,7 @@ export const LOCK_ROUTES: readonly Route[] = [
   {
     id: 'holdLock',
     method: 'POST',
-    path: '/v1/locks/{lock}',
+    path: '/v1/locks/{lock+}',
     summary: 'Wait for a lock, and hold it while the connection is open',
     details:
       'The response has one JSON line immediately, and then one per second. `state` is `waiting`, `held`, `lost` or `refused`, and with a lease `leased` in place of `held`. Only the line that grants has `token`: send it with writes as `Bramble-Token`. `lost` and `refused` have a `problem`, and end the response. To release the lock, close the connection.',
@@ -127,7 +129,7 @@ export const LOCK_ROUTES: readonly Route[] = [
   {
     id: 'forceRelease',
     method: 'DELETE',
-    path: '/v1/locks/{lock}',
+    path: '/v1/locks/{lock+}',
     summary: 'Force-release a lock',
     details: 'The next waiter gets the lock immediately. A holder finds out at its next renewal.',
     right: 'administer',

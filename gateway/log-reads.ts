@@ -177,7 +177,8 @@ async function read(call: Call): Promise<Outcome> {
     throw badRequest('A JSON array has an end; follow a log with as=jsonl or as=events');
   if (form === EVENTS) return readEvents(call);
   const start = await startOf(call);
-  const headers = { 'content-type': contentTypeOf(form) };
+  const after = `${(start.first[0]?.offset ?? Number.parseInt(start.cursor, 10)) - 1}${identityOf(start.cursor)}`;
+  const headers = { 'content-type': contentTypeOf(form), 'bramble-after': after };
   if (follow) return { headers, stream: (writer) => send(call, form, start, writer) };
   const records = () => recordsOf(call, start, false, call.request.signal);
   const encode = ENCODERS.get(form);
@@ -198,7 +199,15 @@ export const LOG_READ_ROUTES: readonly Route[] = [
     right: 'read',
     parameters: [LOG, FROM, LAST, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
     forms: [TEXT, BYTES, LINES, EVENTS, ARRAY],
-    responses: { 200: { help: 'The records in order' } },
+    responses: {
+      200: {
+        help: 'The records in order',
+        headers: {
+          'Bramble-After':
+            'The `Last-Event-ID` with which events begin at the same record. Not sent with events.',
+        },
+      },
+    },
     run: read,
   },
 ];

@@ -25,6 +25,7 @@ import {
   DeletedLog,
   decimal,
   Keep,
+  LockName,
   Log,
   longDuration,
   Name,
@@ -34,7 +35,7 @@ import {
 import { sizeRefusal } from './transactions.ts';
 
 export const LOG = inPath('log', Name, 'The name of the log.', { names: 'one' });
-const GUARD = inQuery('guard', Name, 'A lock: only its holder can append.', { names: 'one' });
+const GUARD = inQuery('guard', LockName, 'A lock: only its holder can append.', { names: 'one' });
 const KEEP_BYTES = inQuery('keep-bytes', decimal(Keep), 'Retention: the log keeps at most this many bytes.');
 const KEEP_AGE = inQuery(
   'keep-age',

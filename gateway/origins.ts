@@ -4,7 +4,7 @@ import type { Headers, Request } from './messages.ts';
 import { problem } from './problem.ts';
 import { quoteInput } from './validation.ts';
 
-const EXPOSED = 'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision';
+const EXPOSED = 'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision, Bramble-After';
 
 /** The host and port of an origin, as a `Host` header has them; null for `null` and the like. */
 function hostOf(origin: string): string | null {

@@ -40,7 +40,7 @@ export const STALE = inQuery('stale', Switch, 'Allow a stale read from any serve
 const TOKEN = inHeader(
   'Bramble-Token',
   Fence,
-  'A lock and its fencing token, as `files:17`. The write is refused unless that is the lock’s current token.',
+  'A lock and its fencing token, as `files:17` or `app:migrate:17`. The write is refused unless that is the lock’s current token.',
 );
 
 const IDEMPOTENCY_KEY = inHeader(
@@ -106,7 +106,7 @@ function storedKey({ principal }: Call, header: string): string {
 }
 
 function fenceOf(call: Call): FenceOptions {
-  const [lock, token] = call.get(TOKEN)?.split(':') ?? [];
+  const [, lock, token] = /^(.+):(\d+)$/.exec(call.get(TOKEN) ?? '') ?? [];
   if (lock === undefined) return {};
   call.checkScope(lock);
   return { token: { lock, token: Number(token) } };

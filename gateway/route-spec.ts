@@ -11,8 +11,8 @@ export interface Parameter<T = unknown> {
   readonly help: string;
   /** Path parameters are always required. */
   readonly isRequired?: true;
-  /** The value is a name (`one`) or a prefix (`all`) that must be in the API token's scope. */
-  readonly names?: 'one' | 'all';
+  /** The value must be in the API token's scope. It is a log or lock (`one`), a key, or a prefix of keys (`all`). */
+  readonly names?: 'one' | 'key' | 'all';
 }
 
 /** A representation of a response. The client selects one by `?as=` and its word, or by `Accept` and its media type. */

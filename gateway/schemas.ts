@@ -13,6 +13,7 @@ import {
   KEY_CHARACTERS_MAX,
   KEY_PATTERN,
   KEY_TTL_MAX_MS,
+  LOCK_NAME_PATTERN,
   NAME_PATTERN,
   parseDuration,
   parseLongDuration,
@@ -37,10 +38,12 @@ const keyOf = (minLength: number) =>
 export const Key = keyOf(1);
 export const Prefix = keyOf(0);
 export const Name = matching(NAME_PATTERN, 'bad-name');
+export const LockName = matching(LOCK_NAME_PATTERN, 'bad-name of a lock');
 export const LeaseName = matching(/^[0-9a-f]{32}$/, 'malformed');
 export const IdempotencyKey = matching(/^[\x20-\x7e]{1,255}$/, 'bad-idempotency-key');
 export const ClientId = matching(/^[1-9][0-9]{0,21}$/, 'the digits that POST /v1/clients returned');
-export const Fence = matching(/^[A-Za-z0-9._-]{1,64}:[0-9]{1,16}$/, 'LOCK:TOKEN, such as files:17').meta({
+/** The name of the lock ends at the last colon. */
+export const Fence = matching(/^[A-Za-z0-9._:/-]{1,64}:[0-9]{1,16}$/, 'LOCK:TOKEN, such as files:17').meta({
   examples: ['files:17'],
 });
 export const EntityTags = matching(

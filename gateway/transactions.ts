@@ -26,7 +26,7 @@ function parseWrite(call: Call, input: unknown, at: number): Write {
   const kind = KINDS.find((item) => item in fields);
   if (kind === undefined) throw badRequest(`${what} must be an object with one of ${KINDS.join(', ')}`);
   const write = validate<z.output<typeof WriteSchema>>(WRITES[kind], input, what);
-  call.checkScope(Reflect.get(write, kind));
+  call.checkScope(Reflect.get(write, kind), kind === 'append' ? 'name' : 'key');
   if ('add' in write) checkIncrement(call, write.by ?? 1);
   if ('cas' in write && write.expect !== null)
     checkRight(call.principal, 'read', ', so it cannot compare values');

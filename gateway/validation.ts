@@ -5,9 +5,10 @@ import type * as z from 'zod';
 import { KEY_CHARACTERS_MAX, SLOTS_MAX } from '../core/cli/index.ts';
 import { badRequest, type Problem, refused } from './problem.ts';
 
-/** Rules that the servers have too. The gateway refuses with the servers' reason. */
+/** Rules that the servers have too. The gateway refuses with the servers' reason, which is a key's first word. */
 const RULES: Readonly<Record<string, string>> = {
   'bad-name': 'a name: 1 to 64 of A-Z a-z 0-9 . _ - that do not begin with "."',
+  'bad-name of a lock': 'a name: 1 to 64 of A-Z a-z 0-9 . _ - / : that do not begin with "."',
   'bad-key': `a key: 1 to ${KEY_CHARACTERS_MAX} characters without [, ], control characters and line breaks`,
   'bad-ttl': 'whole milliseconds, at least 1ms, and at most an hour for a lock or a year for a key',
   'bad-slots': `a whole number from 1 to ${SLOTS_MAX}`,
@@ -35,7 +36,8 @@ function problemOfIssue(issue: z.core.$ZodIssue, input: unknown, what: string): 
   const subject = field === undefined ? what : `${what}: ${String(field)}`;
   const rule = RULES[issue.message];
   const detail = `${subject} is ${quoteInput(value)}; it must be ${rule ?? issue.message}`;
-  return rule === undefined ? badRequest(detail) : refused(CODES.badRequest, issue.message, detail);
+  const [reason = ''] = issue.message.split(' ');
+  return rule === undefined ? badRequest(detail) : refused(CODES.badRequest, reason, detail);
 }
 
 /** Formats client input for an error message: quoted and truncated. */

@@ -107,6 +107,33 @@ test('checkScope: a token reaches only the names under its prefixes', (t) => {
   t.true(isInScope(ANONYMOUS, ''));
 });
 
+test('checkScope: a prefix covers the recipe keys of its names, and nothing else under _bramble/', (t) => {
+  const app: Principal = { ...sensor, prefixes: ['app', 'db@1'] };
+  const own = [
+    'elections/app',
+    'services/app/web@7',
+    'services/app@',
+    'consumers/apples@x',
+    'jobs/app@running',
+  ];
+  for (const key of own.map((rest) => `_bramble/${rest}`)) {
+    t.notThrows(() => checkScope(app, key, 'key'), key);
+    t.throws(() => checkScope(app, key, 'name'), { message: /limited to the prefixes/ }, key);
+  }
+  const foreign = [
+    '',
+    'jobs/',
+    'jobs/ap',
+    'jobs/x/app',
+    'jobs/@app',
+    'consumers/x@app',
+    'services/db@1',
+    'other/app',
+  ];
+  for (const key of [...foreign.map((rest) => `_bramble/${rest}`), 'x/_bramble/jobs/app'])
+    t.throws(() => checkScope(app, key, 'key'), { message: /limited to the prefixes/ }, key);
+});
+
 test('parseTokens: an error says what is wrong, and never quotes a secret', (t) => {
   const wrong: [string, RegExp][] = [
     ['[]', /one JSON object/],
