@@ -18,6 +18,7 @@ import asyncio
 import base64
 import collections
 import contextlib
+import datetime
 import errno
 import functools
 import inspect
@@ -35,8 +36,8 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping, Sequence
-from typing import Any, Generic, NamedTuple, Protocol, TYPE_CHECKING, TypeVar, Union, cast
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Generator, Iterable, Mapping, Sequence
+from typing import Any, Generic, Literal, NamedTuple, NoReturn, Protocol, TYPE_CHECKING, TypeVar, Union, cast
 from urllib.parse import quote, urlsplit
 
 
@@ -325,7 +326,11 @@ class LockLost(Error):
 
 
 class LockTimeout(Error):
-    """A `with` statement did not get its lock within `wait` seconds."""
+    """A `with` statement or a campaign did not get its lock within `wait` seconds."""
+
+
+class ClockError(Error):
+    """A periodic job was not run: the clock is outside the years 2026 to 2099, or before the last 16 periods run."""
 
 
 def own_problem(reason: str, detail: str, status: int | None = None, *, in_doubt: bool = False) -> dict[str, Any]:
@@ -359,6 +364,12 @@ def body_of(data: object, name: str) -> bytes:
     raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
 
 
+def text_of(text: object, name: str) -> str:
+    if not isinstance(text, str):
+        raise TypeError(f"{name} must be str, not {type(text).__name__}")
+    return text
+
+
 def milliseconds_of(seconds: float, name: str) -> int:
     if isinstance(seconds, bool) or not hasattr(seconds, "__float__"):
         raise TypeError(f"{name} must be a number of seconds, not {type(seconds).__name__}")
@@ -384,13 +395,13 @@ def has_dot_segment(name: str) -> bool:
 
 def path_of(collection: str, name: str) -> str:
     """The path of a key, log or lock."""
-    if not isinstance(name, str):
-        raise TypeError(f"the name of a key, log or lock must be str, not {type(name).__name__}")
-    if not name or has_dot_segment(name):
+    text_of(name, "the name of a key, log or lock")
+    is_dotted_lock = collection == "locks" and has_dot_segment(name) and not name.startswith(".")
+    if not name or (has_dot_segment(name) and not is_dotted_lock):
         reason = "bad-key" if collection == "kv" else "bad-name"
         raise Error(own_problem(reason, f"{name!r} is not a valid name of a key, log or lock", 400))
-    # Some proxies refuse an encoded slash, and others merge two slashes. So only keys with such a pair encode theirs.
-    keeps_slashes = collection == "kv" and "" not in name.split("/")
+    # Some proxies refuse an encoded slash, and others merge two slashes. So only such names encode theirs.
+    keeps_slashes = collection != "logs" and "" not in name.split("/") and not is_dotted_lock
     return f"/v1/{collection}/{quote(name, safe='/' if keeps_slashes else '')}"
 
 
@@ -891,120 +902,6 @@ def _unknown(problem: Mapping[str, Any]) -> Error:
 
 
 # ----------------------------------------------------------------------------------------------------------------------
-# A stream of server-sent events that resumes at another gateway after any failure.
-
-# A gateway sends a comment every ten seconds.
-_SILENCE_MAX_S = 15.0
-_RECONNECT_PAUSE_S = 0.2
-
-
-class Event(NamedTuple):
-    #: "message" by default, and "comment" for a keep-alive.
-    name: str
-    id: str | None
-    data: str
-
-
-class EventParser:
-    """Returns only complete events, so a broken connection never moves the position past an undelivered one."""
-
-    def __init__(self) -> None:
-        self._partial = bytearray()
-        self._name = "message"
-        self._id: str | None = None
-        self._data: list[str] = []
-
-    def feed(self, piece: bytes) -> list[Event]:
-        self._partial += piece
-        if b"\n" not in piece:
-            return []
-        *lines, self._partial = self._partial.split(b"\n")
-        events = []
-        for line in (raw.decode("utf-8", "replace").rstrip("\r") for raw in lines):
-            field, _, value = line.partition(":")
-            value = value[1:] if value.startswith(" ") else value
-            if not line:
-                if self._data or self._id is not None:
-                    events.append(Event(self._name, self._id, "\n".join(self._data)))
-                self._name, self._id, self._data = "message", None, []
-            elif not field:
-                events.append(Event("comment", None, ""))
-            elif field == "event":
-                self._name = value
-            elif field == "id":
-                self._id = value
-            elif field == "data":
-                self._data.append(value)
-        return events
-
-
-class EventStream:
-    """Until its first connection it fails like any request. After that it outlasts every outage."""
-
-    def __init__(self, gateways: Gateways, target: str, last_id: str | None) -> None:
-        self._gateways = gateways
-        self._target = target
-        self._response: Response | None = None
-        self._pid = os.getpid()
-        self._parser = EventParser()
-        self._events: collections.deque[Event] = collections.deque()
-        self.has_connected = False
-        #: The target of a connection that has no `last_id` to resume from.
-        self.first_target = target
-        self.last_id = last_id
-
-    def close(self) -> None:
-        if self._response is not None:
-            self._response.connection.close()
-        self._response = None
-
-    async def next(self) -> Event:
-        while not self._events:
-            if self._pid != os.getpid():
-                self._pid = os.getpid()
-                self.close()
-            response = self._response or await self._connect()
-            try:
-                piece = await response.connection.read_piece()
-            except OSError:
-                piece = b""
-            if piece:
-                self._events.extend(self._parser.feed(piece))
-            else:
-                self.close()
-                self._gateways.leave(response.gateway)
-                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
-        event = self._events.popleft()
-        if event.id is not None:
-            self.last_id = event.id
-        return event
-
-    async def _connect(self) -> Response:
-        headers = {"Accept": "text/event-stream"}
-        if self.last_id is not None:
-            headers["Last-Event-ID"] = self.last_id
-        target = self.first_target if self.last_id is None else self._target
-        while self._response is None:
-            try:
-                self._response = await self._gateways.send(Request("GET", target, headers, is_stream=True), _stream_of)
-            except Unavailable as error:
-                if not self.has_connected:
-                    raise
-                logger.warning("Still reconnecting to %s: %s", self._target, error)
-                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
-        self.has_connected = True
-        self._parser = EventParser()
-        return self._response
-
-
-def _stream_of(response: Response) -> Response:
-    if not response.headers["content-type"].startswith("text/event-stream"):
-        raise ValueError("not an event stream")
-    response.connection.timeout = _SILENCE_MAX_S
-    return response
-
-
-# ----------------------------------------------------------------------------------------------------------------------
 # Releases the leases of a process that has died, so that the next client need not wait for their TTL.
 #
 # A closed connection cannot prove a death: a proxy that restarts closes it too, while the holder lives and still relies
@@ -1213,12 +1110,12 @@ class Lease:
         while (seconds := min(self.remaining, until - now())) > 0:
             await self._ended.wait(seconds)
 
-    async def acquire(self, until: float) -> bool:
-        """Waits for the lock. Without success, it leaves the queue again."""
+    async def acquire(self, until: float, is_stopped: Callable[[], bool]) -> bool:
+        """Waits for the lock, and checks `is_stopped` after each poll. Without success, it leaves the queue again."""
         if self._options.has_watchdog:
             WATCHDOG.register(self._name, self._gateways)
         try:
-            if await self._wait_in_queue(until):
+            if await self._wait_in_queue(until, is_stopped):
                 return True
         except GeneratorExit:
             raise
@@ -1228,7 +1125,7 @@ class Lease:
         await self._gateways.runtime.finish(self._delete(now() + min(_FAILOVER_S, self._gateways.settings.timeout)))
         return False
 
-    async def _wait_in_queue(self, until: float) -> bool:
+    async def _wait_in_queue(self, until: float, is_stopped: Callable[[], bool]) -> bool:
         timeout = self._gateways.settings.timeout
         has_ended = is_queued = False
         while True:
@@ -1249,7 +1146,7 @@ class Lease:
                 continue
             is_queued = True
             if grant.token is None:
-                if now() >= until:
+                if now() >= until or is_stopped():
                     return False
             elif now() < grant.sent_at + grant.ttl / 2:
                 self._grant = grant
@@ -1426,19 +1323,19 @@ def record_from(json: Mapping[str, Any], event_id: str | None = None) -> Record:
 
 def log_info_from(json: Mapping[str, Any]) -> LogInfo:
     keep = json.get("keep") or {}
-    keep_age = _seconds(keep.get("ageMs"))
+    keep_age = seconds_of(keep.get("ageMs"))
     return LogInfo(json["log"], json["guard"], json["start"], json["count"], json["bytes"], keep.get("bytes"), keep_age)
 
 
 def lock_info_from(json: Mapping[str, Any]) -> LockInfo:
     holders = tuple(
-        Holder(one.get("client"), one["token"], one["mode"], one["ttlMs"] / 1000, _seconds(one.get("remainingMs")))
+        Holder(one.get("client"), one["token"], one["mode"], one["ttlMs"] / 1000, seconds_of(one.get("remainingMs")))
         for one in json["holders"]
     )
     return LockInfo(json["lock"], holders, tuple(Waiter(one.get("client"), one["mode"]) for one in json["queue"]))
 
 
-def _seconds(milliseconds: float | None) -> float | None:
+def seconds_of(milliseconds: float | None) -> float | None:
     return None if milliseconds is None else milliseconds / 1000
 
 
@@ -1480,7 +1377,7 @@ class BaseLock:
 
     def __init__(
         self,
-        client: Client | AsyncClient,
+        client: Client | RecipeSteps,
         name: str,
         wait: float | None = None,
         shared: bool = False,
@@ -1551,7 +1448,9 @@ class BaseLock:
         if lease is not None and lease.token == token:
             lease.lose(problem)
 
-    async def _acquire(self, blocking: bool, timeout: float | None) -> bool:
+    async def _acquire(
+        self, blocking: bool, timeout: float | None, is_stopped: Callable[[], bool] = lambda: False
+    ) -> bool:
         if timeout is None or timeout == -1:
             timeout = self._wait if blocking else 0
         elif not blocking:
@@ -1564,7 +1463,7 @@ class BaseLock:
         lease = Lease(self._gateways, self._options)
         is_acquired = False
         try:
-            if await turns.wait(turn, until) and await lease.acquire(until):
+            if await turns.wait(turn, until) and await lease.acquire(until, is_stopped):
                 self._lease = lease
                 runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
                 turns.holder, is_acquired = (turn, lease), True
@@ -1846,11 +1745,15 @@ class Operations:
 
     async def entry(self, key: str, *, stale: bool = False) -> Entry:
         """The value and the revision of a key; (None, 0) if it is absent."""
+        return await self._entry(key, stale)
+
+    async def _entry(self, key: str, stale: bool = False, deadline: float | None = None) -> Entry:
         if has_dot_segment(key):
-            return (await self.entries(key, stale=stale)).get(key, Entry(None, 0))
+            listed = await self._list("/v1/kv", deadline, prefix=key, stale=stale)
+            return next((Entry(one["value"], one["revision"]) for one in listed if one["key"] == key), Entry(None, 0))
         request = Request("GET", with_query(path_of("kv", key), {"stale": stale}))
         try:
-            return await self._gateways.send(request, _entry_of)
+            return await self._gateways.send(request, _entry_of, deadline)
         except NotFound:
             return Entry(None, 0)
 
@@ -2004,8 +1907,8 @@ class Operations:
         """The version and the counters of the current gateway."""
         return await self._gateways.send(Request("GET", "/v1/status"), lambda response: dict(response.json()))
 
-    async def _list(self, path: str, **query: object) -> list[Mapping[str, Any]]:
-        return await self._gateways.send(Request("GET", with_query(path, query)), _objects_of)
+    async def _list(self, path: str, deadline: float | None = None, **query: object) -> list[Mapping[str, Any]]:
+        return await self._gateways.send(Request("GET", with_query(path, query)), _objects_of, deadline)
 
     async def _write(
         self, request: Request, field: str, lock: BaseLock | Fence | None = None, idempotency_key: str | None = None
@@ -2037,6 +1940,256 @@ def _records_of(response: Response) -> list[Record]:
 
 def _objects_of(response: Response) -> list[Mapping[str, Any]]:
     return [dict(one) for one in response.json()]
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Where the recipes store their state. All clients share these locks, keys and values (docs/internals/recipes.md).
+
+ELECTIONS = "_bramble/elections/"
+SERVICES = "_bramble/services/"
+CONSUMERS = "_bramble/consumers/"
+JOBS = "_bramble/jobs/"
+
+NUMBER = (int, float)
+OPTIONAL_NUMBER = (int, float, type(None))
+_NAME_LENGTH_MAX = 64
+
+
+def lock_name(name: str, prefix: str = "", suffix: str = "") -> str:
+    """Validates the name of a recipe, and returns the name of its lock."""
+    lock = prefix + text_of(name, "name") + suffix
+    if not re.fullmatch(r"(?!\.)[A-Za-z0-9._:/-]+", name):
+        detail = f'{name!r} is not a valid name: use A-Z a-z 0-9 . _ - / : and do not begin with "."'
+    elif len(lock) > _NAME_LENGTH_MAX:
+        detail = f'The name is too long: its lock "{lock}" would have more than {_NAME_LENGTH_MAX} characters'
+    else:
+        return lock
+    raise Error(own_problem("bad-name", detail, 400))
+
+
+def to_json(value: Mapping[str, object]) -> str:
+    return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+
+
+def has_shape(value: object, shape: Mapping[str, tuple[type, ...]]) -> bool:
+    """Whether `value` is a JSON object that has each field of `shape`, with one of its types."""
+    return isinstance(value, dict) and all(type(value.get(field, ...)) in types for field, types in shape.items())
+
+
+def parse_value(text: str | None, shape: Mapping[str, tuple[type, ...]]) -> dict[str, Any] | None:
+    """Returns None unless the value has that shape. Any client may write any value to a key."""
+    try:
+        value = json.loads(text or "", parse_constant=_refuse_constant)
+    except (ValueError, RecursionError):
+        return None
+    return value if has_shape(value, shape) else None
+
+
+def _refuse_constant(name: str) -> NoReturn:
+    raise ValueError(f"{name} is not JSON")
+
+
+def foreign_value_error(key: str, action: str) -> Error:
+    return Error(own_problem("bad-value", f'{action}: key "{key}" has a value that no recipe wrote; delete it'))
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# A consumer's stored position, and how it relates to the log that has the name now.
+
+_CHECKSUM_BYTES = 256
+
+
+class Position(NamedTuple):
+    #: The next record to consume.
+    offset: int
+    #: CLUSTER.LOG_ID, or empty if the servers are too old to report it.
+    identity: str
+    #: Identifies the previous record after a restore, which changes the log's identity.
+    checksum: int | None = None
+
+    def stored_by(self, token: int | None) -> str:
+        """The token makes the value unique, so that a writer recognizes its own write after an unknown outcome."""
+        return to_json({"cursor": f"{self.offset}@{self.identity}", "checksum": self.checksum, "token": token})
+
+
+def parse_position(text: str | None) -> Position | None:
+    stored = parse_value(text, {"cursor": (str,), "checksum": OPTIONAL_NUMBER})
+    if stored is None or not (match := re.fullmatch(r"(\d{1,15})@([\w.]*)", stored["cursor"], re.ASCII)):
+        return None
+    return Position(int(match[1]), match[2], stored["checksum"])
+
+
+@functools.lru_cache(maxsize=256)
+def _crc32c_of_byte(value: int) -> int:
+    for _ in range(8):
+        value = (value >> 1) ^ (0x82F63B78 if value & 1 else 0)
+    return value
+
+
+def checksum_of(data: bytes) -> int:
+    """The CRC-32C of the end of a record."""
+    crc = 0xFFFFFFFF
+    for byte in data[-_CHECKSUM_BYTES:]:
+        crc = (crc >> 8) ^ _crc32c_of_byte((crc ^ byte) & 0xFF)
+    return crc ^ 0xFFFFFFFF
+
+
+async def position_at(operations: Operations, log: str, where: str) -> Position:
+    """The position of the oldest retained record ("start"), or of the next record to be appended ("end")."""
+    target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": 0 if where == "end" else None})
+    after = await operations._gateways.send(Request("GET", target), lambda reply: reply.headers.get("bramble-after"))
+    if after is None:
+        raise Error(own_problem("version-too-low", "The gateway is too old for consumers"))
+    offset, _, identity = after.partition("@")
+    return Position(int(offset) + 1, identity)
+
+
+async def locate(operations: Operations, log: str, stored: Position) -> tuple[str, Position]:
+    """Returns "ok" and the position to continue at, or else "trimmed" or "log-replaced" and the start of the log."""
+    start = await position_at(operations, log, "start")
+    is_same_log = stored.identity in (start.identity, "") or not start.identity
+    if not is_same_log and stored.identity.partition(".")[0] == start.identity.partition(".")[0]:
+        return "log-replaced", start
+    if stored.offset < start.offset:
+        return "trimmed", start
+    if is_same_log:
+        return "ok", stored
+    # A backup has the position and the log as of one instant, so the offset is valid unless the log was also recreated.
+    if stored.offset > (await position_at(operations, log, "end")).offset:
+        return "log-replaced", start
+    if stored.offset > start.offset and stored.checksum is not None:
+        previous = await operations.read(log, stored.offset - 1, 1)
+        if previous and checksum_of(previous[0].data) != stored.checksum:
+            return "log-replaced", start
+    return "ok", stored._replace(identity=start.identity)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# A stream of server-sent events that resumes at another gateway after any failure.
+
+# A gateway sends a comment every ten seconds.
+_SILENCE_MAX_S = 15.0
+_RECONNECT_PAUSE_S = 0.2
+_CHECK_EVERY_S = 0.25
+
+
+class Event(NamedTuple):
+    #: "message" by default, and "comment" for a keep-alive.
+    name: str
+    id: str | None
+    data: str
+
+
+class EventParser:
+    """Returns only complete events, so a broken connection never moves the position past an undelivered one."""
+
+    def __init__(self) -> None:
+        self._partial = bytearray()
+        self._name = "message"
+        self._id: str | None = None
+        self._data: list[str] = []
+
+    def feed(self, piece: bytes) -> list[Event]:
+        self._partial += piece
+        if b"\n" not in piece:
+            return []
+        *lines, self._partial = self._partial.split(b"\n")
+        events = []
+        for line in (raw.decode("utf-8", "replace").rstrip("\r") for raw in lines):
+            field, _, value = line.partition(":")
+            value = value[1:] if value.startswith(" ") else value
+            if not line:
+                if self._data or self._id is not None:
+                    events.append(Event(self._name, self._id, "\n".join(self._data)))
+                self._name, self._id, self._data = "message", None, []
+            elif not field:
+                events.append(Event("comment", None, ""))
+            elif field == "event":
+                self._name = value
+            elif field == "id":
+                self._id = value
+            elif field == "data":
+                self._data.append(value)
+        return events
+
+
+class EventStream:
+    """Until its first connection it fails like any request. Then it outlasts every outage, unless `check` is set."""
+
+    def __init__(self, gateways: Gateways, target: str, last_id: str | None) -> None:
+        self._gateways = gateways
+        self._target = target
+        self._response: Response | None = None
+        self._pid = os.getpid()
+        self._parser = EventParser()
+        self._events: collections.deque[Event] = collections.deque()
+        self.has_connected = False
+        #: The target of a connection that has no `last_id` to resume from.
+        self.first_target = target
+        self.last_id = last_id
+        #: Called regularly while the stream waits. It raises to end the wait.
+        self.check: Callable[[], None] | None = None
+
+    def close(self) -> None:
+        if self._response is not None:
+            self._response.connection.close()
+        self._response = None
+
+    async def next(self) -> Event:
+        while not self._events:
+            if self._pid != os.getpid():
+                self._pid = os.getpid()
+                self.close()
+            response = self._response or await self._connect()
+            if piece := await self._read(response):
+                self._events.extend(self._parser.feed(piece))
+            else:
+                self.close()
+                self._gateways.leave(response.gateway)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        event = self._events.popleft()
+        if event.id is not None:
+            self.last_id = event.id
+        return event
+
+    async def _read(self, response: Response) -> bytes:
+        """Returns no bytes if the stream has to reconnect."""
+        give_up_at = now() + _SILENCE_MAX_S
+        response.connection.timeout = _SILENCE_MAX_S if self.check is None else _CHECK_EVERY_S
+        while True:
+            if self.check is not None:
+                self.check()
+            try:
+                return await response.connection.read_piece()
+            except TimeoutError:
+                # Another request may have found the gateway unresponsive long before a keep-alive is due.
+                if self.check is None or now() >= give_up_at or response.gateway != self._gateways.current:
+                    return b""
+            except OSError:
+                return b""
+
+    async def _connect(self) -> Response:
+        headers = {"Accept": "text/event-stream"}
+        if self.last_id is not None:
+            headers["Last-Event-ID"] = self.last_id
+        target = self.first_target if self.last_id is None else self._target
+        while self._response is None:
+            try:
+                self._response = await self._gateways.send(Request("GET", target, headers, is_stream=True), _stream_of)
+            except Unavailable as error:
+                if not self.has_connected or self.check is not None:
+                    raise
+                logger.warning("Still reconnecting to %s: %s", self._target, error)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        self.has_connected = True
+        self._parser = EventParser()
+        return self._response
+
+
+def _stream_of(response: Response) -> Response:
+    if not response.headers["content-type"].startswith("text/event-stream"):
+        raise ValueError("not an event stream")
+    return response
 
 
 # ----------------------------------------------------------------------------------------------------------------------
@@ -2124,6 +2277,992 @@ class KeyWatcher:
 
 
 # ----------------------------------------------------------------------------------------------------------------------
+# The steps that the recipes share: scoped locks, writes that survive an outage, and calls of the user's functions.
+
+RETRY_PAUSE_S = 0.25
+# How long a write is retried. The limit matters if locks still work but writes fail, as with full disks.
+_WRITE_RETRY_S = 60.0
+
+
+async def release_quietly(lock: BaseLock) -> None:
+    """Releases a lock whose writes were all fenced or conditional, so that its loss affects no result."""
+    with contextlib.suppress(RuntimeError):  # It is released already.
+        await lock._release(raises_loss=False)
+
+
+class RecipeSteps(Operations):
+    def __init__(self, gateways: Gateways, has_watchdog: bool) -> None:
+        super().__init__(gateways)
+        self._has_watchdog = has_watchdog
+        self._is_asyncio = isinstance(gateways.runtime, AsyncioRuntime)
+        self._lock_class: type[Lock | AsyncLock] = AsyncLock if self._is_asyncio else Lock
+
+    @contextlib.asynccontextmanager
+    async def _while_idle(self, name: str, action: str) -> AsyncIterator[BaseLock]:
+        lock = self._lock_class(self, name)
+        if not await lock._acquire(False, None):
+            raise Error(own_problem("lock-is-held", f'{action}: it is running, and holds lock "{name}"', 409))
+        try:
+            yield lock
+        finally:
+            await release_quietly(lock)
+
+    async def _commit(self, first: Put, rest: Sequence[Write] = (), lock: BaseLock | None = None) -> int:
+        """Commits a transaction, retrying through outages, and returns the revision of `first`.
+
+        It must be safe to repeat: either `first` has a revision and a unique value, or all writes are idempotent.
+        """
+        give_up_at = now() + _WRITE_RETRY_S
+        doubt: OutcomeUnknown | None = None
+        while True:
+            try:
+                return (await self.transaction([first, *rest], lock))[0]
+            except Error as error:
+                doubt = error if isinstance(error, OutcomeUnknown) else doubt
+                if not isinstance(error, (Unavailable, OutcomeUnknown)) or now() >= give_up_at:
+                    if doubt is None:
+                        raise
+                    break
+            await self._gateways.runtime.sleep(RETRY_PAUSE_S)
+        with contextlib.suppress(Error):
+            value, revision = await self.entry(first.key)
+            if value == first.value:
+                return revision
+        raise doubt
+
+    def _check_function(self, function: object, name: str) -> None:
+        if not callable(function) or inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise TypeError(f"{name} must be a function that does not yield, not {function!r}")
+        if inspect.iscoroutinefunction(function) and not self._is_asyncio:
+            raise TypeError(f"{name} is a coroutine function, which needs an AsyncClient")
+
+    async def _call(self, function: Callable[..., object], *arguments: object) -> object:
+        result = function(*arguments)
+        if not inspect.isawaitable(result):
+            return result
+        if self._is_asyncio:
+            return await result
+        # Work that was never awaited must not count as done.
+        if inspect.iscoroutine(result):
+            result.close()
+        raise TypeError(f"{function!r} returned an awaitable, which needs an AsyncClient")
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# One instance of a consumer, for as long as it holds the consumer's lock.
+#
+# Invariant: the position passes a record only in a transaction that is fenced, is conditional on the position's
+# revision, and contains the handler's writes. So these writes are applied exactly once for each record.
+
+class StopSignal(Protocol):
+    def is_set(self) -> bool: ...
+
+
+class ConsumerOptions(NamedTuple):
+    log: str
+    name: str
+    handler: Callable[[Record, Any], object]
+    start: str
+    follow: bool
+    ttl: float
+    stop: StopSignal | None
+    on_gap: Callable[[Error], object] | None
+
+    def is_stopped(self) -> bool:
+        return self.stop is not None and self.stop.is_set()
+
+
+class BaseConsumerContext:
+    """What ConsumerContext and AsyncConsumerContext share."""
+
+    def __init__(self, run: ConsumerRun, after: Position) -> None:
+        self._run = run
+        self._after = after
+        self._is_open = True
+        self._is_committed = False
+        self._failure: BaseException | None = None
+
+    @property
+    def lock(self) -> Lock | AsyncLock:
+        """The consumer's lock. Once it is lost, another instance may receive the same record."""
+        return self._run.lock
+
+    async def _commit(self, writes: Iterable[Write]) -> None:
+        if not self._is_open:
+            raise RuntimeError(f"record {self._after.offset - 1} is already committed, or its handler has ended")
+        self._is_open = False
+        try:
+            await self._run.store(self._after, list(writes))
+        except BaseException as error:
+            self._is_open, self._failure = True, error
+            raise
+        self._is_committed = True
+
+    async def _complete(self) -> None:
+        """After the handler has returned. Without its writes, the position must not pass the record."""
+        if not self._is_committed:
+            if self._failure is not None:
+                raise self._failure
+            await self._commit(())
+
+
+class ConsumerContext(BaseConsumerContext):
+    """What a consumer's handler receives with each record."""
+
+    def commit(self, writes: Iterable[Write] = ()) -> None:
+        """Commits the position after this record in one transaction with up to 126 `writes`, exactly once.
+
+        If a write is refused, nothing is committed, and the handler may call `commit` again. If it returns instead,
+        `consume` raises that refusal. Errors count the position as operation 1.
+        """
+        run_blocking(self._commit(writes))
+
+
+class AsyncConsumerContext(BaseConsumerContext):
+    """What a consumer's handler receives with each record."""
+
+    async def commit(self, writes: Iterable[Write] = ()) -> None:
+        """Like `ConsumerContext.commit`."""
+        await self._commit(writes)
+
+
+class _ConsumerStopped(Exception):
+    pass
+
+
+class ConsumerRun:
+    def __init__(self, steps: RecipeSteps, options: ConsumerOptions, key: str, lock: Lock | AsyncLock) -> None:
+        self._steps = steps
+        self._options = options
+        self._key = key
+        self._action = f'Cannot consume "{options.log}" as "{options.name}"'
+        self._revision = 0
+        self.lock = lock
+
+    async def run(self) -> None:
+        try:
+            while not await self._consume_from(await self._resume()):
+                await self._steps._gateways.runtime.sleep(RETRY_PAUSE_S)
+        except _ConsumerStopped:
+            pass
+
+    async def store(self, position: Position, writes: Sequence[Write] = ()) -> Position:
+        put = Put(self._key, position.stored_by(self.lock.token), self._revision)
+        self._revision = await self._steps._commit(put, writes, self.lock)
+        return position
+
+    def _check(self) -> None:
+        if self._options.is_stopped():
+            raise _ConsumerStopped
+        self.lock.check()
+
+    async def _resume(self) -> Position:
+        """Reads the stored position, and replaces it if it is absent or not valid in the current log."""
+        steps, options = self._steps, self._options
+        text, self._revision = await steps.entry(self._key)
+        if text is None:
+            return await self.store(await position_at(steps, options.log, options.start))
+        if (stored := parse_position(text)) is None:
+            raise foreign_value_error(self._key, self._action)
+        state, position = await locate(steps, options.log, stored)
+        if state != "ok":
+            error = self._gap_error(state, stored.offset, position.offset)
+            if options.on_gap is None:
+                raise error
+            await steps._call(options.on_gap, error)
+        return stored if position is stored else await self.store(position)
+
+    def _gap_error(self, state: str, offset: int, start: int) -> Error:
+        reason, status, cause = "trimmed-away", 410, f"records {offset} to {start - 1} were trimmed unread"
+        if state == "log-replaced":
+            reason, status, cause = "no-such-log", 404, f"its offset {offset} is in an earlier log of this name"
+        return refusal(own_problem(reason, f"{self._action}: {cause}; seek the consumer to continue", status))
+
+    async def _consume_from(self, position: Position) -> bool:
+        """Returns True at the end of the log, and False at a gap."""
+        steps, options = self._steps, self._options
+        end = math.inf if options.follow else (await position_at(steps, options.log, "end")).offset
+        follower = LogFollower(steps, options.log, f"{position.offset - 1}@{position.identity}", None, None)
+        follower.stream.check = self._check
+        try:
+            while position.offset < end:
+                try:
+                    record = await follower.next()
+                except Error as error:
+                    if error.reason in ("trimmed-away", "no-such-log"):
+                        return False
+                    raise
+                self._check()
+                position = Position(record.offset + 1, position.identity, checksum_of(record.data))
+                context = (AsyncConsumerContext if steps._is_asyncio else ConsumerContext)(self, position)
+                try:
+                    await steps._call(options.handler, record, context)
+                    await context._complete()
+                finally:
+                    context._is_open = False
+                self._check()
+            return True
+        finally:
+            follower.stream.close()
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Follows a state by polling, because a watch cannot distinguish a quiet cluster from a lost connection in time.
+#
+# Invariant: while the caller waits for the next state, the last one is either unknown or was confirmed within `timeout`,
+# not counting the time that the caller spent on it.
+
+_POLL_S = 0.25
+
+
+class Observer(Generic[T]):
+    def __init__(self, runtime: Runtime, read: Callable[[float], Awaitable[T]], unknown: T, timeout: float) -> None:
+        """`read` returns the current state, or raises Unavailable by the deadline that it is given."""
+        if milliseconds_of(timeout, "timeout") < 100:
+            raise ValueError(f"timeout must be at least 0.1 seconds, not {timeout}")
+        self._runtime = runtime
+        self._read = read
+        self._unknown = unknown
+        self._timeout = timeout
+        self._reported: T | None = None
+        self._valid_for = timeout
+
+    async def next(self) -> T:
+        expires_at = now() + self._valid_for
+        while True:
+            if self._reported is not None:
+                await self._runtime.sleep(min(_POLL_S, self._timeout / 4))
+            sent_at = now()
+            state = await self._read_until(expires_at)
+            expires_at = (now() if state is self._unknown else sent_at) + self._timeout
+            if state != self._reported:
+                self._reported, self._valid_for = state, expires_at - now()
+                return state
+
+    async def _read_until(self, deadline: float) -> T:
+        try:
+            state = await self._read(deadline) if now() < deadline else self._unknown
+        except Unavailable:
+            return self._unknown
+        # After a pause of this process, the response may be old.
+        return state if now() < deadline else self._unknown
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Leader election. The leader holds the lock with the election's name, and publishes its value in an ephemeral key.
+
+# How long a new holder of the lock gets to publish its value.
+_PUBLISH_S = 0.5
+
+
+class Leader(NamedTuple):
+    """The leader of an election, with its fencing token. `value` is None if it holds only the election's lock."""
+
+    name: str
+    value: str | None
+    token: int
+
+
+class ElectionState(NamedTuple):
+    """What an observer knows. While it cannot reach the cluster, `known` is False and `leader` is None."""
+
+    known: bool
+    leader: Leader | None
+
+
+class BaseLeadership(BaseLock):
+    """What Leadership and AsyncLeadership share."""
+
+    def __init__(
+        self,
+        steps: RecipeSteps,
+        name: str,
+        value: str,
+        wait: float | None,
+        ttl: float,
+        on_lost: Callable[[Any], object] | None,
+    ) -> None:
+        super().__init__(steps, lock_name(name), wait, ttl=ttl, on_lost=on_lost)
+        self._steps = steps
+        self._value = text_of(value, "value")
+
+    async def _acquire(
+        self, blocking: bool, timeout: float | None, is_stopped: Callable[[], bool] = lambda: False
+    ) -> bool:
+        if not await super()._acquire(blocking, timeout, is_stopped):
+            return False
+        try:
+            await self._proclaim(self._value)
+        except BaseException:
+            await release_quietly(self)
+            raise
+        return True
+
+    async def _proclaim(self, value: str) -> None:
+        stored = to_json({"value": text_of(value, "value"), "token": self.token})
+        await self._steps._commit(Put(ELECTIONS + self.name, stored, bound=True), lock=self)
+        self._value = value
+
+    async def _resign(self, raises_loss: bool) -> None:
+        if not self._is_released:
+            await self._release(raises_loss)
+
+
+class Leadership(BaseLeadership, Lock):
+    """An election that was won. It is the election's held Lock, and resigns at the end of a `with` block."""
+
+    def proclaim(self, value: str) -> None:
+        """Publishes a new value without a new election, or raises LockLost."""
+        run_blocking(self._proclaim(value))
+
+    def resign(self) -> None:
+        """Passes leadership to the next candidate. Raises LockLost if it was lost before."""
+        run_blocking(self._resign(raises_loss=True))
+
+    def __enter__(self) -> Leadership:
+        self.check()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        run_blocking(self._resign(raises_loss=kind is None))
+
+
+class AsyncLeadership(BaseLeadership, AsyncLock):
+    """An election that was won. It is the election's held AsyncLock, and resigns at the end of `async with`."""
+
+    async def proclaim(self, value: str) -> None:
+        """Publishes a new value without a new election, or raises LockLost."""
+        await self._proclaim(value)
+
+    async def resign(self) -> None:
+        """Passes leadership to the next candidate. Raises LockLost if it was lost before."""
+        await self._resign(raises_loss=True)
+
+    async def __aenter__(self) -> AsyncLeadership:
+        self.check()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._resign(raises_loss=kind is None)
+
+
+def _leader_of(key: str, text: str | None) -> Leader | None:
+    stored = parse_value(text, {"value": (str,), "token": NUMBER})
+    return None if stored is None else Leader(key[len(ELECTIONS) :], stored["value"], stored["token"])
+
+
+class Elections(RecipeSteps):
+    async def leader(self, name: str) -> Leader | None:
+        """The leader of an election. A dead leader is reported for at most its TTL, or twice that across a failover."""
+        first = await self._read_leader(name)
+        if first is None or first.value is not None:
+            return first
+        await self._gateways.runtime.sleep(_PUBLISH_S)
+        second = await self._read_leader(name)
+        return None if second is not None and second.value is None and second != first else second
+
+    async def leaders(self, prefix: str = "") -> list[Leader]:
+        """The leaders that have published a value, in the elections whose names start with `prefix`."""
+        keys = await self.keys(ELECTIONS + prefix)
+        return [leader for key, text in keys.items() if (leader := _leader_of(key, text))]
+
+    async def _read_leader(self, name: str, deadline: float | None = None) -> Leader | None:
+        key = ELECTIONS + lock_name(name)
+        if leader := _leader_of(key, (await self._entry(key, deadline=deadline)).value):
+            return leader
+        # An expired grant stays in the lock table until another client waits.
+        for lock in map(lock_info_from, await self._list("/v1/locks", deadline)):
+            for holder in lock.holders if lock.name == name else ():
+                if holder.mode == "exclusive" and holder.remaining != 0:
+                    return Leader(name, None, holder.token)
+        return None
+
+    def _election_observer(self, name: str, timeout: float) -> Observer[ElectionState]:
+        token, seen_at = None, -math.inf
+
+        async def read(deadline: float) -> ElectionState:
+            nonlocal token, seen_at
+            leader = await self._read_leader(name, deadline)
+            if leader is not None and leader.token != token:
+                token, seen_at = leader.token, now()
+            is_pending = leader is not None and leader.value is None and now() < seen_at + _PUBLISH_S
+            return ElectionState(True, None if is_pending else leader)
+
+        lock_name(name)
+        return Observer(self._gateways.runtime, read, ElectionState(False, None), timeout)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Named log consumers. Each has a lock, which admits one instance at a time, and a key with its position.
+
+class ConsumerInfo(NamedTuple):
+    """A consumer. `offset` is its next record, and `lag` counts the records that it has not consumed.
+
+    `state` is "ok", or names a gap: "trimmed", "log-replaced" or "log-deleted".
+    """
+
+    log: str
+    name: str
+    offset: int
+    lag: int
+    state: str
+
+
+def _consumer_names(log: str, name: str) -> tuple[str, str]:
+    """The lock and the key."""
+    return lock_name(name, prefix=f"{lock_name(log)}.consumer."), f"{CONSUMERS}{log}@{name}"
+
+
+class Consumers(RecipeSteps):
+    async def _consume(self, options: ConsumerOptions) -> None:
+        own_lock, key = _consumer_names(options.log, options.name)
+        self._check_function(options.handler, "handler")
+        if options.on_gap is not None:
+            self._check_function(options.on_gap, "on_gap")
+        if options.start not in ("start", "end"):
+            raise ValueError(f'start must be "start" or "end", not {options.start!r}')
+        # Report a wrong URL or log name now, instead of retrying or waiting for the lock.
+        await position_at(self, options.log, "end")
+        while not options.is_stopped():
+            lock = self._lock_class(self, own_lock, ttl=options.ttl)
+            try:
+                if await lock._acquire(True, None, options.is_stopped):
+                    await ConsumerRun(self, options, key, lock).run()
+                return
+            except Exception as error:
+                if not isinstance(error, (Unavailable, OutcomeUnknown)) and not lock.lost:
+                    raise
+                logger.warning('Consumer "%s" of "%s" queues for its lock again: %s', options.name, options.log, error)
+            finally:
+                await release_quietly(lock)
+            await self._gateways.runtime.sleep(RETRY_PAUSE_S)
+
+    async def consumers(self, log: str | None = None) -> list[ConsumerInfo]:
+        """The consumers of one log or of all, with their lag."""
+        keys = await self.keys(CONSUMERS if log is None else f"{CONSUMERS}{lock_name(log)}@")
+        # The logs are read second, so that no position is beyond the end of its log.
+        logs = {info.name: info for info in await self.logs()} if keys else {}
+        found = []
+        for key, text in keys.items():
+            log_name, _, name = key[len(CONSUMERS) :].partition("@")
+            if not name or (stored := parse_position(text)) is None:
+                continue
+            state, lag = "log-deleted", 0
+            if info := logs.get(log_name):
+                try:
+                    state, _position = await locate(self, log_name, stored)
+                    lag = max(0, info.end - (info.start if state == "log-replaced" else stored.offset))
+                except NotFound:
+                    pass  # The log was deleted after the listing.
+            found.append(ConsumerInfo(log_name, name, stored.offset, lag, state))
+        return found
+
+    async def seek_consumer(self, log: str, name: str, to: int | Literal["start", "end"]) -> None:
+        """Sets a consumer's next offset, creating it if necessary. Fails with `lock-is-held` while an instance runs."""
+        own_lock, key = _consumer_names(log, name)
+        action = f'Cannot seek consumer "{name}" of "{log}" to {to!r}'
+        start, end = await position_at(self, log, "start"), await position_at(self, log, "end")
+        offset = start.offset if to == "start" else end.offset if to == "end" else operator.index(to)
+        if not start.offset <= offset <= end.offset:
+            raise Error(own_problem("bad-range", f"{action}: the offset must be {start.offset} to {end.offset}", 400))
+        async with self._while_idle(own_lock, action) as lock:
+            await self._commit(Put(key, start._replace(offset=offset).stored_by(lock.token)), lock=lock)
+
+    async def delete_consumer(self, log: str, name: str) -> None:
+        """Deletes a consumer's position. Fails with `lock-is-held` while an instance runs."""
+        own_lock, key = _consumer_names(log, name)
+        async with self._while_idle(own_lock, f'Cannot delete consumer "{name}" of "{log}"') as lock:
+            await self.delete(key, lock)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The stored record of a periodic job, and the listing that is derived from it.
+
+_RECORD_SHAPE: Mapping[str, tuple[type, ...]] = {
+    **dict.fromkeys(("everyMs", "overdueAfterMs", "firstRunAt"), NUMBER),
+    "timeZone": (str,),
+    "lastSuccessAt": OPTIONAL_NUMBER,
+    "lastRun": (dict,),
+    "periods": (list,),
+}
+_RUN_SHAPE: Mapping[str, tuple[type, ...]] = {
+    **dict.fromkeys(("period", "node", "status"), (str,)),
+    **dict.fromkeys(("attempt", "token", "startedAt"), NUMBER),
+    **dict.fromkeys(("finishedAt", "exitCode"), OPTIONAL_NUMBER),
+}
+_PERIOD_SHAPE: Mapping[str, tuple[type, ...]] = {
+    "start": NUMBER,
+    "end": NUMBER,
+    "attempts": NUMBER,
+    "succeeded": (bool,),
+}
+
+
+class JobRun(NamedTuple):
+    """One attempt at a periodic job. Times are in seconds since 1970, by the clock of its node.
+
+    `status` is "running", "succeeded", "failed", or "lost" if the node died or lost the lock before recording a result.
+    """
+
+    period: str
+    attempt: int
+    node: str
+    token: int
+    started_at: float
+    finished_at: float | None
+    status: str
+    exit_code: int | None
+
+
+class JobInfo(NamedTuple):
+    """A periodic job that has run at least once. It is `overdue` after `overdue_at`, by this machine's clock."""
+
+    name: str
+    every: float
+    time_zone: str
+    last_run: JobRun
+    last_success_at: float | None
+    overdue_at: float
+    overdue: bool
+
+
+def running_key(key: str) -> str:
+    return f"{key}@running"
+
+
+def parse_job_record(text: str | None) -> dict[str, Any] | None:
+    record = parse_value(text, _RECORD_SHAPE)
+    if record is None or not has_shape(record["lastRun"], _RUN_SHAPE):
+        return None
+    return record if all(has_shape(period, _PERIOD_SHAPE) for period in record["periods"]) else None
+
+
+def list_jobs(keys: Mapping[str, str], now_ms: int) -> list[JobInfo]:
+    jobs = []
+    for key, text in keys.items():
+        if (record := parse_job_record(text)) is None:
+            continue
+        run, success_ms, limit_ms = record["lastRun"], record["lastSuccessAt"], record["overdueAfterMs"]
+        status = "lost" if run["status"] == "running" and running_key(key) not in keys else run["status"]
+        times = run["startedAt"] / 1000, seconds_of(run["finishedAt"])
+        last_run = JobRun(run["period"], run["attempt"], run["node"], run["token"], *times, status, run["exitCode"])
+        since_ms = record["firstRunAt"] if success_ms is None else success_ms
+        schedule = record["everyMs"] / 1000, record["timeZone"]
+        overdue = (since_ms + limit_ms) / 1000, abs(now_ms - since_ms) > limit_ms
+        jobs.append(JobInfo(key[len(JOBS) :], *schedule, last_run, seconds_of(success_ms), *overdue))
+    return jobs
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The calendar of a periodic job: which period a time belongs to, and whether that period is still to be run.
+#
+# A period's bounds are local times in milliseconds, read as if they were UTC. A local day then always has 24 hours.
+
+_HOUR_MS = 3_600_000
+_WEEK_MS = 7 * 24 * _HOUR_MS
+_FIRST_MONDAY_MS = 4 * 24 * _HOUR_MS
+_PERIODS_KEPT = 16
+# A caller with a short period is not late merely because the cluster was slow.
+_LATE_MIN_MS = 60_000
+
+
+class Period(NamedTuple):
+    """The range [start, end). A history is a list of stored periods, which also have `attempts` and `succeeded`."""
+
+    start: int
+    end: int
+
+    @property
+    def label(self) -> str:
+        return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(self.start // 1000))
+
+    def overlaps(self, stored: Mapping[str, Any]) -> bool:
+        return bool(stored["start"] < self.end and self.start < stored["end"])
+
+    def attempts_in(self, history: Sequence[Mapping[str, Any]]) -> int:
+        return max((int(each["attempts"]) for each in history if self.overlaps(each)), default=0)
+
+    def skip_reason(self, history: Sequence[Mapping[str, Any]], attempts: int, waited_ms: float) -> str | None:
+        """Decides by the recent periods. With only the highest, one clock in the future would block the job."""
+        every_ms = self.end - self.start
+        used = self.attempts_in(history)
+        if any(each["succeeded"] for each in history if self.overlaps(each)):
+            return "succeeded"
+        if used >= attempts:
+            return "attempts-exhausted"
+        has_successor = any(self.end <= each["start"] < self.end + 2 * every_ms for each in history)
+        # The callers that queued behind a hung run must not each run their period afterwards.
+        is_late = used == 0 and waited_ms > max(every_ms, _LATE_MIN_MS)
+        return "superseded" if has_successor or is_late else None
+
+    def precedes(self, history: Sequence[Mapping[str, Any]]) -> bool:
+        """Whether the history is full of later periods, and so cannot show whether this one was run."""
+        return len(history) >= _PERIODS_KEPT and all(each["start"] >= self.end for each in history)
+
+    def added_to(self, history: Sequence[Mapping[str, Any]], attempts: int, succeeded: bool) -> list[Mapping[str, Any]]:
+        own = {"start": self.start, "end": self.end, "attempts": attempts, "succeeded": succeeded}
+        return [*(each for each in history if not self.overlaps(each)), own][-_PERIODS_KEPT:]
+
+
+def period_at(time_ms: int, every_ms: int, time_zone: str) -> Period:
+    offset_ms = _utc_offset_ms(time_ms, time_zone)
+    # In local time, the hour that repeats in autumn would count as already run.
+    local_ms = time_ms + (offset_ms if every_ms > _HOUR_MS else 0)
+    origin = _FIRST_MONDAY_MS if every_ms % _WEEK_MS == 0 else 0
+    start = local_ms - (local_ms - origin) % every_ms
+    return Period(start, start + every_ms)
+
+
+def _utc_offset_ms(time_ms: int, time_zone: str) -> int:
+    if time_zone == "UTC":
+        return 0
+    import zoneinfo  # Python 3.8, on which the single file runs, lacks it.
+
+    try:
+        zone = zoneinfo.ZoneInfo(time_zone)
+    except (LookupError, ValueError, OSError):
+        expected = 'an IANA time zone that this machine knows, such as "Europe/Berlin"'
+        raise ValueError(f"time_zone must be {expected}, not {time_zone!r}") from None
+    offset = datetime.datetime.fromtimestamp(time_ms // 1000, zone).utcoffset() or datetime.timedelta()
+    return round(offset.total_seconds() * 1000)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Periodic jobs: every node calls `once`, and one of them runs the job.
+#
+# Invariants:
+# - A run starts only under the job's lock, after a fenced write has counted the attempt.
+# - Every write of the record is conditional on the revision that its writer last saw. So a late result cannot overwrite
+#   a newer attempt, and no attempt starts after a success that it has not seen.
+
+_EVERY_MAX_MS = 366 * 86_400_000
+# The years 2026 to 2099. A machine without a real-time clock starts in 1970, or at the build date of its image.
+_PLAUSIBLE_MS = range(1_767_225_600_000, 4_102_444_800_000)
+
+
+class JobContext(NamedTuple):
+    """What a periodic job receives. Pass `lock` to the job's writes, and stop once `lock.lost` is true.
+
+    `period` is the start of the period, such as `2026-12-26T00:00:00`. `attempt` counts from 1 in each period.
+    """
+
+    lock: Lock | AsyncLock
+    period: str
+    attempt: int
+
+
+class JobResult(NamedTuple):
+    """The result of `once`. If the job `ran` here, `value` is what it returned.
+
+    Otherwise `reason` is "succeeded", "attempts-exhausted", "superseded" by a later period, or "busy" after `wait`.
+    """
+
+    ran: bool
+    period: str
+    reason: str | None = None
+    attempt: int | None = None
+    value: Any = None
+
+
+def _wall_clock_ms() -> int:
+    return round(time.time() * 1000)
+
+
+def _exit_code_of(error: BaseException) -> int:
+    if isinstance(error, SystemExit):
+        return 0 if error.code is None else int(error.code) if isinstance(error.code, int) else 1
+    code = error.returncode if isinstance(error, subprocess.CalledProcessError) else 1
+    return 128 - code if code < 0 else code or 1  # A shell reports signal N as 128 + N.
+
+
+class _JobCall:
+    """One call of `once`, with the job's record as it last read or wrote it."""
+
+    def __init__(self, steps: RecipeSteps, name: str, period: Period, attempts: int, schedule: dict[str, Any]) -> None:
+        self._steps = steps
+        self._key = JOBS + name
+        self._action = f'Cannot run job "{name}"'
+        self._period = period
+        self._attempts = attempts
+        self._schedule = schedule
+        self._called_at = now()
+        self._record: dict[str, Any] = {}
+        self._revision = 0
+
+    async def skipped(self) -> JobResult | None:
+        """Reads the record. Returns None if the period is still to be run."""
+        text, self._revision = await self._steps.entry(self._key)
+        record = {"periods": []} if text is None else parse_job_record(text)
+        if record is None:
+            raise foreign_value_error(self._key, self._action)
+        self._record, period = record, self._period
+        if reason := period.skip_reason(record["periods"], self._attempts, (now() - self._called_at) * 1000):
+            return JobResult(False, period.label, reason)
+        if period.precedes(record["periods"]):
+            last = self._record["lastRun"]["period"]
+            state = f"this machine's clock is in period {period.label}, but the last run was in {last}"
+            remedy = "set the clock, or delete the job if that run's clock was wrong"
+            raise ClockError(own_problem("none", f"{self._action}: {state}; {remedy}"))
+        return None
+
+    async def start(self, lock: Lock | AsyncLock, node: str) -> JobContext | None:
+        """Counts the attempt. Returns None if the previous holder has recorded its result since the last read."""
+        history, started_at = self._record["periods"], _wall_clock_ms()
+        context = JobContext(lock, self._period.label, self._period.attempts_in(history) + 1)
+        run = {"period": context.period, "attempt": context.attempt, "node": node, "token": lock.token}
+        self._record = {
+            **self._schedule,
+            "firstRunAt": self._record.get("firstRunAt", started_at),
+            "lastSuccessAt": self._record.get("lastSuccessAt"),
+            "lastRun": {**run, "startedAt": started_at, "finishedAt": None, "status": "running", "exitCode": None},
+            "periods": self._period.added_to(history, context.attempt, succeeded=False),
+        }
+        put = Put(self._key, to_json(self._record), self._revision)
+        marker = Put(running_key(self._key), str(lock.token), bound=True)
+        try:
+            self._revision = await self._steps._commit(put, [marker], lock)
+        except ComparisonFailed:
+            return None
+        return context
+
+    async def run(self, job: Callable[[JobContext], object], context: JobContext) -> JobResult:
+        context.lock.check()
+        try:
+            value = await self._steps._call(job, context)
+        except (Exception, SystemExit) as error:
+            exit_code = _exit_code_of(error)
+            context.lock.check()
+            # A failed attempt is already counted, so the job's error matters more than a failure to record it.
+            with contextlib.suppress(Error) if exit_code else contextlib.nullcontext():
+                await self._finish(context, exit_code)
+            raise
+        context.lock.check()  # The job may have returned early because it lost the lock.
+        await self._finish(context, 0)
+        return JobResult(True, context.period, None, context.attempt, value)
+
+    async def _finish(self, context: JobContext, exit_code: int) -> None:
+        """This write is not fenced: a result is valid after the lease has expired, unless another attempt started."""
+        record, finished_at, succeeded = self._record, _wall_clock_ms(), exit_code == 0
+        record["lastRun"].update(
+            finishedAt=finished_at, status="succeeded" if succeeded else "failed", exitCode=exit_code
+        )
+        record["periods"] = self._period.added_to(record["periods"], context.attempt, succeeded)
+        if succeeded:
+            record["lastSuccessAt"] = finished_at
+        try:
+            await self._steps._commit(Put(self._key, to_json(record), self._revision))
+        except ComparisonFailed:
+            detail = f'{self._action}: lock "{context.lock.name}" was lost, so the run does not count'
+            raise LockLost(own_problem("lease-ended", detail, 409)) from None
+
+
+class Jobs(RecipeSteps):
+    async def once(
+        self,
+        name: str,
+        job: Callable[[JobContext], object],
+        *,
+        every: float,
+        time_zone: str = "UTC",
+        attempts: int = 3,
+        overdue_after: float | None = None,
+        node: str | None = None,
+        wait: float | None = None,
+        ttl: float = 10,
+        on_lost: Callable[[Any], object] | None = None,
+    ) -> JobResult:
+        """Calls `job` unless it has succeeded in the current period. Call it on every node, from cron or a timer.
+
+        This machine's clock fixes the period at the time of the call, so a run may cross midnight. While one node runs
+        the job, the others wait. If the job raises, the call records the failure and raises that error. The next node
+        then runs the job, as it does if this one dies first. The call raises LockLost if the lock was lost during the
+        run, which then does not count, and ClockError if the clock is implausible. With an AsyncClient, `job` may be a
+        coroutine function.
+
+        every: the length of a period: whole seconds, up to 366 days. Days begin at midnight, and weeks on Monday.
+        time_zone: the IANA time zone of periods that exceed an hour. Any but UTC needs Python 3.9.
+        attempts: how often the job may start in one period, on all nodes together. 1 means at most once.
+        overdue_after: how long after its last success the job is overdue; 1.5 periods by default.
+        node: this machine's name in listings; the host name by default.
+        wait: for how long to wait for another node's run. This, `ttl` and `on_lost` are as for `lock`.
+        """
+        lock = self._lock_class(self, lock_name(name, suffix=".once"), wait, ttl=ttl, on_lost=on_lost)
+        self._check_function(job, "job")
+        node = socket.gethostname() if node is None else text_of(node, "node")
+        every_ms = milliseconds_of(every, "every")
+        if not 0 < every_ms <= _EVERY_MAX_MS or every_ms % 1000:
+            raise ValueError(f"every must be whole seconds from 1 second to 366 days, not {every}")
+        overdue_ms = every_ms * 3 // 2 if overdue_after is None else milliseconds_of(overdue_after, "overdue_after")
+        if operator.index(attempts) < 1 or overdue_ms < 1:
+            raise ValueError(f"attempts and overdue_after must be positive, not {attempts} and {overdue_after}")
+        if (now_ms := _wall_clock_ms()) not in _PLAUSIBLE_MS:
+            detail = f'Cannot run job "{name}": this machine\'s clock shows {time.ctime(now_ms / 1000)}; set the clock'
+            raise ClockError(own_problem("none", detail))
+        period = period_at(now_ms, every_ms, time_zone)
+        schedule = {"everyMs": every_ms, "timeZone": time_zone, "overdueAfterMs": overdue_ms}
+        call = _JobCall(self, name, period, attempts, schedule)
+        # A call that comes too late needs no lock, and so writes nothing.
+        if skipped := await call.skipped():
+            return skipped
+        if not await lock._acquire(True, None):
+            return JobResult(False, period.label, "busy")
+        try:
+            while not (skipped := await call.skipped()):
+                if context := await call.start(lock, node):
+                    return await call.run(job, context)
+            return skipped
+        finally:
+            await release_quietly(lock)
+
+    async def jobs(self, prefix: str = "") -> list[JobInfo]:
+        """The periodic jobs whose names start with `prefix`, with their last runs."""
+        return list_jobs(await self.keys(JOBS + prefix), _wall_clock_ms())
+
+    async def delete_job(self, name: str) -> None:
+        """Forgets a job, so that its current period can run again. Fails with `lock-is-held` while the job runs."""
+        async with self._while_idle(lock_name(name, suffix=".once"), f'Cannot delete job "{name}"') as lock:
+            await self.delete(JOBS + name, lock)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Service discovery. Each instance holds the service's lock in shared mode, with its address in an ephemeral key.
+
+_REGISTER_PAUSE_S = 1.0
+
+
+class Instance(NamedTuple):
+    """A registered instance of the service `name`. `token` changes when the instance registers again."""
+
+    name: str
+    address: str
+    token: int
+
+
+class ServiceState(NamedTuple):
+    """What a watcher knows. While it cannot reach the cluster, `known` is False and `instances` is empty."""
+
+    known: bool
+    instances: tuple[Instance, ...]
+
+
+def _service_lock(name: str) -> str:
+    return lock_name(name, suffix=".service")
+
+
+class BaseRegistration:
+    """What Registration and AsyncRegistration share."""
+
+    def __init__(self, steps: RecipeSteps, name: str, address: str, ttl: float) -> None:
+        self._steps = steps
+        self._name = name
+        self._value = to_json({"address": text_of(address, "address")})
+        self._lock: BaseLock = steps._lock_class(steps, _service_lock(name), shared=True, ttl=ttl)
+        self._is_published = False
+        self._is_stopped = False
+
+    @property
+    def registered(self) -> bool:
+        """False after `deregister`, and between the loss of the lease and the next registration."""
+        return self._is_published and self._lock.locked()
+
+    async def _start(self) -> None:
+        await self._publish()
+        self._steps._gateways.runtime.spawn(self._keep(), f"bramble service {self._name}")
+
+    async def _publish(self) -> None:
+        lock = self._lock
+        if not await lock._acquire(True, None, lambda: self._is_stopped):
+            return
+        try:
+            # If `deregister` came during the acquire, it found nothing to release.
+            if not self._is_stopped:
+                await self._steps._commit(
+                    Put(f"{SERVICES}{self._name}@{lock.token}", self._value, bound=True), (), lock
+                )
+                self._is_published = True
+        finally:
+            if not self._is_published:
+                await release_quietly(lock)
+
+    async def _keep(self) -> None:
+        while not self._is_stopped:
+            if self._is_published:
+                await self._lock._wait_lost(None)
+                self._is_published = False
+                await release_quietly(self._lock)
+                continue
+            try:
+                await self._publish()
+            except (Error, ValueError) as error:  # ValueError: `deregister` released the lock before the write.
+                if not self._is_stopped:
+                    logger.warning('Cannot register with service "%s"; retrying: %s', self._name, error)
+                    await self._steps._gateways.runtime.sleep(_REGISTER_PAUSE_S)
+
+    async def _deregister(self) -> None:
+        self._is_stopped = True
+        await release_quietly(self._lock)
+
+
+class Registration(BaseRegistration):
+    """An address that a background thread keeps registered. It deregisters at the end of a `with` block."""
+
+    def deregister(self) -> None:
+        """Removes the address. If no gateway responds, it disappears after the TTL."""
+        run_blocking(self._deregister())
+
+    def __enter__(self) -> Registration:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.deregister()
+
+
+class AsyncRegistration(BaseRegistration):
+    """An address that a task keeps registered. It deregisters at the end of an `async with` block."""
+
+    async def deregister(self) -> None:
+        """Removes the address. If no gateway responds, it disappears after the TTL."""
+        await self._deregister()
+
+    async def __aenter__(self) -> AsyncRegistration:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.deregister()
+
+
+class Services(RecipeSteps):
+    async def instances(self, name: str | None = None) -> list[Instance]:
+        """The instances of one service or of all, sorted by service and then oldest first."""
+        return await self._read_instances(name)
+
+    async def _read_instances(self, name: str | None, deadline: float | None = None) -> list[Instance]:
+        if name is not None:
+            _service_lock(name)
+        found = []
+        for entry in await self._list("/v1/kv", deadline, prefix=SERVICES if name is None else f"{SERVICES}{name}@"):
+            service, _, token = entry["key"][len(SERVICES) :].rpartition("@")
+            stored = parse_value(entry["value"], {"address": (str,)})
+            if service and token.isascii() and token.isdecimal() and stored:
+                found.append(Instance(service, stored["address"], int(token)))
+        return sorted(found, key=lambda instance: (instance.name, instance.token))
+
+    def _service_observer(self, name: str, timeout: float) -> Observer[ServiceState]:
+        async def read(deadline: float) -> ServiceState:
+            return ServiceState(True, tuple(await self._read_instances(name, deadline)))
+
+        _service_lock(name)
+        return Observer(self._gateways.runtime, read, ServiceState(False, ()), timeout)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The operations and all recipes, written once for both clients.
+
+class Recipes(Consumers, Services, Elections, Jobs):
+    pass
+
+
+# ----------------------------------------------------------------------------------------------------------------------
 # Distributed semaphores. Each acquire takes one slot, which is a lock of its own with its own fencing token.
 
 L = TypeVar("L", bound=BaseLock)
@@ -2203,7 +3342,7 @@ class AsyncSemaphore(BaseSemaphore[AsyncLock]):
 # ----------------------------------------------------------------------------------------------------------------------
 # The asyncio client.
 
-class AsyncClient(Operations):
+class AsyncClient(Recipes):
     """Client for asyncio, with the same arguments and methods. Tasks may share it, and any call may be cancelled."""
 
     def __init__(
@@ -2216,8 +3355,7 @@ class AsyncClient(Operations):
         *,
         watchdog: bool = True,
     ) -> None:
-        super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()))
-        self._has_watchdog = watchdog
+        super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()), watchdog)
 
     def watch(self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()) -> AsyncStream[Change]:
         """Like `Client.watch`, for `async for`."""
@@ -2256,6 +3394,49 @@ class AsyncClient(Operations):
         """Like `Client.semaphore`, for `async with`."""
         return AsyncSemaphore(lambda: self.lock(name, wait, False, slots, ttl, on_lost=on_lost), self._gateways.runtime)
 
+    async def campaign(
+        self,
+        name: str,
+        value: str,
+        wait: float | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[AsyncLeadership], object] | None = None,
+    ) -> AsyncLeadership:
+        """Like `Client.campaign`. Use it as `async with await client.campaign(...)`."""
+        leadership = AsyncLeadership(self, name, value, wait, ttl, on_lost)
+        await leadership._enter()
+        return leadership
+
+    def observe(self, name: str, *, timeout: float = 2) -> AsyncStream[ElectionState]:
+        """Like `Client.observe`, for `async for`."""
+        return AsyncStream(self._election_observer(name, timeout).next, lambda: None)
+
+    async def register(self, name: str, address: str, ttl: float = 10) -> AsyncRegistration:
+        """Like `Client.register`. Use it as `async with await client.register(...)`."""
+        registration = AsyncRegistration(self, name, address, ttl)
+        await registration._start()
+        return registration
+
+    def watch_service(self, name: str, *, timeout: float = 2) -> AsyncStream[ServiceState]:
+        """Like `Client.watch_service`, for `async for`."""
+        return AsyncStream(self._service_observer(name, timeout).next, lambda: None)
+
+    async def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Record, AsyncConsumerContext], object],
+        *,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+    ) -> None:
+        """Like `Client.consume`. `handler` and `on_gap` may be coroutine functions."""
+        await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap))
+
     async def aclose(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""
         self._gateways.close()
@@ -2280,7 +3461,7 @@ if TYPE_CHECKING:
 
 
 def _blocking(
-    method: Callable[Concatenate[Operations, P], Coroutine[Any, Any, T]],
+    method: Callable[Concatenate[Recipes, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Client, P], T]:
     """A method of Client with the signature and the documentation of an operation."""
 
@@ -2314,28 +3495,37 @@ class Client:
         watchdog: bool = True,
     ) -> None:
         self._gateways = Gateways(Settings(gateways, token, timeout, cafile, name), BlockingRuntime())
-        self._operations = Operations(self._gateways)
+        self._operations = Recipes(self._gateways, watchdog)
         self._has_watchdog = watchdog
 
-    get = _blocking(Operations.get)
-    entry = _blocking(Operations.entry)
-    keys = _blocking(Operations.keys)
-    entries = _blocking(Operations.entries)
-    put = _blocking(Operations.put)
-    add = _blocking(Operations.add)
-    delete = _blocking(Operations.delete)
-    compare_and_swap = _blocking(Operations.compare_and_swap)
-    transaction = _blocking(Operations.transaction)
-    create_log = _blocking(Operations.create_log)
-    set_retention = _blocking(Operations.set_retention)
-    append = _blocking(Operations.append)
-    read = _blocking(Operations.read)
-    logs = _blocking(Operations.logs)
-    trim_log = _blocking(Operations.trim_log)
-    delete_log = _blocking(Operations.delete_log)
-    locks = _blocking(Operations.locks)
-    force_release = _blocking(Operations.force_release)
-    status = _blocking(Operations.status)
+    get = _blocking(Recipes.get)
+    entry = _blocking(Recipes.entry)
+    keys = _blocking(Recipes.keys)
+    entries = _blocking(Recipes.entries)
+    put = _blocking(Recipes.put)
+    add = _blocking(Recipes.add)
+    delete = _blocking(Recipes.delete)
+    compare_and_swap = _blocking(Recipes.compare_and_swap)
+    transaction = _blocking(Recipes.transaction)
+    create_log = _blocking(Recipes.create_log)
+    set_retention = _blocking(Recipes.set_retention)
+    append = _blocking(Recipes.append)
+    read = _blocking(Recipes.read)
+    logs = _blocking(Recipes.logs)
+    trim_log = _blocking(Recipes.trim_log)
+    delete_log = _blocking(Recipes.delete_log)
+    locks = _blocking(Recipes.locks)
+    force_release = _blocking(Recipes.force_release)
+    status = _blocking(Recipes.status)
+    once = _blocking(Recipes.once)
+    jobs = _blocking(Recipes.jobs)
+    delete_job = _blocking(Recipes.delete_job)
+    leader = _blocking(Recipes.leader)
+    leaders = _blocking(Recipes.leaders)
+    instances = _blocking(Recipes.instances)
+    consumers = _blocking(Recipes.consumers)
+    seek_consumer = _blocking(Recipes.seek_consumer)
+    delete_consumer = _blocking(Recipes.delete_consumer)
 
     def watch(
         self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
@@ -2398,6 +3588,76 @@ class Client:
         """A semaphore with `slots` holders at a time in the whole cluster. The other arguments are those of `lock`."""
         return Semaphore(lambda: self.lock(name, wait, False, slots, ttl, on_lost=on_lost), self._gateways.runtime)
 
+    def campaign(
+        self,
+        name: str,
+        value: str,
+        wait: float | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[Leadership], object] | None = None,
+    ) -> Leadership:
+        """Waits in FIFO order to become the leader of an election, and publishes `value` to its observers.
+
+        Raises LockTimeout after `wait` seconds. `ttl` and `on_lost` are as for `lock`.
+        """
+        leadership = Leadership(self._operations, name, value, wait, ttl, on_lost)
+        run_blocking(leadership._enter())
+        return leadership
+
+    def observe(self, name: str, *, timeout: float = 2) -> Generator[ElectionState, None, None]:
+        """Yields the state of an election, and then each change. It polls four times per second.
+
+        After `timeout` seconds without confirmation by the cluster, the state is not `known`. The iteration continues
+        through outages, and may skip a leader that lasts only briefly.
+        """
+        observer = self._operations._election_observer(name, timeout)
+        while True:
+            yield run_blocking(observer.next())
+
+    def register(self, name: str, address: str, ttl: float = 10) -> Registration:
+        """Registers an address with a service, until `deregister` or the end of the process.
+
+        If the machine dies, the address disappears within `ttl`, or twice that across a failover. After a pause or an
+        outage, the client registers it again.
+        """
+        registration = Registration(self._operations, name, address, ttl)
+        run_blocking(registration._start())
+        return registration
+
+    def watch_service(self, name: str, *, timeout: float = 2) -> Generator[ServiceState, None, None]:
+        """Yields all instances of a service, at first and after each change. It works like `observe`."""
+        observer = self._operations._service_observer(name, timeout)
+        while True:
+            yield run_blocking(observer.next())
+
+    def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Record, ConsumerContext], object],
+        *,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+    ) -> None:
+        """Calls `handler` for each record of a log, in order and at least once, from the position of consumer `name`.
+
+        One instance of a consumer runs at a time, and the others wait. When the handler returns, the position passes
+        the record, unless the handler has committed it together with its own writes. If the handler raises, so does
+        this call, and the next instance receives the same record. After an outage or the loss of the lock, the call
+        queues again instead. The names of the log and the consumer may have 54 characters together.
+
+        start: where a consumer without a stored position begins.
+        follow: if False, the call returns at the end of the log.
+        stop: a threading.Event or asyncio.Event. Once it is set, the call returns after the current record.
+        on_gap: called with the error if unread records were trimmed or the log was recreated. The consumer then
+        continues with the oldest record. Without it, the call raises the error.
+        """
+        run_blocking(self._operations._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap)))
+
     def close(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""
         self._gateways.close()
@@ -2420,18 +3680,32 @@ __all__ = [
     "Add",
     "Append",
     "AsyncClient",
+    "AsyncConsumerContext",
+    "AsyncLeadership",
     "AsyncLock",
+    "AsyncRegistration",
     "AsyncSemaphore",
     "AsyncStream",
     "Change",
     "Client",
+    "ClockError",
     "CompareAndSwap",
     "ComparisonFailed",
+    "ConsumerContext",
+    "ConsumerInfo",
     "Delete",
+    "ElectionState",
     "Entry",
     "Error",
     "Fence",
     "Holder",
+    "Instance",
+    "JobContext",
+    "JobInfo",
+    "JobResult",
+    "JobRun",
+    "Leader",
+    "Leadership",
     "Lock",
     "LockInfo",
     "LockLost",
@@ -2441,7 +3715,9 @@ __all__ = [
     "OutcomeUnknown",
     "Put",
     "Record",
+    "Registration",
     "Semaphore",
+    "ServiceState",
     "Unavailable",
     "Waiter",
     "Write",

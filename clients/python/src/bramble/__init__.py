@@ -14,8 +14,12 @@ AsyncClient has the same methods for asyncio. Both need only the standard librar
 from ._async_client import AsyncClient
 from ._async_stream import AsyncStream
 from ._client import Client
+from ._consumer_run import AsyncConsumerContext, ConsumerContext
+from ._consumers import ConsumerInfo
+from ._elections import AsyncLeadership, ElectionState, Leader, Leadership
 from ._errors import (
     AccessDenied,
+    ClockError,
     ComparisonFailed,
     Error,
     LockLost,
@@ -24,9 +28,12 @@ from ._errors import (
     OutcomeUnknown,
     Unavailable,
 )
+from ._job_record import JobInfo, JobRun
+from ._jobs import JobContext, JobResult
 from ._lock import AsyncLock, Lock
 from ._results import Change, Entry, Fence, Holder, LockInfo, LogInfo, Record, Waiter
 from ._semaphore import AsyncSemaphore, Semaphore
+from ._services import AsyncRegistration, Instance, Registration, ServiceState
 from ._transaction import Add, Append, CompareAndSwap, Delete, Put, Write
 
 __version__ = "0.1.0"
@@ -35,18 +42,32 @@ __all__ = [
     "Add",
     "Append",
     "AsyncClient",
+    "AsyncConsumerContext",
+    "AsyncLeadership",
     "AsyncLock",
+    "AsyncRegistration",
     "AsyncSemaphore",
     "AsyncStream",
     "Change",
     "Client",
+    "ClockError",
     "CompareAndSwap",
     "ComparisonFailed",
+    "ConsumerContext",
+    "ConsumerInfo",
     "Delete",
+    "ElectionState",
     "Entry",
     "Error",
     "Fence",
     "Holder",
+    "Instance",
+    "JobContext",
+    "JobInfo",
+    "JobResult",
+    "JobRun",
+    "Leader",
+    "Leadership",
     "Lock",
     "LockInfo",
     "LockLost",
@@ -56,7 +77,9 @@ __all__ = [
     "OutcomeUnknown",
     "Put",
     "Record",
+    "Registration",
     "Semaphore",
+    "ServiceState",
     "Unavailable",
     "Waiter",
     "Write",

@@ -18,6 +18,12 @@ def body_of(data: object, name: str) -> bytes:
     raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
 
 
+def text_of(text: object, name: str) -> str:
+    if not isinstance(text, str):
+        raise TypeError(f"{name} must be str, not {type(text).__name__}")
+    return text
+
+
 def milliseconds_of(seconds: float, name: str) -> int:
     if isinstance(seconds, bool) or not hasattr(seconds, "__float__"):
         raise TypeError(f"{name} must be a number of seconds, not {type(seconds).__name__}")
@@ -43,13 +49,13 @@ def has_dot_segment(name: str) -> bool:
 
 def path_of(collection: str, name: str) -> str:
     """The path of a key, log or lock."""
-    if not isinstance(name, str):
-        raise TypeError(f"the name of a key, log or lock must be str, not {type(name).__name__}")
-    if not name or has_dot_segment(name):
+    text_of(name, "the name of a key, log or lock")
+    is_dotted_lock = collection == "locks" and has_dot_segment(name) and not name.startswith(".")
+    if not name or (has_dot_segment(name) and not is_dotted_lock):
         reason = "bad-key" if collection == "kv" else "bad-name"
         raise Error(own_problem(reason, f"{name!r} is not a valid name of a key, log or lock", 400))
-    # Some proxies refuse an encoded slash, and others merge two slashes. So only keys with such a pair encode theirs.
-    keeps_slashes = collection == "kv" and "" not in name.split("/")
+    # Some proxies refuse an encoded slash, and others merge two slashes. So only such names encode theirs.
+    keeps_slashes = collection != "logs" and "" not in name.split("/") and not is_dotted_lock
     return f"/v1/{collection}/{quote(name, safe='/' if keeps_slashes else '')}"
 
 

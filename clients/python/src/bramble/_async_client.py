@@ -4,19 +4,24 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable
+from typing import Literal
 
 from ._async_stream import AsyncStream
+from ._consumer_run import AsyncConsumerContext, ConsumerOptions, StopSignal
+from ._elections import AsyncLeadership, ElectionState
+from ._errors import Error
 from ._followers import KeyWatcher, LogFollower
 from ._gateways import Gateways
 from ._lock import AsyncLock
-from ._operations import Operations
+from ._recipes import Recipes
 from ._results import Change, Record
 from ._runtime import AsyncioRuntime
 from ._semaphore import AsyncSemaphore
+from ._services import AsyncRegistration, ServiceState
 from ._settings import DEFAULT_URL, Settings
 
 
-class AsyncClient(Operations):
+class AsyncClient(Recipes):
     """Client for asyncio, with the same arguments and methods. Tasks may share it, and any call may be cancelled."""
 
     def __init__(
@@ -29,8 +34,7 @@ class AsyncClient(Operations):
         *,
         watchdog: bool = True,
     ) -> None:
-        super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()))
-        self._has_watchdog = watchdog
+        super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()), watchdog)
 
     def watch(self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()) -> AsyncStream[Change]:
         """Like `Client.watch`, for `async for`."""
@@ -68,6 +72,49 @@ class AsyncClient(Operations):
     ) -> AsyncSemaphore:
         """Like `Client.semaphore`, for `async with`."""
         return AsyncSemaphore(lambda: self.lock(name, wait, False, slots, ttl, on_lost=on_lost), self._gateways.runtime)
+
+    async def campaign(
+        self,
+        name: str,
+        value: str,
+        wait: float | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[AsyncLeadership], object] | None = None,
+    ) -> AsyncLeadership:
+        """Like `Client.campaign`. Use it as `async with await client.campaign(...)`."""
+        leadership = AsyncLeadership(self, name, value, wait, ttl, on_lost)
+        await leadership._enter()
+        return leadership
+
+    def observe(self, name: str, *, timeout: float = 2) -> AsyncStream[ElectionState]:
+        """Like `Client.observe`, for `async for`."""
+        return AsyncStream(self._election_observer(name, timeout).next, lambda: None)
+
+    async def register(self, name: str, address: str, ttl: float = 10) -> AsyncRegistration:
+        """Like `Client.register`. Use it as `async with await client.register(...)`."""
+        registration = AsyncRegistration(self, name, address, ttl)
+        await registration._start()
+        return registration
+
+    def watch_service(self, name: str, *, timeout: float = 2) -> AsyncStream[ServiceState]:
+        """Like `Client.watch_service`, for `async for`."""
+        return AsyncStream(self._service_observer(name, timeout).next, lambda: None)
+
+    async def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Record, AsyncConsumerContext], object],
+        *,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+    ) -> None:
+        """Like `Client.consume`. `handler` and `on_gap` may be coroutine functions."""
+        await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap))
 
     async def aclose(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""

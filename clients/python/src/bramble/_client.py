@@ -5,15 +5,19 @@ from __future__ import annotations
 import functools
 import os
 from collections.abc import Callable, Coroutine, Generator, Iterable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
+from ._consumer_run import ConsumerContext, ConsumerOptions, StopSignal
+from ._elections import ElectionState, Leadership
+from ._errors import Error
 from ._followers import KeyWatcher, LogFollower
 from ._gateways import Gateways
 from ._lock import Lock
-from ._operations import Operations
+from ._recipes import Recipes
 from ._results import Change, Record
 from ._runtime import BlockingRuntime, T, run_blocking
 from ._semaphore import Semaphore
+from ._services import Registration, ServiceState
 from ._settings import DEFAULT_URL, Settings
 
 if TYPE_CHECKING:
@@ -23,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def _blocking(
-    method: Callable[Concatenate[Operations, P], Coroutine[Any, Any, T]],
+    method: Callable[Concatenate[Recipes, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Client, P], T]:
     """A method of Client with the signature and the documentation of an operation."""
 
@@ -57,28 +61,37 @@ class Client:
         watchdog: bool = True,
     ) -> None:
         self._gateways = Gateways(Settings(gateways, token, timeout, cafile, name), BlockingRuntime())
-        self._operations = Operations(self._gateways)
+        self._operations = Recipes(self._gateways, watchdog)
         self._has_watchdog = watchdog
 
-    get = _blocking(Operations.get)
-    entry = _blocking(Operations.entry)
-    keys = _blocking(Operations.keys)
-    entries = _blocking(Operations.entries)
-    put = _blocking(Operations.put)
-    add = _blocking(Operations.add)
-    delete = _blocking(Operations.delete)
-    compare_and_swap = _blocking(Operations.compare_and_swap)
-    transaction = _blocking(Operations.transaction)
-    create_log = _blocking(Operations.create_log)
-    set_retention = _blocking(Operations.set_retention)
-    append = _blocking(Operations.append)
-    read = _blocking(Operations.read)
-    logs = _blocking(Operations.logs)
-    trim_log = _blocking(Operations.trim_log)
-    delete_log = _blocking(Operations.delete_log)
-    locks = _blocking(Operations.locks)
-    force_release = _blocking(Operations.force_release)
-    status = _blocking(Operations.status)
+    get = _blocking(Recipes.get)
+    entry = _blocking(Recipes.entry)
+    keys = _blocking(Recipes.keys)
+    entries = _blocking(Recipes.entries)
+    put = _blocking(Recipes.put)
+    add = _blocking(Recipes.add)
+    delete = _blocking(Recipes.delete)
+    compare_and_swap = _blocking(Recipes.compare_and_swap)
+    transaction = _blocking(Recipes.transaction)
+    create_log = _blocking(Recipes.create_log)
+    set_retention = _blocking(Recipes.set_retention)
+    append = _blocking(Recipes.append)
+    read = _blocking(Recipes.read)
+    logs = _blocking(Recipes.logs)
+    trim_log = _blocking(Recipes.trim_log)
+    delete_log = _blocking(Recipes.delete_log)
+    locks = _blocking(Recipes.locks)
+    force_release = _blocking(Recipes.force_release)
+    status = _blocking(Recipes.status)
+    once = _blocking(Recipes.once)
+    jobs = _blocking(Recipes.jobs)
+    delete_job = _blocking(Recipes.delete_job)
+    leader = _blocking(Recipes.leader)
+    leaders = _blocking(Recipes.leaders)
+    instances = _blocking(Recipes.instances)
+    consumers = _blocking(Recipes.consumers)
+    seek_consumer = _blocking(Recipes.seek_consumer)
+    delete_consumer = _blocking(Recipes.delete_consumer)
 
     def watch(
         self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
@@ -140,6 +153,76 @@ class Client:
     ) -> Semaphore:
         """A semaphore with `slots` holders at a time in the whole cluster. The other arguments are those of `lock`."""
         return Semaphore(lambda: self.lock(name, wait, False, slots, ttl, on_lost=on_lost), self._gateways.runtime)
+
+    def campaign(
+        self,
+        name: str,
+        value: str,
+        wait: float | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[Leadership], object] | None = None,
+    ) -> Leadership:
+        """Waits in FIFO order to become the leader of an election, and publishes `value` to its observers.
+
+        Raises LockTimeout after `wait` seconds. `ttl` and `on_lost` are as for `lock`.
+        """
+        leadership = Leadership(self._operations, name, value, wait, ttl, on_lost)
+        run_blocking(leadership._enter())
+        return leadership
+
+    def observe(self, name: str, *, timeout: float = 2) -> Generator[ElectionState, None, None]:
+        """Yields the state of an election, and then each change. It polls four times per second.
+
+        After `timeout` seconds without confirmation by the cluster, the state is not `known`. The iteration continues
+        through outages, and may skip a leader that lasts only briefly.
+        """
+        observer = self._operations._election_observer(name, timeout)
+        while True:
+            yield run_blocking(observer.next())
+
+    def register(self, name: str, address: str, ttl: float = 10) -> Registration:
+        """Registers an address with a service, until `deregister` or the end of the process.
+
+        If the machine dies, the address disappears within `ttl`, or twice that across a failover. After a pause or an
+        outage, the client registers it again.
+        """
+        registration = Registration(self._operations, name, address, ttl)
+        run_blocking(registration._start())
+        return registration
+
+    def watch_service(self, name: str, *, timeout: float = 2) -> Generator[ServiceState, None, None]:
+        """Yields all instances of a service, at first and after each change. It works like `observe`."""
+        observer = self._operations._service_observer(name, timeout)
+        while True:
+            yield run_blocking(observer.next())
+
+    def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Record, ConsumerContext], object],
+        *,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+    ) -> None:
+        """Calls `handler` for each record of a log, in order and at least once, from the position of consumer `name`.
+
+        One instance of a consumer runs at a time, and the others wait. When the handler returns, the position passes
+        the record, unless the handler has committed it together with its own writes. If the handler raises, so does
+        this call, and the next instance receives the same record. After an outage or the loss of the lock, the call
+        queues again instead. The names of the log and the consumer may have 54 characters together.
+
+        start: where a consumer without a stored position begins.
+        follow: if False, the call returns at the end of the log.
+        stop: a threading.Event or asyncio.Event. Once it is set, the call returns after the current record.
+        on_gap: called with the error if unread records were trimmed or the log was recreated. The consumer then
+        continues with the oldest record. Without it, the call raises the error.
+        """
+        run_blocking(self._operations._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap)))
 
     def close(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""

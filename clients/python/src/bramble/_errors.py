@@ -49,7 +49,11 @@ class LockLost(Error):
 
 
 class LockTimeout(Error):
-    """A `with` statement did not get its lock within `wait` seconds."""
+    """A `with` statement or a campaign did not get its lock within `wait` seconds."""
+
+
+class ClockError(Error):
+    """A periodic job was not run: the clock is outside the years 2026 to 2099, or before the last 16 periods run."""
 
 
 def own_problem(reason: str, detail: str, status: int | None = None, *, in_doubt: bool = False) -> dict[str, Any]:

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import collections
 import os
+from collections.abc import Callable
 from typing import NamedTuple
 
 from ._errors import Unavailable
 from ._gateways import Gateways, Request, Response, logger
+from ._runtime import now
 
 # A gateway sends a comment every ten seconds.
 _SILENCE_MAX_S = 15.0
 _RECONNECT_PAUSE_S = 0.2
+_CHECK_EVERY_S = 0.25
 
 
 class Event(NamedTuple):
@@ -55,7 +58,7 @@ class EventParser:
 
 
 class EventStream:
-    """Until its first connection it fails like any request. After that it outlasts every outage."""
+    """Until its first connection it fails like any request. Then it outlasts every outage, unless `check` is set."""
 
     def __init__(self, gateways: Gateways, target: str, last_id: str | None) -> None:
         self._gateways = gateways
@@ -68,6 +71,8 @@ class EventStream:
         #: The target of a connection that has no `last_id` to resume from.
         self.first_target = target
         self.last_id = last_id
+        #: Called regularly while the stream waits. It raises to end the wait.
+        self.check: Callable[[], None] | None = None
 
     def close(self) -> None:
         if self._response is not None:
@@ -80,11 +85,7 @@ class EventStream:
                 self._pid = os.getpid()
                 self.close()
             response = self._response or await self._connect()
-            try:
-                piece = await response.connection.read_piece()
-            except OSError:
-                piece = b""
-            if piece:
+            if piece := await self._read(response):
                 self._events.extend(self._parser.feed(piece))
             else:
                 self.close()
@@ -95,6 +96,22 @@ class EventStream:
             self.last_id = event.id
         return event
 
+    async def _read(self, response: Response) -> bytes:
+        """Returns no bytes if the stream has to reconnect."""
+        give_up_at = now() + _SILENCE_MAX_S
+        response.connection.timeout = _SILENCE_MAX_S if self.check is None else _CHECK_EVERY_S
+        while True:
+            if self.check is not None:
+                self.check()
+            try:
+                return await response.connection.read_piece()
+            except TimeoutError:
+                # Another request may have found the gateway unresponsive long before a keep-alive is due.
+                if self.check is None or now() >= give_up_at or response.gateway != self._gateways.current:
+                    return b""
+            except OSError:
+                return b""
+
     async def _connect(self) -> Response:
         headers = {"Accept": "text/event-stream"}
         if self.last_id is not None:
@@ -104,7 +121,7 @@ class EventStream:
             try:
                 self._response = await self._gateways.send(Request("GET", target, headers, is_stream=True), _stream_of)
             except Unavailable as error:
-                if not self.has_connected:
+                if not self.has_connected or self.check is not None:
                     raise
                 logger.warning("Still reconnecting to %s: %s", self._target, error)
                 await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
@@ -116,5 +133,4 @@ class EventStream:
 def _stream_of(response: Response) -> Response:
     if not response.headers["content-type"].startswith("text/event-stream"):
         raise ValueError("not an event stream")
-    response.connection.timeout = _SILENCE_MAX_S
     return response

@@ -101,12 +101,12 @@ class Lease:
         while (seconds := min(self.remaining, until - now())) > 0:
             await self._ended.wait(seconds)
 
-    async def acquire(self, until: float) -> bool:
-        """Waits for the lock. Without success, it leaves the queue again."""
+    async def acquire(self, until: float, is_stopped: Callable[[], bool]) -> bool:
+        """Waits for the lock, and checks `is_stopped` after each poll. Without success, it leaves the queue again."""
         if self._options.has_watchdog:
             WATCHDOG.register(self._name, self._gateways)
         try:
-            if await self._wait_in_queue(until):
+            if await self._wait_in_queue(until, is_stopped):
                 return True
         except GeneratorExit:
             raise
@@ -116,7 +116,7 @@ class Lease:
         await self._gateways.runtime.finish(self._delete(now() + min(_FAILOVER_S, self._gateways.settings.timeout)))
         return False
 
-    async def _wait_in_queue(self, until: float) -> bool:
+    async def _wait_in_queue(self, until: float, is_stopped: Callable[[], bool]) -> bool:
         timeout = self._gateways.settings.timeout
         has_ended = is_queued = False
         while True:
@@ -137,7 +137,7 @@ class Lease:
                 continue
             is_queued = True
             if grant.token is None:
-                if now() >= until:
+                if now() >= until or is_stopped():
                     return False
             elif now() < grant.sent_at + grant.ttl / 2:
                 self._grant = grant

@@ -15,8 +15,8 @@ from ._results import Fence
 from ._runtime import Flag, PerProcess, now, run_blocking
 
 if TYPE_CHECKING:
-    from ._async_client import AsyncClient
     from ._client import Client
+    from ._recipe_steps import RecipeSteps
 
 
 class _Turns:
@@ -54,7 +54,7 @@ class BaseLock:
 
     def __init__(
         self,
-        client: Client | AsyncClient,
+        client: Client | RecipeSteps,
         name: str,
         wait: float | None = None,
         shared: bool = False,
@@ -125,7 +125,9 @@ class BaseLock:
         if lease is not None and lease.token == token:
             lease.lose(problem)
 
-    async def _acquire(self, blocking: bool, timeout: float | None) -> bool:
+    async def _acquire(
+        self, blocking: bool, timeout: float | None, is_stopped: Callable[[], bool] = lambda: False
+    ) -> bool:
         if timeout is None or timeout == -1:
             timeout = self._wait if blocking else 0
         elif not blocking:
@@ -138,7 +140,7 @@ class BaseLock:
         lease = Lease(self._gateways, self._options)
         is_acquired = False
         try:
-            if await turns.wait(turn, until) and await lease.acquire(until):
+            if await turns.wait(turn, until) and await lease.acquire(until, is_stopped):
                 self._lease = lease
                 runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
                 turns.holder, is_acquired = (turn, lease), True

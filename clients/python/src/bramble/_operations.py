@@ -30,11 +30,15 @@ class Operations:
 
     async def entry(self, key: str, *, stale: bool = False) -> Entry:
         """The value and the revision of a key; (None, 0) if it is absent."""
+        return await self._entry(key, stale)
+
+    async def _entry(self, key: str, stale: bool = False, deadline: float | None = None) -> Entry:
         if has_dot_segment(key):
-            return (await self.entries(key, stale=stale)).get(key, Entry(None, 0))
+            listed = await self._list("/v1/kv", deadline, prefix=key, stale=stale)
+            return next((Entry(one["value"], one["revision"]) for one in listed if one["key"] == key), Entry(None, 0))
         request = Request("GET", with_query(path_of("kv", key), {"stale": stale}))
         try:
-            return await self._gateways.send(request, _entry_of)
+            return await self._gateways.send(request, _entry_of, deadline)
         except NotFound:
             return Entry(None, 0)
 
@@ -188,8 +192,8 @@ class Operations:
         """The version and the counters of the current gateway."""
         return await self._gateways.send(Request("GET", "/v1/status"), lambda response: dict(response.json()))
 
-    async def _list(self, path: str, **query: object) -> list[Mapping[str, Any]]:
-        return await self._gateways.send(Request("GET", with_query(path, query)), _objects_of)
+    async def _list(self, path: str, deadline: float | None = None, **query: object) -> list[Mapping[str, Any]]:
+        return await self._gateways.send(Request("GET", with_query(path, query)), _objects_of, deadline)
 
     async def _write(
         self, request: Request, field: str, lock: BaseLock | Fence | None = None, idempotency_key: str | None = None

@@ -87,17 +87,17 @@ def record_from(json: Mapping[str, Any], event_id: str | None = None) -> Record:
 
 def log_info_from(json: Mapping[str, Any]) -> LogInfo:
     keep = json.get("keep") or {}
-    keep_age = _seconds(keep.get("ageMs"))
+    keep_age = seconds_of(keep.get("ageMs"))
     return LogInfo(json["log"], json["guard"], json["start"], json["count"], json["bytes"], keep.get("bytes"), keep_age)
 
 
 def lock_info_from(json: Mapping[str, Any]) -> LockInfo:
     holders = tuple(
-        Holder(one.get("client"), one["token"], one["mode"], one["ttlMs"] / 1000, _seconds(one.get("remainingMs")))
+        Holder(one.get("client"), one["token"], one["mode"], one["ttlMs"] / 1000, seconds_of(one.get("remainingMs")))
         for one in json["holders"]
     )
     return LockInfo(json["lock"], holders, tuple(Waiter(one.get("client"), one["mode"]) for one in json["queue"]))
 
 
-def _seconds(milliseconds: float | None) -> float | None:
+def seconds_of(milliseconds: float | None) -> float | None:
     return None if milliseconds is None else milliseconds / 1000

@@ -1,0 +1,80 @@
+"""A consumer's stored position, and how it relates to the log that has the name now."""
+
+from __future__ import annotations
+
+import functools
+import re
+from typing import NamedTuple
+
+from ._arguments import path_of, with_query
+from ._errors import Error, own_problem
+from ._gateways import Request
+from ._operations import Operations
+from ._recipe_layout import OPTIONAL_NUMBER, parse_value, to_json
+
+_CHECKSUM_BYTES = 256
+
+
+class Position(NamedTuple):
+    #: The next record to consume.
+    offset: int
+    #: CLUSTER.LOG_ID, or empty if the servers are too old to report it.
+    identity: str
+    #: Identifies the previous record after a restore, which changes the log's identity.
+    checksum: int | None = None
+
+    def stored_by(self, token: int | None) -> str:
+        """The token makes the value unique, so that a writer recognizes its own write after an unknown outcome."""
+        return to_json({"cursor": f"{self.offset}@{self.identity}", "checksum": self.checksum, "token": token})
+
+
+def parse_position(text: str | None) -> Position | None:
+    stored = parse_value(text, {"cursor": (str,), "checksum": OPTIONAL_NUMBER})
+    if stored is None or not (match := re.fullmatch(r"(\d{1,15})@([\w.]*)", stored["cursor"], re.ASCII)):
+        return None
+    return Position(int(match[1]), match[2], stored["checksum"])
+
+
+@functools.lru_cache(maxsize=256)
+def _crc32c_of_byte(value: int) -> int:
+    for _ in range(8):
+        value = (value >> 1) ^ (0x82F63B78 if value & 1 else 0)
+    return value
+
+
+def checksum_of(data: bytes) -> int:
+    """The CRC-32C of the end of a record."""
+    crc = 0xFFFFFFFF
+    for byte in data[-_CHECKSUM_BYTES:]:
+        crc = (crc >> 8) ^ _crc32c_of_byte((crc ^ byte) & 0xFF)
+    return crc ^ 0xFFFFFFFF
+
+
+async def position_at(operations: Operations, log: str, where: str) -> Position:
+    """The position of the oldest retained record ("start"), or of the next record to be appended ("end")."""
+    target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": 0 if where == "end" else None})
+    after = await operations._gateways.send(Request("GET", target), lambda reply: reply.headers.get("bramble-after"))
+    if after is None:
+        raise Error(own_problem("version-too-low", "The gateway is too old for consumers"))
+    offset, _, identity = after.partition("@")
+    return Position(int(offset) + 1, identity)
+
+
+async def locate(operations: Operations, log: str, stored: Position) -> tuple[str, Position]:
+    """Returns "ok" and the position to continue at, or else "trimmed" or "log-replaced" and the start of the log."""
+    start = await position_at(operations, log, "start")
+    is_same_log = stored.identity in (start.identity, "") or not start.identity
+    if not is_same_log and stored.identity.partition(".")[0] == start.identity.partition(".")[0]:
+        return "log-replaced", start
+    if stored.offset < start.offset:
+        return "trimmed", start
+    if is_same_log:
+        return "ok", stored
+    # A backup has the position and the log as of one instant, so the offset is valid unless the log was also recreated.
+    if stored.offset > (await position_at(operations, log, "end")).offset:
+        return "log-replaced", start
+    if stored.offset > start.offset and stored.checksum is not None:
+        previous = await operations.read(log, stored.offset - 1, 1)
+        if previous and checksum_of(previous[0].data) != stored.checksum:
+            return "log-replaced", start
+    return "ok", stored._replace(identity=start.identity)

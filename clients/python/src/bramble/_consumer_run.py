@@ -1,0 +1,173 @@
+"""One instance of a consumer, for as long as it holds the consumer's lock.
+
+Invariant: the position passes a record only in a transaction that is fenced, is conditional on the position's
+revision, and contains the handler's writes. So these writes are applied exactly once for each record.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, NamedTuple, Protocol
+
+from ._consumer_position import Position, checksum_of, locate, parse_position, position_at
+from ._errors import Error, own_problem, refusal
+from ._followers import LogFollower
+from ._lock import AsyncLock, Lock
+from ._recipe_layout import foreign_value_error
+from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps
+from ._results import Record
+from ._runtime import run_blocking
+from ._transaction import Put, Write
+
+
+class StopSignal(Protocol):
+    def is_set(self) -> bool: ...
+
+
+class ConsumerOptions(NamedTuple):
+    log: str
+    name: str
+    handler: Callable[[Record, Any], object]
+    start: str
+    follow: bool
+    ttl: float
+    stop: StopSignal | None
+    on_gap: Callable[[Error], object] | None
+
+    def is_stopped(self) -> bool:
+        return self.stop is not None and self.stop.is_set()
+
+
+class BaseConsumerContext:
+    """What ConsumerContext and AsyncConsumerContext share."""
+
+    def __init__(self, run: ConsumerRun, after: Position) -> None:
+        self._run = run
+        self._after = after
+        self._is_open = True
+        self._is_committed = False
+        self._failure: BaseException | None = None
+
+    @property
+    def lock(self) -> Lock | AsyncLock:
+        """The consumer's lock. Once it is lost, another instance may receive the same record."""
+        return self._run.lock
+
+    async def _commit(self, writes: Iterable[Write]) -> None:
+        if not self._is_open:
+            raise RuntimeError(f"record {self._after.offset - 1} is already committed, or its handler has ended")
+        self._is_open = False
+        try:
+            await self._run.store(self._after, list(writes))
+        except BaseException as error:
+            self._is_open, self._failure = True, error
+            raise
+        self._is_committed = True
+
+    async def _complete(self) -> None:
+        """After the handler has returned. Without its writes, the position must not pass the record."""
+        if not self._is_committed:
+            if self._failure is not None:
+                raise self._failure
+            await self._commit(())
+
+
+class ConsumerContext(BaseConsumerContext):
+    """What a consumer's handler receives with each record."""
+
+    def commit(self, writes: Iterable[Write] = ()) -> None:
+        """Commits the position after this record in one transaction with up to 126 `writes`, exactly once.
+
+        If a write is refused, nothing is committed, and the handler may call `commit` again. If it returns instead,
+        `consume` raises that refusal. Errors count the position as operation 1.
+        """
+        run_blocking(self._commit(writes))
+
+
+class AsyncConsumerContext(BaseConsumerContext):
+    """What a consumer's handler receives with each record."""
+
+    async def commit(self, writes: Iterable[Write] = ()) -> None:
+        """Like `ConsumerContext.commit`."""
+        await self._commit(writes)
+
+
+class _ConsumerStopped(Exception):
+    pass
+
+
+class ConsumerRun:
+    def __init__(self, steps: RecipeSteps, options: ConsumerOptions, key: str, lock: Lock | AsyncLock) -> None:
+        self._steps = steps
+        self._options = options
+        self._key = key
+        self._action = f'Cannot consume "{options.log}" as "{options.name}"'
+        self._revision = 0
+        self.lock = lock
+
+    async def run(self) -> None:
+        try:
+            while not await self._consume_from(await self._resume()):
+                await self._steps._gateways.runtime.sleep(RETRY_PAUSE_S)
+        except _ConsumerStopped:
+            pass
+
+    async def store(self, position: Position, writes: Sequence[Write] = ()) -> Position:
+        put = Put(self._key, position.stored_by(self.lock.token), self._revision)
+        self._revision = await self._steps._commit(put, writes, self.lock)
+        return position
+
+    def _check(self) -> None:
+        if self._options.is_stopped():
+            raise _ConsumerStopped
+        self.lock.check()
+
+    async def _resume(self) -> Position:
+        """Reads the stored position, and replaces it if it is absent or not valid in the current log."""
+        steps, options = self._steps, self._options
+        text, self._revision = await steps.entry(self._key)
+        if text is None:
+            return await self.store(await position_at(steps, options.log, options.start))
+        if (stored := parse_position(text)) is None:
+            raise foreign_value_error(self._key, self._action)
+        state, position = await locate(steps, options.log, stored)
+        if state != "ok":
+            error = self._gap_error(state, stored.offset, position.offset)
+            if options.on_gap is None:
+                raise error
+            await steps._call(options.on_gap, error)
+        return stored if position is stored else await self.store(position)
+
+    def _gap_error(self, state: str, offset: int, start: int) -> Error:
+        reason, status, cause = "trimmed-away", 410, f"records {offset} to {start - 1} were trimmed unread"
+        if state == "log-replaced":
+            reason, status, cause = "no-such-log", 404, f"its offset {offset} is in an earlier log of this name"
+        return refusal(own_problem(reason, f"{self._action}: {cause}; seek the consumer to continue", status))
+
+    async def _consume_from(self, position: Position) -> bool:
+        """Returns True at the end of the log, and False at a gap."""
+        steps, options = self._steps, self._options
+        end = math.inf if options.follow else (await position_at(steps, options.log, "end")).offset
+        follower = LogFollower(steps, options.log, f"{position.offset - 1}@{position.identity}", None, None)
+        follower.stream.check = self._check
+        try:
+            while position.offset < end:
+                try:
+                    record = await follower.next()
+                except Error as error:
+                    if error.reason in ("trimmed-away", "no-such-log"):
+                        return False
+                    raise
+                self._check()
+                position = Position(record.offset + 1, position.identity, checksum_of(record.data))
+                context = (AsyncConsumerContext if steps._is_asyncio else ConsumerContext)(self, position)
+                try:
+                    await steps._call(options.handler, record, context)
+                    await context._complete()
+                finally:
+                    context._is_open = False
+                self._check()
+            return True
+        finally:
+            follower.stream.close()

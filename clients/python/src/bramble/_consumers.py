@@ -1,0 +1,94 @@
+"""Named log consumers. Each has a lock, which admits one instance at a time, and a key with its position."""
+
+from __future__ import annotations
+
+import operator
+from typing import Literal, NamedTuple
+
+from ._consumer_position import locate, parse_position, position_at
+from ._consumer_run import ConsumerOptions, ConsumerRun
+from ._errors import Error, NotFound, OutcomeUnknown, Unavailable, own_problem
+from ._gateways import logger
+from ._recipe_layout import CONSUMERS, lock_name
+from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps, release_quietly
+from ._transaction import Put
+
+
+class ConsumerInfo(NamedTuple):
+    """A consumer. `offset` is its next record, and `lag` counts the records that it has not consumed.
+
+    `state` is "ok", or names a gap: "trimmed", "log-replaced" or "log-deleted".
+    """
+
+    log: str
+    name: str
+    offset: int
+    lag: int
+    state: str
+
+
+def _consumer_names(log: str, name: str) -> tuple[str, str]:
+    """The lock and the key."""
+    return lock_name(name, prefix=f"{lock_name(log)}.consumer."), f"{CONSUMERS}{log}@{name}"
+
+
+class Consumers(RecipeSteps):
+    async def _consume(self, options: ConsumerOptions) -> None:
+        own_lock, key = _consumer_names(options.log, options.name)
+        self._check_function(options.handler, "handler")
+        if options.on_gap is not None:
+            self._check_function(options.on_gap, "on_gap")
+        if options.start not in ("start", "end"):
+            raise ValueError(f'start must be "start" or "end", not {options.start!r}')
+        # Report a wrong URL or log name now, instead of retrying or waiting for the lock.
+        await position_at(self, options.log, "end")
+        while not options.is_stopped():
+            lock = self._lock_class(self, own_lock, ttl=options.ttl)
+            try:
+                if await lock._acquire(True, None, options.is_stopped):
+                    await ConsumerRun(self, options, key, lock).run()
+                return
+            except Exception as error:
+                if not isinstance(error, (Unavailable, OutcomeUnknown)) and not lock.lost:
+                    raise
+                logger.warning('Consumer "%s" of "%s" queues for its lock again: %s', options.name, options.log, error)
+            finally:
+                await release_quietly(lock)
+            await self._gateways.runtime.sleep(RETRY_PAUSE_S)
+
+    async def consumers(self, log: str | None = None) -> list[ConsumerInfo]:
+        """The consumers of one log or of all, with their lag."""
+        keys = await self.keys(CONSUMERS if log is None else f"{CONSUMERS}{lock_name(log)}@")
+        # The logs are read second, so that no position is beyond the end of its log.
+        logs = {info.name: info for info in await self.logs()} if keys else {}
+        found = []
+        for key, text in keys.items():
+            log_name, _, name = key[len(CONSUMERS) :].partition("@")
+            if not name or (stored := parse_position(text)) is None:
+                continue
+            state, lag = "log-deleted", 0
+            if info := logs.get(log_name):
+                try:
+                    state, _position = await locate(self, log_name, stored)
+                    lag = max(0, info.end - (info.start if state == "log-replaced" else stored.offset))
+                except NotFound:
+                    pass  # The log was deleted after the listing.
+            found.append(ConsumerInfo(log_name, name, stored.offset, lag, state))
+        return found
+
+    async def seek_consumer(self, log: str, name: str, to: int | Literal["start", "end"]) -> None:
+        """Sets a consumer's next offset, creating it if necessary. Fails with `lock-is-held` while an instance runs."""
+        own_lock, key = _consumer_names(log, name)
+        action = f'Cannot seek consumer "{name}" of "{log}" to {to!r}'
+        start, end = await position_at(self, log, "start"), await position_at(self, log, "end")
+        offset = start.offset if to == "start" else end.offset if to == "end" else operator.index(to)
+        if not start.offset <= offset <= end.offset:
+            raise Error(own_problem("bad-range", f"{action}: the offset must be {start.offset} to {end.offset}", 400))
+        async with self._while_idle(own_lock, action) as lock:
+            await self._commit(Put(key, start._replace(offset=offset).stored_by(lock.token)), lock=lock)
+
+    async def delete_consumer(self, log: str, name: str) -> None:
+        """Deletes a consumer's position. Fails with `lock-is-held` while an instance runs."""
+        own_lock, key = _consumer_names(log, name)
+        async with self._while_idle(own_lock, f'Cannot delete consumer "{name}" of "{log}"') as lock:
+            await self.delete(key, lock)

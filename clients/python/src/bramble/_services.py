@@ -1,0 +1,142 @@
+"""Service discovery. Each instance holds the service's lock in shared mode, with its address in an ephemeral key."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from ._arguments import text_of
+from ._errors import Error
+from ._gateways import logger
+from ._lock import BaseLock
+from ._observer import Observer
+from ._recipe_layout import SERVICES, lock_name, parse_value, to_json
+from ._recipe_steps import RecipeSteps, release_quietly
+from ._runtime import run_blocking
+from ._transaction import Put
+
+_REGISTER_PAUSE_S = 1.0
+
+
+class Instance(NamedTuple):
+    """A registered instance of the service `name`. `token` changes when the instance registers again."""
+
+    name: str
+    address: str
+    token: int
+
+
+class ServiceState(NamedTuple):
+    """What a watcher knows. While it cannot reach the cluster, `known` is False and `instances` is empty."""
+
+    known: bool
+    instances: tuple[Instance, ...]
+
+
+def _service_lock(name: str) -> str:
+    return lock_name(name, suffix=".service")
+
+
+class BaseRegistration:
+    """What Registration and AsyncRegistration share."""
+
+    def __init__(self, steps: RecipeSteps, name: str, address: str, ttl: float) -> None:
+        self._steps = steps
+        self._name = name
+        self._value = to_json({"address": text_of(address, "address")})
+        self._lock: BaseLock = steps._lock_class(steps, _service_lock(name), shared=True, ttl=ttl)
+        self._is_published = False
+        self._is_stopped = False
+
+    @property
+    def registered(self) -> bool:
+        """False after `deregister`, and between the loss of the lease and the next registration."""
+        return self._is_published and self._lock.locked()
+
+    async def _start(self) -> None:
+        await self._publish()
+        self._steps._gateways.runtime.spawn(self._keep(), f"bramble service {self._name}")
+
+    async def _publish(self) -> None:
+        lock = self._lock
+        if not await lock._acquire(True, None, lambda: self._is_stopped):
+            return
+        try:
+            # If `deregister` came during the acquire, it found nothing to release.
+            if not self._is_stopped:
+                await self._steps._commit(
+                    Put(f"{SERVICES}{self._name}@{lock.token}", self._value, bound=True), (), lock
+                )
+                self._is_published = True
+        finally:
+            if not self._is_published:
+                await release_quietly(lock)
+
+    async def _keep(self) -> None:
+        while not self._is_stopped:
+            if self._is_published:
+                await self._lock._wait_lost(None)
+                self._is_published = False
+                await release_quietly(self._lock)
+                continue
+            try:
+                await self._publish()
+            except (Error, ValueError) as error:  # ValueError: `deregister` released the lock before the write.
+                if not self._is_stopped:
+                    logger.warning('Cannot register with service "%s"; retrying: %s', self._name, error)
+                    await self._steps._gateways.runtime.sleep(_REGISTER_PAUSE_S)
+
+    async def _deregister(self) -> None:
+        self._is_stopped = True
+        await release_quietly(self._lock)
+
+
+class Registration(BaseRegistration):
+    """An address that a background thread keeps registered. It deregisters at the end of a `with` block."""
+
+    def deregister(self) -> None:
+        """Removes the address. If no gateway responds, it disappears after the TTL."""
+        run_blocking(self._deregister())
+
+    def __enter__(self) -> Registration:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.deregister()
+
+
+class AsyncRegistration(BaseRegistration):
+    """An address that a task keeps registered. It deregisters at the end of an `async with` block."""
+
+    async def deregister(self) -> None:
+        """Removes the address. If no gateway responds, it disappears after the TTL."""
+        await self._deregister()
+
+    async def __aenter__(self) -> AsyncRegistration:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.deregister()
+
+
+class Services(RecipeSteps):
+    async def instances(self, name: str | None = None) -> list[Instance]:
+        """The instances of one service or of all, sorted by service and then oldest first."""
+        return await self._read_instances(name)
+
+    async def _read_instances(self, name: str | None, deadline: float | None = None) -> list[Instance]:
+        if name is not None:
+            _service_lock(name)
+        found = []
+        for entry in await self._list("/v1/kv", deadline, prefix=SERVICES if name is None else f"{SERVICES}{name}@"):
+            service, _, token = entry["key"][len(SERVICES) :].rpartition("@")
+            stored = parse_value(entry["value"], {"address": (str,)})
+            if service and token.isascii() and token.isdecimal() and stored:
+                found.append(Instance(service, stored["address"], int(token)))
+        return sorted(found, key=lambda instance: (instance.name, instance.token))
+
+    def _service_observer(self, name: str, timeout: float) -> Observer[ServiceState]:
+        async def read(deadline: float) -> ServiceState:
+            return ServiceState(True, tuple(await self._read_instances(name, deadline)))
+
+        _service_lock(name)
+        return Observer(self._gateways.runtime, read, ServiceState(False, ()), timeout)

@@ -1,0 +1,92 @@
+// The recipes of the served Python file share their state with those of the TypeScript library.
+
+import { join } from 'node:path';
+import test from 'ava';
+import { formatPeriod, periodAt } from '#core/client/recipes/periods.ts';
+import { connect } from '#core/index.ts';
+import { startGateway } from '../support/gateways.ts';
+import { bramble, startProgram, startServer, temporaryFolder } from '../support/processes.ts';
+import { PYTHON_PACKAGE, pythonFolder, startPython } from '../support/python.ts';
+
+const DAY_MS = 86_400_000;
+
+test('Python, with an API token for one prefix, and TypeScript continue each other’s recipes', async (t) => {
+  const tokens = join(temporaryFolder(t), 'tokens.json');
+  const [server, created] = await Promise.all([
+    startServer(t),
+    bramble(t, ['gateway', 'token', 'app', '--prefixes', 'app', '--tokens', tokens]),
+  ]);
+  const gateway = await startGateway(t, [server.address], { flags: ['--insecure', '--tokens', tokens] });
+  const client = await connect({ servers: [server.address], insecure: true });
+  const schedule = { everyMs: 366 * DAY_MS, timeZone: 'Europe/Berlin' };
+  const records = ['a', 'b'.repeat(300), 'c'];
+  const consume = async (name: string): Promise<unknown[]> => {
+    const texts: unknown[] = [];
+    await client.consumers.consume('app', name, ({ text }) => texts.push(text), { follow: false });
+    return texts;
+  };
+  await client.logs.create('app');
+  await client.append('app', 'first');
+  await consume('counter');
+  for (const record of records) await client.append('app', record);
+  await consume('other');
+  const leadership = await client.elections.campaign('app/lead', 'ts', { ttlMs: 60_000 });
+  await client.services.register('app:web', 'ts:1', { ttlMs: 60_000 });
+  await client.jobs.once('app/done', schedule, () => {});
+  await t.throwsAsync(client.jobs.once('app/retry', schedule, () => Promise.reject(new Error('failed'))));
+
+  const program = `
+client = bramble.Client("${gateway.url}", "${created.stdout.toString().trim()}")
+once = lambda name: client.once(name, id, every=366 * 86400, time_zone="Europe/Berlin", node="py")
+assert (once("app/done").reason, once("app/retry").attempt) == ("succeeded", 2)
+assert [job.last_run.status for job in client.jobs("app")] == ["succeeded"] * 2
+client.consume("app", "counter", lambda _, context: context.commit([bramble.Add("app/count")]), follow=False)
+assert [(one.name, one.offset, one.lag) for one in client.consumers("app")] == [("counter", 4, 0), ("other", 4, 0)]
+client.register("app:web", "py:2")
+assert [one.address for one in client.instances("app:web")] == ["ts:1", "py:2"]
+assert client.leader("app/lead") == ("app/lead", "ts", ${leadership.token})
+for call in (client.jobs, lambda: client.leader("db"), client.lock("_bramble/elections/app").acquire):
+    try:
+        call()
+        raise AssertionError(call)
+    except bramble.AccessDenied:
+        pass
+print("campaigns")
+leadership = client.campaign("app/lead", "py")
+print("leads")
+leadership.wait_lost()
+`;
+  const python = startPython(t, await pythonFolder(t, gateway), program, { urls: [gateway.url] });
+  await python.line(/campaigns/);
+  await leadership.resign();
+  await python.line(/leads/);
+
+  t.like(await client.elections.leader('app/lead'), { value: 'py' });
+  t.like(await client.services.list('app:web'), [{ address: 'ts:1' }, { address: 'py:2' }]);
+  t.like(await client.jobs.once('app/retry', schedule, () => t.fail()), { reason: 'succeeded' });
+  t.like((await client.jobs.list())[1], { ...schedule, lastRun: { node: 'py', attempt: 2, exitCode: 0 } });
+  const [counter, other] = (await client.kv.snapshot('_bramble/consumers/')).entries.map(({ value }) => ({
+    ...JSON.parse(value),
+    token: null,
+  }));
+  t.deepEqual(counter, other);
+  await client.append('app', 'last');
+  t.deepEqual([await consume('counter'), (await client.kv.get('app/count'))?.value], [['last'], '3']);
+  await client.close();
+});
+
+test('Python and TypeScript compute the same periods, also while daylight saving time changes', async (t) => {
+  const changes = [Date.UTC(2027, 2, 28, 1), Date.UTC(2027, 9, 31, 1), Date.UTC(2027, 10, 7, 6)];
+  const cases = ['UTC', 'Europe/Berlin', 'America/New_York', 'Asia/Kathmandu'].flatMap((zone) =>
+    [7_000, 3_600_000, 7_200_000, DAY_MS, 14 * DAY_MS].flatMap((everyMs) =>
+      changes.flatMap((at) => [-1, 0, 22 * 3_600_000].map((shift) => [at + shift, everyMs, zone] as const)),
+    ),
+  );
+  const program = `
+from bramble._periods import period_at
+for case in ${JSON.stringify(cases)}: print(period_at(*case).label)`;
+  const folder = join(PYTHON_PACKAGE, 'src');
+  const { stdout, stderr } = await startProgram(t, 'python3', ['-B', '-c', program], { folder }).ended;
+  const expected = cases.map((each) => formatPeriod(periodAt(...each)));
+  t.deepEqual(stdout.toString().trim().split('\n'), expected, stderr);
+});
