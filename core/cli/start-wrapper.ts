@@ -18,7 +18,7 @@ import { startFolder } from './parsing/paths.ts';
 import { endProcess } from './process/end-process.ts';
 
 /** The commands that need a wrapper, and the subcommands that could be mistaken for them. */
-const COMMANDS = [
+export const WRAPPER_COMMANDS = [
   LOCK,
   LOCK_LIST,
   LOCK_RELEASE,
@@ -40,7 +40,7 @@ export async function startWrapper(program: {
   readonly checkout: string | null;
 }): Promise<void> {
   const { argv, entry, checkout } = program;
-  const command = commandToWrap(COMMANDS, argv);
+  const command = commandToWrap(WRAPPER_COMMANDS, argv);
   if (command === null) return;
   const environment = process.env;
   // This must precede the first output, which makes Node reopen the terminal under another descriptor.

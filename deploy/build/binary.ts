@@ -4,7 +4,7 @@
 // home folder whose cache is prefilled. A Linux binary is stripped before the program is injected, because stripping
 // it afterwards breaks it. A macOS binary is signed last, because any change invalidates the signature.
 //
-// The build is reproducible. Node embeds the bundle's path for stack traces, so the bundle is written to a temporary
+// The build is reproducible. Node embeds the main script's path, so the script is written to a temporary
 // folder with a name of fixed length, and that name is overwritten in the result.
 
 import { execFileSync } from 'node:child_process';
@@ -20,22 +20,31 @@ import { CACHE, ROOT } from './places.ts';
 const FOLDER_PREFIX = '/tmp/bramble-';
 const BUNDLE_NAME = 'bramble.cjs';
 
+/** pkg's command line embeds assets only together with a virtual file system, so this calls its SEA step directly. */
+const RUN_PKG = `const { pkg, entry, pkgTarget, output, assets } = JSON.parse(process.argv[1]);
+const [target] = require(pkg + '/config.js').parseTargets([pkgTarget]);
+require(pkg + '/sea.js').default(entry, { targets: [{ ...target, output }], signature: false, seaConfig: { assets } });`;
+
 export function buildBinary(options: {
   readonly target: Target;
-  /** The program as one CommonJS file. */
-  readonly bundle: Uint8Array;
+  /** The main script, in CommonJS. */
+  readonly main: string;
+  /** The files that the main script can read, by name. */
+  readonly assets: Readonly<Record<string, Uint8Array>>;
   readonly outfile: string;
 }): void {
-  const { target, outfile, bundle } = options;
+  const { target, outfile, main, assets } = options;
   const home = preparePkgHome(target);
   const folder = mkdtempSync(FOLDER_PREFIX);
   const output = join(folder, isWindows(target) ? 'bramble.exe' : 'bramble');
   try {
     const entry = join(folder, BUNDLE_NAME);
-    writeFileSync(entry, bundle);
+    writeFileSync(entry, main);
+    for (const [name, bytes] of Object.entries(assets)) writeFileSync(join(folder, name), bytes);
+    const paths = Object.fromEntries(Object.keys(assets).map((name) => [name, join(folder, name)]));
     const pkgTarget = `node${nodeVersion(target)}-${target.replace('windows', 'win')}`;
-    const pkg = join(ROOT, 'node_modules', '@yao-pkg', 'pkg', 'lib-es5', 'bin.js');
-    const args = [pkg, entry, '--sea', '--no-signature', '--targets', pkgTarget, '--output', output];
+    const pkg = join(ROOT, 'node_modules', '@yao-pkg', 'pkg', 'lib-es5');
+    const args = ['-e', RUN_PKG, JSON.stringify({ pkg, entry, pkgTarget, output, assets: paths })];
     execFileSync(blobGeneratorNode(target), args, {
       // pkg must not run in the checkout: it would find a package.json there, and add a file system of its own.
       cwd: folder,

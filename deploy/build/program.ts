@@ -1,10 +1,11 @@
-// Builds the binary for one target, and caches it by the hash of its bundle.
+// Builds the binary for one target, and caches it by the hash of its bundles.
 
 import { createHash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { buildBinary } from './binary.ts';
 import { bundleProgram, type Identity } from './bundle.ts';
+import { LAUNCHER, launcherAssets } from './launcher.ts';
 import { nodeVersion, type Target } from './node-binary.ts';
 import { CACHE } from './places.ts';
 
@@ -17,13 +18,15 @@ export async function builtProgram(
   identity: Identity,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<string> {
-  const bundle = await bundleProgram(identity, environment);
-  const sum = createHash('sha256').update(nodeVersion(target)).update(bundle).digest('hex');
+  const assets = await launcherAssets(await bundleProgram(identity, environment));
+  const hash = createHash('sha256').update(nodeVersion(target)).update(LAUNCHER);
+  for (const bytes of Object.values(assets)) hash.update(bytes);
+  const sum = hash.digest('hex');
   const folder = join(CACHE, 'programs');
   const outfile = join(folder, `${target}-${sum.slice(0, 32)}`);
   if (!existsSync(outfile)) {
     mkdirSync(folder, { recursive: true });
-    buildBinary({ target, bundle, outfile });
+    buildBinary({ target, main: LAUNCHER, assets, outfile });
   }
   touchAndEvict(outfile);
   return outfile;

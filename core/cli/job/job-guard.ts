@@ -64,6 +64,11 @@ export class JobGuard {
     return this.#stopped;
   }
 
+  /** When the job is due for TERM; null once it has ended. */
+  get terminateAtMs(): number | null {
+    return this.#isDone ? null : stopTimes(this.#state).terminateAtMs;
+  }
+
   processes(): JobProcess[] {
     return listJobProcesses(this.#job);
   }

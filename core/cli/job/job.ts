@@ -19,6 +19,7 @@ import { removeJobGroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
 import { isStopped, type JobProcess } from './job-processes.ts';
 import { changesUser, watchForOtherUsers } from './job-users.ts';
+import { trimHeapPeriodically } from './trim-heap.ts';
 import {
   eachLine,
   type FromWrapper,
@@ -74,6 +75,7 @@ export class Job implements LockUser {
 
   constructor(options: JobOptions) {
     this.#options = options;
+    trimHeapPeriodically(() => this.#guard?.terminateAtMs ?? null);
     // The event loop reads a socket directly on every iteration. A file stream would use the thread pool, which could
     // delay messages.
     this.#socket = new Socket({ fd: options.link.descriptor });

@@ -13,7 +13,6 @@
  */
 
 import type { ChildProcess } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import process from 'node:process';
@@ -30,6 +29,7 @@ import { JobGuard, signalProcess } from './job-guard.ts';
 import { listJobProcesses } from './job-processes.ts';
 import { isUnderNohup } from './nohup.ts';
 import { restoreOpenFileLimit } from './open-files.ts';
+import { FRUGAL_MALLOC, trimHeapPeriodically } from './trim-heap.ts';
 import {
   eachLine,
   type FromWrapper,
@@ -60,10 +60,15 @@ export interface WrapperOptions {
   readonly descriptors: readonly number[];
 }
 
+/** 24 hex digits. A mark must be unique but is no secret, so it is not worth the memory of node:crypto. */
+function randomMark(): string {
+  return Array.from({ length: 24 }, () => Math.floor(Math.random() * 16).toString(16)).join('');
+}
+
 export class Wrapper {
   readonly #options: WrapperOptions;
   readonly #program: string;
-  readonly #mark = randomBytes(12).toString('hex');
+  readonly #mark = randomMark();
   readonly #watcher: ChildProcess;
   readonly #probe: GroupProbe;
   readonly #fileLimitRestored: Promise<void>;
@@ -89,7 +94,8 @@ export class Wrapper {
     const descriptor = free < 0 ? stdio.length : free;
     stdio[descriptor] = 'pipe';
     const args = [WATCHER_ARGUMENT, String(descriptor), this.#mark, ...options.argv];
-    this.#watcher = spawnSelf(options.entry, args, { stdio, detached: true });
+    const env = { ...process.env, ...FRUGAL_MALLOC };
+    this.#watcher = spawnSelf(options.entry, args, { stdio, env, detached: true });
     this.#socket = this.#watcher.stdio[descriptor] as Socket;
     // The watcher's `exit` event reports its death.
     this.#socket.on('error', () => {});
@@ -115,6 +121,10 @@ export class Wrapper {
     });
     // If CMD has also exited, its event fires in the same event loop iteration, so wait for the end of it.
     this.#watcher.on('exit', (exit, signal) => setImmediate(() => void this.#watcherEnded(exit, signal)));
+    trimHeapPeriodically(() => {
+      if (this.#child === null || this.#lease === null) return null;
+      return stopTimes({ ...this.#lease, stopRequestedAtMs: null }).terminateAtMs;
+    });
     return finished;
   }
 

@@ -1,0 +1,52 @@
+/**
+ * Returns unused heap memory to the system. A wrapper and its watcher allocate so little that V8 would keep their
+ * startup garbage for as long as they run.
+ */
+
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { nodeClock } from '../../node/clock.ts';
+
+/** A short job ends before the first collection, and does not pay for it. */
+const FIRST_DELAY_MS = 1_000;
+/** Startup may take longer than that, so the interval grows in steps. */
+const INTERVAL_GROWTH = 8;
+const INTERVAL_MS_MAX = 60_000;
+const RETRY_MS = 330;
+/** A collection blocks the event loop, so none starts this close to the time when the job must be terminated. */
+const CLEARANCE_MS = 1_000;
+
+/** Environment variables that make glibc return freed memory to the system; see mallopt(3). */
+export const FRUGAL_MALLOC = {
+  MALLOC_ARENA_MAX: '1',
+  MALLOC_TRIM_THRESHOLD_: '0',
+  MALLOC_MMAP_THRESHOLD_: '16384',
+};
+
+type Collect = (options: object) => void;
+
+/** `terminateAtMs` returns when the job is due for TERM, or null if no job is running. */
+export function trimHeapPeriodically(terminateAtMs: () => number | null): void {
+  let intervalMs = FIRST_DELAY_MS;
+  const trim = (): void => {
+    const dueAtMs = terminateAtMs();
+    const isSafe = dueAtMs === null || dueAtMs - nodeClock.now() > CLEARANCE_MS;
+    if (!isSafe) return void setTimeout(trim, RETRY_MS).unref();
+    collect();
+    intervalMs = Math.min(intervalMs * INTERVAL_GROWTH, INTERVAL_MS_MAX);
+    setTimeout(trim, intervalMs).unref();
+  };
+  setTimeout(trim, FIRST_DELAY_MS).unref();
+}
+
+let gc: Collect | null = null;
+
+function collect(): void {
+  if (gc === null) {
+    setFlagsFromString('--expose-gc');
+    gc = runInNewContext('gc') as Collect;
+    // V8 rejects the compile cache while its flags differ from those at startup.
+    setFlagsFromString('--no-expose-gc');
+  }
+  gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+}
