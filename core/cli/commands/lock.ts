@@ -95,7 +95,8 @@ export const LOCK: Command = {
 function warnIfMistyped(context: Context, name: string): void {
   const subcommands = [LOCK_LIST, LOCK_RELEASE].map(({ words }) => words[1] as string);
   const meant = name === 'ls' ? 'list' : closestMatch(name.toLowerCase(), subcommands);
-  if (meant === null) return;
+  // A typo rarely changes the first letter, and `test` or `dist` is a likely lock name.
+  if (meant === null || meant[0] !== name[0]?.toLowerCase()) return;
   notice(context, `Warning: "${name}" is used as a lock name. Did you mean bramble lock ${meant}?`);
 }
 
