@@ -17,6 +17,7 @@ const FILES: Readonly<Record<string, string>> = {
   'systemd/bramble.service': 'usr/lib/systemd/system/bramble.service',
   'systemd/bramble-agent.service': 'usr/lib/systemd/system/bramble-agent.service',
   'systemd/bramble-gateway.service': 'usr/lib/systemd/system/bramble-gateway.service',
+  'systemd/bramble-failover@.service': 'usr/lib/systemd/system/bramble-failover@.service',
   'systemd/sysusers.conf': 'usr/lib/sysusers.d/bramble.conf',
   'systemd/sysctl.conf': 'usr/lib/sysctl.d/60-bramble.conf',
 };

@@ -57,6 +57,7 @@ test('package: holds the program, its links, units, users and kernel settings', 
     ['bramble.service', 'usr/lib/systemd/system/bramble.service'],
     ['bramble-agent.service', 'usr/lib/systemd/system/bramble-agent.service'],
     ['bramble-gateway.service', 'usr/lib/systemd/system/bramble-gateway.service'],
+    ['bramble-failover@.service', 'usr/lib/systemd/system/bramble-failover@.service'],
     ['sysusers.conf', 'usr/lib/sysusers.d/bramble.conf'],
     ['sysctl.conf', 'usr/lib/sysctl.d/60-bramble.conf'],
   ]) {

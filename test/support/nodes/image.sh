@@ -7,7 +7,7 @@ set -eu
 folder=$1
 part=$folder.part
 rm -rf "$part"
-cached='prometheus prometheus-node-exporter prometheus-alertmanager chrony cloud-init nftables ufw'
+cached='prometheus prometheus-node-exporter prometheus-alertmanager chrony cloud-init nftables ufw cron'
 
 mmdebstrap --quiet --variant=minbase --mode=root --skip=cleanup/apt \
   --aptopt='Acquire::Languages "none"' --aptopt='Acquire::GzipIndexes "true"' \
