@@ -17,7 +17,12 @@ const PRE_SHARED_KEY = /^[0-9a-f]{64}$/i;
 /** Returns null if the node uses Ethernet. The SSID and the password may start or end with a space. */
 export function readWifi(variables: Variables, warn: Warn): Wifi | null {
   const name = exactString('bramble_wifi_name', variables.bramble_wifi_name);
-  if (name === '') return null;
+  if (name === '') {
+    if (variables.bramble_wifi_password) {
+      warn('bramble_wifi_password is set without bramble_wifi_name, so the node will use only Ethernet');
+    }
+    return null;
+  }
   if (Buffer.byteLength(name) > 32 || /[\p{Cc}\p{Zl}\p{Zp}\ufffd-\uffff]/u.test(name)) {
     throw new Error(
       `bramble_wifi_name is ${JSON.stringify(name)}; it must be 1 to 32 bytes of printable UTF-8`,

@@ -262,6 +262,19 @@ test('flash: a path in /dev that is not a device is refused, and no file is crea
   t.is(stdout.toString(), 'null\nshm\nstale\nstale\n');
 });
 
+test('flash: a device with a mounted partition is refused', async (t) => {
+  const folder = temporaryFolder(t);
+  makeImage(folder, { 'cmdline.txt': CMDLINE }, 'cp os.img card.img');
+  writeFileSync(join(folder, 'inventory.yml'), INVENTORY);
+  const device = attachCard(t, folder, 64, '--partscan');
+  const script = `partx --update ${device}; mount -o ro ${device}p2 root; "$@" --device ${device}`;
+  const flasher = [process.execPath, join(ROOT, 'deploy/flash/main.ts'), '--node', 'pi1'];
+  const flags = ['--image', 'os.img', '--inventory', 'inventory.yml'];
+  const args = ['--mount', 'sh', '-ec', script, 'sh', ...flasher, ...flags];
+  const { stderr } = await startProgram(t, 'unshare', args, { folder }).ended;
+  t.regex(stderr, /is in use: unmount .*root first/);
+});
+
 test('verifyTarget: reads from the device, not from the page cache', async (t) => {
   const folder = temporaryFolder(t);
   const target = await openTarget(attachCard(t, folder, 8), false);
