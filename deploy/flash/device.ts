@@ -20,12 +20,15 @@ export interface BlockDevice {
   readonly hotplug?: boolean;
   /** The transport, such as usb or nvme. */
   readonly tran?: string | null;
+  /** The file system or other signature, such as ext4 or crypto_LUKS. */
+  readonly fstype?: string | null;
+  readonly label?: string | null;
   readonly children?: readonly BlockDevice[];
 }
 
 /** `path` is a block device or a link to one. */
 export function readDevice(path: string): BlockDevice {
-  const columns = 'PATH,TYPE,SIZE,MODEL,MOUNTPOINTS,RO,RM,HOTPLUG,TRAN';
+  const columns = 'PATH,TYPE,SIZE,MODEL,MOUNTPOINTS,RO,RM,HOTPLUG,TRAN,FSTYPE,LABEL';
   // Without --tree or the column NAME, lsblk lists partitions next to their disk instead of as its children.
   const args = ['--json', '--tree', '--bytes', '--output', columns, realpathSync(path)];
   const { error, status, stdout, stderr } = spawnSync('lsblk', args, { encoding: 'utf8' });
@@ -60,7 +63,14 @@ export function refusal(device: BlockDevice, imageBytes: number, confirmed: bool
   const remedy = 'if it is the right device, pass --yes';
   if (size > SIZE_BYTES_MAX)
     return `${describe(device)} has ${formatSize(size)}, more than a card: ${remedy}`;
-  return isInternal(device) ? `${describe(device)} is an internal disk: ${remedy}` : null;
+  if (isInternal(device) && holdsOtherData(device))
+    return `${describe(device)} is an internal disk with data: ${remedy}`;
+  return null;
+}
+
+/** False for a blank disk, and for one that has only the partitions of Raspberry Pi OS. */
+function holdsOtherData({ fstype, children = [] }: BlockDevice): boolean {
+  return Boolean(fstype) || !['', 'bootfs,rootfs'].includes(children.map(({ label }) => label || '?').join());
 }
 
 /** Built-in SD card readers (mmcblk) often report a fixed medium. */

@@ -1,7 +1,16 @@
-// The destination of --device: a block device that is safe to overwrite, or an image file that does not exist yet.
-// Everything else is refused.
+// The destination of --device: a block device that is safe to overwrite, or a new image file. A placeholder from
+// mktemp or truncate counts as new. Everything else is refused.
 
-import { constants, existsSync, lstatSync, realpathSync, rmSync, statfsSync, statSync } from 'node:fs';
+import {
+  constants,
+  createReadStream,
+  existsSync,
+  lstatSync,
+  realpathSync,
+  rmSync,
+  statfsSync,
+  statSync,
+} from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
@@ -36,6 +45,7 @@ export async function openTarget(path: string, confirmed: boolean): Promise<Targ
   if (status?.isDirectory())
     throw new Error(`${path} is a folder: for a mounted SD card, use --boot-partition`);
   if (status?.isFile() && !isInDev) {
+    if (await isBlank(path)) return createImageFile(path, 'w');
     throw new Error(`${path} already exists: delete it first, or name a new image file`);
   }
   if (status !== undefined) {
@@ -47,7 +57,15 @@ export async function openTarget(path: string, confirmed: boolean): Promise<Targ
     throw new Error(`there is no device ${path}: insert the SD card, and find its path with lsblk`);
   }
   if (!existsSync(folder)) throw new Error(`there is no folder ${folder}`);
-  return createImageFile(path);
+  return createImageFile(path, 'wx');
+}
+
+async function isBlank(path: string): Promise<boolean> {
+  const zeros = Buffer.alloc(1 << 20);
+  for await (const chunk of createReadStream(path, { highWaterMark: zeros.length })) {
+    if (!zeros.subarray(0, chunk.length).equals(chunk)) return false;
+  }
+  return true;
 }
 
 async function openDevice(path: string, confirmed: boolean): Promise<Target> {
@@ -75,10 +93,10 @@ async function openDevice(path: string, confirmed: boolean): Promise<Target> {
   };
 }
 
-async function createImageFile(path: string): Promise<Target> {
+async function createImageFile(path: string, flags: 'w' | 'wx'): Promise<Target> {
   return {
     label: `the image file ${path}`,
-    writer: await open(path, 'wx'),
+    writer: await open(path, flags),
     checkCapacity: (imageBytes) => {
       const { bavail, bsize } = statfsSync(path);
       if (bavail * bsize >= imageBytes) return;

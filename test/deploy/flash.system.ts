@@ -240,6 +240,16 @@ test('openTarget: accepts only a writable, unused block device or a new image fi
   await refuses(device, /is in use/);
 });
 
+test('openTarget: a placeholder without data counts as a new image file', async (t) => {
+  const path = join(temporaryFolder(t), 'card.img');
+  for (const size of [0, 3 << 20]) {
+    writeFileSync(path, Buffer.alloc(size));
+    await (await openTarget(path, false)).writer.close();
+  }
+  writeFileSync(path, Buffer.concat([Buffer.alloc(3 << 20), Buffer.from('data')]));
+  await t.throwsAsync(openTarget(path, true), { message: /already exists/ });
+});
+
 test('flash: a path in /dev that is not a device is refused, and no file is created', async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'inventory.yml'), INVENTORY);
