@@ -35,11 +35,11 @@
   vars:
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
 
+# `assert` would evaluate all checks a second time for its message.
 - name: Check the inventory against the node
-  ansible.builtin.assert:
-    that: bramble_problems | length == 0
-    fail_msg: "{{ bramble_problems }}"
-    quiet: true
+  ansible.builtin.fail:
+    msg: "{{ bramble_problems }}"
+  when: bramble_problems | length > 0
   vars:
     bramble_problems: "{{ bramble_checks | rejectattr('ok') | map(attribute='otherwise') }}"
     bramble_checks:
