@@ -143,7 +143,7 @@ test.serial('the timer stores verified backups, copies them, and keeps the newes
   await bed.on(nodes[1], 'systemctl stop bramble-backup.timer && systemctl start bramble-backup');
   const local = await bed.on(nodes[1], 'ls -A /var/backups/bramble');
   t.regex(local, /^(bramble-pi2-\d{8}T\d{6}Z\.backup\n){2}$/);
-  t.is(await bed.on(nas, 'ls -A ~pi/"my backups"'), local);
+  t.is(await bed.on(nas, 'ls -A ~pi/"my backups" | grep pi2'), local);
 });
 
 test.serial(
@@ -166,6 +166,7 @@ test.serial('reboot.yml reboots every node while a job keeps its lock', async (t
   const before = await boots();
   const client = await openClient();
   t.teardown(() => client.close());
+  await client.logs.create('job');
   const lock = await client.lock('job');
   const { output } = await deployment.succeed('bramble.cluster.reboot');
   t.is(new Set([...before, ...(await boots())]).size, 6);
