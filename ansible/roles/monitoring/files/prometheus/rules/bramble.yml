@@ -138,6 +138,14 @@ groups:
         annotations:
           summary: An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline
           runbook: docs/operations/runbook.md#bramblefaultoverdue
+      - alert: BrambleJobOverdue
+        expr: min by (cluster, name) (bramble_job_overdue{}) == 1
+        for: 60s
+        labels:
+          severity: warning
+        annotations:
+          summary: Periodic job {{ $labels.name }} of {{ $labels.cluster }} has not succeeded in time
+          runbook: docs/operations/runbook.md#bramblejoboverdue
       - alert: BrambleBackupTooOld
         expr: time() - max by (cluster, location) (bramble_backup_last_success_timestamp_seconds{}) > on (cluster) group_left () min by (cluster) (bramble_backup_max_age_seconds{})
         for: 900s
