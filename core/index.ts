@@ -43,7 +43,7 @@ export type { ClusterStatus, Pinged, ServerView } from './client/admin/status.ts
 export { Client } from './client/client.ts';
 export type { ListedLog, ReadResult } from './client/data/append-log.ts';
 export type { KeyValues } from './client/data/kv.ts';
-export type { KvPage, KvSnapshot } from './client/data/listing.ts';
+export type { KvPage, KvSnapshot, ScannedKey } from './client/data/listing.ts';
 export { LogRecord } from './client/data/log-record.ts';
 export type { Lease, Leases } from './client/lock/leases.ts';
 export type { LockHandle } from './client/lock/lock.ts';

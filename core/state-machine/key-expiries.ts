@@ -27,6 +27,11 @@ export class KeyExpiries {
     return Number.POSITIVE_INFINITY;
   }
 
+  /** When this key expires; null if it has no TTL. */
+  atMs(key: string): number | null {
+    return this.#byKey.get(key)?.atMs ?? null;
+  }
+
   set(expiry: KeyExpiryImage): void {
     this.#clear(expiry.key);
     this.#byKey.set(expiry.key, expiry);

@@ -14,11 +14,16 @@ export interface KvPage {
   readonly more: boolean;
 }
 
+/** The cluster time at which a key expires, or null if the key is permanent. */
+export type Lifetime = number | 'ephemeral' | null;
+export type LifetimeOf = (key: string) => Lifetime;
+
 export interface ViewSource {
   readonly revision: number;
   /** A copy that the store does not change. */
   readonly keys: SortedNames;
   readonly entries: ReadonlyMap<string, KvEntryImage>;
+  readonly lifetimeOf: LifetimeOf;
   /** The open views, which the store notifies of changes. */
   readonly views: Set<KvView>;
 }
@@ -27,7 +32,7 @@ export class KvView {
   readonly revision: number;
   readonly prefix: string;
   readonly #source: ViewSource;
-  readonly #retained = new Map<string, KvEntryImage>();
+  readonly #retained = new Map<string, { readonly entry: KvEntryImage; readonly lifetime: Lifetime }>();
   #retainedBytes = 0;
   /** The last key that the listing has received. */
   #after = '';
@@ -48,7 +53,7 @@ export class KvView {
   retain(entry: KvEntryImage): void {
     if (entry.revision > this.revision || entry.key <= this.#after || !entry.key.startsWith(this.prefix))
       return;
-    this.#retained.set(entry.key, entry);
+    this.#retained.set(entry.key, { entry, lifetime: this.#source.lifetimeOf(entry.key) });
     this.#retainedBytes += encodedBytesMax(entry.key, entry.value);
   }
 
@@ -58,14 +63,20 @@ export class KvView {
   list(after: string, limit: number): KvPage | null {
     if (after < this.#after) return null;
     this.#after = after;
-    for (const [key, { value }] of this.#retained) {
+    for (const [key, { entry }] of this.#retained) {
       if (key > after) continue;
       this.#retained.delete(key);
-      this.#retainedBytes -= encodedBytesMax(key, value);
+      this.#retainedBytes -= encodedBytesMax(key, entry.value);
     }
     const { keys, entries } = this.#source;
-    const getEntry = (key: string) => (this.#retained.get(key) ?? entries.get(key)) as KvEntryImage;
+    const getEntry = (key: string) => (this.#retained.get(key)?.entry ?? entries.get(key)) as KvEntryImage;
     return listPage(keys, getEntry, { prefix: this.prefix, after, limit });
+  }
+
+  /** The lifetime that a key of the last page had at the view's revision. */
+  lifetimeOf(key: string): Lifetime {
+    const retained = this.#retained.get(key);
+    return retained === undefined ? this.#source.lifetimeOf(key) : retained.lifetime;
   }
 
   close(): void {

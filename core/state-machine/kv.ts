@@ -25,7 +25,7 @@ import {
 import type { KeyOperation, KvChange, OperationResult } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { EphemeralKeyImage, KvEntryImage } from './image.ts';
-import { encodedBytesMax, type KvPage, KvView, listPage } from './kv-view.ts';
+import { encodedBytesMax, type KvPage, KvView, type LifetimeOf, listPage } from './kv-view.ts';
 import { done, refused } from './results.ts';
 import { SortedNames } from './sorted-names.ts';
 
@@ -87,9 +87,9 @@ export class Kv {
   }
 
   /** Opens a view of the current entries that later changes do not affect. The caller must close it. */
-  view(prefix: string): KvView {
-    const keys = this.#keys.copy();
-    return new KvView(prefix, { revision: this.#revision, keys, entries: this.#entries, views: this.#views });
+  view(prefix: string, lifetimeOf: LifetimeOf = () => null): KvView {
+    const source = { revision: this.#revision, entries: this.#entries, views: this.#views };
+    return new KvView(prefix, { ...source, keys: this.#keys.copy(), lifetimeOf });
   }
 
   /**

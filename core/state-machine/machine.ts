@@ -325,7 +325,7 @@ export class Machine {
     return this.#clientIds;
   }
 
-  get keyExpiries(): Pick<KeyExpiries, 'dueAtMs'> {
+  get keyExpiries(): Pick<KeyExpiries, 'dueAtMs' | 'atMs'> {
     return this.#expiries;
   }
 

@@ -101,6 +101,8 @@ export type RequestBody =
       readonly stale: boolean;
       /** If true, include the owners of ephemeral keys. */
       readonly owners?: boolean;
+      /** If true, report which keys are ephemeral or have a TTL. */
+      readonly lifetimes?: boolean;
       readonly listing?: ListingId;
     }
   /** Requests the changes after revision `since`. Long-polls like read-log. */
@@ -270,6 +272,8 @@ export type ResponseBody =
       readonly revision: number;
       /** The grant that owns each ephemeral key in `entries`. */
       readonly owners?: readonly { readonly key: string; readonly lock: string; readonly token: number }[];
+      /** For each key that is not permanent, its index in `entries` and its remaining TTL; 0 if it is ephemeral. */
+      readonly lifetimes?: readonly { readonly index: number; readonly ttlMs: number }[];
     }
   /** `revision` is the `since` for the client's next request. */
   | { readonly type: 'kv-changes'; readonly changes: readonly KvChange[]; readonly revision: number }

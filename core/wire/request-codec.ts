@@ -108,7 +108,8 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
       return;
     case 'kv-list':
       writer.text(body.prefix).text(body.after).varint(body.limit).bool(body.stale);
-      if (body.owners === true) writer.bool(true);
+      if (body.owners === true || body.lifetimes === true) writer.bool(body.owners === true);
+      if (body.lifetimes === true) writer.bool(true);
       return;
     case 'kv-changes':
       writer.text(body.prefix).varint(body.since).varint(body.waitMs);
@@ -184,6 +185,7 @@ function readRequestBody(reader: Reader, tag: number): RequestBody {
         limit: number(),
         stale: reader.bool(),
         ...(reader.remaining > 0 ? { owners: reader.bool() } : {}),
+        ...(reader.remaining > 0 ? { lifetimes: reader.bool() } : {}),
       };
     case REQUEST_TAGS['kv-changes']:
       return { type: 'kv-changes', prefix: name(), since: number(), waitMs: number() };

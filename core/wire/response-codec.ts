@@ -128,8 +128,10 @@ function writePage(writer: Writer, body: Page): void {
     case 'kv-entries':
       writer.list(body.entries, (entry) => writer.text(entry.key).text(entry.value).varint(entry.revision));
       writer.bool(body.more).varint(body.revision);
-      if (body.owners !== undefined)
-        writer.list(body.owners, ({ key, lock, token }) => writer.text(key).text(lock).varint(token));
+      if (body.owners !== undefined || body.lifetimes !== undefined)
+        writer.list(body.owners ?? [], ({ key, lock, token }) => writer.text(key).text(lock).varint(token));
+      if (body.lifetimes !== undefined)
+        writer.list(body.lifetimes, ({ index, ttlMs }) => writer.varint(index).varint(ttlMs));
       return;
     case 'kv-changes':
       writer.list(body.changes, (change) => {
@@ -206,6 +208,7 @@ function readPage(reader: Reader, tag: number): Page {
   const number = () => reader.varint();
   const entry = () => ({ key: name(), value: value(), revision: number() });
   const owner = () => ({ key: name(), lock: name(), token: number() });
+  const lifetime = () => ({ index: number(), ttlMs: number() });
   switch (tag) {
     case RESPONSE_TAGS.records:
       return {
@@ -224,6 +227,7 @@ function readPage(reader: Reader, tag: number): Page {
         more: reader.bool(),
         revision: number(),
         ...(reader.remaining > 0 ? { owners: reader.list(PAGE_RECORDS_MAX, owner) } : {}),
+        ...(reader.remaining > 0 ? { lifetimes: reader.list(PAGE_RECORDS_MAX, lifetime) } : {}),
       };
     case RESPONSE_TAGS['kv-changes']:
       return {

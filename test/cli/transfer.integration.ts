@@ -151,3 +151,25 @@ test.serial('log list shows consumers and their lag, and is unchanged without co
     },
   );
 });
+
+test.serial('kv export and import keep TTLs, and omit ephemeral keys', async (t) => {
+  await using client = await connect({ servers: [server().address], insecure: true });
+  const lock = await client.lock('owner', { ttlMs: 600_000 });
+  await client.kv.put('leased/bound', '1', { lock, bound: true });
+  await client.kv.put('leased/plain', '2');
+  await client.kv.put('leased/timed', '3', { ttlMs: 600_000 });
+  let ttlMsMax = 600_000;
+  for (let pass = 0; pass < 2; pass++) {
+    const exported = await ok(t, ['kv', 'export', 'leased/']);
+    const lines = fromLines(exported) as { ttlMs?: number }[];
+    const { ttlMs = 0 } = lines[1] ?? {};
+    t.deepEqual(lines, [
+      { key: 'leased/plain', value: '2' },
+      { key: 'leased/timed', value: '3', ttlMs },
+    ]);
+    t.true(ttlMs > 0 && ttlMs <= ttlMsMax, `${ttlMs}`);
+    ttlMsMax = ttlMs;
+    await ok(t, ['kv', 'delete', '--prefix', 'leased/']);
+    await ok(t, ['kv', 'import'], exported);
+  }
+});

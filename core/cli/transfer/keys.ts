@@ -23,20 +23,30 @@ export function exportKeys(context: Context, prefix: string): Promise<number> {
   return withClient(
     context,
     async (client) => {
-      let count = 0;
+      let [count, omitted] = [0, 0];
+      let lastKey = '';
       output.progress('Exporting');
       try {
         for await (const page of client.kv.scan(prefix)) {
-          const lines = page.map(({ key, value }) => `${escapeControls(JSON.stringify({ key, value }))}\n`);
+          const lines: string[] = [];
+          for (const { key, value, ttlMs, bound } of page) {
+            const mayCorrect = key <= lastKey;
+            if (!mayCorrect) lastKey = key;
+            // An ephemeral key cannot outlive its lock, which an import does not have.
+            if (bound && !mayCorrect) omitted += 1;
+            else
+              lines.push(`${escapeControls(JSON.stringify({ key, value: bound ? null : value, ttlMs }))}\n`);
+          }
           await output.write(lines.join(''));
-          count += page.length;
+          count += lines.length;
           output.progress(`Exported ${keys(count)}`);
         }
       } catch (error) {
         if (count > 0) output.message(`The export is incomplete after ${keys(count)}; run it again.`);
         throw error;
       }
-      if (!settings.switch('json')) notice(context, `Exported ${keys(count)}.`);
+      const omission = omitted === 0 ? '' : `, and omitted ${omitted} ephemeral`;
+      if (!settings.switch('json')) notice(context, `Exported ${keys(count)}${omission}.`);
       return EXIT.fine;
     },
     OWN_PROGRESS,

@@ -19,7 +19,14 @@ import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { KeyWatch } from './kv-watch.ts';
-import { type KvPage, type KvSnapshot, readPage, readSnapshot, scanPages } from './listing.ts';
+import {
+  type KvPage,
+  type KvSnapshot,
+  readPage,
+  readSnapshot,
+  type ScannedKey,
+  scanPages,
+} from './listing.ts';
 import { type KeyChange, keySteps, performTransaction, validateChange } from './transaction.ts';
 
 function checkPrefix(prefix: string, action: string): void {
@@ -172,14 +179,15 @@ export class KeyValues {
   /**
    * Streams the keys that begin with `prefix` in pages, in constant memory. Applied in order, the pages yield a
    * `snapshot`. They are sorted by key, unless the server loses its view, as in a leader change. Corrections of earlier
-   * entries may then follow, in which a deletion has the value null.
+   * entries may then follow, in which a deletion has the value null. An entry also reports the key's remaining TTL,
+   * or that it is ephemeral.
    *
    * @throws RefusedError with reason history-trimmed if the servers have compacted those corrections
    */
   async *scan(
     prefix = '',
     options: SnapshotOptions = {},
-  ): AsyncGenerator<readonly KvChange[], void, undefined> {
+  ): AsyncGenerator<readonly ScannedKey[], void, undefined> {
     checkListing(prefix, options);
     yield* scanPages(this.#reader, prefix, options);
   }

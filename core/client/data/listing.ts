@@ -12,7 +12,7 @@ import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
 import { PAGE_RECORDS_MAX } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
-import type { KvEntry } from '../../wire/client-messages.ts';
+import type { KvEntry, ResponseBody } from '../../wire/client-messages.ts';
 import type { SnapshotOptions } from '../options/types.ts';
 import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
@@ -56,6 +56,37 @@ export async function readPage(
   } = await reader.readWithExtensions(about, body, { owners: true }, 'kv-entries');
   const ownerByKey = new Map(owners.map(({ key, ...owner }) => [key, { owner }]));
   return { revision, more, entries: entries.map((entry) => ({ ...entry, ...ownerByKey.get(entry.key) })) };
+}
+
+/** An entry of `kv.scan`, or a correction of an earlier one. */
+export interface ScannedKey extends KvChange {
+  /** The remaining TTL, if the key has one. */
+  readonly ttlMs?: number;
+  /** True if the key is ephemeral. Servers of earlier releases omit it. */
+  readonly bound?: true;
+}
+
+type KeysResponse = Extract<ResponseBody, { type: 'kv-entries' }>;
+
+function withLifetimes({ entries, lifetimes = [] }: KeysResponse): ScannedKey[] {
+  const scanned: ScannedKey[] = [...entries];
+  for (const { index, ttlMs } of lifetimes) {
+    const entry = entries[index];
+    if (entry !== undefined) scanned[index] = { ...entry, ...(ttlMs === 0 ? { bound: true } : { ttlMs }) };
+  }
+  return scanned;
+}
+
+/** The change history has no lifetimes, so a correction gets the lifetime that its key has now. */
+async function withCurrentLifetime(
+  reader: Reader,
+  change: KvChange,
+  signal?: AbortSignal,
+): Promise<ScannedKey> {
+  const about = { action: `Cannot list "${change.key}"` };
+  const body = { type: 'kv-list', prefix: change.key, after: '', limit: 1, stale: false } as const;
+  const page = await reader.readWithExtensions(about, body, { lifetimes: true }, 'kv-entries', signal);
+  return { ...withLifetimes(page).find(({ key }) => key === change.key), ...change };
 }
 
 export function isHistoryTrimmed(error: unknown): boolean {
@@ -107,9 +138,12 @@ export async function* scanPages(
   reader: Reader,
   prefix: string,
   options: SnapshotOptions,
-): AsyncGenerator<readonly KvChange[], void, undefined> {
+): AsyncGenerator<readonly ScannedKey[], void, undefined> {
   let clusters: number | null = null;
-  for await (const { changes } of readPages(reader, reader.nextListing(), prefix, options)) {
+  for await (const { changes } of readPages(reader, reader.nextListing(), prefix, {
+    ...options,
+    lifetimes: true,
+  })) {
     clusters ??= reader.clusters;
     if (clusters !== reader.clusters)
       throw refusal({ action: `Cannot list "${prefix}"` }, CODES.trimmed, 'history-trimmed');
@@ -122,14 +156,20 @@ async function* readPages(
   reader: Reader,
   listingId: number,
   prefix: string,
-  { stale = false, signal, onProgress }: SnapshotOptions,
-): AsyncGenerator<{ readonly changes: readonly KvChange[]; readonly revision: number }, void, undefined> {
+  {
+    stale = false,
+    signal,
+    onProgress,
+    lifetimes = false,
+  }: SnapshotOptions & { readonly lifetimes?: boolean },
+): AsyncGenerator<{ readonly changes: readonly ScannedKey[]; readonly revision: number }, void, undefined> {
   const about = { action: `Cannot list "${prefix}"` };
   let revision: number | null = null;
   let characters = 0;
   for (let after = '', more = true; more; ) {
     const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
-    const page = await reader.readWithExtensions(about, body, { listing: listingId }, 'kv-entries', signal);
+    const extensions = { listing: listingId, ...(lifetimes ? { lifetimes } : {}) };
+    const page = await reader.readWithExtensions(about, body, extensions, 'kv-entries', signal);
     for (const { key, value } of page.entries) characters += key.length + value.length;
     onProgress?.(characters);
     more = page.more && page.entries.length > 0;
@@ -137,9 +177,11 @@ async function* readPages(
     // A stale page may be older than the pages before. Either way the changes bring both to the later revision.
     const since = Math.min(revision ?? page.revision, page.revision);
     revision = Math.max(revision ?? 0, page.revision);
-    const changes: KvChange[] = [...page.entries];
+    const changes = withLifetimes(page);
     for await (const change of changesBetween(reader, about, { prefix, since, until: revision, signal })) {
-      if (change.key <= after || !more) changes.push(change);
+      if (change.key > after && more) continue;
+      const needsLifetime = lifetimes && change.value !== null;
+      changes.push(needsLifetime ? await withCurrentLifetime(reader, change, signal) : change);
     }
     yield { changes, revision };
   }

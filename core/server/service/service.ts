@@ -117,6 +117,7 @@ export class Service implements ReplicaListener {
       memory,
       names,
       clock: pauseAwareClock,
+      time,
       counters,
       logger,
     });

@@ -9,7 +9,7 @@
 import { CODES } from '../../../base/codes.ts';
 import { LOGS_MAX } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
-import type { KvView } from '../../../state-machine/kv-view.ts';
+import type { KvPage, KvView, LifetimeOf } from '../../../state-machine/kv-view.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { ListBody, ResponseBody } from '../../../wire/client-messages.ts';
 import type { Counters } from '../../counters.ts';
@@ -38,6 +38,13 @@ interface Listing {
   timer?: Timer;
 }
 
+/** The source of the lifetimes in a page of keys. */
+interface Lifetimes {
+  readonly of: LifetimeOf;
+  /** The current cluster time. */
+  readonly nowMs: number;
+}
+
 const refused = (code: 5 | 8, reason: 'queue-full' | 'history-trimmed'): ResponseBody => ({
   type: 'refused',
   code,
@@ -57,21 +64,22 @@ export class Listings {
   }
 
   /** A page of keys: from the listing's view if there is one, and otherwise from the current state. */
-  keys(client: string, body: Body<'kv-list'>, kv: Machine['kv']): ResponseBody {
+  keys(client: string, body: Body<'kv-list'>, kv: Machine['kv'], lifetimes?: Lifetimes): ResponseBody {
     const { type, prefix, after, limit } = body;
     const id = idOf(client, body);
     const view = this.#open.get(id)?.view;
     const viewPage = view?.prefix === prefix ? view.list(after, limit) : null;
     if (view !== undefined && viewPage !== null) {
       this.#touch(id, viewPage.more);
-      return { type: 'kv-entries', ...viewPage, revision: view.revision };
+      const atRevision = lifetimes && { ...lifetimes, of: (key: string) => view.lifetimeOf(key) };
+      return keyPage(viewPage, view.revision, atRevision);
     }
     const page = kv.list(prefix, after, limit);
     if (page.more && body.listing !== undefined && view === undefined && this.#ensureCapacity(client, type)) {
-      this.#open.set(id, { client, type, view: kv.view(prefix), isFinished: false });
+      this.#open.set(id, { client, type, view: kv.view(prefix, lifetimes?.of), isFinished: false });
       this.#touch(id, true);
     }
-    return { type: 'kv-entries', ...page, revision: kv.revision };
+    return keyPage(page, kv.revision, lifetimes);
   }
 
   /** A page of logs or locks. `render` makes one from the current state. */
@@ -139,6 +147,20 @@ export class Listings {
     listing?.view?.close();
     this.#open.delete(id);
   }
+}
+
+export function lifetimesOf({ kv, keyExpiries }: Machine, nowMs: number): Lifetimes {
+  return { of: (key) => (kv.ownerToken(key) === 0 ? keyExpiries.atMs(key) : 'ephemeral'), nowMs };
+}
+
+function keyPage(page: KvPage, revision: number, source: Lifetimes | undefined): ResponseBody {
+  if (source === undefined) return { type: 'kv-entries', ...page, revision };
+  const lifetimes = page.entries.flatMap(({ key }, index) => {
+    const lifetime = source.of(key);
+    if (lifetime === null) return [];
+    return { index, ttlMs: lifetime === 'ephemeral' ? 0 : Math.max(1, lifetime - source.nowMs) };
+  });
+  return { type: 'kv-entries', ...page, revision, lifetimes };
 }
 
 /** Adds the current owners of a page's ephemeral keys. */

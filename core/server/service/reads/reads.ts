@@ -27,10 +27,11 @@ import type { Policy } from '../../replica/policy.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { Caller } from '../requests/caller.ts';
 import type { RequestGuard } from '../requests/request-guard.ts';
+import type { ClusterTime } from '../retention/cluster-time.ts';
 import type { ClientNames } from '../sessions/client-names.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
 import type { DeferredReleases } from '../writes/deferred-releases.ts';
-import { Listings, withOwners } from './listings.ts';
+import { Listings, lifetimesOf, withOwners } from './listings.ts';
 import { listLocks } from './lock-list.ts';
 
 /**
@@ -81,6 +82,7 @@ export interface ReadsOptions {
   readonly memory: SessionMemory;
   readonly names: ClientNames;
   readonly clock: Clock;
+  readonly time: Pick<ClusterTime, 'now'>;
   readonly counters: Counters;
   readonly logger: Logger;
 }
@@ -150,7 +152,10 @@ export class Reads {
         return respond({ type: 'kv-value', entry: machine.kv.get(body.key), revision: machine.kv.revision });
       case 'kv-list': {
         const limit = Math.min(body.limit, PAGE_RECORDS_MAX);
-        const page = this.#listings.keys(client, { ...body, limit }, machine.kv);
+        // Only the leader knows how far the cluster time has advanced since the last entry.
+        const nowMs = () => (body.stale ? machine.timeMs : this.#options.time.now());
+        const lifetimes = body.lifetimes === true ? lifetimesOf(machine, nowMs()) : undefined;
+        const page = this.#listings.keys(client, { ...body, limit }, machine.kv, lifetimes);
         return respond(body.owners === true ? withOwners(page, machine) : page);
       }
       case 'kv-changes':
