@@ -5,22 +5,21 @@
 
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+// biome-ignore lint/style/noRestrictedImports: this launcher belongs to the checkout; the site uses only the public API
+import { findProgram } from '../../core/node/programs.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const { FEED_HOST: host = '127.0.0.1', FEED_PORT = '8080' } = process.env;
 const port = Number(FEED_PORT);
 const site = process.env.FEED_URL ?? `http://${host}:${port}`;
-// On Debian, an ordinary user's PATH lacks the sbin directories.
-const haproxy = [...(process.env.PATH ?? '').split(delimiter), '/usr/local/sbin', '/usr/sbin']
-  .map((directory) => join(directory, 'haproxy'))
-  .find(existsSync);
-const hasProxy = haproxy !== undefined;
+const haproxy = findProgram('haproxy');
+const hasProxy = haproxy !== null;
 
 const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
 

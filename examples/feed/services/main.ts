@@ -1,5 +1,6 @@
 /** Runs one process of a service: `node services/main.ts accounts`, or `posts`. */
 
+import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterAccounts } from '../storage/accounts.ts';
@@ -8,7 +9,7 @@ import { AccountService } from './accounts.ts';
 import type { Accounts } from './api.ts';
 import { PostService } from './posts.ts';
 import { connectToCluster, fail, stopped } from './process.ts';
-import { Registry, register } from './registry.ts';
+import { discover } from './registry.ts';
 import { remote, serve } from './rpc.ts';
 
 const { FEED_HOST: host = '127.0.0.1' } = process.env;
@@ -18,15 +19,17 @@ const client = await connectToCluster();
 async function start(): ReturnType<typeof serve> {
   if (name === 'accounts') return serve('Accounts', new AccountService(new ClusterAccounts(client)), host);
   if (name !== 'posts') throw new Error(`Cannot start service "${name}": expected accounts or posts`);
-  const registry = new Registry(client, fail);
-  const accounts = remote<Accounts>('Accounts', () => registry.lookup('accounts'));
+  const accounts = remote<Accounts>('Accounts', discover(client, 'accounts'));
   return serve('Posts', new PostService(await ClusterPosts.open(client, fail), accounts), host);
 }
 
 const { server, address } = await start();
+// Callers detect dead processes themselves, so the TTL can be long enough for a busy process.
+const registration = await client.services.register(`feed-${name}`, address, { ttlMs: 10_000 });
 process.stdout.write(`${name} listens on ${address}\n`);
-await register(client, { name, address }, stopped);
-// The process is deregistered and gets no new requests. Finish the requests in flight.
+if (!stopped.aborted) await once(stopped, 'abort');
+// Stop receiving new requests, then finish those in flight.
+await registration.deregister();
 await Promise.race([new Promise((resolve) => server.tryShutdown(resolve)), sleep(500)]);
 await client.close();
 process.exit();

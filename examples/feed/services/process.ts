@@ -3,13 +3,8 @@
 import process from 'node:process';
 import { type Client, connect } from 'bramble';
 
-/** Connects with the same environment variables as the `bramble` command. */
-export function connectToCluster(): Promise<Client> {
-  const { BRAMBLE_SERVERS = '127.0.0.1:7700', BRAMBLE_KEY_FILE, BRAMBLE_INSECURE } = process.env;
-  const access = BRAMBLE_INSECURE === '1' ? { insecure: true } : { keyFile: BRAMBLE_KEY_FILE };
-  // The timeout is well below the RPC deadline, so that callers have time to retry on another process.
-  return connect({ servers: BRAMBLE_SERVERS.split(','), timeoutMs: 3_000, ...access });
-}
+/** Reads BRAMBLE_SERVERS. The timeout is well below the RPC deadline, so that callers can retry on another process. */
+export const connectToCluster = (): Promise<Client> => connect({ timeoutMs: 3_000 });
 
 const stop = new AbortController();
 

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { type Client, RefusedError } from 'bramble';
 import type { Accounts, Posts } from '../services/api.ts';
 import { connectToCluster, fail, stopped } from '../services/process.ts';
-import { Registry } from '../services/registry.ts';
+import { discover } from '../services/registry.ts';
 import { remote } from '../services/rpc.ts';
 import { Provider } from './provider.ts';
 import { serveSite, VERSION } from './server.ts';
@@ -34,11 +34,10 @@ async function sharedSecret(client: Client): Promise<string> {
 }
 
 const client = await connectToCluster();
-const registry = new Registry(client, fail);
 const server = serveSite(
   new Site({
-    accounts: remote<Accounts>('Accounts', () => registry.lookup('accounts')),
-    posts: remote<Posts>('Posts', () => registry.lookup('posts')),
+    accounts: remote<Accounts>('Accounts', discover(client, 'accounts')),
+    posts: remote<Posts>('Posts', discover(client, 'posts')),
     tokens: new Tokens(await sharedSecret(client)),
     provider: issuer === undefined ? null : new Provider({ issuer, clientId, clientSecret, site }),
     version: VERSION,
