@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { programPath } from '#core/node/programs.ts';
 import { firstLine } from './processes.ts';
 
 const SOURCES = fileURLToPath(new URL('./etcd', import.meta.url));
@@ -27,7 +28,10 @@ export function buildEtcd(): string | null {
       [ETCD_SERVER, SERVER],
       [ETCD_LOAD, '.'],
     ] as const) {
-      execFileSync('go', ['build', '-trimpath', '-o', program, source], { cwd: SOURCES, stdio: 'pipe' });
+      execFileSync(programPath('go'), ['build', '-trimpath', '-o', program, source], {
+        cwd: SOURCES,
+        stdio: 'pipe',
+      });
     }
     return null;
   } catch (error) {

@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { programPath } from '#core/node/programs.ts';
 import { ETCD_LOAD } from './etcd.ts';
 import { type Figures, summarize } from './results.ts';
 import { runRound } from './rounds.ts';
@@ -16,9 +17,9 @@ for (const [name, start] of [
 ] as const) {
   if (name !== 'bramble' && !existsSync(ETCD_LOAD)) continue;
   const cluster = await start(`${TMPDIR}/${name.slice(0, 4)}`, { programs });
-  execFileSync('tc', ['qdisc', 'add', 'dev', 'lo', 'root', 'netem', 'loss', `${LOSS_PERCENT}%`]);
+  execFileSync(programPath('tc'), ['qdisc', 'add', 'dev', 'lo', 'root', 'netem', 'loss', `${LOSS_PERCENT}%`]);
   figures.push(summarize(name, [await runRound({ name, cluster }, append(1), Number(LOSS_SECONDS))]));
-  execFileSync('tc', ['qdisc', 'del', 'dev', 'lo', 'root']);
+  execFileSync(programPath('tc'), ['qdisc', 'del', 'dev', 'lo', 'root']);
   await cluster.stop();
 }
 process.stdout.write(`\nRESULT ${JSON.stringify(figures)}\n`);

@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { programPath } from '#core/node/programs.ts';
 import { firstLine, withTimeout } from './processes.ts';
 import type { Figures } from './results.ts';
 
@@ -41,7 +42,7 @@ export async function loss(
   ];
   const parameters = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
   // Use a separate session, so that killing the process group stops all of the guest's threads and children.
-  const guest = spawn('linux.uml', [...kernel, ...parameters], {
+  const guest = spawn(programPath('linux.uml'), [...kernel, ...parameters], {
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
     env: { ...process.env, TMPDIR: '/dev/shm' },

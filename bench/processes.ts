@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { createInterface, type Interface } from 'node:readline';
+import { programPath } from '#core/node/programs.ts';
 
 const started = new Set<ChildProcess>();
 const errors = new WeakMap<ChildProcess, string>();
@@ -16,7 +17,7 @@ export function stopAll(): void {
 }
 
 export function start(command: string, args: readonly string[]): ChildProcess {
-  const child = spawn(command, [...args], { stdio: ['pipe', 'pipe', 'pipe'] });
+  const child = spawn(programPath(command), [...args], { stdio: ['pipe', 'pipe', 'pipe'] });
   started.add(child);
   child.on('close', () => started.delete(child));
   child.stdin?.on('error', () => {});
@@ -93,8 +94,10 @@ export function usage({ pid }: ChildProcess): Usage {
 export function firstLine(command: string, ...args: string[]): string | null {
   try {
     return (
-      execFileSync(command, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).split('\n')[0] ??
-      null
+      execFileSync(programPath(command), args, {
+        encoding: 'utf8',
+        stdio: ['ignore', 'pipe', 'ignore'],
+      }).split('\n')[0] ?? null
     );
   } catch {
     return null;

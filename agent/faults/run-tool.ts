@@ -1,9 +1,10 @@
 /** Runs tc, nft or ip as a child process. */
 
 import { execFile, execFileSync } from 'node:child_process';
+import { findProgram } from '../../core/cli/index.ts';
 
 const TOOL_MS_MAX = 10_000;
-/** Debian installs tc and nft in sbin directories, which a service's PATH may lack. */
+/** The tools run with network privileges, so the caller's PATH must not select them. */
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
 export class ToolError extends Error {
@@ -14,7 +15,7 @@ export class ToolError extends Error {
 export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], input = ''): Promise<string> {
   return new Promise((resolve, reject) => {
     const options = { timeout: TOOL_MS_MAX, env: { PATH, LC_ALL: 'C' } };
-    const child = execFile(tool, [...args], options, (error, stdout, stderr) => {
+    const child = execFile(findProgram(tool, PATH) ?? tool, [...args], options, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       const cause =
         (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'it is not installed' : stderr.trim();
@@ -32,7 +33,7 @@ export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], inpu
  */
 export function queryToolSync(tool: 'ip', args: readonly string[]): string | null {
   try {
-    return execFileSync(tool, [...args], {
+    return execFileSync(findProgram(tool, PATH) ?? tool, [...args], {
       timeout: TOOL_MS_MAX,
       env: { PATH, LC_ALL: 'C' },
       stdio: ['ignore', 'pipe', 'ignore'],

@@ -18,6 +18,7 @@ export { escapeControls } from '../base/printable.ts';
 export { nodeClock } from '../node/clock.ts';
 export { openToOthers } from '../node/keys-file.ts';
 export { createLogger } from '../node/logger.ts';
+export { findProgram } from '../node/programs.ts';
 export { readThrottled } from './doctor/firmware.ts';
 export { columns, recordJson, recordLine } from './io/record-text.ts';
 export { confirm, notice } from './io/report.ts';

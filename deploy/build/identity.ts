@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { programPath } from '#core/node/programs.ts';
 import type { Identity } from './bundle.ts';
 import { ROOT } from './places.ts';
 
@@ -22,7 +23,7 @@ function currentCommit(): string {
 }
 
 function git(...args: readonly string[]): string {
-  return execFileSync('git', args, {
+  return execFileSync(programPath('git'), args, {
     cwd: ROOT,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],

@@ -6,11 +6,12 @@
 // The signature is verified afterwards. It holds a SHA-256 for each page of the file (see Apple's cs_blobs.h; its
 // integers are big-endian).
 
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { findProgram, programPath } from '#core/node/programs.ts';
 import { CACHE } from './places.ts';
 
 const TOOLS = ['sigtool-codesign=0.1.3', 'cctools_osx-arm64=1030.6.3'];
@@ -18,12 +19,12 @@ const IDENTIFIER = 'bramble';
 
 /** Whether this machine can sign for macOS. */
 export function canSign(): boolean {
-  return process.platform === 'darwin' || spawnSync('micromamba', ['--version']).status === 0;
+  return process.platform === 'darwin' || findProgram('micromamba') !== null;
 }
 
 export function signForMacOS(path: string): void {
   const args = ['--force', '--sign', '-', '--identifier', IDENTIFIER, path];
-  if (process.platform === 'darwin') execFileSync('codesign', args, { stdio: 'inherit' });
+  if (process.platform === 'darwin') execFileSync(programPath('codesign'), args, { stdio: 'inherit' });
   else {
     const tools = join(downloadTools(), 'bin');
     const allocate = join(tools, 'arm64-apple-darwin20.0.0-codesign_allocate');
@@ -45,7 +46,7 @@ function downloadTools(): string {
   const staging = `${folder}.${process.pid}`;
   rmSync(staging, { recursive: true, force: true });
   execFileSync(
-    'micromamba',
+    programPath('micromamba'),
     ['create', '--yes', '--quiet', '--prefix', staging, '--channel', 'conda-forge', ...TOOLS],
     {
       stdio: ['ignore', 'ignore', 'inherit'],

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { programPath } from '#core/node/programs.ts';
 import { readOptions } from '../options.ts';
 import { copyrightText } from './copyright.ts';
 import { identityOfCheckout } from './identity.ts';
@@ -50,7 +51,10 @@ for (const target of TARGETS.filter(shouldBuild)) {
 }
 writeFileSync(join(folder, 'COPYRIGHT'), copyrightText());
 if (values.all) {
-  execFileSync('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: ROOT, stdio: 'inherit' });
+  execFileSync(programPath('npm'), ['pack', '--silent', '--pack-destination', folder], {
+    cwd: ROOT,
+    stdio: 'inherit',
+  });
   artifacts.push(`bramble-${version}.tgz`);
   writeFileSync(join(folder, 'README.md'), releasePage(identity, artifacts));
 }
