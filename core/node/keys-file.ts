@@ -44,7 +44,7 @@ export interface ReadKey {
 
 /** Reads a key file. Throws KeyFileError if the file cannot be used or its key has none of the `roles`. */
 export async function readKeyFile(path: string, roles: readonly KeyRole[]): Promise<ReadKey> {
-  const { text, mode } = await readText(path);
+  const { text, mode } = await readText(path, roles.includes('client') ? CLIENT_REMEDY : SERVER_REMEDY);
   const key = parseKeyFile(text);
   if (typeof key === 'string') throw new KeyFileError(`Cannot use key file ${path}: ${key}`);
   if (!roles.includes(key.role)) {
@@ -65,7 +65,12 @@ export function openToOthers(what: string, path: string, mode: number): string |
   return `${what} ${path} has mode 0${(mode & 0o777).toString(8)}, so others can read it: run chmod 600 ${path}`;
 }
 
-async function readText(path: string): Promise<{ text: string; mode: number }> {
+/** A running cluster does not respond to a newly generated key. */
+const CLIENT_REMEDY =
+  'copy the cluster’s client key, or derive it from the cluster key with `bramble key derive`';
+const SERVER_REMEDY = 'copy the cluster’s key, or for a new cluster create one with `bramble key new`';
+
+async function readText(path: string, remedy: string): Promise<{ text: string; mode: number }> {
   try {
     const file = await open(path, 'r');
     try {
@@ -82,7 +87,7 @@ async function readText(path: string): Promise<{ text: string; mode: number }> {
   } catch (error) {
     if (error instanceof KeyFileError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;
-    const what = code === 'ENOENT' ? 'there is no such file; make one with `bramble key new`' : message;
+    const what = code === 'ENOENT' ? `there is no such file; ${remedy}` : message;
     throw new KeyFileError(`Cannot read key file ${path}: ${what}`, { cause: error });
   }
 }

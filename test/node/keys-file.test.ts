@@ -50,7 +50,9 @@ test('readKeyFile: says which file, what is wrong and what to do', async (t) => 
     message: `Cannot use key file ${path}: it holds a key of role client, where cluster is needed`,
   });
   t.deepEqual((await readKeyFile(path, ['cluster', 'client'])).key, client);
-  await t.throwsAsync(readKeyFile(join(at, 'none'), ['client']), { message: /there is no such file/ });
+  await t.throwsAsync(readKeyFile(join(at, 'none'), ['client']), {
+    message: /there is no such file; copy the cluster’s client key/,
+  });
   await t.throwsAsync(readKeyFile(at, ['client']), { message: /not a file/ });
   const empty = join(at, 'empty');
   await writeFile(empty, '');

@@ -14,9 +14,10 @@
  * backup interrupted by a signal removes its temporary file. After kill -9, the next backup to that path removes it.
  */
 
-import { fstatSync, lstatSync, rmSync, statSync } from 'node:fs';
+import { createReadStream, fstatSync, lstatSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import process from 'node:process';
+import { buffer as readAll } from 'node:stream/consumers';
 import { Reader, utf8, Writer } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { SnapshotBytes } from '../../wire/peer-codec.ts';
@@ -28,6 +29,22 @@ const FRAME_BYTES = 8;
 /** Large enough for a state with every table at its limit. */
 const BLOCK_BYTES_MAX = 1_073_741_824;
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** Refuses to replace a file unless it is empty, as after `mktemp`, or holds a backup of any version or a part of one. */
+async function checkReplaceable(file: string, path: string): Promise<void> {
+  if (lstatSync(file, { throwIfNoEntry: false })?.isFile() !== true) return;
+  const expected = MAGIC.subarray(0, 'bramble backup '.length);
+  const head = await readAll(createReadStream(file, { end: expected.length - 1 })).catch((error: Error) => {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return new Uint8Array();
+    throw wrongUsage(`Cannot write ${path}: cannot check that ${file} is a backup: ${error.message}`);
+  });
+  // After a power cut, a temporary file that was never synced may consist of zeros.
+  if (head.every((byte, at) => byte === expected[at] || (byte === 0 && file !== path))) return;
+  const subject = file === path ? 'it' : `its temporary file ${file}`;
+  throw wrongUsage(
+    `Cannot write ${path}: ${subject} exists and is not a bramble backup; delete it, or choose another name`,
+  );
+}
 
 /**
  * Writes a backup to `path`. `fill` receives two functions: `block` writes one block, and `restart` discards all blocks
@@ -45,6 +62,8 @@ export async function writeBackup(
     throw wrongUsage(`Cannot write ${path}: it is a link, directory or device, not a regular file`);
   }
   const temporary = `${path}.new`;
+  await checkReplaceable(path, path);
+  await checkReplaceable(temporary, path);
   // The temporary name may belong to a backup that was killed, or to one that is still running.
   const opened = rm(temporary, { force: true }).then(() => open(temporary, 'ax', 0o600));
   const isOurs = ({ fd }: FileHandle): boolean =>

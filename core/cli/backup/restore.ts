@@ -199,9 +199,9 @@ async function report(context: Context, { data, logs, floor }: RestoreSummary): 
   if (settings.switch('json')) return output.json({ data, logs, floor });
   const source = settings.number('floor') === null ? ` (from the clock, ${isoTime(floor / 1_000)})` : '';
   await output.line(`Fencing tokens, revisions and ids continue above ${floor}${source}.`);
-  const { prerequisite, command } = await startCommand(context, data);
+  const { keyHint, command } = await startCommand(context, data);
+  if (keyHint !== null) await output.line(keyHint);
   await output.line(`${data} holds ${logs} logs. Start a server on it:`);
-  if (prerequisite !== null) await output.line(`  ${prerequisite}     # or the key that the cluster had`);
   await output.line(`  ${command}`);
 }
 

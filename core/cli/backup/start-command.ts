@@ -5,13 +5,15 @@ import type { Context } from '../parsing/command.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { SERVER_FLAGS } from '../server/server-config.ts';
 
-/** Where the suggested `bramble key new` puts the key, if there is none yet. */
-const NEW_KEY = 'cluster.key';
+/** The path that the command suggests if the environment has no cluster key. */
+const KEY_FILE = 'cluster.key';
+
+const KEY_HINT = `Copy the cluster’s existing key to ${KEY_FILE} first, so that clients keep their keys. Only if it is lost, run \`bramble key new ${KEY_FILE}\` and derive new client keys.`;
 
 export interface StartCommand {
   readonly command: string;
-  /** A command that the user must run first, or null. */
-  readonly prerequisite: string | null;
+  /** Says which key file the command needs, or null if the environment has one. */
+  readonly keyHint: string | null;
 }
 
 export async function startCommand(context: Context, directory: string): Promise<StartCommand> {
@@ -25,8 +27,8 @@ export async function startCommand(context: Context, directory: string): Promise
   args.push('--data', shellWord(directory));
   const key = await keyFlags(context);
   return {
-    command: [...args, ...(key ?? ['--key-file', NEW_KEY])].join(' '),
-    prerequisite: key === null ? `bramble key new ${NEW_KEY}` : null,
+    command: [...args, ...(key ?? ['--key-file', KEY_FILE])].join(' '),
+    keyHint: key === null ? KEY_HINT : null,
   };
 }
 

@@ -7,7 +7,7 @@ import { CONNECTION_EXITS } from '../client.ts';
 import type { Command, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
-import { SERVER_FLAGS } from '../server/server-config.ts';
+import { NODE_HELP, SERVER_FLAGS } from '../server/server-config.ts';
 
 const DIRECTORY_FLAG: Flag = {
   name: 'data',
@@ -21,7 +21,7 @@ export const BACKUP: Command = {
   family: 'client',
   summary: 'Back up all logs, keys and settings to a file',
   details: [
-    'The backup is a point-in-time snapshot, taken while the cluster keeps serving requests. The file is not encrypted, so protect it as you do the servers. An existing file is replaced only when the backup is complete.',
+    'The backup is a point-in-time snapshot, taken while the cluster keeps serving requests. The file is not encrypted, so protect it as you do the servers. An earlier backup or an empty file is replaced when the new backup is complete. Any other file is refused.',
     'Use --data if the cluster has permanently lost its quorum. It backs up the state of one stopped server, which may lack the latest writes. The directory is not modified.',
   ],
   positionals: [{ name: 'FILE' }],
@@ -39,7 +39,7 @@ export const BACKUP: Command = {
 
 const RESTORE_FLAGS = SERVER_FLAGS.filter(({ name }) =>
   ['node', 'data', 'listen', 'advertise', 'cluster'].includes(name),
-);
+).map((flag) => (flag.name === 'node' ? { ...flag, help: NODE_HELP } : flag));
 
 const FLOOR_FLAG: Flag = {
   name: 'floor',

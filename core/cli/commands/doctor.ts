@@ -139,7 +139,7 @@ async function checkKey(config: ServerConfig, { environment }: Context): Promise
   } catch (error) {
     const remedy = environment.BRAMBLE_KEY_FILE
       ? 'the path comes from BRAMBLE_KEY_FILE: unset it if it is meant for client commands'
-      : 'create one with bramble key new; all servers share the same key';
+      : 'copy the key that the other servers use, or for a new cluster create one with bramble key new';
     return wrong('key', (error as Error).message, remedy);
   }
 }

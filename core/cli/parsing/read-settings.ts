@@ -13,10 +13,10 @@ import { badConfiguration, CommandError } from '../process/exit.ts';
 import { badValueExit, closestMatch, name } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { DURATION_FORM, parseDuration } from './durations.ts';
-import { Settings, type Source, type Value } from './settings.ts';
+import { environmentName, Settings, type Source, type Value } from './settings.ts';
 
 export function variableName({ name, variable }: Pick<Flag, 'name' | 'variable'>): string {
-  return variable ?? `BRAMBLE_${name.toUpperCase().replaceAll('-', '_')}`;
+  return variable ?? environmentName(name);
 }
 
 export function camelCase(flag: string): string {

@@ -8,6 +8,9 @@ const PRECEDENCE: Readonly<Record<Source, number>> = { flag: 3, environment: 2, 
 
 export type Value = string | number | boolean | readonly string[];
 
+/** A flag's environment variable, unless the flag names another. */
+export const environmentName = (flag: string): string => `BRAMBLE_${flag.toUpperCase().replaceAll('-', '_')}`;
+
 export class Settings {
   readonly #values: ReadonlyMap<string, { readonly value: Value; readonly source: Source }>;
 
@@ -23,6 +26,18 @@ export class Settings {
 
   source(flag: string): Source | null {
     return this.#values.get(flag)?.source ?? null;
+  }
+
+  /** The end of a message about these flags. It names the source of each that the user did not type. */
+  origins(...flags: readonly string[]): string {
+    const describe = (flag: string): string => {
+      const source = this.source(flag);
+      if (source === 'file') return `; --${flag} comes from the configuration file`;
+      return source === 'environment'
+        ? `; --${flag} comes from ${environmentName(flag)} in the environment`
+        : '';
+    };
+    return flags.map(describe).join('');
   }
 
   switch(flag: string): boolean {

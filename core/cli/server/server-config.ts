@@ -44,12 +44,14 @@ export interface ServerConfig {
   readonly allowFaultInjection: boolean;
 }
 
+export const NODE_HELP = 'this server’s name: 1 to 32 characters of a-z, 0-9 and -';
+
 export const SERVER_FLAGS: readonly Flag[] = [
   {
     name: 'node',
     type: 'text',
     placeholder: 'ID',
-    help: 'this server’s name: 1 to 32 characters of a-z, 0-9 and -; with --peers, defaults to the entry with this server’s address',
+    help: `${NODE_HELP}; with --peers, defaults to the entry with this server’s address`,
     default: 'n1',
   },
   {
@@ -155,13 +157,13 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   const node = inferredNode ?? names.node;
   if (peers !== null && !peers.some((peer) => peer.id === node)) {
     throw badConfiguration(
-      `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; set --node`,
+      `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; set --node${settings.origins('peers', 'node')}`,
     );
   }
   const join = readJoin(settings);
   if (join !== null && peers !== null) {
     throw badConfiguration(
-      '--peers (for a new cluster) and --join (for an existing one) are mutually exclusive',
+      `--peers (for a new cluster) and --join (for an existing one) are mutually exclusive${settings.origins('peers', 'join')}`,
     );
   }
   const hasOthers = join !== null || (peers?.length ?? 0) > 1;
@@ -176,7 +178,9 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   const previousKeyFile = settings.text('previous-key-file');
   const insecure = readInsecure(settings, SERVER_KEY_HINT);
   if (previousKeyFile !== null && insecure) {
-    throw badConfiguration(`--previous-key-file is ${previousKeyFile}, but an insecure server has no keys`);
+    throw badConfiguration(
+      `--previous-key-file is ${previousKeyFile}, but an insecure server has no keys${settings.origins('previous-key-file', 'insecure')}`,
+    );
   }
   return {
     node,
@@ -194,9 +198,10 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   };
 }
 
-const SERVER_KEY_HINT = 'create one with bramble key new';
+const SERVER_KEY_HINT = 'use the cluster’s key, or for a new cluster create one with bramble key new';
 /** A client needs a derived key: the servers would not respond to a newly generated one. */
-const CLIENT_KEY_HINT = 'create one with bramble key derive';
+const CLIENT_KEY_HINT =
+  'use the cluster’s client key, or derive it from the cluster key with bramble key derive';
 
 /**
  * Whether to run without encryption. If both `insecure` and a key file are set, the source with higher precedence wins,

@@ -1,6 +1,6 @@
 // How `bramble backup` handles logs that change during the copy, and how `bramble restore` handles a forged file.
 
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
@@ -83,4 +83,31 @@ test('backup: refuses - as the target, because a pipe would silently receive not
   const { exit, stderr } = await runCli(['backup', '-', '--insecure'], { commands: [BACKUP] });
   t.is(exit, 2);
   t.regex(stderr, /pass a file name/);
+});
+
+test('writeBackup: replaces a backup or an empty file, and leaves any other file alone', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'bramble-backup-'));
+  t.teardown(() => rm(folder, { recursive: true }));
+  const path = join(folder, 'copy');
+  const write = (text: string) => writeBackup(path, (block) => block(utf8(text)));
+  await writeFile(path, '');
+  await write('first');
+  for (const leftover of ['', 'bramble backup 1\npartial', '\0'.repeat(100)]) {
+    await writeFile(`${path}.new`, leftover);
+    await write('second');
+  }
+  t.regex(await readFile(path, 'utf8'), /second/);
+  t.deepEqual(await readdir(folder), ['copy']);
+  for (const file of [`${path}.new`, path]) {
+    await writeFile(file, 'bramble-key');
+    await t.throwsAsync(write('third'), { message: /exists and is not a bramble backup/ });
+    t.is(await readFile(file, 'utf8'), 'bramble-key');
+    await rm(file);
+  }
+});
+
+test('restore: its help names no flag that it lacks', async (t) => {
+  const { stdout } = await runCli(['restore', '--help'], { commands: [RESTORE] });
+  t.regex(stdout, /--node/);
+  t.notRegex(stdout, /--peers/);
 });

@@ -147,3 +147,8 @@ test('readServerConfig: localhost becomes 127.0.0.1, and a single server may adv
   const alone = await read(['--insecure', '--peers', 'n1=pi1.local', '--advertise', 'pi1.local']);
   t.is(alone.config?.advertise, 'pi1.local:7700');
 });
+
+test('readServerConfig: a conflict of --peers and --join names the variable that set one of them', async (t) => {
+  const { stderr } = await read(['--insecure', '--join', '10.0.0.1'], { BRAMBLE_PEERS: 'n1=10.0.0.2' });
+  t.regex(stderr, /mutually exclusive; --peers comes from BRAMBLE_PEERS in the environment$/m);
+});
