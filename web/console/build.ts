@@ -30,7 +30,7 @@ export async function buildConsole(): Promise<string> {
     .replace('<style></style>', () => `<style>${style}</style>`)
     .replace('<script></script>', () => `<script>${script}</script>`);
   // The page contains copies of these packages, so it must contain their licences too.
-  const licences = Object.entries({ uPlot: 'uplot', 'noble-hashes': '@noble/hashes' }).map(
+  const licences = Object.entries({ uPlot: 'uplot', Preact: 'preact', 'noble-hashes': '@noble/hashes' }).map(
     ([name, folder]) =>
       `<!-- ${name}: ${readFileSync(join(NODE_MODULES, folder, 'LICENSE'), 'utf8').trim()} -->\n`,
   );

@@ -164,12 +164,13 @@ const TOKEN_STORAGE_KEY = 'bramble-token';
 
 /**
  * Returns the agent token from the page's URL and stores it for this tab only. The token is removed from the URL, so
- * that copying the URL does not leak it.
+ * that copying the URL does not leak it. `onNew` is called if the URL has one.
  */
-export function takeTokenFromUrl(): string {
+export function takeTokenFromUrl(onNew: () => void): string {
   const urlToken = new URLSearchParams(location.hash.slice(1)).get('token');
   if (urlToken !== null) {
     storeToken(urlToken);
+    onNew();
     history.replaceState(null, '', `${location.pathname}${location.search}${withoutToken(location.hash)}`);
   }
   return urlToken ?? sessionStorage.getItem(TOKEN_STORAGE_KEY) ?? '';

@@ -2,6 +2,7 @@
 // for the timeline. Times are milliseconds on the page clock. The functions are pure.
 
 import type { ClusterView, FaultView, TimelineEvent } from '../../agent/api.ts';
+import type { TrendSample } from '../../agent/console/api.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 import { addEvent, NO_ROWS, type Rows } from './events/event-rows.ts';
@@ -161,6 +162,28 @@ export function applyView(history: History, view: ClusterView, nowMs: number): H
     faults: updateFaults(history, view, nowMs),
     samples: updateSamples(history, view, nowMs),
   };
+}
+
+/** Prepends what the agent recorded before the page was loaded. `offsetMs` converts its clock to the page's. */
+export function applyTrend(history: History, trend: readonly TrendSample[], offsetMs: number): History {
+  const firstMs = history.samples[0]?.atMs ?? Number.POSITIVE_INFINITY;
+  const earlier = trend
+    .map(({ clockMs, ...sample }) => ({ ...sample, atMs: clockMs + offsetMs }))
+    .filter(({ atMs }) => atMs < firstMs);
+  const changes = earlier
+    .filter(({ leader }, at) => leader !== earlier[at - 1]?.leader)
+    .map(({ atMs, leader }) => ({ atMs, leader }));
+  return {
+    ...history,
+    samples: [...earlier, ...history.samples],
+    changes: [...changes, ...history.changes].sort((left, right) => left.atMs - right.atMs),
+  };
+}
+
+/** How long the cluster has had no leader, or null if it has one. */
+export function leaderlessForMs({ changes }: History, nowMs: number): number | null {
+  const first = changes[changes.findLastIndex(({ leader }) => leader !== null) + 1];
+  return first === undefined ? null : nowMs - first.atMs;
 }
 
 function withRefusal(refusals: readonly Refusals[], atMs: number, nowMs: number): readonly Refusals[] {

@@ -8,6 +8,8 @@ const URL_PARAMETER = 'lecture';
 const KEY = 'l';
 /** The diagram's font size in SVG units. The stylesheet determines its size on screen. */
 const TEXT_PIXELS = 12;
+/** From this width the timeline must fit below the diagram. Must match style/frame.css. */
+const WIDE_PIXELS_MIN = 1_180;
 
 /** Preserves the other fragment parameters. */
 function withParameter(hash: string, isOn: boolean): string {
@@ -18,7 +20,7 @@ function withParameter(hash: string, isOn: boolean): string {
   return [...others, ...(isOn ? [URL_PARAMETER] : [])].join('&');
 }
 
-const isRequested = (): boolean => location.hash.replace(/^#/, '').split('&').includes(URL_PARAMETER);
+const isRequested = (): boolean => location.pathname === '/' && location.hash.replace(/^#/, '').split('&').includes(URL_PARAMETER);
 
 export interface Lecture {
   isOn(): boolean;
@@ -43,6 +45,7 @@ export function createLecture(onChange: () => void): Lecture {
     show();
   };
   button.addEventListener('click', toggle);
+  addEventListener('popstate', show);
   addEventListener('hashchange', show);
   document.addEventListener('keydown', (event) => {
     if (isShortcut(event, KEY)) toggle();
@@ -51,7 +54,8 @@ export function createLecture(onChange: () => void): Lecture {
   return {
     isOn: () => isOn,
     viewport() {
-      if (!isOn) return { zoom: 1, fillsHeight: false };
+      if (!isOn && innerWidth < WIDE_PIXELS_MIN) return { zoom: 1, fillsHeight: false };
+      if (!isOn) return { zoom: 1, fillsHeight: false, compactHeight: Math.max(300, Math.min(innerHeight - 500, 420)) };
       return {
         zoom: Number.parseFloat(getComputedStyle(byId('ring')).fontSize) / TEXT_PIXELS,
         fillsHeight: true,

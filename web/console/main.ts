@@ -1,6 +1,8 @@
 // The console's entry point: stores the agent's views and events, and renders them.
 
 import type { ClusterView } from '../../agent/api.ts';
+import type { TrendSample } from '../../agent/console/api.ts';
+import { labApiToken } from '../../agent/console/lab-api-token.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { byId, setText } from '../shared/dom.ts';
 import { healAll, healFault, listen, pauseHolder, takeTokenFromUrl } from './connection.ts';
@@ -11,9 +13,14 @@ import { createActiveFaultList } from './faults/active-faults.ts';
 import { FaultForm } from './faults/fault-form.ts';
 import { createSheet } from './faults/sheet.ts';
 import type { FaultTarget, Frame } from './frame.ts';
-import { applyEvent, applyView, NO_HISTORY } from './history.ts';
+import { applyEvent, applyTrend, applyView, NO_HISTORY } from './history.ts';
+import { hmacOfPage } from './hmac.ts';
 import { createLecture } from './lecture.ts';
 import { PageClock } from './page-clock.ts';
+import { startPages } from './pages/app.tsx';
+import { latestView } from './pages/nodes/nodes.tsx';
+import { place } from './pages/router.ts';
+import { apiToken, readAgent, setApiToken } from './pages/session.ts';
 import { createHeadline, STALE_AFTER_MS } from './panels/headline.ts';
 import { createLocks } from './panels/lock-queues.ts';
 import { createStrips } from './panels/log-strips.ts';
@@ -35,7 +42,9 @@ let restartCommand: string | null = null;
 let isUnreachable = false;
 
 // Must run first, because it removes the token from the URL.
-const token = takeTokenFromUrl();
+const token = takeTokenFromUrl(() => setApiToken(null));
+// Opening a restarted lab's URL in the same tab changes only the fragment.
+addEventListener('hashchange', ({ newURL }) => /[#&]token=/.test(newURL) && location.reload());
 const sheet = createSheet();
 const lecture = createLecture(() => {
   sheet.close();
@@ -88,12 +97,13 @@ function draw(): void {
   if (view === null || isSuspended) return;
   const nowMs = clock.now();
   drawHeadline(view, nowMs - viewAtMs, { isUnreachable, restartCommand, token: faultForm.token() });
+  if (place.value.page !== 'cluster') return;
   // Freeze the diagram while disconnected, because the servers may still be healthy.
   const elapsedMs = Math.min(nowMs - viewAtMs, STALE_AFTER_MS);
   const frame: Frame = { view, elapsedMs, nowMs: viewAtMs + elapsedMs, history };
   const target = faultForm.selection();
   byId('split').hidden = view.nodes.length < 2;
-  drawScenario(view.scenario);
+  drawScenario(frame);
   diagram.render(frame, target);
   setText(byId('details'), target === null ? '' : describeTarget(view, target));
   drawActiveFaults(frame);
@@ -113,6 +123,16 @@ function drawSoon(): void {
   });
 }
 
+/** Fills the timeline with what the agent recorded before the page was loaded. Without it, the timeline starts empty. */
+async function loadTrend(offsetMs: number): Promise<void> {
+  const trend = await readAgent<{ samples: TrendSample[] }>('history', {}, AbortSignal.timeout(10_000)).catch(() => null);
+  if (trend !== null) history = applyTrend(history, trend.samples, offsetMs);
+}
+
+startPages(() => {
+  sheet.close();
+  draw();
+});
 listen({
   onView(next, isFresh) {
     clock.observe(next.clockMs, isFresh);
@@ -124,8 +144,11 @@ listen({
     history = applyView(history, next, nowMs);
     faultForm.update(next);
     draw();
-    drawTimeline({ view: next, elapsedMs: 0, nowMs, history });
-    if (isFirst) document.body.classList.add('ready');
+    latestView.set(next);
+    if (place.value.page === 'cluster') drawTimeline({ view: next, elapsedMs: 0, nowMs, history });
+    if (!isFirst) return;
+    document.body.classList.add('ready');
+    void loadTrend(nowMs - next.clockMs);
   },
   onEvent(event) {
     history = applyEvent(history, event, clock.now());
@@ -133,6 +156,7 @@ listen({
   },
   onLab(command) {
     restartCommand = command;
+    if (token !== '' && apiToken.value === null) setApiToken(labApiToken(token, hmacOfPage));
   },
   onUnreachable() {
     isUnreachable = true;

@@ -10,6 +10,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { SCENE_MUTATIONS, type SourceMutation } from './mutations.ts';
+import type { MutatedCode } from './protocol.ts';
 import { SCENES } from './scenes/scenes.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -74,15 +75,33 @@ export function difference(before: string, after: string): Patch {
 /** The largest change that one mutation may cause in the bundle. */
 const PATCH_CHARACTERS_MAX = 1_000;
 
-async function patches(worker: string): Promise<Record<string, Patch & SourceMutation>> {
+const CONTEXT_LINES = 5;
+
+/** The source lines that a mutation changes, and those around them, without their common indentation. */
+export function excerpt(source: string, { file, from, to }: SourceMutation): MutatedCode {
+  const start = source.lastIndexOf('\n', source.indexOf(from) + from.search(/\S/)) + 1;
+  const end = source.indexOf('\n', source.indexOf(from) + from.trimEnd().length);
+  const linesBefore = source.slice(0, start).split('\n').slice(0, -1);
+  const mutated = source.replace(from, () => to);
+  const parts = [
+    linesBefore.slice(-CONTEXT_LINES),
+    source.slice(start, end).split('\n'),
+    mutated.slice(start, Math.max(start, end + to.length - from.length)).split('\n'),
+    source.slice(end + 1).split('\n').slice(0, CONTEXT_LINES),
+  ];
+  const indent = Math.min(...parts.flat().map((line) => line.search(/\S/)).filter((at) => at >= 0));
+  const [before = [], right = [], wrong = [], after = []] = parts.map((lines) => lines.map((line) => line.slice(indent)));
+  return { file, line: linesBefore.length + 1, before, right, wrong, after };
+}
+
+async function patches(worker: string): Promise<Record<string, Patch & MutatedCode>> {
   const entries = Array.from(SCENE_MUTATIONS, async ([name, mutation]) => {
     // Do not minify identifiers: short names are assigned by frequency, so one changed line could change them all.
     const patch = difference(worker, await bundle('worker.ts', [mutationPlugin(mutation)], false));
     const size = patch.length + patch.text.length;
     if (size === 0 || size > PATCH_CHARACTERS_MAX)
       throw new Error(`mutation ${name} changes ${size} characters`);
-    const { file, from, to } = mutation;
-    return [name, { ...patch, file, from, to }] as const;
+    return [name, { ...patch, ...excerpt(readFileSync(join(ROOT, mutation.file), 'utf8'), mutation) }] as const;
   });
   return Object.fromEntries(await Promise.all(entries));
 }

@@ -26,3 +26,14 @@ export interface FromWorker {
   readonly interventions: readonly Intervention[];
   readonly updates: readonly Update[];
 }
+
+/** An injected bug as source lines: the correct and the mutated ones, and those around them. */
+export interface MutatedCode {
+  readonly file: string;
+  /** The number of the first changed line. */
+  readonly line: number;
+  readonly before: readonly string[];
+  readonly right: readonly string[];
+  readonly wrong: readonly string[];
+  readonly after: readonly string[];
+}

@@ -1,4 +1,4 @@
-// Minimal DOM helpers, in place of a framework. They never insert markup, because lock and server names may contain any
+// Minimal DOM helpers for the animated pages. They never insert markup, because lock and server names may contain any
 // characters.
 
 type Attributes = Readonly<Record<string, string | number | boolean | null>>;
@@ -54,6 +54,8 @@ export function isShortcut(event: KeyboardEvent, letter: string): boolean {
   const { target, key } = event;
   const isTyping =
     target instanceof HTMLSelectElement || (target instanceof HTMLInputElement && target.type === 'password');
+  // The shortcuts belong to the Cluster page.
+  if ((document.body.dataset.page ?? 'cluster') !== 'cluster') return false;
   return (
     key.toLowerCase() === letter &&
     !isTyping &&

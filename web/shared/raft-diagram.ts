@@ -78,7 +78,7 @@ const STATES = {
   down: 'down',
   paused: 'paused',
   starting: 'starting',
-  silent: 'no reply',
+  silent: 'down',
   unknown: 'no trace',
 } as const;
 

@@ -55,7 +55,7 @@ async function leader(page: Page, accept: (id: string) => boolean = () => true):
   const headline = page.locator('.headline');
   const deadline = performance.now() + WAIT_TIMEOUT_MS;
   for (;;) {
-    const id = /^(n\d) leads$/.exec((await headline.textContent()) ?? '')?.[1];
+    const id = /^(n\d) is leader$/.exec((await headline.textContent()) ?? '')?.[1];
     if (id !== undefined && accept(id)) return id;
     if (performance.now() > deadline) throw new Error(`the headline stays ${await headline.textContent()}`);
     await page.waitForTimeout(50);
@@ -277,7 +277,7 @@ test.serial(
     const again = page.waitForEvent('request', isStream);
     await show(false);
     await again;
-    await holds(page, "document.title.includes('leads')");
+    await holds(page, "document.title.includes('is leader')");
   },
 );
 

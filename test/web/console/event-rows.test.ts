@@ -34,10 +34,10 @@ const shown = ({ rows }: Rows): string[] =>
 test('rows: an hour of refused writes by one client takes one row, and the first leader is still listed', (t) => {
   const loop = Array.from({ length: 7_200 }, (_, at) => refused(10 + at / 2, 'loop.py'));
   const events = [
-    at(1, { text: 'n3 leads, term 1' }),
+    at(1, { text: 'n3 is leader, term 1' }),
     ...loop.slice(0, 3_600),
     at(1_810, { kind: 'fault', node: 'n3', text: 'n3 killed' }),
-    at(1_811, { text: 'n2 leads, term 2 (n3 killed)' }),
+    at(1_811, { text: 'n2 is leader, term 2 (n3 killed)' }),
     at(1_830, { kind: 'verdict', text: 'lab: nothing got lost' }),
     ...loop.slice(3_600),
   ].sort((one, other) => one.atMs - other.atMs);
@@ -45,9 +45,9 @@ test('rows: an hour of refused writes by one client takes one row, and the first
   t.deepEqual(shown(rows), [
     'loop.py 7200',
     'lab: nothing got lost 1',
-    'n2 leads, term 2 (n3 killed) 1',
+    'n2 is leader, term 2 (n3 killed) 1',
     'n3 killed 1',
-    'n3 leads, term 1 1',
+    'n3 is leader, term 1 1',
   ]);
   t.like(rows.rows[0], { firstMs: 10 * SECOND, lastMs: (10 + 7_199 / 2) * SECOND });
   t.is(rows.rows[0]?.event.late?.token, 10 + 7_199 / 2, 'the newest token');
@@ -104,7 +104,7 @@ test('describeEvent: formats faults, leader loss, unresponsive nodes and verdict
   t.is(words('healed', 'over: n1 killed', { fault: faultView({ kind: 'kill' }) }), 'Ended: n1 killed');
   t.is(words('fault', 'the holder of a lock is paused'), 'The holder of a lock is paused');
   t.is(words('no-leader', 'no leader (n1 killed)'), 'No leader (n1 killed)');
-  t.is(words('node-lost', 'n1 is silent', { node: 'n1' }), 'n1 is unresponsive');
+  t.is(words('node-lost', 'n1 is silent', { node: 'n1' }), 'n1 is down');
   t.is(words('verdict', 'lab: nothing got lost: all is well'), 'Verdict: nothing got lost: all is well');
   t.is(words('verdict', 'rolling-crash: passed'), 'Verdict on rolling-crash: passed');
 });

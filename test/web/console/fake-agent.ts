@@ -67,6 +67,7 @@ export async function startFakeAgent(t: Teardown, options: FakeAgentOptions): Pr
     if (request.method !== 'GET') return void change(request, response);
     if (request.url === '/api/recording')
       return void response.end(JSON.stringify(options.recording ?? { servers: [] }));
+    if (request.url?.startsWith('/api/history')) return void response.end('{"samples":[]}');
     if (request.url !== '/') return follow(response);
     response.writeHead(200, page.headers).end(page.body);
   });

@@ -40,7 +40,7 @@ export function fiveServers(changes: Partial<ClusterView> = {}): ClusterView {
 
 let lastId = 0;
 export function happening(changes: Partial<TimelineEvent>): TimelineEvent {
-  return { id: ++lastId, kind: 'leader', node: 'n1', text: 'n1 leads, term 3', msAgo: 0, ...changes };
+  return { id: ++lastId, kind: 'leader', node: 'n1', text: 'n1 is leader, term 3', msAgo: 0, ...changes };
 }
 
 export const refusal = (msAgo: number, token: number): TimelineEvent =>

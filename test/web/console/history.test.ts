@@ -16,7 +16,7 @@ const led = (leader: string | null) => clusterView({ leader });
 const committed = (commitIndex: number) => clusterView({ nodes: [nodeView('n1', { commitIndex })] });
 
 function happening(changes: Partial<TimelineEvent>): TimelineEvent {
-  return { id: 1, kind: 'leader', node: 'n2', text: 'n2 leads', msAgo: 0, ...changes };
+  return { id: 1, kind: 'leader', node: 'n2', text: 'n2 is leader', msAgo: 0, ...changes };
 }
 
 test('applyView: records a change of leader, and a time without a leader as a gap', (t) => {

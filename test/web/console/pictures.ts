@@ -29,7 +29,7 @@ async function take(page: Page, name: string, lastSection: string): Promise<void
   writeFileSync(join(FOLDER, `${name}.webp`), picture);
 }
 
-const leader = (page: Page) => page.locator('.headline').filter({ hasText: 'leads' }).textContent();
+const leader = (page: Page) => page.locator('.headline').filter({ hasText: 'is leader' }).textContent();
 
 async function dropLeaderInbound(address: string, token: string): Promise<void> {
   const api = new URL('/api/', address);

@@ -54,7 +54,7 @@ async function assertReadable({ t, user, device }: Visit, what: string): Promise
 async function lecture(visit: Visit): Promise<void> {
   const { t, user, open, picture } = visit;
   const happenings = [
-    happening({ text: 'n4 leads, term 2', msAgo: 90_000 }),
+    happening({ text: 'n4 is leader, term 2', msAgo: 90_000 }),
     happening({
       kind: 'fault',
       text: 'n4 killed',
@@ -68,7 +68,7 @@ async function lecture(visit: Visit): Promise<void> {
   const agent = await open({ hash: '&lecture', happenings });
   await user.sees(event('Writes stalled for 396 ms'));
   const rows = await user.texts(['#event-list span']);
-  t.deepEqual(rows, ['Writes stalled for 396 ms (n4 killed)', 'n1 leads, term 3', 'n4 killed']);
+  t.deepEqual(rows, ['Writes stalled for 396 ms (n4 killed)', 'n1 is leader, term 3', 'n4 killed']);
   await user.sees(['#locks', 'alice']);
   await user.sees(['#scenario', `${VERDICT}At the last fault, writes stalled for 396 ms`]);
   t.true((await user.isInViewport(HEADLINE)) && (await user.isInViewport(RING)));
@@ -180,15 +180,15 @@ const HAS_DRAWN = `[...document.querySelectorAll('.leaders li')].some((bar) => b
 async function events({ t, user, open }: Visit): Promise<void> {
   const hour = Array.from({ length: 1_800 }, (_, at) => refusal(3_600_000 - at * 2_000, at));
   const leaders = Array.from({ length: 300 }, (_, at) =>
-    happening({ text: `n${(at % 5) + 1} leads, term ${at + 1}`, msAgo: 3_590_000 - at * 10_000 }),
+    happening({ text: `n${(at % 5) + 1} is leader, term ${at + 1}`, msAgo: 3_590_000 - at * 10_000 }),
   );
   const agent = await open({ happenings: [...leaders, ...hour] });
-  await user.sees(event('n5 leads, term 300'));
+  await user.sees(event('n5 is leader, term 300'));
   agent.emit(refusal(0, 9_999));
   await user.sees(event(/loop\.py with token 9,999.*1,801 times/));
   const { x, y, width, height } = await user.reach(['#events']);
   await user.tab.page.mouse.move(Math.round(x + width / 2), Math.round(y + height / 2));
-  const first: Target = ['#event-list span', /^n1 leads, term 1$/];
+  const first: Target = ['#event-list span', /^n1 is leader, term 1$/];
   const box = "document.getElementById('events')";
   // Firefox scrolls by one box at most for each turn of the wheel.
   const isAtEnd = `${box}.scrollTop + ${box}.clientHeight > ${box}.scrollHeight - 2`;
@@ -200,11 +200,11 @@ async function events({ t, user, open }: Visit): Promise<void> {
   }
   // New events must not move the row that the user is reading.
   const before = await user.reach(first);
-  agent.emit(happening({ node: 'n2', text: 'n2 leads, term 999' }));
+  agent.emit(happening({ node: 'n2', text: 'n2 is leader, term 999' }));
   await user.until(HAS_DRAWN);
   t.true(Math.abs((await user.box(first)).y - before.y) < 4);
   await user.press('ArrowDown', ['#which']);
-  await user.sees(event('n2 leads, term 999'));
+  await user.sees(event('n2 is leader, term 999'));
   t.deepEqual(await user.texts(event('loop.py')), []);
 }
 
@@ -257,7 +257,7 @@ async function keyboard({ t, user, open, picture }: Visit): Promise<void> {
   await picture('choosing');
   await user.press('Enter', button('Kill n1 for 20 s'));
   await user.sees(answer('n1 killed, for 20 s.'));
-  await user.sees(server('n1', 'killed'));
+  await user.sees(server('n1', 'down'));
   t.true(await isAllInSight(), 'when the fault has begun');
 
   const faults = ['n2', 'n3'].map((node) => faultView({ id: `${node}-a`, kind: 'kill', node, peer: null }));
@@ -289,7 +289,7 @@ async function endOfLab({ t, user, open, picture }: Visit): Promise<void> {
   await user.sees(['#replay-notice', 'The agent is not responding.']);
   await user.click(button('Back to live'));
   await agent.restart();
-  await user.sees(['.headline', 'n1 leads']);
+  await user.sees(['.headline', 'n1 is leader']);
   t.deepEqual(await user.texts(['#again']), []);
 }
 

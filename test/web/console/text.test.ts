@@ -88,11 +88,11 @@ test('summarize: names the leader, or says why there is none', (t) => {
     const { tone, headline, details } = summarize(clusterView(...changes));
     return plain(`${tone}: ${headline}. ${details}`);
   };
-  t.is(told(), 'good: n1 leads. all 3 servers are healthy · term 3 · 100 entries committed');
+  t.is(told(), 'good: n1 is leader. all 3 servers are healthy · term 3 · 100 entries committed');
   const silent = nodeView('n3', { heardMsAgo: 12_000 });
   t.is(
     told({ nodes: [nodeView('n1'), nodeView('n2'), silent] }),
-    'warning: n1 leads. n3: last seen 12 s ago · term 3 · 100 entries committed',
+    'warning: n1 is leader. n3 is down · term 3 · 100 entries committed',
   );
   t.is(told({ leader: null }), 'bad: No leader. An election is in progress');
   t.is(
@@ -114,7 +114,7 @@ test('summarize: names the leader, or says why there is none', (t) => {
   );
   const stranger = nodeView('n1', { voter: false, role: 'unknown', heardMsAgo: null });
   t.regex(told({ leader: null, nodes: [stranger] }), /^bad: No server is up/);
-  t.regex(told({ faults: [faultView({ kind: 'pause', node: 'n2', peer: null })] }), /n2: paused/);
+  t.regex(told({ faults: [faultView({ kind: 'pause', node: 'n2', peer: null })] }), /n2 is paused/);
   const killed = faultView({ kind: 'kill', node: 'n1', peer: null });
   t.regex(told({ faults: [killed] }), /^bad: No leader/, 'though the others have not noticed yet');
   const others = [nodeView('n2'), nodeView('n3')];
@@ -130,7 +130,7 @@ test('summarize: names the leader, or says why there is none', (t) => {
 test('summarize: reports a partitioned server that cannot reach the leader', (t) => {
   const nodes = [nodeView('n1'), nodeView('n2', { role: 'candidate', health: 'no leader' }), nodeView('n3')];
   const { headline, details } = summarize(clusterView({ nodes }));
-  t.is(headline, 'n1 leads');
+  t.is(headline, 'n1 is leader');
   t.regex(details, /^n2: cannot reach a leader · /);
 });
 

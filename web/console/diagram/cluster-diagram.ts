@@ -6,7 +6,7 @@ import { byId, html, keyedList, setAttributes, setText, svg } from '../../shared
 import { affectsLink, describeEffect, isNetworkFault, sortBySeverity } from '../faults/fault-kinds.ts';
 import { countdown, formatDuration, percent, shortName, truncate } from '../format.ts';
 import { allPairs, type FaultTarget, type Frame, isServerSelected, targetKey } from '../frame.ts';
-import { effectiveLeader, healthProblem, isLost } from '../panels/summary.ts';
+import { healthProblem, isStopped, serverState } from '../panels/summary.ts';
 import { createCutLine } from './cut-line.ts';
 import {
   barrierOn,
@@ -64,6 +64,8 @@ export interface Viewport {
   readonly zoom: number;
   /** Whether the diagram fills its container's height. Otherwise it is only as tall as the servers need. */
   readonly fillsHeight: boolean;
+  /** A lower height for a small cluster, which leaves room for the panels below. */
+  readonly compactHeight?: number;
 }
 
 /** Makes an SVG element respond to click, Enter and Space like a button. */
@@ -225,15 +227,16 @@ interface ServerState {
   readonly place: number;
   readonly at: Point;
   readonly faults: readonly FaultView[];
-  /** Whether the other servers follow this one, even if its own agent is not reporting. */
-  readonly isLeader: boolean;
+  readonly shownRole: ReturnType<typeof serverState>;
 }
 
 /** Describes the server's injected fault, or else its health problem. Returns null if it has neither. */
 function describeProblem({ node, faults }: ServerState, elapsedMs: number): string | null {
   const [fault] = faults;
   if (fault === undefined) return healthProblem(node, elapsedMs);
-  return `${describeEffect(fault)} · ${countdown(fault.expiresInMs - elapsedMs)}`;
+  const left = countdown(fault.expiresInMs - elapsedMs);
+  if (fault.kind === 'kill' || fault.kind === 'pause') return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${left}`;
+  return `${describeEffect(fault)} · ${left}`;
 }
 
 function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
@@ -246,10 +249,9 @@ function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): Te
 }
 
 function updateServer(element: SVGGElement, state: ServerState, context: RenderContext): void {
-  const { node, at, faults, isLeader } = state;
+  const { node, at, faults, shownRole } = state;
   const [halo, body, name, role, first] = element.children as unknown as SVGElement[];
   const { radius } = context.ring;
-  const shownRole = isLost(node, context.elapsedMs) ? 'lost' : isLeader ? 'leader' : node.role;
   const problem = describeProblem(state, context.elapsedMs);
   const label = serverLabel(state, context);
   setAttributes(halo!, { r: radius + 5 });
@@ -260,7 +262,7 @@ function updateServer(element: SVGGElement, state: ServerState, context: RenderC
   setText(first!, label.lines.join());
   setAttributes(element, {
     transform: `translate(${at.x} ${at.y})`,
-    class: `server ${shownRole}${node.id.length > 5 ? ' long' : ''}${faults.length === 0 ? '' : ' faulty'}${problem === null ? '' : ' troubled'}`,
+    class: `server ${isStopped(shownRole) ? 'stopped' : shownRole}${node.id.length > 5 ? ' long' : ''}${faults.length === 0 ? '' : ' faulty'}${problem === null ? '' : ' troubled'}`,
     'aria-pressed': String(isServerSelected(context.selection, node.id)),
     'aria-label': `Server ${node.id}: ${shownRole}, term ${node.term}, ${problem ?? 'ok'}`,
   });
@@ -268,7 +270,7 @@ function updateServer(element: SVGGElement, state: ServerState, context: RenderC
 
 function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): Pair[] {
   const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
-  const lost = new Set(view.nodes.filter((node) => isLost(node, elapsedMs)).map(({ id }) => id));
+  const lost = new Set(view.nodes.filter((node) => isStopped(serverState(view, node, elapsedMs))).map(({ id }) => id));
   return allPairs(view.nodes).map(({ from, to }) => ({
     from,
     to,
@@ -370,12 +372,15 @@ export function createClusterDiagram(
 
   const render = (frame: Frame, selection: FaultTarget | null): void => {
     last = { frame, selection };
+    // Another page is shown.
+    if (host.clientWidth === 0) return;
     const { view, elapsedMs } = frame;
-    const { zoom, fillsHeight } = getViewport();
+    const { zoom, fillsHeight, compactHeight = null } = getViewport();
+    const isCompact = view.nodes.length >= 3 && view.nodes.length <= 5;
     const ring = layoutRing(
       host.clientWidth / zoom,
       view.nodes.length,
-      fillsHeight ? host.clientHeight / zoom : null,
+      fillsHeight ? host.clientHeight / zoom : isCompact ? compactHeight : null,
     );
     context = { ring, elapsedMs, selection };
     setAttributes(drawing, {
@@ -386,7 +391,7 @@ export function createClusterDiagram(
     const pairs = serverPairs(view, ring, elapsedMs);
     showWires(pairs);
     showLinks(pairs);
-    const states = serverStates(view, ring);
+    const states = serverStates(view, ring, elapsedMs);
     showServers(states);
     showLabels(fittingLabels(pairs, states, context));
     cutLine.show(ring, view.nodes, selection?.type === 'sides');
@@ -396,8 +401,7 @@ export function createClusterDiagram(
   return { render };
 }
 
-function serverStates(view: ClusterView, ring: Ring): ServerState[] {
-  const leader = effectiveLeader(view);
+function serverStates(view: ClusterView, ring: Ring, elapsedMs: number): ServerState[] {
   return view.nodes.map((node, place) => ({
     node,
     place,
@@ -405,6 +409,6 @@ function serverStates(view: ClusterView, ring: Ring): ServerState[] {
     faults: sortBySeverity(
       view.faults.filter((fault) => fault.node === node.id && !isNetworkFault(fault.kind)),
     ),
-    isLeader: node.id === leader,
+    shownRole: serverState(view, node, elapsedMs),
   }));
 }

@@ -49,9 +49,9 @@ function sentence({ kind, node, text, fault, late }: TimelineEvent): string {
     case 'no-leader':
       return text.replace(/^no leader/, 'No leader');
     case 'node-lost':
-      return node === null ? text : `${node} is unresponsive`;
+      return node === null ? text : `${node} is down`;
     case 'node-back':
-      return node === null ? text : `${node} is responding again`;
+      return node === null ? text : `${node} is up`;
     case 'members':
       return text.replace(/^voters: /, 'Voters: ');
     case 'verdict':

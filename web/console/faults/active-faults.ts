@@ -12,7 +12,7 @@ export function createActiveFaultList(onHeal: (fault: FaultView | null) => void)
   const list = byId('active-faults');
   const title = byId('active-faults-title');
   const healAll = byId('heal-all');
-  healAll.addEventListener('click', () => onHeal(null));
+  healAll.addEventListener('click', () => list.childElementCount > 0 && onHeal(null));
   const emptyNote = html('p', { class: 'note' }, 'No active faults.');
   list.after(emptyNote);
   let elapsedMs = 0;
@@ -58,13 +58,13 @@ export function createActiveFaultList(onHeal: (fault: FaultView | null) => void)
     elapsedMs = frame.elapsedMs;
     const faults = mergeSplits(frame.view.faults);
     const focused = document.activeElement;
-    const hadFocus = focused === healAll || list.contains(focused);
+    const hadFocus = list.contains(focused);
     const focusedIndex = [...list.children].findIndex((row) => row.contains(focused));
     emptyNote.hidden = faults.length > 0;
     show(faults);
-    healAll.hidden = faults.length < 2;
+    setAttributes(healAll, { 'aria-disabled': String(faults.length === 0) });
     // The focused button was removed with its fault, so move the keyboard focus to a neighbour.
-    if (!hadFocus || (focused!.isConnected && !healAll.hidden) || list.contains(focused)) return;
+    if (!hadFocus || list.contains(focused)) return;
     const next = list.querySelectorAll('button')[Math.max(0, Math.min(focusedIndex, faults.length - 1))];
     (next ?? title).focus();
   };

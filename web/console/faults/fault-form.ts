@@ -74,6 +74,8 @@ export class FaultForm {
   #activeFaults: readonly FaultView[] = [];
   #token: string;
   #isBusy = false;
+  /** False while the form has only its default target. */
+  #isChosen = false;
   /** The action to retry once the user enters a token. */
   #pending: AuthorizedAction | null = null;
   /** The fault that the status message refers to, and whether a view has included it yet. */
@@ -99,6 +101,9 @@ export class FaultForm {
       const next = this.#targets.get(this.#targetSelect.value);
       if (next !== undefined) this.select(next);
     });
+    this.#form.addEventListener('focusin', () => {
+      this.#isChosen = true;
+    });
     this.#form.addEventListener('submit', (event) => {
       event.preventDefault();
       this.#onSubmit();
@@ -110,8 +115,9 @@ export class FaultForm {
     return this.#token;
   }
 
+  /** Null until the user has chosen a target or used the form: an unexplained highlight looks like a fault. */
   selection(): FaultTarget | null {
-    return this.#draft.target;
+    return this.#isChosen ? this.#draft.target : null;
   }
 
   /** Updates the form with the current servers and faults. */
@@ -137,7 +143,7 @@ export class FaultForm {
     const current = target === null ? undefined : next.get(targetKey(target));
     const [first] = next.values();
     if (current !== undefined) this.#targetSelect.value = targetKey(current);
-    else if (first !== undefined) this.select(first);
+    else if (first !== undefined) this.#setTarget(first);
   }
 
   /** Clears the status message once its fault has ended. */
@@ -154,6 +160,11 @@ export class FaultForm {
   }
 
   select(target: FaultTarget): void {
+    this.#isChosen = true;
+    this.#setTarget(target);
+  }
+
+  #setTarget(target: FaultTarget): void {
     this.#draft.target = target;
     this.#draft.flow = 'both';
     this.#targetSelect.value = targetKey(target);

@@ -70,7 +70,8 @@ export function createHeadline(): (
     const summary = isStale ? disconnectedSummary(view, elapsedMs, connection) : summarize(view, elapsedMs);
     const isLabDown = connection.isUnreachable && connection.restartCommand !== null;
     document.body.classList.toggle('stale', isStale);
-    document.title = `${summary.headline} · ${view.cluster}`;
+    const page = document.querySelector('nav [aria-current]:not([data-page="cluster"])')?.textContent;
+    document.title = [...(page ? [page] : []), summary.headline, view.cluster].join(' · ');
     setAttributes(byId('summary'), { class: summary.tone });
     setText(headline, summary.headline);
     setText(details, summary.details);

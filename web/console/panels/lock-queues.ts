@@ -8,17 +8,15 @@ import { describeFencedWrite } from '../events/event-text.ts';
 import { formatCount, formatDuration } from '../format.ts';
 import type { Frame } from '../frame.ts';
 import { RecentLocks } from './recent-locks.ts';
-import { emptyLocksMessage } from './summary.ts';
+import { emptyLocksMessage, hasLockData } from './summary.ts';
 
 /** The most locks that an agent reports. */
 const LOCKS_SHOWN = 100;
-const MORE_LOCKS = `Showing the first ${LOCKS_SHOWN} locks by name. “bramble lock list” lists all of them.`;
+const MORE_LOCKS = `Showing the first ${LOCKS_SHOWN} locks by name. The Locks page has all of them.`;
 /** The number of waiters shown by name. */
 const NAMED_MAX = 3;
 /** How long a fenced write stays below its lock. */
 const REFUSAL_MS = 30_000;
-/** Matches the locks of the lab's own workload, which are listed last. */
-const LAB_LOCK = /^lab-\d/;
 
 type Holder = LockView['holders'][number];
 
@@ -130,6 +128,7 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
   const recent = new RecentLocks();
   const lines = new WeakMap<Element, QueueRow>();
   let lastFrame: Frame | null = null;
+  let pausable: readonly LockView[] = [];
   let refusals: ReadonlyMap<string, StaleHolderView> = new Map();
   const create = ({ name }: LockView): HTMLLIElement => {
     const pause = html('button', { type: 'button' });
@@ -148,19 +147,17 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
   };
   const update = (element: HTMLLIElement, lock: LockView): void => {
     const [, pause, , refused] = element.children as unknown as HTMLElement[];
-    const { nowMs, elapsedMs } = lastFrame!;
+    const { nowMs, elapsedMs, view } = lastFrame!;
     const line = lines.get(element)!;
     const isPaused = lock.holders.some(({ paused }) => paused);
     if (isPaused) line.requestedAtMs = Number.NEGATIVE_INFINITY;
     const isRequested = nowMs - line.requestedAtMs < PAUSE_WITHIN_MS;
-    pause!.hidden = lock.pausable !== true;
-    setText(
-      pause!,
-      isPaused ? 'The holder is paused' : isRequested ? 'Pausing the holder …' : 'Pause the holder',
-    );
-    setAttributes(pause!, { 'aria-disabled': String(isPaused || isRequested) });
+    pause!.hidden = !pausable.some(({ name }) => name === lock.name);
+    element.classList.toggle('pausable', !pause!.hidden);
+    setText(pause!, isPaused ? 'Holder paused' : isRequested ? 'Pausing …' : 'Pause the holder');
+    setAttributes(pause!, { 'aria-disabled': String(isPaused || isRequested || lock.pausable !== true) });
     const entries = queueEntries(lock, elapsedMs);
-    const free: QueueEntry = { key: 'free', name: '', status: 'Not held', type: 'more' };
+    const free: QueueEntry = { key: 'free', name: '', status: hasLockData(view) ? 'Not held' : 'Holder unknown', type: 'more' };
     line.show(lock.holders.length === 0 ? [free, ...entries] : entries);
     const late = refusals.get(lock.name);
     setText(refused!, late === undefined ? '' : describeFencedWrite(late));
@@ -170,10 +167,11 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
     lastFrame = frame;
     refusals = recentRejections(frame.history.events.rows, frame.nowMs);
     const locks = recent.update(frame.view, frame.nowMs, LOCKS_SHOWN);
-    const labLocks = locks.filter(({ name }) => LAB_LOCK.test(name));
-    const ordered = [...locks.filter((lock) => !labLocks.includes(lock)), ...labLocks];
+    pausable = recent.pausable(frame.view);
+    // Rows with a button come first, where other locks cannot displace them.
+    const ordered = [...pausable, ...locks.filter((lock) => !pausable.some(({ name }) => name === lock.name))];
     show(showsOneLock() ? mostInteresting(ordered, refusals) : ordered);
     const isAll = locks.length < LOCKS_SHOWN;
-    setText(note, locks.length === 0 ? emptyLocksMessage(frame.view) : isAll ? '' : MORE_LOCKS);
+    setText(note, ordered.length === 0 ? emptyLocksMessage(frame.view) : isAll ? '' : MORE_LOCKS);
   };
 }

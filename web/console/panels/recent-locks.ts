@@ -9,6 +9,20 @@ const RETENTION_MS = 5_000;
 
 export class RecentLocks {
   readonly #heldAt = new Map<string, number>();
+  #pausable: readonly string[] = [];
+
+  /**
+   * The locks whose holder the lab can pause, whether they are held or not. The lab names none during a pause, so this
+   * keeps the last ones.
+   */
+  pausable({ scenario, locks }: ClusterView): readonly LockView[] {
+    const named = scenario?.pausable ?? locks.filter(({ pausable }) => pausable).map(({ name }) => name);
+    if (named.length > 0 || scenario === null) this.#pausable = named;
+    return this.#pausable.map((name) => ({
+      ...(locks.find((lock) => lock.name === name) ?? { name, mode: 'exclusive', holders: [], waiters: 0 }),
+      ...(named.includes(name) ? { pausable: true } : {}),
+    }));
+  }
 
   /**
    * The first `max` locks by name that are or were recently held. A view contains at most `max` locks, so the state of

@@ -2,7 +2,9 @@
 
 import type { ScenarioView } from '../../../agent/api.ts';
 import { byId, html, setAttributes, setText } from '../../shared/dom.ts';
-import { formatCount, formatDuration } from '../format.ts';
+import { formatCount } from '../format.ts';
+import type { Frame } from '../frame.ts';
+import { describeStall } from './stall-line.ts';
 
 /** The lab's own clients report under this name. */
 const LAB = 'lab';
@@ -14,7 +16,7 @@ const VERDICTS: Partial<Record<ScenarioView['state'], string>> = {
   unknown: 'Inconclusive',
 };
 
-export function createScenario(): (scenario: ScenarioView | null) => void {
+export function createScenario(): (frame: Frame) => void {
   const host = byId('scenario');
   const [name, text, counters] = [html('strong'), html('span'), html('small')] as const;
   const stall = html('span', { class: 'standstill' });
@@ -22,21 +24,21 @@ export function createScenario(): (scenario: ScenarioView | null) => void {
   // The counters change every second, so a screen reader announces only the verdict.
   const announcement = html('p', { class: 'spoken', role: 'status' });
   host.after(announcement);
-  return (scenario) => {
+  return (frame) => {
+    const { scenario } = frame.view;
     host.hidden = scenario === null;
     if (scenario === null) return;
     const { ok, refused, unknown } = scenario.operations;
-    const stallMs = scenario.recoveredAfterMs;
-    setText(
-      stall,
-      stallMs === null ? '' : `At the last fault, writes stalled for ${formatDuration(stallMs)}.`,
-    );
+    const line = describeStall(scenario, frame);
+    setText(stall, line.text);
+    stall.classList.toggle('stalled', line.isOngoing);
     setAttributes(host, { class: scenario.state });
     setText(name, scenario.name);
     name.classList.toggle('lab', scenario.name === LAB);
     const verdict = VERDICTS[scenario.state];
     const message = verdict === undefined ? scenario.text : `${verdict}: ${scenario.text}`;
     setText(text, message);
+    setAttributes(text, { title: message });
     setText(announcement, verdict === undefined ? '' : message);
     setText(
       counters,

@@ -11,8 +11,11 @@ export interface Summary {
   readonly details: string;
 }
 
-/** A server that has not responded for this long is shown as lost. */
+/** A server that has not responded for this long is shown as down. */
 export const LOST_AFTER_MS = 3_500;
+
+/** The health that an agent reports from its first unanswered poll. */
+const NOT_RESPONDING = 'not responding';
 
 export function isLost(node: NodeView, elapsedMs = 0): boolean {
   return node.heardMsAgo === null || node.heardMsAgo + elapsedMs > LOST_AFTER_MS;
@@ -20,9 +23,9 @@ export function isLost(node: NodeView, elapsedMs = 0): boolean {
 
 /** Describes a server's health problem, or returns null. `elapsedMs`: time since the view arrived. */
 export function healthProblem(node: NodeView, elapsedMs = 0): string | null {
-  if (node.heardMsAgo === null) return node.health === 'ok' ? 'never seen' : node.health;
-  if (isLost(node, elapsedMs)) return `last seen ${formatCoarseDuration(node.heardMsAgo + elapsedMs)} ago`;
-  // "n1 leads, n2: no leader" would read as a contradiction.
+  if (node.heardMsAgo === null) return 'never seen';
+  if (isLost(node, elapsedMs) || node.health === NOT_RESPONDING) return `last seen ${formatCoarseDuration(node.heardMsAgo + elapsedMs)} ago`;
+  // "n1 is leader, n2: no leader" would read as a contradiction.
   if (node.health === 'no leader') return 'cannot reach a leader';
   return node.health === 'ok' ? null : node.health;
 }
@@ -50,6 +53,21 @@ export function effectiveLeader(view: ClusterView): string | null {
   return deniesLeadership || stoppingFault(view, leader.id) !== undefined ? null : leader.id;
 }
 
+export type ServerState = NodeView['role'] | 'down' | 'paused';
+
+export const isStopped = (state: ServerState): boolean => state === 'down' || state === 'paused';
+
+/**
+ * The one term that all pages use for a server. It is `down` whether it was killed or is unresponsive for an unknown
+ * reason, and `unknown` only if it runs but its agent does not report its role.
+ */
+export function serverState(view: ClusterView, node: NodeView, elapsedMs = 0): ServerState {
+  const fault = stoppingFault(view, node.id);
+  if (fault?.kind === 'pause') return 'paused';
+  if (fault !== undefined || isLost(node, elapsedMs) || node.health === NOT_RESPONDING) return 'down';
+  return node.id === effectiveLeader(view) ? 'leader' : node.role;
+}
+
 /** The largest number of servers that any one server can reach, including itself. */
 function largestReachableGroup(nodes: readonly NodeView[], faults: readonly FaultView[]): number {
   const cuts = faults.filter(({ kind }) => kind === 'partition');
@@ -60,9 +78,7 @@ function largestReachableGroup(nodes: readonly NodeView[], faults: readonly Faul
 
 export function summarize(view: ClusterView, elapsedMs = 0): Summary {
   const voters = view.nodes.filter((node) => node.voter);
-  const alive = voters.filter(
-    (node) => !isLost(node, elapsedMs) && stoppingFault(view, node.id) === undefined,
-  );
+  const alive = voters.filter((node) => !isStopped(serverState(view, node, elapsedMs)));
   const upCount = alive.length;
   const majority = Math.floor(voters.length / 2) + 1;
   const committed = Math.max(0, ...view.nodes.map((node) => node.commitIndex));
@@ -93,10 +109,10 @@ export function summarize(view: ClusterView, elapsedMs = 0): Summary {
     return bad('No quorum', details);
   }
   const problems = view.nodes.flatMap((node) => {
+    const state = serverState(view, node, elapsedMs);
+    if (isStopped(state)) return [`${node.id} is ${state}`];
     // For an injected fault, show its effect instead of repair advice.
-    const injected =
-      stoppingFault(view, node.id) ??
-      view.faults.find((fault) => fault.node === node.id && fault.kind === 'full-disk');
+    const injected = view.faults.find((fault) => fault.node === node.id && fault.kind === 'full-disk');
     const problem = injected === undefined ? healthProblem(node, elapsedMs) : describeEffect(injected);
     return problem === null ? [] : [`${node.id}: ${truncate(problem, 60)}`];
   });
@@ -106,7 +122,7 @@ export function summarize(view: ClusterView, elapsedMs = 0): Summary {
       : `${view.nodes.length === 1 ? 'the only server' : `all ${view.nodes.length} servers`} ${describeAllUp(view)}`;
   return {
     tone: problems.length > 0 ? 'warning' : 'good',
-    headline: `${leader} leads`,
+    headline: `${leader} is leader`,
     details: [health, ...counters].join(' · '),
   };
 }

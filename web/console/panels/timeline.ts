@@ -1,14 +1,12 @@
 // The timeline: up to two minutes of commit rate, with lanes for leaders, active faults and fenced writes on the same
 // time axis.
 
-import uPlot from 'uplot';
 import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
 import type { Frame } from '../frame.ts';
 import { leaderPeriods } from '../history.ts';
 import { assignRows, type Bar, windowFor } from './lanes.ts';
-import { roundStep } from './scale.ts';
+import { createPlot } from './plot.ts';
 
-const PLOT_HEIGHT = 120;
 /** The margin to the left of the plot and lanes. Must match style/base.css. */
 const GUTTER = 72;
 
@@ -65,61 +63,6 @@ function createLane(title: string, name: string): Lane {
   };
 }
 
-const colour = (name: string) => (): string => getComputedStyle(document.body).getPropertyValue(name).trim();
-
-function createPlot(host: HTMLElement): (frame: Frame, window: Window) => void {
-  let seconds = 120;
-  const axis = {
-    stroke: colour('--soft'),
-    font: '11px system-ui, sans-serif',
-    grid: { stroke: colour('--line'), width: 1 },
-    ticks: { show: false },
-  };
-  const plot = new uPlot(
-    {
-      width: Math.max(200, host.clientWidth),
-      height: PLOT_HEIGHT,
-      padding: [8, 0, 0, 0],
-      legend: { show: false },
-      cursor: { show: false },
-      scales: {
-        x: { time: false, range: () => [-seconds, 0] },
-        y: { range: (_, __, highest) => [0, 2 * roundStep(Math.max(5, (highest ?? 0) / 2))] },
-      },
-      axes: [
-        {
-          ...axis,
-          size: 24,
-          splits: () => [-(seconds * 2) / 3, -seconds / 3],
-          values: (_, splits) => splits.map((at) => `${-at} s ago`),
-        },
-        {
-          ...axis,
-          size: GUTTER,
-          splits: (_, __, ___, highest) => [0, highest / 2, highest],
-        },
-      ],
-      series: [
-        {},
-        { stroke: colour('--leaf'), fill: colour('--leaf-pale'), width: 1.5, points: { show: false } },
-      ],
-    },
-    [[], []],
-    host,
-  );
-  new ResizeObserver(() => plot.setSize({ width: host.clientWidth, height: PLOT_HEIGHT })).observe(host);
-  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => plot.redraw());
-  return ({ history }, { nowMs, shownMs }) => {
-    seconds = shownMs / 1_000;
-    const samples = history.samples.filter(({ atMs }) => atMs > nowMs - shownMs - 2_000);
-    // uPlot hangs on a single data point, so add a null point to the left of the visible range.
-    plot.setData([
-      [-2 * seconds, ...samples.map(({ atMs }) => (atMs - nowMs) / 1_000)],
-      [null, ...samples.map(({ committedPerSecond }) => committedPerSecond)],
-    ]);
-  };
-}
-
 export function createTimeline(): (frame: Frame) => void {
   const host = byId('timeline');
   const plotHost = html('div', { class: 'plot', 'aria-hidden': 'true' });
@@ -127,17 +70,17 @@ export function createTimeline(): (frame: Frame) => void {
   const faults = createLane('Faults', 'faults');
   const refusals = createLane('Fenced', 'refusals');
   host.append(
-    html('p', { class: 'note' }, 'Entries committed per second'),
     plotHost,
     leaders.element,
     faults.element,
     refusals.element,
   );
-  const plot = createPlot(plotHost);
+  const plot = createPlot(plotHost, GUTTER);
   return (frame) => {
     const { history, nowMs } = frame;
     const window = { nowMs, shownMs: windowFor(nowMs - (history.samples[0]?.atMs ?? nowMs)) };
-    plot(frame, window);
+    const samples = history.samples.filter(({ atMs }) => atMs > nowMs - window.shownMs - 2_000);
+    plot.show(samples.map(({ atMs, committedPerSecond }) => [(atMs - nowMs) / 1_000, committedPerSecond]), window.shownMs / 1_000);
     leaders.show(
       leaderPeriods(history.changes, nowMs).map(({ leader, fromMs, toMs }) => ({
         key: `${leader} ${fromMs}`,

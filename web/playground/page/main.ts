@@ -1,5 +1,6 @@
 /** The playground's entry point: opens a run and renders it at the playback position. */
 
+import type { MutatedCode } from '../protocol.ts';
 import { byId, html, keyedList, setText } from '../../shared/dom.ts';
 import { makeLegend, RaftDiagram } from '../../shared/raft-diagram.ts';
 import { currentLeader, type Scene } from '../scenes/scene.ts';
@@ -14,7 +15,7 @@ import { HEIGHT, layoutHosts, WIDTH } from './layout.ts';
 import { Logs } from './logs.ts';
 import { Panel } from './panel.ts';
 import { Player, roundUpToMicros, type WorkerPort } from './player.ts';
-import { type MutatedLine, Story } from './story.ts';
+import { Story } from './story.ts';
 import { formatUrlState, parseUrlState, type UrlState } from './url-state.ts';
 
 const VERSION = document.documentElement.dataset.version ?? '';
@@ -24,7 +25,7 @@ const BEFORE_FAILURE_MS = 50;
 /** An upper bound on the length of a simulator run. */
 const SEED_MS_MAX = 3_600_000;
 
-type MutationPatch = MutatedLine & { readonly at: number; readonly length: number; readonly text: string };
+type MutationPatch = MutatedCode & { readonly at: number; readonly length: number; readonly text: string };
 
 const program = byId('worker').textContent ?? '';
 const mutations = JSON.parse(byId('mutations').textContent ?? '{}') as {

@@ -1,18 +1,13 @@
 /** Renders a scene's text: the introduction, the tasks with their progress, and the conclusion. */
 
 import { html, setText } from '../../shared/dom.ts';
+import type { MutatedCode } from '../protocol.ts';
 import type { Scene } from '../scenes/scene.ts';
-
-export interface MutatedLine {
-  readonly file: string;
-  readonly from: string;
-  readonly to: string;
-}
 
 export interface StoryOptions {
   readonly scene: Scene;
   /** The mutated source line, if the scene has one. */
-  readonly mutation: MutatedLine | null;
+  readonly mutation: MutatedCode | null;
   readonly isFixed: boolean;
   /** Restarts the scene with or without the bug. */
   readonly setFixed: (isFixed: boolean) => void;
@@ -67,17 +62,23 @@ export class Story {
 
 function renderMutation(
   text: string,
-  { mutation, isFixed, setFixed }: Pick<StoryOptions, 'isFixed' | 'setFixed'> & { mutation: MutatedLine },
+  { mutation, isFixed, setFixed }: Pick<StoryOptions, 'isFixed' | 'setFixed'> & { mutation: MutatedCode },
 ): HTMLElement {
   const button = html('button', { type: 'button' }, isFixed ? 'Run with the bug' : 'Run without the bug');
   button.addEventListener('click', () => setFixed(!isFixed));
-  const right = html('ins', {}, mutation.from.trim());
-  const wrong = html('del', {}, mutation.to.trim());
+  const { file, line, before, right, wrong, after } = mutation;
+  const code = [
+    html('span', {}, before.join('\n')),
+    html('ins', {}, right.join('\n')),
+    ...(isFixed ? [] : [html('del', {}, wrong.join('\n').trimEnd() || '(removed)')]),
+    html('span', {}, after.join('\n')),
+  ];
   return html(
     'div',
     { class: 'mutation' },
     html('p', {}, isFixed ? 'This run uses the correct code.' : `One line of the server has a bug. ${text}`),
-    html('pre', {}, html('small', {}, mutation.file), ...(isFixed ? [right] : [right, wrong])),
+    html('small', {}, `${file}, line ${line}`),
+    html('pre', { tabindex: 0 }, ...code),
     button,
   );
 }

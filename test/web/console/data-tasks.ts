@@ -1,0 +1,203 @@
+// An operator's tasks on the Keys, Logs, Locks and Nodes pages, in a real browser against a real lab.
+
+import { readFileSync } from 'node:fs';
+import type { ExecutionContext, TestFn } from 'ava';
+import type { Page } from 'playwright-core';
+import { eventually } from '../../support/processes.ts';
+import { type DataLab, type Device, HOME_TOKEN, openPage, startDataLab, usabilityProblems, visit } from './data-lab.ts';
+import { MARKUP } from './fixtures.ts';
+
+interface Task extends DataLab {
+  readonly t: ExecutionContext;
+  /** Makes names unique to this run of the task. */
+  readonly id: string;
+  open(url?: string): Promise<Page>;
+}
+
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
+const row = (page: Page, table: string, hasText: string | RegExp) =>
+  page.getByRole('table', { name: table, exact: true }).getByRole('row').filter({ hasText });
+const confirm = (page: Page, name: string) => page.getByRole('dialog').getByRole('button', { name }).click();
+
+async function assertUsable({ t }: Task, page: Page): Promise<void> {
+  t.deepEqual(await usabilityProblems(page), []);
+  t.is(await page.locator('img').count(), 0, 'markup stays text');
+}
+
+async function keys(task: Task): Promise<void> {
+  const { t, id, client, open } = task;
+  const key = `${id}/${MARKUP}`;
+  const lock = await client.lock(`${id}-owner`, { ttlMs: 60_000 });
+  await client.kv.put(`${id}/ephemeral`, 'here', { lock, bound: true });
+  await client.kv.put(key, `${MARKUP}\r\n${'long '.repeat(100)}end`);
+  const page = await open();
+  await openPage(page, 'Keys');
+  await link(page, `${id}/`).press('Enter');
+  await link(page, 'ephemeral').click();
+  await page.getByText(`lock ${id}-owner, token ${lock.token}`).waitFor();
+  await page.getByText('watching').waitFor();
+  await lock.release();
+  await page.getByText('This key does not exist.').waitFor();
+  await page.locator('.changes li').filter({ hasText: 'ephemeraldeleted' }).waitFor();
+
+  await link(page, MARKUP).click();
+  await page.locator('pre').filter({ hasText: /^<img.*long end$/s }).waitFor();
+  await assertUsable(task, page);
+  await button(page, 'Edit').click();
+  await page.getByLabel('Value', { exact: true }).fill('fl\nmine');
+  await client.kv.put(key, 'theirs');
+  await button(page, 'Save').click();
+  await page.getByRole('alert').filter({ hasText: 'another client has changed' }).waitFor();
+  t.is((await client.kv.get(key))?.value, 'theirs');
+  await button(page, 'Overwrite').click();
+  await button(page, 'Edit').waitFor();
+  t.is((await client.kv.get(key))?.value, 'fl\r\nmine', 'the line endings are kept');
+
+  await button(page, 'New key').click();
+  await page.getByLabel('Key', { exact: true }).fill(key);
+  await page.getByLabel('Value', { exact: true }).fill('a needle');
+  await button(page, 'Create').click();
+  await page.getByText('already exists').waitFor();
+  await page.getByLabel('Key', { exact: true }).fill(`${id}/a/../b?c#d%`);
+  await button(page, 'Create').click();
+  await page.getByLabel('Search keys and values').fill('NEEDLE');
+  await row(page, 'Keys', 'a/../b?c#d%a needle').waitFor();
+  await page.reload();
+  await page.locator('pre').filter({ hasText: 'a needle' }).waitFor();
+  await button(page, 'Delete').click();
+  await page.getByRole('dialog').waitFor();
+  await assertUsable(task, page);
+  await confirm(page, 'Delete');
+  await eventually(async () => (await client.kv.get(`${id}/a/../b?c#d%`)) === null, 'the key is deleted');
+}
+
+async function logs(task: Task): Promise<void> {
+  const { id, client, open } = task;
+  await client.logs.create(id, { keep: { bytes: 5_000_000 } });
+  await client.write(Array.from({ length: 120 }, (_, at) => ({ append: id, data: `record ${at}.` })));
+  await client.consumers.seek(id, 'mailer', 100);
+  const page = await open();
+  await openPage(page, 'Logs');
+  await page.getByLabel('Search logs').fill(id);
+  await row(page, 'Logs', /mailer: lag 20.*5\.0.MB120/).waitFor();
+  await assertUsable(task, page);
+  await link(page, id).click();
+  await row(page, 'Consumers', 'mailerok10020').waitFor();
+  await page.getByText('record 119.').waitFor();
+  await client.append(id, MARKUP);
+  await client.append(id, Uint8Array.of(0, 255, 16));
+  await page.getByText('00 ff 10').waitFor();
+  await page.getByText(MARKUP).waitFor();
+  await assertUsable(task, page);
+  await button(page, 'Oldest').click();
+  await page.getByText('record 0.').waitFor();
+  await button(page, 'Newer').click();
+  await page.getByText('record 99.').waitFor();
+  await button(page, 'Follow').click();
+  await page.getByText('00 ff 10').waitFor();
+}
+
+async function locks(task: Task): Promise<void> {
+  const { t, id, client, open } = task;
+  const held = await client.lock(id, { holder: 'alice', ttlMs: 60_000 });
+  const waiting = client.lock(id, { holder: MARKUP, ttlMs: 60_000 });
+  await using _leadership = await client.elections.campaign(`${id}-leader`, MARKUP, { ttlMs: 60_000 });
+  await client.jobs.once(`${id}-backup`, { everyMs: 86_400_000, node: 'pi1' }, async () => {});
+  const page = await open();
+  await openPage(page, 'Locks');
+  await row(page, 'Elections', `${id}-leader${MARKUP}`).waitFor();
+  await row(page, 'Periodic jobs', new RegExp(`${id}-backup.*on pi1succeeded`)).waitFor();
+  await link(page, id).click();
+  await row(page, 'Holders', new RegExp(`alice${held.token}.*\\d.s`)).waitFor();
+  await row(page, 'Queue', MARKUP).waitFor();
+  await assertUsable(task, page);
+  await button(page, `Force-release ${id}`).click();
+  await confirm(page, 'Cancel');
+  t.is((await client.locks.list()).find(({ lock }) => lock === id)?.grants[0]?.token, held.token);
+  await button(page, `Force-release ${id}`).click();
+  await confirm(page, 'Force-release');
+  await using next = await waiting;
+  await row(page, 'Holders', `${MARKUP}${next.token}`).waitFor();
+  await held.release().catch(() => {});
+}
+
+async function nodes(task: Task): Promise<void> {
+  const page = await task.open();
+  await page.getByText('n1 is leader', { exact: true }).first().waitFor();
+  await assertUsable(task, page);
+  await openPage(page, 'Nodes');
+  await row(page, 'Nodes', /n1leaderhealthy\d+\.\d+\.\d+/).waitFor();
+  await page.getByRole('progressbar', { name: 'sessions' }).waitFor();
+  await page.getByRole('region', { name: 'Leader changes' }).getByText('n1 is leader').waitFor();
+  await assertUsable(task, page);
+  await page.goBack();
+  await page.getByRole('heading', { name: 'Timeline' }).waitFor();
+  await link(page, 'Playground').click();
+  await page.getByRole('button', { name: /^n1: / }).waitFor();
+  await assertUsable(task, page);
+  await page.getByLabel('Scene').selectOption('no-fsync');
+  await page.locator('.mutation pre span').first().filter({ hasText: /\S/ }).waitFor();
+  await assertUsable(task, page);
+}
+
+async function access(task: Task): Promise<void> {
+  const { t, id, client, open, origin, lab } = task;
+  await client.write([{ put: `home/${id}`, value: 'kitchen' }, { put: `secret-${id}`, value: 'private' }]);
+  for (const log of [`home-${id}`, `secret-${id}`]) await client.logs.create(log);
+  await using _lock = await client.lock(`home-${id}`, { ttlMs: 60_000 });
+  const page = await open(`${origin}/locks`);
+  await page.getByRole('button', { name: `Force-release home-${id}`, disabled: true }).waitFor();
+  await openPage(page, 'Keys');
+  const signIn = async (token: string): Promise<void> => {
+    await page.getByLabel('API token').fill(token);
+    await page.keyboard.press('Enter');
+  };
+  await signIn(readFileSync(lab.tokenFile, 'utf8').trim());
+  await page.getByRole('alert').filter({ hasText: 'API token' }).waitFor();
+  await assertUsable(task, page);
+  await signIn(HOME_TOKEN);
+  await link(page, 'home/').click();
+  await row(page, 'Keys', `${id}kitchen`).waitFor();
+  await page.goto(`${origin}/keys#prefix=secret&key=secret-${id}`);
+  await page.getByText('cannot read keys with this prefix').waitFor();
+  await page.getByRole('alert').filter({ hasText: 'is limited to the prefixes' }).waitFor();
+  t.notRegex(await page.locator('#page').innerText(), /private/);
+  await openPage(page, 'Logs');
+  await link(page, `home-${id}`).waitFor();
+  t.is(await link(page, `secret-${id}`).count(), 0);
+  await openPage(page, 'Locks');
+  await page.getByRole('heading', { name: 'Elections' }).waitFor();
+  await page.getByRole('button', { name: `Force-release home-${id}`, disabled: true }).waitFor();
+  await button(page, 'Sign out').click();
+  await page.getByLabel('API token').waitFor();
+}
+
+const TASKS = {
+  'keys are browsed, watched, searched, edited with compare-and-swap, created and deleted': keys,
+  'logs show their consumers’ lag, page, follow, and show binary records as hex': logs,
+  'locks show holders, queues, elections and jobs, and are force-released after a confirmation': locks,
+  'the Cluster and Nodes pages and the playground are accessible': nodes,
+  'no token and the agent token show no data, and a limited token only its prefixes': access,
+};
+
+/** Declares the tests, and returns the lab that they share. */
+export function testDataTasks(test: TestFn, looks: readonly (readonly [Device, 'light' | 'dark'])[]): () => DataLab {
+  const undos: (() => Promise<void> | void)[] = [];
+  let lab: DataLab;
+  test.before(async () => {
+    lab = await startDataLab({ teardown: (undo) => void undos.push(undo) });
+  });
+  test.after.always(async () => {
+    for (const undo of undos.reverse()) await undo();
+  });
+  for (const [device, scheme] of looks) {
+    for (const [title, task] of Object.entries(TASKS)) {
+      test.serial(`${device}, ${scheme}: ${title}`, (t) => {
+        const open = (url = lab.lab.console): Promise<Page> => visit(t, lab, url, device, scheme);
+        return task({ ...lab, t, id: `${task.name}-${device}-${scheme}`, open });
+      });
+    }
+  }
+  return () => lab;
+}

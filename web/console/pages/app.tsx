@@ -1,0 +1,47 @@
+// The frame around the Keys, Logs, Locks and Nodes pages.
+
+import { render } from 'preact';
+import { byId, setAttributes } from '../../shared/dom.ts';
+import { KeysPage } from './keys/keys.tsx';
+import { LocksPage } from './locks/locks.tsx';
+import { LogsPage } from './logs/logs.tsx';
+import { NodesPage } from './nodes/nodes.tsx';
+import { type Place, place, startRouter } from './router.ts';
+import { Account, SignIn, useSession } from './sign-in.tsx';
+
+const TITLES = { keys: 'Keys', logs: 'Logs', locks: 'Locks', nodes: 'Nodes' } as const;
+
+function Page({ page, parameters }: Place & { readonly page: keyof typeof TITLES }) {
+  const session = useSession();
+  const scope = session.type === 'signed-in' ? session.scope : null;
+  const content = () => {
+    if (page === 'nodes') return <NodesPage />;
+    if (page === 'locks') return <LocksPage session={session} parameters={parameters} />;
+    if (scope === null) return <SignIn session={session} subject={page === 'keys' ? 'Keys and values' : 'Logs and records'} />;
+    return page === 'keys' ? <KeysPage scope={scope} parameters={parameters} /> : <LogsPage parameters={parameters} />;
+  };
+  return (
+    <>
+      <div class="page-title">
+        <h2>{TITLES[page]}</h2>
+        {scope !== null && page !== 'nodes' && <Account scope={scope} />}
+      </div>
+      {content()}
+    </>
+  );
+}
+
+/** `onChange` is called after each navigation. */
+export function startPages(onChange: () => void): void {
+  place.subscribe(() => {
+    const { page, parameters } = place.value;
+    document.body.dataset.page = page;
+    byId('main').hidden = page !== 'cluster';
+    byId('page').hidden = page === 'cluster';
+    for (const link of document.querySelectorAll<HTMLElement>('nav [data-page]'))
+      setAttributes(link, { 'aria-current': link.dataset.page === page ? 'page' : null });
+    render(page === 'cluster' ? null : <Page page={page} parameters={parameters} />, byId('page'));
+    onChange();
+  });
+  startRouter();
+}

@@ -1,0 +1,58 @@
+// The gateway's routes for keys.
+
+import { gateway, RequestError, readGateway } from '../session.ts';
+
+export interface KeySummary {
+  readonly key: string;
+  readonly revision: number;
+  readonly bytes: number;
+  readonly preview: string;
+  readonly owner?: { readonly lock: string; readonly token: number };
+}
+
+export interface KeyPage {
+  readonly revision: number;
+  readonly keys: readonly KeySummary[];
+  readonly folders: readonly string[];
+  readonly next: string | null;
+}
+
+export interface KeyEntry extends KeySummary {
+  readonly value: string;
+}
+
+const PAGE_ROWS = 50;
+
+/** Groups keys into folders, unless it searches. The gateway may need several requests to fill a page. */
+export async function readKeys(query: { readonly prefix: string; readonly contains: string; readonly after: string }, signal: AbortSignal): Promise<KeyPage> {
+  let page: KeyPage = { revision: 0, keys: [], folders: [], next: query.after };
+  for (let limit = PAGE_ROWS; page.next !== null && limit > 0; limit = PAGE_ROWS - page.keys.length - page.folders.length) {
+    const more = await readGateway<KeyPage>('keys', { ...query, after: page.next, limit, folders: String(query.contains === '') }, signal);
+    page = { ...more, keys: [...page.keys, ...more.keys], folders: [...page.folders, ...more.folders] };
+  }
+  return page;
+}
+
+function pathOf(key: string): string {
+  if (/^\.\.?$/.test(key)) throw new RequestError(0, `A browser cannot put the key “${key}” into a URL; use bramble kv.`);
+  return `kv/${encodeURIComponent(key)}`;
+}
+
+/** Resolves to null if the key does not exist. Fetches the value only if it differs from `previous`. */
+export async function readKey(key: string, signal: AbortSignal, previous?: KeyEntry | null): Promise<KeyEntry | null> {
+  const [summary] = (await readGateway<KeyPage>('keys', { prefix: key, limit: 1 }, signal)).keys;
+  if (summary?.key !== key) return null;
+  if (summary.revision === previous?.revision) return previous;
+  if (new Blob([summary.preview]).size === summary.bytes && !summary.preview.endsWith('\ufffd')) return { ...summary, value: summary.preview };
+  return { ...summary, ...(await readGateway<{ value: string; revision: number }>(pathOf(key), { as: 'json' }, signal)) };
+}
+
+/** Revision 0 means that the key must not exist. */
+const condition = (revision: number): Record<string, string> =>
+  revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` };
+
+export const putKey = async (key: string, value: string, revision: number): Promise<Response> =>
+  gateway(pathOf(key), {}, { method: 'PUT', body: value, headers: condition(revision) });
+
+export const deleteKey = async (key: string, revision: number): Promise<Response> =>
+  gateway(pathOf(key), {}, { method: 'DELETE', headers: condition(revision) });

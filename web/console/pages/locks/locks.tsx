@@ -1,0 +1,117 @@
+// The Locks page. The agent lists locks to everyone; force-release needs an API token with the right to administer.
+
+import { useState } from 'preact/hooks';
+import { type ListedLock, LOCKS_PER_PAGE, type LockPage } from '../../../../agent/console/api.ts';
+import { formatCount, formatSpan } from '../../format.ts';
+import { linkTo } from '../router.ts';
+import { allows, gateway, readAgent } from '../session.ts';
+import { type Session, SignIn } from '../sign-in.tsx';
+import { usePolled } from '../state.ts';
+import { type Column, Table } from '../table.tsx';
+import { Badge, Button, Confirm, Detail, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
+import { ElectionsAndJobs } from './elections-and-jobs.tsx';
+
+const POLL_MS = 700;
+
+type Holder = ListedLock['holders'][number];
+
+const nameOf = ({ client, address, session }: Pick<Holder, 'client' | 'address' | 'session'>): string =>
+  client ?? address ?? `session ${session}`;
+
+function describeAge({ age }: Holder): string {
+  if (age === null) return '–';
+  if (age.isLowerBound) return `over ${formatSpan(age.ms)}`;
+  return age.ms < 1_000 ? 'under 1 s' : formatSpan(age.ms);
+}
+
+function describeHolders({ holders: [first, ...others] }: ListedLock): string {
+  if (first === undefined) return 'not held';
+  return others.length === 0 ? nameOf(first) : `${nameOf(first)} and ${formatCount(others.length)} more`;
+}
+
+const describeQueue = ({ waiters, queue = [] }: ListedLock): string =>
+  waiters === 0 ? '' : `${formatCount(waiters)}: ${queue.slice(0, 5).map(nameOf).join(', ')}`;
+
+const LOCK_COLUMNS: Column<ListedLock>[] = [
+  { title: 'Lock', cell: ({ name }) => <a class="literal" title={name} href={linkTo({ lock: name })}>{name}</a> },
+  { title: 'Holder', cell: (lock, isGone) => (isGone ? 'released' : describeHolders(lock)) },
+  { title: 'Mode', kind: 'small extra', cell: ({ mode }) => mode },
+  { title: 'Token', kind: 'small number extra', cell: ({ holders: [first] }) => first && formatCount(first.token) },
+  { title: 'Age', kind: 'medium extra', cell: ({ holders: [first] }) => first && describeAge(first) },
+  { title: 'Queue', kind: 'extra', cell: describeQueue },
+];
+
+const HOLDER_COLUMNS: Column<Holder>[] = [
+  { title: 'Holder', cell: (holder) => <span title={holder.address}>{nameOf(holder)}</span> },
+  { title: 'Token', kind: 'small number', cell: ({ token }) => formatCount(token) },
+  { title: 'Age', kind: 'small', cell: describeAge },
+  { title: 'Lease left', kind: 'small', cell: ({ remainingMs }) => (remainingMs > 0 ? formatSpan(remainingMs) : <Badge tone="warning">expired</Badge>) },
+];
+
+function LockDetail({ name, lock }: { readonly name: string; readonly lock: ListedLock | undefined }) {
+  const queue = lock?.queue?.map((waiter, at) => ({ ...waiter, position: at + 1 })) ?? [];
+  const columns: Column<(typeof queue)[number]>[] = [
+    { title: 'Waiter', cell: nameOf },
+    { title: 'Mode', kind: 'small', cell: ({ mode }) => mode },
+    { title: 'Position', kind: 'small number', cell: ({ position }) => position },
+  ];
+  return (
+    <Detail title={name} closeUrl={linkTo({ lock: null })}>
+      <Table label="Holders" columns={HOLDER_COLUMNS} rows={lock?.holders ?? []} keyOf={({ token }) => String(token)} empty="Not held, or not on this page of the list." />
+      <Table label="Queue" columns={columns} rows={queue} keyOf={({ position }) => String(position)} empty="No client is waiting." />
+    </Detail>
+  );
+}
+
+/** Refuses if the lock has passed to another client since the user saw it. */
+async function forceRelease({ name, holders }: ListedLock): Promise<void> {
+  const { locks } = await readAgent<LockPage>('locks', { contains: name }, AbortSignal.timeout(10_000));
+  const isNew = ({ token }: Holder): boolean => !holders.some((holder) => holder.token === token);
+  if (locks.find((lock) => lock.name === name)?.holders.some(isNew)) throw new Error('Not released: the lock has a new holder.');
+  await gateway(`locks/${encodeURIComponent(name)}`, {}, { method: 'DELETE' });
+}
+
+export function LocksPage({ session, parameters }: { readonly session: Session; readonly parameters: URLSearchParams }) {
+  const scope = session.type === 'signed-in' ? session.scope : null;
+  const query = { contains: parameters.get('search') ?? '', skip: wholeNumber(parameters.get('skip')) };
+  const id = JSON.stringify(query);
+  const { value, error } = usePolled(id, POLL_MS, (signal) => readAgent<LockPage>('locks', query, signal));
+  const [releasing, setReleasing] = useState<ListedLock | null>(null);
+  const selected = parameters.get('lock');
+  const action: Column<ListedLock> = {
+    title: 'Action',
+    kind: 'medium number',
+    cell: (lock, isGone) => {
+      const isAllowed = allows(scope, 'administer', lock.name);
+      const title = isAllowed ? undefined : 'Needs an API token that may administer this lock';
+      return (
+        <Button label={`Force-release ${lock.name}`} title={title} isDisabled={isGone || !isAllowed} onClick={() => setReleasing(lock)}>Force-release</Button>
+      );
+    },
+  };
+  return (
+    <>
+      <div class={selected === null ? '' : 'split'}>
+        <section class="lock-table" aria-label="Lock list">
+          <div class="toolbar">
+            <Filter label="Search locks and clients" name="search" value={query.contains} />
+            <Pager skip={query.skip} size={LOCKS_PER_PAGE} total={value?.total ?? 0} />
+          </div>
+          <Table key={id} label="Locks" columns={[...LOCK_COLUMNS, action]} rows={value?.locks} keyOf={({ name }) => name} selected={selected} empty={query.contains === '' ? 'No lock is held.' : 'No lock or client has such a name.'} />
+          <Problem text={error} />
+        </section>
+        {selected !== null && (
+          <div class="column">
+            <LockDetail key={selected} name={selected} lock={value?.locks.find(({ name }) => name === selected)} />
+          </div>
+        )}
+      </div>
+      {scope === null ? <SignIn session={session} subject="Elections and periodic jobs" /> : <ElectionsAndJobs />}
+      {releasing !== null && (
+        <Confirm title="Force-release this lock?" action="Force-release" run={() => forceRelease(releasing)} onClose={() => setReleasing(null)}>
+          This takes <span class="literal">{releasing.name}</span> from {describeHolders(releasing)}, and the next waiter gets it at once. A holder keeps working until it notices; only its fenced writes are rejected.
+        </Confirm>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,111 @@
+// The Nodes page: each node's health, the use of the cluster's limits, and firing alerts.
+
+import type { ClusterView, NodeView, NodeVitals } from '../../../../agent/api.ts';
+import type { NodesView } from '../../../../agent/console/api.ts';
+import { formatBytes, formatCount, formatDuration, formatSpan, percent, withUnit } from '../../format.ts';
+import { healthProblem, isStopped, serverState } from '../../panels/summary.ts';
+import { readAgent } from '../session.ts';
+import { Cell, useCell, usePolled } from '../state.ts';
+import { type Column, Table } from '../table.tsx';
+import { Badge, Card, Problem } from '../widgets.tsx';
+import { Charts } from './charts.tsx';
+
+const POLL_MS = 1_000;
+const UNKNOWN = '–';
+/** The alerts use the same threshold. */
+const LIMIT_WARNING = 0.8;
+const TABLES_IN_BYTES = ['values', 'idempotency-keys'];
+const TONES: Readonly<Record<string, string>> = { leader: 'accent', down: 'bad', paused: 'bad', candidate: 'warning', unknown: 'warning' };
+
+export const latestView = new Cell<ClusterView | null>(null);
+
+function columns(view: ClusterView, details: NodesView | undefined): Column<NodeView>[] {
+  const isUp = (node: NodeView): boolean => !isStopped(serverState(view, node));
+  const vital = (format: (vitals: NodeVitals) => string | null) => (node: NodeView) => {
+    const vitals = details?.vitals[node.id];
+    return (vitals && format(vitals)) ?? UNKNOWN;
+  };
+  const live: typeof vital = (format) => (node) => (isUp(node) ? vital(format)(node) : UNKNOWN);
+  const committed = Math.max(...view.nodes.map(({ commitIndex }) => commitIndex));
+  const throttling = (node: NodeView) => {
+    const conditions = details?.vitals[node.id]?.throttled;
+    return conditions?.length ? <Badge tone="bad">{conditions.join(', ')}</Badge> : conditions ? 'none' : UNKNOWN;
+  };
+  return [
+    { title: 'Node', cell: ({ id, address }) => <strong title={address}>{id}</strong> },
+    { title: 'Role', cell: (node) => <Badge tone={TONES[serverState(view, node)] ?? ''}>{serverState(view, node)}</Badge> },
+    { title: 'Health', kind: 'medium', cell: (node) => (isUp(node) ? (healthProblem(node) ?? 'healthy') : (healthProblem(node) ?? UNKNOWN)) },
+    { title: 'Version', cell: vital(({ version }) => version) },
+    { title: 'Uptime', kind: 'number', cell: live(({ uptimeMs }) => formatSpan(uptimeMs)) },
+    { title: 'Lag, entries', kind: 'number', cell: (node) => (node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, committed - node.appliedIndex))) },
+    { title: 'Disk used', kind: 'number', cell: vital(({ stateBytes }) => formatBytes(stateBytes + (details?.recordBytes ?? 0))) },
+    { title: 'Disk free', kind: 'number', cell: vital(({ freeBytes }) => (freeBytes === null ? null : formatBytes(freeBytes))) },
+    { title: 'fsync', kind: 'number', cell: live(({ fsyncMs }) => (fsyncMs === null ? 'idle' : formatDuration(fsyncMs))) },
+    { title: 'Temperature', kind: 'number', cell: vital(({ celsius }) => (celsius === null ? null : withUnit(Math.round(celsius), '°C'))) },
+    { title: 'Throttling', kind: 'medium', cell: throttling },
+  ];
+}
+
+function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
+  return (
+    <Card title="Limits">
+      <ul class="limits">
+        {limits.map(({ table, used, limit }) => {
+          const format = TABLES_IN_BYTES.includes(table) ? formatBytes : formatCount;
+          const name = table.replace('-', ' ');
+          return (
+            <li key={table} class={used > limit * LIMIT_WARNING ? 'high' : ''}>
+              <span>{name}</span>
+              <small>{format(used)} of {format(limit)} · {percent(used / limit)}</small>
+              <progress aria-label={name} value={used} max={limit} />
+            </li>
+          );
+        })}
+      </ul>
+      {limits.length === 0 && <p class="empty">No server reports its limits.</p>}
+    </Card>
+  );
+}
+
+function Alerts({ alerts, grafana }: Pick<NodesView, 'alerts' | 'grafana'>) {
+  const link = grafana !== null && <a href={grafana} target="_blank" rel="noreferrer">Open Grafana</a>;
+  return (
+    <Card title="Alerts" actions={link}>
+      {alerts === null && <p class="empty">Start the agent with <code>--prometheus URL</code> to see firing alerts.</p>}
+      {alerts === 'unreachable' && <Problem text="The agent cannot reach Prometheus." />}
+      {Array.isArray(alerts) && alerts.length === 0 && <p class="empty">No alert is firing.</p>}
+      {alerts !== null && alerts !== 'unreachable' && (
+        <ul class="alerts">
+          {alerts.map(({ name, severity, summary }) => (
+            <li key={name + summary}>
+              <Badge tone={severity === 'critical' ? 'bad' : 'warning'}>{severity}</Badge> <strong>{name}</strong>
+              <p class="soft">{summary}</p>
+            </li>
+          ))}
+        </ul>
+      )}
+    </Card>
+  );
+}
+
+export function NodesPage() {
+  const view = useCell(latestView);
+  const { value, error } = usePolled('nodes', POLL_MS, (signal) => readAgent<NodesView>('nodes', {}, signal));
+  if (view === null) return <p class="empty">Loading …</p>;
+  const reference = value?.vitals[view.leader ?? view.node] ?? value?.vitals[view.node];
+  return (
+    <>
+      <section aria-label="Node list">
+        <Table label="Nodes" columns={columns(view, value)} rows={view.nodes} keyOf={({ id }) => id} stacks empty="No server is known yet." />
+        <Problem text={error} />
+      </section>
+      <Charts />
+      {value && (
+        <div class="split even">
+          <Limits limits={reference?.limits ?? []} />
+          <Alerts alerts={value.alerts} grafana={value.grafana} />
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,83 @@
+// Requests to the agent, and through it to the gateway with the user's API token.
+//
+// Invariant: the API token is stored for this tab only, and leaves it only in the Authorization header of a request to
+// the page's own origin.
+
+import { Cell } from './state.ts';
+
+const STORAGE_KEY = 'bramble-api-token';
+
+export interface TokenScope {
+  readonly name: string;
+  readonly may: readonly string[];
+  readonly prefixes: readonly string[] | null;
+}
+
+/** Null until the user or the lab signs in, and empty after the user has signed out. */
+export const apiToken = new Cell(sessionStorage.getItem(STORAGE_KEY));
+
+export function setApiToken(token: string | null): void {
+  if (token === null) sessionStorage.removeItem(STORAGE_KEY);
+  else sessionStorage.setItem(STORAGE_KEY, token);
+  apiToken.set(token);
+}
+
+export const isInScope = ({ prefixes }: TokenScope, name: string): boolean =>
+  prefixes?.some((prefix) => name.startsWith(prefix)) ?? true;
+
+export const allows = (scope: TokenScope | null, right: string, name: string): boolean =>
+  scope?.may.includes(right) === true && isInScope(scope, name);
+
+export class RequestError extends Error {
+  /** 0 if there was no response. */
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+export const hasStatus = (error: unknown, ...statuses: number[]): error is RequestError =>
+  error instanceof RequestError && statuses.includes(error.status);
+
+export async function request(path: string, init: RequestInit): Promise<Response> {
+  const doubt = init.method === undefined ? '' : ' The change may or may not have taken effect.';
+  const response = await fetch(path, { ...init, redirect: 'error' }).catch(() => {
+    throw new RequestError(0, `The agent did not respond.${doubt}`);
+  });
+  if (response.ok) return response;
+  const { detail, error, mayHaveHappened } = await response.json().catch(() => ({}));
+  const message = detail ?? error?.message ?? `The agent returned HTTP ${response.status}`;
+  throw new RequestError(response.status, `${message}.${mayHaveHappened ? doubt : ''}`);
+}
+
+type Query = Readonly<Record<string, string | number>>;
+
+const withQuery = (path: string, query: Query): string =>
+  `${path}?${new URLSearchParams(Object.entries(query).map(([name, value]) => [name, String(value)]))}`;
+
+export function gateway(path: string, query: Query, init: RequestInit): Promise<Response> {
+  const authorization = apiToken.value ? { authorization: `Bearer ${apiToken.value}` } : undefined;
+  return request(withQuery(`/gateway/v1/${path}`, query), { ...init, headers: { ...init.headers, ...authorization } });
+}
+
+export const readGateway = async <T>(path: string, query: Query, signal: AbortSignal): Promise<T> =>
+  (await gateway(path, query, { signal })).json();
+
+export const readAgent = async <T>(path: string, query: Query, signal: AbortSignal): Promise<T> =>
+  (await request(withQuery(`/api/${path}`, query), { signal })).json();
+
+/** Yields the lines of a response as they arrive. Leaving the loop closes the connection. */
+export async function* linesOf({ body }: Response): AsyncGenerator<string> {
+  const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
+  try {
+    for (let rest = '', part = await reader.read(); !part.done; part = await reader.read()) {
+      const lines = (rest + part.value).split('\n');
+      rest = lines.pop()!;
+      yield* lines;
+    }
+  } finally {
+    reader.cancel().catch(() => {});
+  }
+}

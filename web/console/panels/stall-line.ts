@@ -1,0 +1,20 @@
+// Describes the write stall in progress, or else that of the last fault.
+
+import type { ScenarioView } from '../../../agent/api.ts';
+import { formatDuration } from '../format.ts';
+import type { Frame } from '../frame.ts';
+import { leaderlessForMs } from '../history.ts';
+import { effectiveLeader } from './summary.ts';
+
+export function describeStall(
+  { stalledForMs, recoveredAfterMs }: ScenarioView,
+  { view, history, nowMs }: Frame,
+): { readonly text: string; readonly isOngoing: boolean } {
+  if (stalledForMs === undefined && effectiveLeader(view) !== null) {
+    const text = recoveredAfterMs === null ? '' : `At the last fault, writes stalled for ${formatDuration(recoveredAfterMs)}.`;
+    return { text, isOngoing: false };
+  }
+  // Only the lab's clients measure a stall in progress, and only after its first second.
+  const ms = stalledForMs ?? leaderlessForMs(history, nowMs);
+  return { text: ms === null ? 'Writes are stalled.' : `Writes are stalled, for ${formatDuration(ms)} so far.`, isOngoing: true };
+}
