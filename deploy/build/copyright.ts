@@ -11,7 +11,7 @@ interface Manifest {
 }
 
 /** The root's development dependencies that the program or its pages contain. */
-const BUNDLED = ['@noble/hashes', 'libsodium', 'uplot'];
+const BUNDLED = ['@noble/hashes', 'libsodium', 'preact', 'uplot'];
 
 export function copyrightText(): string {
   const node = join(dirname(nodeBinary(process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64')), '..');

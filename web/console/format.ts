@@ -38,7 +38,12 @@ export function formatCoarseDuration(ms: number): string {
   return minutes < 100 ? withUnit(minutes, 'min') : withUnit(Math.round(minutes / 60), 'h');
 }
 
-const SPAN_UNITS = [['d', 86_400_000], ['h', 3_600_000], ['min', 60_000], ['s', 1_000]] as const;
+const SPAN_UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1_000],
+] as const;
 
 /** A long duration in its two largest units: "42 s", "3 min 5 s", "12 d 4 h". */
 export function formatSpan(ms: number): string {
@@ -53,7 +58,10 @@ export function formatSpan(ms: number): string {
 /** "512 B", "1.5 kB", "203 MB" */
 export function formatBytes(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB'];
-  const power = Math.max(0, units.findLastIndex((_, at) => bytes >= 0.9995 * 1_000 ** at));
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, at) => bytes >= 0.9995 * 1_000 ** at),
+  );
   const value = bytes / 1_000 ** power;
   return withUnit(value.toFixed(power > 0 && value < 9.95 ? 1 : 0), units[power]!);
 }

@@ -20,7 +20,8 @@ function withParameter(hash: string, isOn: boolean): string {
   return [...others, ...(isOn ? [URL_PARAMETER] : [])].join('&');
 }
 
-const isRequested = (): boolean => location.pathname === '/' && location.hash.replace(/^#/, '').split('&').includes(URL_PARAMETER);
+const isRequested = (): boolean =>
+  location.pathname === '/' && location.hash.replace(/^#/, '').split('&').includes(URL_PARAMETER);
 
 export interface Lecture {
   isOn(): boolean;
@@ -55,7 +56,12 @@ export function createLecture(onChange: () => void): Lecture {
     isOn: () => isOn,
     viewport() {
       if (!isOn && innerWidth < WIDE_PIXELS_MIN) return { zoom: 1, fillsHeight: false };
-      if (!isOn) return { zoom: 1, fillsHeight: false, compactHeight: Math.max(300, Math.min(innerHeight - 500, 420)) };
+      if (!isOn)
+        return {
+          zoom: 1,
+          fillsHeight: false,
+          compactHeight: Math.max(300, Math.min(innerHeight - 500, 420)),
+        };
       return {
         zoom: Number.parseFloat(getComputedStyle(byId('ring')).fontSize) / TEXT_PIXELS,
         fillsHeight: true,

@@ -125,7 +125,9 @@ function drawSoon(): void {
 
 /** Fills the timeline with what the agent recorded before the page was loaded. Without it, the timeline starts empty. */
 async function loadTrend(offsetMs: number): Promise<void> {
-  const trend = await readAgent<{ samples: TrendSample[] }>('history', {}, AbortSignal.timeout(10_000)).catch(() => null);
+  const trend = await readAgent<{ samples: TrendSample[] }>('history', {}, AbortSignal.timeout(10_000)).catch(
+    () => null,
+  );
   if (trend !== null) history = applyTrend(history, trend.samples, offsetMs);
 }
 

@@ -87,10 +87,20 @@ export function excerpt(source: string, { file, from, to }: SourceMutation): Mut
     linesBefore.slice(-CONTEXT_LINES),
     source.slice(start, end).split('\n'),
     mutated.slice(start, Math.max(start, end + to.length - from.length)).split('\n'),
-    source.slice(end + 1).split('\n').slice(0, CONTEXT_LINES),
+    source
+      .slice(end + 1)
+      .split('\n')
+      .slice(0, CONTEXT_LINES),
   ];
-  const indent = Math.min(...parts.flat().map((line) => line.search(/\S/)).filter((at) => at >= 0));
-  const [before = [], right = [], wrong = [], after = []] = parts.map((lines) => lines.map((line) => line.slice(indent)));
+  const indent = Math.min(
+    ...parts
+      .flat()
+      .map((line) => line.search(/\S/))
+      .filter((at) => at >= 0),
+  );
+  const [before = [], right = [], wrong = [], after = []] = parts.map((lines) =>
+    lines.map((line) => line.slice(indent)),
+  );
   return { file, line: linesBefore.length + 1, before, right, wrong, after };
 }
 
@@ -101,7 +111,10 @@ async function patches(worker: string): Promise<Record<string, Patch & MutatedCo
     const size = patch.length + patch.text.length;
     if (size === 0 || size > PATCH_CHARACTERS_MAX)
       throw new Error(`mutation ${name} changes ${size} characters`);
-    return [name, { ...patch, ...excerpt(readFileSync(join(ROOT, mutation.file), 'utf8'), mutation) }] as const;
+    return [
+      name,
+      { ...patch, ...excerpt(readFileSync(join(ROOT, mutation.file), 'utf8'), mutation) },
+    ] as const;
   });
   return Object.fromEntries(await Promise.all(entries));
 }

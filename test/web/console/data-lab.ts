@@ -7,7 +7,13 @@ import { type Client, connect } from 'bramble';
 import type { Browser, Page } from 'playwright-core';
 import type { LabDescription } from '../../../lab/local/cluster.ts';
 import { openBrowser } from '../../support/browser.ts';
-import { eventually, startBramble, type Teardown, temporaryFolder, WAIT_TIMEOUT_MS } from '../../support/processes.ts';
+import {
+  eventually,
+  startBramble,
+  type Teardown,
+  temporaryFolder,
+  WAIT_TIMEOUT_MS,
+} from '../../support/processes.ts';
 
 export const SIZES = { projector: [1920, 1080], laptop: [1280, 800], phone: [390, 844] } as const;
 export type Device = keyof typeof SIZES;
@@ -22,7 +28,10 @@ export interface DataLab {
   readonly browser: Browser;
 }
 
-export async function startDataLab(t: Teardown, flags: readonly string[] = ['--nodes', '1', '--no-workload']): Promise<DataLab> {
+export async function startDataLab(
+  t: Teardown,
+  flags: readonly string[] = ['--nodes', '1', '--no-workload'],
+): Promise<DataLab> {
   const folder = temporaryFolder(t);
   const running = startBramble(t, ['lab', '--json', '--dir', 'lab', ...flags], { folder });
   t.teardown(async () => {
@@ -35,20 +44,36 @@ export async function startDataLab(t: Teardown, flags: readonly string[] = ['--n
   const home = { token: HOME_TOKEN, prefixes: ['home/', 'home-'] };
   writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), home }));
   const headers = { authorization: `Bearer ${HOME_TOKEN}` };
-  await eventually(async () => (await fetch(`${lab.gateway.url}/v1/token`, { headers })).ok, 'the token is known');
-  const client = await connect({ servers: lab.servers.map(({ address }) => address), keyFile: lab.keyFile, timeoutMs: WAIT_TIMEOUT_MS });
+  await eventually(
+    async () => (await fetch(`${lab.gateway.url}/v1/token`, { headers })).ok,
+    'the token is known',
+  );
+  const client = await connect({
+    servers: lab.servers.map(({ address }) => address),
+    keyFile: lab.keyFile,
+    timeoutMs: WAIT_TIMEOUT_MS,
+  });
   t.teardown(() => client.close());
   return { lab, origin: new URL(lab.console).origin, client, browser };
 }
 
 /** Opens a URL in a new tab. Teardown fails if the page threw, broke its policy, or sent a request elsewhere. */
-export async function visit(t: Teardown, { browser, origin }: DataLab, url: string, device: Device, colorScheme: 'light' | 'dark' = 'light'): Promise<Page> {
+export async function visit(
+  t: Teardown,
+  { browser, origin }: DataLab,
+  url: string,
+  device: Device,
+  colorScheme: 'light' | 'dark' = 'light',
+): Promise<Page> {
   const [width, height] = SIZES[device];
   const page = await browser.newPage({ viewport: { width, height }, colorScheme, reducedMotion: 'reduce' });
   page.setDefaultTimeout(WAIT_TIMEOUT_MS);
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(error.message));
-  page.on('console', (message) => /Content Security Policy/.test(message.text()) && errors.push(message.text()));
+  page.on(
+    'console',
+    (message) => /Content Security Policy/.test(message.text()) && errors.push(message.text()),
+  );
   page.on('request', (request) => {
     const sent = request.url().split('#')[0] as string;
     const isOwn = sent.startsWith(`${origin}/`) || /^(blob|data):/.test(sent);

@@ -4,7 +4,15 @@ import { readFileSync } from 'node:fs';
 import type { ExecutionContext, TestFn } from 'ava';
 import type { Page } from 'playwright-core';
 import { eventually } from '../../support/processes.ts';
-import { type DataLab, type Device, HOME_TOKEN, openPage, startDataLab, usabilityProblems, visit } from './data-lab.ts';
+import {
+  type DataLab,
+  type Device,
+  HOME_TOKEN,
+  openPage,
+  startDataLab,
+  usabilityProblems,
+  visit,
+} from './data-lab.ts';
 import { MARKUP } from './fixtures.ts';
 
 interface Task extends DataLab {
@@ -42,7 +50,10 @@ async function keys(task: Task): Promise<void> {
   await page.locator('.changes li').filter({ hasText: 'ephemeraldeleted' }).waitFor();
 
   await link(page, MARKUP).click();
-  await page.locator('pre').filter({ hasText: /^<img.*long end$/s }).waitFor();
+  await page
+    .locator('pre')
+    .filter({ hasText: /^<img.*long end$/s })
+    .waitFor();
   await assertUsable(task, page);
   await button(page, 'Edit').click();
   await page.getByLabel('Value', { exact: true }).fill('fl\nmine');
@@ -143,7 +154,10 @@ async function nodes(task: Task): Promise<void> {
 
 async function access(task: Task): Promise<void> {
   const { t, id, client, open, origin, lab } = task;
-  await client.write([{ put: `home/${id}`, value: 'kitchen' }, { put: `secret-${id}`, value: 'private' }]);
+  await client.write([
+    { put: `home/${id}`, value: 'kitchen' },
+    { put: `secret-${id}`, value: 'private' },
+  ]);
   for (const log of [`home-${id}`, `secret-${id}`]) await client.logs.create(log);
   await using _lock = await client.lock(`home-${id}`, { ttlMs: 60_000 });
   const page = await open(`${origin}/locks`);
@@ -182,7 +196,10 @@ const TASKS = {
 };
 
 /** Declares the tests, and returns the lab that they share. */
-export function testDataTasks(test: TestFn, looks: readonly (readonly [Device, 'light' | 'dark'])[]): () => DataLab {
+export function testDataTasks(
+  test: TestFn,
+  looks: readonly (readonly [Device, 'light' | 'dark'])[],
+): () => DataLab {
   const undos: (() => Promise<void> | void)[] = [];
   let lab: DataLab;
   test.before(async () => {

@@ -16,7 +16,9 @@ const range = (length: number): number[] => Array.from({ length }, (_, at) => at
 test.serial('100,000 keys: the page loads only what it shows, and finds the last key', async (t) => {
   const { client, lab } = shared();
   for (const batch of range(800))
-    await client.write(range(125).map((at) => ({ put: `many/${100_000 + batch * 125 + at}`, value: `v${at}` })));
+    await client.write(
+      range(125).map((at) => ({ put: `many/${100_000 + batch * 125 + at}`, value: `v${at}` })),
+    );
   const page = await visit(t, shared(), lab.console, 'laptop');
   await openPage(page, 'Keys');
   await page.getByRole('link', { name: 'many/' }).click();

@@ -235,7 +235,8 @@ function describeProblem({ node, faults }: ServerState, elapsedMs: number): stri
   const [fault] = faults;
   if (fault === undefined) return healthProblem(node, elapsedMs);
   const left = countdown(fault.expiresInMs - elapsedMs);
-  if (fault.kind === 'kill' || fault.kind === 'pause') return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${left}`;
+  if (fault.kind === 'kill' || fault.kind === 'pause')
+    return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${left}`;
   return `${describeEffect(fault)} · ${left}`;
 }
 
@@ -270,7 +271,9 @@ function updateServer(element: SVGGElement, state: ServerState, context: RenderC
 
 function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): Pair[] {
   const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
-  const lost = new Set(view.nodes.filter((node) => isStopped(serverState(view, node, elapsedMs))).map(({ id }) => id));
+  const lost = new Set(
+    view.nodes.filter((node) => isStopped(serverState(view, node, elapsedMs))).map(({ id }) => id),
+  );
   return allPairs(view.nodes).map(({ from, to }) => ({
     from,
     to,

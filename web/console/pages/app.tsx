@@ -17,8 +17,13 @@ function Page({ page, parameters }: Place & { readonly page: keyof typeof TITLES
   const content = () => {
     if (page === 'nodes') return <NodesPage />;
     if (page === 'locks') return <LocksPage session={session} parameters={parameters} />;
-    if (scope === null) return <SignIn session={session} subject={page === 'keys' ? 'Keys and values' : 'Logs and records'} />;
-    return page === 'keys' ? <KeysPage scope={scope} parameters={parameters} /> : <LogsPage parameters={parameters} />;
+    if (scope === null)
+      return <SignIn session={session} subject={page === 'keys' ? 'Keys and values' : 'Logs and records'} />;
+    return page === 'keys' ? (
+      <KeysPage scope={scope} parameters={parameters} />
+    ) : (
+      <LogsPage parameters={parameters} />
+    );
   };
   return (
     <>

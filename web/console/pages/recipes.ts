@@ -24,7 +24,12 @@ export interface Job {
   readonly everyMs: number;
   readonly lastSuccessAt: number | null;
   readonly overdue: boolean;
-  readonly lastRun: { readonly node: string; readonly startedAt: number; readonly status: string; readonly exitCode: number | null };
+  readonly lastRun: {
+    readonly node: string;
+    readonly startedAt: number;
+    readonly status: string;
+    readonly exitCode: number | null;
+  };
 }
 
 interface Recipes {
@@ -33,4 +38,5 @@ interface Recipes {
   readonly jobs: readonly Job[];
 }
 
-export const useRecipes = (): Polled<Recipes> => usePolled('recipes', POLL_MS, (signal) => readGateway<Recipes>('recipes', {}, signal));
+export const useRecipes = (): Polled<Recipes> =>
+  usePolled('recipes', POLL_MS, (signal) => readGateway<Recipes>('recipes', {}, signal));

@@ -59,7 +59,10 @@ const withQuery = (path: string, query: Query): string =>
 
 export function gateway(path: string, query: Query, init: RequestInit): Promise<Response> {
   const authorization = apiToken.value ? { authorization: `Bearer ${apiToken.value}` } : undefined;
-  return request(withQuery(`/gateway/v1/${path}`, query), { ...init, headers: { ...init.headers, ...authorization } });
+  return request(withQuery(`/gateway/v1/${path}`, query), {
+    ...init,
+    headers: { ...init.headers, ...authorization },
+  });
 }
 
 export const readGateway = async <T>(path: string, query: Query, signal: AbortSignal): Promise<T> =>

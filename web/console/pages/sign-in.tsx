@@ -19,7 +19,8 @@ export function useSession(): Session {
   const { value, error } = usePolled<Session>(token, VERIFY_EVERY_MS, async (signal, previous) => {
     // Without a valid token, nothing changes until the user enters another.
     if (previous?.type === 'signed-out' && token === '') return previous;
-    if (/[^!-~]/.test(token)) return { type: 'signed-out', problem: 'An API token has only visible ASCII characters.' };
+    if (/[^!-~]/.test(token))
+      return { type: 'signed-out', problem: 'An API token has only visible ASCII characters.' };
     try {
       return { type: 'signed-in', scope: await readGateway<TokenScope>('token', {}, signal) };
     } catch (failure) {
@@ -50,7 +51,8 @@ export function SignIn({ session, subject }: { readonly session: Session; readon
     return (
       <Card title="This node has no gateway">
         <p class="prose">
-          {subject} are private, and the agent cannot read them itself. Run <code>bramble gateway --tokens FILE</code>, and start the agent with <code>--gateway URL</code>.
+          {subject} are private, and the agent cannot read them itself. Run{' '}
+          <code>bramble gateway --tokens FILE</code>, and start the agent with <code>--gateway URL</code>.
         </p>
       </Card>
     );
@@ -63,14 +65,28 @@ export function SignIn({ session, subject }: { readonly session: Session; readon
   return (
     <Card title="Sign in">
       <p class="prose">
-        {subject} are private. Enter an API token of the gateway; <code>bramble gateway token NAME --tokens FILE</code> creates one. Only this tab keeps it.
+        {subject} are private. Enter an API token of the gateway;{' '}
+        <code>bramble gateway token NAME --tokens FILE</code> creates one. Only this tab keeps it.
       </p>
       {!isSecureContext && (
-        <p class="prose caution">This connection is not encrypted. On a network that you do not trust, use an SSH tunnel or an HTTPS proxy.</p>
+        <p class="prose caution">
+          This connection is not encrypted. On a network that you do not trust, use an SSH tunnel or an HTTPS
+          proxy.
+        </p>
       )}
       <form class="toolbar sign-in" onSubmit={submit}>
-        <input type="password" aria-label="API token" placeholder="API token" autocomplete="off" required value={token} onInput={(event) => setToken(event.currentTarget.value)} />
-        <button type="submit" class="primary">Sign in</button>
+        <input
+          type="password"
+          aria-label="API token"
+          placeholder="API token"
+          autocomplete="off"
+          required
+          value={token}
+          onInput={(event) => setToken(event.currentTarget.value)}
+        />
+        <button type="submit" class="primary">
+          Sign in
+        </button>
       </form>
       <Problem text={session.problem} />
     </Card>

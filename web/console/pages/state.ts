@@ -54,7 +54,11 @@ export interface Polled<T> {
 }
 
 /** Calls `load` repeatedly. `id` names what it loads: a new id discards the result and starts at once. */
-export function usePolled<T>(id: string, intervalMs: number, load: (signal: AbortSignal, previous?: T) => Promise<T>): Polled<T> {
+export function usePolled<T>(
+  id: string,
+  intervalMs: number,
+  load: (signal: AbortSignal, previous?: T) => Promise<T>,
+): Polled<T> {
   const [state, setState] = useState<{ id: string; value?: T | undefined; error?: string }>({ id });
   const [round, setRound] = useState(0);
   const isActive = useCell(isVisible);
@@ -69,7 +73,9 @@ export function usePolled<T>(id: string, intervalMs: number, load: (signal: Abor
         try {
           value = await load(signal, value);
           if (!signal.aborted) setState({ id, value });
-          await sleep(Math.max(intervalMs, Math.min(INTERVAL_MS_MAX, COST_FACTOR * (performance.now() - startedAt))));
+          await sleep(
+            Math.max(intervalMs, Math.min(INTERVAL_MS_MAX, COST_FACTOR * (performance.now() - startedAt))),
+          );
         } catch (error) {
           if (!signal.aborted) setState({ id, value, error: (error as Error).message });
           await sleep(intervalMs);
@@ -78,5 +84,9 @@ export function usePolled<T>(id: string, intervalMs: number, load: (signal: Abor
     })();
     return () => stop.abort();
   }, [id, round, isActive]);
-  return { value: current.value, error: current.error ?? null, refresh: () => setRound((count) => count + 1) };
+  return {
+    value: current.value,
+    error: current.error ?? null,
+    refresh: () => setRound((count) => count + 1),
+  };
 }

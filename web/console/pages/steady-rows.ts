@@ -9,7 +9,11 @@ export interface SteadyRow<Row> {
 const ROWS_MAX = 500;
 
 /** Keeps each row of `shown` in its place, even if it is gone, and appends the new rows. */
-export function steadyRows<Row>(shown: readonly SteadyRow<Row>[], rows: readonly Row[], keyOf: (row: Row) => string): SteadyRow<Row>[] {
+export function steadyRows<Row>(
+  shown: readonly SteadyRow<Row>[],
+  rows: readonly Row[],
+  keyOf: (row: Row) => string,
+): SteadyRow<Row>[] {
   const steady = new Map(shown.map((item) => [item.key, { ...item, isGone: true }]));
   const sizeMax = Math.max(ROWS_MAX, rows.length);
   for (const row of rows) {

@@ -30,11 +30,18 @@ export function Table<Row>({ label, columns, rows, keyOf, empty, selected, stack
   shown.current = steadyRows(isHovered && rows !== undefined ? shown.current : [], rows ?? [], keyOf);
   return (
     <>
-      <table aria-label={label} class={stacks ? 'stacks' : ''} onPointerEnter={() => setHovered(true)} onPointerLeave={() => setHovered(false)}>
+      <table
+        aria-label={label}
+        class={stacks ? 'stacks' : ''}
+        onPointerEnter={() => setHovered(true)}
+        onPointerLeave={() => setHovered(false)}
+      >
         <thead>
           <tr>
             {columns.map(({ title, kind }) => (
-              <th key={title} class={kind} scope="col">{title}</th>
+              <th key={title} class={kind} scope="col">
+                {title}
+              </th>
             ))}
           </tr>
         </thead>
@@ -42,7 +49,9 @@ export function Table<Row>({ label, columns, rows, keyOf, empty, selected, stack
           {shown.current.map(({ key, row, isGone }) => (
             <tr key={key} class={isGone ? 'gone' : key === selected ? 'selected' : ''}>
               {columns.map(({ title, kind, cell }) => (
-                <td key={title} class={kind} data-title={title}>{cell(row, isGone)}</td>
+                <td key={title} class={kind} data-title={title}>
+                  {cell(row, isGone)}
+                </td>
               ))}
             </tr>
           ))}

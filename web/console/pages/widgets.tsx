@@ -12,11 +12,23 @@ export const Problem = ({ text }: { readonly text: string | null }) =>
     </p>
   );
 
-export const Badge = ({ tone = '', children }: { readonly tone?: string; readonly children: ComponentChildren }) => (
-  <span class={`badge ${tone}`}>{children}</span>
-);
+export const Badge = ({
+  tone = '',
+  children,
+}: {
+  readonly tone?: string;
+  readonly children: ComponentChildren;
+}) => <span class={`badge ${tone}`}>{children}</span>;
 
-export function Card({ title, actions, children }: { readonly title: string; readonly actions?: ComponentChildren; readonly children: ComponentChildren }) {
+export function Card({
+  title,
+  actions,
+  children,
+}: {
+  readonly title: string;
+  readonly actions?: ComponentChildren;
+  readonly children: ComponentChildren;
+}) {
   const id = useId();
   return (
     <section aria-labelledby={id}>
@@ -41,10 +53,24 @@ export const Facts = ({ facts }: { readonly facts: Readonly<Record<string, Compo
 );
 
 /** Stays focusable while disabled, so that the keyboard focus is not lost. */
-export function Button(props: { readonly onClick: () => void; readonly isDisabled?: boolean; readonly kind?: string; readonly label?: string; readonly title?: string | undefined; readonly children: ComponentChildren }) {
+export function Button(props: {
+  readonly onClick: () => void;
+  readonly isDisabled?: boolean;
+  readonly kind?: string;
+  readonly label?: string;
+  readonly title?: string | undefined;
+  readonly children: ComponentChildren;
+}) {
   const { onClick, isDisabled = false, kind, label, title, children } = props;
   return (
-    <button type="button" class={kind} title={title} aria-label={label} aria-disabled={isDisabled} onClick={() => isDisabled || onClick()}>
+    <button
+      type="button"
+      class={kind}
+      title={title}
+      aria-label={label}
+      aria-disabled={isDisabled}
+      onClick={() => isDisabled || onClick()}
+    >
       {children}
     </button>
   );
@@ -53,7 +79,15 @@ export function Button(props: { readonly onClick: () => void; readonly isDisable
 const TYPING_PAUSE_MS = 250;
 
 /** A text field for a parameter of the URL. It returns to the first page of results. */
-export function Filter({ label, name, value }: { readonly label: string; readonly name: string; readonly value: string }) {
+export function Filter({
+  label,
+  name,
+  value,
+}: {
+  readonly label: string;
+  readonly name: string;
+  readonly value: string;
+}) {
   const [typed, setTyped] = useState<string | null>(null);
   useEffect(() => {
     if (typed === null) return;
@@ -64,20 +98,43 @@ export function Filter({ label, name, value }: { readonly label: string; readonl
     return () => clearTimeout(timer);
   }, [typed]);
   return (
-    <input type="search" aria-label={label} placeholder={label} autocapitalize="off" spellcheck={false} value={typed ?? value} onInput={(event) => setTyped(event.currentTarget.value)} />
+    <input
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      autocapitalize="off"
+      spellcheck={false}
+      value={typed ?? value}
+      onInput={(event) => setTyped(event.currentTarget.value)}
+    />
   );
 }
 
-export const wholeNumber = (text: string | null): number => (/^\d{1,15}$/.test(text ?? '') ? Number(text) : 0);
+export const wholeNumber = (text: string | null): number =>
+  /^\d{1,15}$/.test(text ?? '') ? Number(text) : 0;
 
 /** Pages by the URL parameter `skip`. */
-export function Pager({ skip, size, total }: { readonly skip: number; readonly size: number; readonly total: number }) {
+export function Pager({
+  skip,
+  size,
+  total,
+}: {
+  readonly skip: number;
+  readonly size: number;
+  readonly total: number;
+}) {
   const last = Math.min(total, skip + size);
   return (
     <div class="pager">
-      <span>{skip < last ? `${formatCount(skip + 1)}–${formatCount(last)} of ${formatCount(total)}` : ''}</span>
-      <Button isDisabled={skip === 0} onClick={() => go(linkTo({ skip: Math.max(0, skip - size) }))}>Previous</Button>
-      <Button isDisabled={last === total} onClick={() => go(linkTo({ skip: last }))}>Next</Button>
+      <span>
+        {skip < last ? `${formatCount(skip + 1)}–${formatCount(last)} of ${formatCount(total)}` : ''}
+      </span>
+      <Button isDisabled={skip === 0} onClick={() => go(linkTo({ skip: Math.max(0, skip - size) }))}>
+        Previous
+      </Button>
+      <Button isDisabled={last === total} onClick={() => go(linkTo({ skip: last }))}>
+        Next
+      </Button>
     </div>
   );
 }
@@ -99,7 +156,9 @@ export function Confirm({ title, action, run, onClose, children }: ConfirmProps)
   const close = (): void => dialog.current?.close();
   const confirm = (): void => {
     setBusy(true);
-    run().then(close, (failure: Error) => setError(failure.message)).finally(() => setBusy(false));
+    run()
+      .then(close, (failure: Error) => setError(failure.message))
+      .finally(() => setBusy(false));
   };
   return (
     <dialog class="confirm" ref={dialog} aria-label={title} onClose={onClose}>
@@ -107,7 +166,9 @@ export function Confirm({ title, action, run, onClose, children }: ConfirmProps)
       <p>{children}</p>
       <div class="actions">
         <Button onClick={close}>Cancel</Button>
-        <Button kind="danger" isDisabled={isBusy} onClick={confirm}>{action}</Button>
+        <Button kind="danger" isDisabled={isBusy} onClick={confirm}>
+          {action}
+        </Button>
       </div>
       <Problem text={error} />
     </dialog>
@@ -115,7 +176,15 @@ export function Confirm({ title, action, run, onClose, children }: ConfirmProps)
 }
 
 /** The panel about a selected item. It takes the keyboard focus, and returns it when it closes. */
-export function Detail({ title, closeUrl, children }: { readonly title: string; readonly closeUrl: string; readonly children: ComponentChildren }) {
+export function Detail({
+  title,
+  closeUrl,
+  children,
+}: {
+  readonly title: string;
+  readonly closeUrl: string;
+  readonly children: ComponentChildren;
+}) {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     const opener = document.activeElement as HTMLElement | null;
@@ -125,7 +194,9 @@ export function Detail({ title, closeUrl, children }: { readonly title: string; 
   return (
     <section class="detail" aria-labelledby="detail-title">
       <div class="title">
-        <h3 id="detail-title" class="literal" tabIndex={-1} ref={heading}>{title}</h3>
+        <h3 id="detail-title" class="literal" tabIndex={-1} ref={heading}>
+          {title}
+        </h3>
         <Button onClick={() => go(closeUrl)}>Close</Button>
       </div>
       {children}

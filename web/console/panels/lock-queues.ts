@@ -157,7 +157,12 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
     setText(pause!, isPaused ? 'Holder paused' : isRequested ? 'Pausing …' : 'Pause the holder');
     setAttributes(pause!, { 'aria-disabled': String(isPaused || isRequested || lock.pausable !== true) });
     const entries = queueEntries(lock, elapsedMs);
-    const free: QueueEntry = { key: 'free', name: '', status: hasLockData(view) ? 'Not held' : 'Holder unknown', type: 'more' };
+    const free: QueueEntry = {
+      key: 'free',
+      name: '',
+      status: hasLockData(view) ? 'Not held' : 'Holder unknown',
+      type: 'more',
+    };
     line.show(lock.holders.length === 0 ? [free, ...entries] : entries);
     const late = refusals.get(lock.name);
     setText(refused!, late === undefined ? '' : describeFencedWrite(late));
@@ -169,7 +174,10 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
     const locks = recent.update(frame.view, frame.nowMs, LOCKS_SHOWN);
     pausable = recent.pausable(frame.view);
     // Rows with a button come first, where other locks cannot displace them.
-    const ordered = [...pausable, ...locks.filter((lock) => !pausable.some(({ name }) => name === lock.name))];
+    const ordered = [
+      ...pausable,
+      ...locks.filter((lock) => !pausable.some(({ name }) => name === lock.name)),
+    ];
     show(showsOneLock() ? mostInteresting(ordered, refusals) : ordered);
     const isAll = locks.length < LOCKS_SHOWN;
     setText(note, ordered.length === 0 ? emptyLocksMessage(frame.view) : isAll ? '' : MORE_LOCKS);

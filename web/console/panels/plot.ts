@@ -13,7 +13,8 @@ export interface Plot {
 
 const colour = (name: string) => (): string => getComputedStyle(document.body).getPropertyValue(name).trim();
 
-const describeAgo = (seconds: number): string => (seconds < 120 ? `${seconds} s ago` : `${seconds / 60} min ago`);
+const describeAgo = (seconds: number): string =>
+  seconds < 120 ? `${seconds} s ago` : `${seconds / 60} min ago`;
 
 /** The stylesheet sets the host's height. `gutter` is the width of the value axis. */
 export function createPlot(host: HTMLElement, gutter: number): Plot {
@@ -36,10 +37,18 @@ export function createPlot(host: HTMLElement, gutter: number): Plot {
         y: { range: (_, __, highest) => [0, 2 * roundStep(Math.max(5, (highest ?? 0) / 2))] },
       },
       axes: [
-        { ...axis, size: 24, splits: () => [-(seconds * 2) / 3, -seconds / 3], values: (_, splits) => splits.map((at) => describeAgo(-at)) },
+        {
+          ...axis,
+          size: 24,
+          splits: () => [-(seconds * 2) / 3, -seconds / 3],
+          values: (_, splits) => splits.map((at) => describeAgo(-at)),
+        },
         { ...axis, size: gutter, splits: (_, __, ___, highest) => [0, highest / 2, highest] },
       ],
-      series: [{}, { stroke: colour('--leaf'), fill: colour('--leaf-pale'), width: 1.5, points: { show: false } }],
+      series: [
+        {},
+        { stroke: colour('--leaf'), fill: colour('--leaf-pale'), width: 1.5, points: { show: false } },
+      ],
     },
     [[], []],
     host,

@@ -11,10 +11,16 @@ export function describeStall(
   { view, history, nowMs }: Frame,
 ): { readonly text: string; readonly isOngoing: boolean } {
   if (stalledForMs === undefined && effectiveLeader(view) !== null) {
-    const text = recoveredAfterMs === null ? '' : `At the last fault, writes stalled for ${formatDuration(recoveredAfterMs)}.`;
+    const text =
+      recoveredAfterMs === null
+        ? ''
+        : `At the last fault, writes stalled for ${formatDuration(recoveredAfterMs)}.`;
     return { text, isOngoing: false };
   }
   // Only the lab's clients measure a stall in progress, and only after its first second.
   const ms = stalledForMs ?? leaderlessForMs(history, nowMs);
-  return { text: ms === null ? 'Writes are stalled.' : `Writes are stalled, for ${formatDuration(ms)} so far.`, isOngoing: true };
+  return {
+    text: ms === null ? 'Writes are stalled.' : `Writes are stalled, for ${formatDuration(ms)} so far.`,
+    isOngoing: true,
+  };
 }

@@ -24,7 +24,8 @@ export function isLost(node: NodeView, elapsedMs = 0): boolean {
 /** Describes a server's health problem, or returns null. `elapsedMs`: time since the view arrived. */
 export function healthProblem(node: NodeView, elapsedMs = 0): string | null {
   if (node.heardMsAgo === null) return 'never seen';
-  if (isLost(node, elapsedMs) || node.health === NOT_RESPONDING) return `last seen ${formatCoarseDuration(node.heardMsAgo + elapsedMs)} ago`;
+  if (isLost(node, elapsedMs) || node.health === NOT_RESPONDING)
+    return `last seen ${formatCoarseDuration(node.heardMsAgo + elapsedMs)} ago`;
   // "n1 is leader, n2: no leader" would read as a contradiction.
   if (node.health === 'no leader') return 'cannot reach a leader';
   return node.health === 'ok' ? null : node.health;

@@ -69,18 +69,16 @@ export function createTimeline(): (frame: Frame) => void {
   const leaders = createLane('Leader', 'leaders');
   const faults = createLane('Faults', 'faults');
   const refusals = createLane('Fenced', 'refusals');
-  host.append(
-    plotHost,
-    leaders.element,
-    faults.element,
-    refusals.element,
-  );
+  host.append(plotHost, leaders.element, faults.element, refusals.element);
   const plot = createPlot(plotHost, GUTTER);
   return (frame) => {
     const { history, nowMs } = frame;
     const window = { nowMs, shownMs: windowFor(nowMs - (history.samples[0]?.atMs ?? nowMs)) };
     const samples = history.samples.filter(({ atMs }) => atMs > nowMs - window.shownMs - 2_000);
-    plot.show(samples.map(({ atMs, committedPerSecond }) => [(atMs - nowMs) / 1_000, committedPerSecond]), window.shownMs / 1_000);
+    plot.show(
+      samples.map(({ atMs, committedPerSecond }) => [(atMs - nowMs) / 1_000, committedPerSecond]),
+      window.shownMs / 1_000,
+    );
     leaders.show(
       leaderPeriods(history.changes, nowMs).map(({ leader, fromMs, toMs }) => ({
         key: `${leader} ${fromMs}`,

@@ -1,8 +1,8 @@
 /** The playground's entry point: opens a run and renders it at the playback position. */
 
-import type { MutatedCode } from '../protocol.ts';
 import { byId, html, keyedList, setText } from '../../shared/dom.ts';
 import { makeLegend, RaftDiagram } from '../../shared/raft-diagram.ts';
+import type { MutatedCode } from '../protocol.ts';
 import { currentLeader, type Scene } from '../scenes/scene.ts';
 import { SCENES } from '../scenes/scenes.ts';
 import { type Choice, toggleLink } from '../world/actions.ts';

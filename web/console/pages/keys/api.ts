@@ -24,27 +24,47 @@ export interface KeyEntry extends KeySummary {
 const PAGE_ROWS = 50;
 
 /** Groups keys into folders, unless it searches. The gateway may need several requests to fill a page. */
-export async function readKeys(query: { readonly prefix: string; readonly contains: string; readonly after: string }, signal: AbortSignal): Promise<KeyPage> {
+export async function readKeys(
+  query: { readonly prefix: string; readonly contains: string; readonly after: string },
+  signal: AbortSignal,
+): Promise<KeyPage> {
   let page: KeyPage = { revision: 0, keys: [], folders: [], next: query.after };
-  for (let limit = PAGE_ROWS; page.next !== null && limit > 0; limit = PAGE_ROWS - page.keys.length - page.folders.length) {
-    const more = await readGateway<KeyPage>('keys', { ...query, after: page.next, limit, folders: String(query.contains === '') }, signal);
+  for (
+    let limit = PAGE_ROWS;
+    page.next !== null && limit > 0;
+    limit = PAGE_ROWS - page.keys.length - page.folders.length
+  ) {
+    const more = await readGateway<KeyPage>(
+      'keys',
+      { ...query, after: page.next, limit, folders: String(query.contains === '') },
+      signal,
+    );
     page = { ...more, keys: [...page.keys, ...more.keys], folders: [...page.folders, ...more.folders] };
   }
   return page;
 }
 
 function pathOf(key: string): string {
-  if (/^\.\.?$/.test(key)) throw new RequestError(0, `A browser cannot put the key “${key}” into a URL; use bramble kv.`);
+  if (/^\.\.?$/.test(key))
+    throw new RequestError(0, `A browser cannot put the key “${key}” into a URL; use bramble kv.`);
   return `kv/${encodeURIComponent(key)}`;
 }
 
 /** Resolves to null if the key does not exist. Fetches the value only if it differs from `previous`. */
-export async function readKey(key: string, signal: AbortSignal, previous?: KeyEntry | null): Promise<KeyEntry | null> {
+export async function readKey(
+  key: string,
+  signal: AbortSignal,
+  previous?: KeyEntry | null,
+): Promise<KeyEntry | null> {
   const [summary] = (await readGateway<KeyPage>('keys', { prefix: key, limit: 1 }, signal)).keys;
   if (summary?.key !== key) return null;
   if (summary.revision === previous?.revision) return previous;
-  if (new Blob([summary.preview]).size === summary.bytes && !summary.preview.endsWith('\ufffd')) return { ...summary, value: summary.preview };
-  return { ...summary, ...(await readGateway<{ value: string; revision: number }>(pathOf(key), { as: 'json' }, signal)) };
+  if (new Blob([summary.preview]).size === summary.bytes && !summary.preview.endsWith('\ufffd'))
+    return { ...summary, value: summary.preview };
+  return {
+    ...summary,
+    ...(await readGateway<{ value: string; revision: number }>(pathOf(key), { as: 'json' }, signal)),
+  };
 }
 
 /** Revision 0 means that the key must not exist. */

@@ -55,12 +55,19 @@ export function Changes({ prefix }: { readonly prefix: string }) {
     };
   }, [isActive]);
   return (
-    <Card title="Latest changes" actions={<Badge tone={isLive ? 'good' : 'warning'}>{isLive ? 'watching' : 'connecting'}</Badge>}>
+    <Card
+      title="Latest changes"
+      actions={<Badge tone={isLive ? 'good' : 'warning'}>{isLive ? 'watching' : 'connecting'}</Badge>}
+    >
       <ol class="changes">
         {changes.map(({ key, value, revision }) => (
           <li key={revision}>
             <span class="literal">{key}</span>
-            {value === null ? <Badge tone="bad">deleted</Badge> : <span class="literal soft">{truncate(value, 100)}</span>}
+            {value === null ? (
+              <Badge tone="bad">deleted</Badge>
+            ) : (
+              <span class="literal soft">{truncate(value, 100)}</span>
+            )}
             <small>{formatCount(revision)}</small>
           </li>
         ))}

@@ -38,10 +38,19 @@ function Editor({ initial, action, hasFocus, save, onCancel }: EditorProps) {
   };
   return (
     <>
-      <textarea ref={field} aria-label="Value" placeholder="Value" rows={8} spellcheck={false} defaultValue={initial} />
+      <textarea
+        ref={field}
+        aria-label="Value"
+        placeholder="Value"
+        rows={8}
+        spellcheck={false}
+        defaultValue={initial}
+      />
       {initial.includes('\r') && !isCrlf && <p class="caution">Saving converts the line endings to LF.</p>}
       <div class="actions">
-        <Button kind="primary" isDisabled={isBusy} onClick={submit}>{action}</Button>
+        <Button kind="primary" isDisabled={isBusy} onClick={submit}>
+          {action}
+        </Button>
         <Button onClick={onCancel}>Cancel</Button>
       </div>
       <Problem text={error} />
@@ -62,7 +71,16 @@ export function NewKey({ prefix, onChange }: { readonly prefix: string; readonly
   };
   return (
     <Detail title="New key" closeUrl={closeUrl}>
-      <input type="text" class="literal" aria-label="Key" placeholder="Key" autocapitalize="off" spellcheck={false} value={key} onInput={(event) => setKey(event.currentTarget.value)} />
+      <input
+        type="text"
+        class="literal"
+        aria-label="Key"
+        placeholder="Key"
+        autocapitalize="off"
+        spellcheck={false}
+        value={key}
+        onInput={(event) => setKey(event.currentTarget.value)}
+      />
       <Editor initial="" action="Create" save={create} onCancel={() => go(closeUrl)} />
     </Detail>
   );
@@ -76,7 +94,9 @@ const factsOf = ({ revision, bytes, owner }: KeyEntry) => ({
 
 const Value = ({ text }: { readonly text: string }) => (
   // biome-ignore lint/a11y/noNoninteractiveTabindex: a long value scrolls, also by keyboard.
-  <pre class="value" tabIndex={0}>{text}</pre>
+  <pre class="value" tabIndex={0}>
+    {text}
+  </pre>
 );
 
 /** After a conflict, shows the other client's value and offers to overwrite exactly that revision. */
@@ -97,15 +117,33 @@ function EditKey({ base, onEnd }: { readonly base: KeyEntry; readonly onEnd: () 
   };
   return (
     <>
-      <Editor initial={base.value} action={conflict === null ? 'Save' : 'Overwrite'} hasFocus save={save} onCancel={onEnd} />
+      <Editor
+        initial={base.value}
+        action={conflict === null ? 'Save' : 'Overwrite'}
+        hasFocus
+        save={save}
+        onCancel={onEnd}
+      />
       {conflict?.current && <Value text={conflict.current.value} />}
       <p class="note">Saving makes the key permanent: it loses any owner or TTL.</p>
     </>
   );
 }
 
-export function KeyDetail({ name, scope, onChange }: { readonly name: string; readonly scope: TokenScope; readonly onChange: () => void }) {
-  const { value: entry, error, refresh } = usePolled<KeyEntry | null>(name, POLL_MS, (signal, previous) => readKey(name, signal, previous));
+export function KeyDetail({
+  name,
+  scope,
+  onChange,
+}: {
+  readonly name: string;
+  readonly scope: TokenScope;
+  readonly onChange: () => void;
+}) {
+  const {
+    value: entry,
+    error,
+    refresh,
+  } = usePolled<KeyEntry | null>(name, POLL_MS, (signal, previous) => readKey(name, signal, previous));
   const [editing, setEditing] = useState<KeyEntry | null>(null);
   const [deleting, setDeleting] = useState<KeyEntry | null>(null);
   const isDisabled = !entry || !allows(scope, 'write', name);
@@ -118,7 +156,9 @@ export function KeyDetail({ name, scope, onChange }: { readonly name: string; re
   };
   const remove = async (): Promise<void> => {
     await deleteKey(name, deleting!.revision).catch((failure: unknown) => {
-      throw hasStatus(failure, CONFLICT) ? new Error('Not deleted: another client has changed this key.') : failure;
+      throw hasStatus(failure, CONFLICT)
+        ? new Error('Not deleted: another client has changed this key.')
+        : failure;
     });
     go(closeUrl);
     onChange();
@@ -128,8 +168,12 @@ export function KeyDetail({ name, scope, onChange }: { readonly name: string; re
       {editing === null ? (
         <>
           <div class="actions">
-            <Button isDisabled={isDisabled} onClick={() => setEditing(entry!)}>Edit</Button>
-            <Button kind="danger" isDisabled={isDisabled} onClick={() => setDeleting(entry!)}>Delete</Button>
+            <Button isDisabled={isDisabled} onClick={() => setEditing(entry!)}>
+              Edit
+            </Button>
+            <Button kind="danger" isDisabled={isDisabled} onClick={() => setDeleting(entry!)}>
+              Delete
+            </Button>
           </div>
           {entry && <Facts facts={factsOf(entry)} />}
           {entry && <Value text={entry.value} />}
@@ -141,7 +185,8 @@ export function KeyDetail({ name, scope, onChange }: { readonly name: string; re
       <Problem text={error} />
       {deleting !== null && (
         <Confirm title="Delete this key?" action="Delete" run={remove} onClose={() => setDeleting(null)}>
-          This deletes <span class="literal">{name}</span> if it is still at revision {formatCount(deleting.revision)}. It cannot be undone.
+          This deletes <span class="literal">{name}</span> if it is still at revision{' '}
+          {formatCount(deleting.revision)}. It cannot be undone.
         </Confirm>
       )}
     </Detail>

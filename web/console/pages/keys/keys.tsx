@@ -27,15 +27,27 @@ const columns = (directory: string): Column<Row>[] => [
   {
     title: 'Key',
     cell: (row) => (
-      <a class={isFolder(row) ? 'literal folder' : 'literal'} title={row.key} href={isFolder(row) ? folderLink(row.key) : linkTo({ key: row.key, new: null })}>
+      <a
+        class={isFolder(row) ? 'literal folder' : 'literal'}
+        title={row.key}
+        href={isFolder(row) ? folderLink(row.key) : linkTo({ key: row.key, new: null })}
+      >
         {row.key.slice(directory.length) || row.key}
       </a>
     ),
   },
   { title: 'Value', cell: ({ preview }) => <span class="literal soft">{preview}</span> },
   { title: 'Owner', kind: 'medium extra', cell: ({ owner }) => owner?.lock },
-  { title: 'Size', kind: 'small number extra', cell: ({ bytes }) => bytes !== undefined && formatBytes(bytes) },
-  { title: 'Revision', kind: 'small number', cell: ({ revision }) => revision !== undefined && formatCount(revision) },
+  {
+    title: 'Size',
+    kind: 'small number extra',
+    cell: ({ bytes }) => bytes !== undefined && formatBytes(bytes),
+  },
+  {
+    title: 'Revision',
+    kind: 'small number',
+    cell: ({ revision }) => revision !== undefined && formatCount(revision),
+  },
 ];
 
 function Breadcrumbs({ directory }: { readonly directory: string }) {
@@ -44,7 +56,9 @@ function Breadcrumbs({ directory }: { readonly directory: string }) {
     <nav class="crumbs" aria-label="Prefix folders">
       <a href={folderLink('')}>All keys</a>
       {parts.map((part, at) => (
-        <a key={at} class="literal" href={folderLink(parts.slice(0, at + 1).join(''))}>{part}</a>
+        <a key={at} class="literal" href={folderLink(parts.slice(0, at + 1).join(''))}>
+          {part}
+        </a>
       ))}
     </nav>
   );
@@ -59,13 +73,23 @@ function CursorPager({ after, next }: { readonly after: string; readonly next: s
   };
   return (
     <div class="pager">
-      <Button isDisabled={after === ''} onClick={() => go(linkTo({ after: before.get(after) || null }))}>Previous</Button>
-      <Button isDisabled={next === null} onClick={forward}>Next</Button>
+      <Button isDisabled={after === ''} onClick={() => go(linkTo({ after: before.get(after) || null }))}>
+        Previous
+      </Button>
+      <Button isDisabled={next === null} onClick={forward}>
+        Next
+      </Button>
     </div>
   );
 }
 
-export function KeysPage({ scope, parameters }: { readonly scope: TokenScope; readonly parameters: URLSearchParams }) {
+export function KeysPage({
+  scope,
+  parameters,
+}: {
+  readonly scope: TokenScope;
+  readonly parameters: URLSearchParams;
+}) {
   const { prefixes } = scope;
   const prefix = parameters.get('prefix') ?? (prefixes?.length === 1 ? prefixes[0]! : '');
   const query = { prefix, contains: parameters.get('search') ?? '', after: parameters.get('after') ?? '' };
@@ -73,8 +97,14 @@ export function KeysPage({ scope, parameters }: { readonly scope: TokenScope; re
   const isAllowed = isInScope(scope, prefix);
   const id = JSON.stringify([query, prefixes]);
   // Above the token's scope, its prefixes are the only folders.
-  const allowed = { keys: [], folders: prefixes?.filter((item) => item.startsWith(prefix)) ?? [], next: null };
-  const page = usePolled<Omit<KeyPage, 'revision'>>(id, POLL_MS, async (signal) => (isAllowed ? readKeys(query, signal) : allowed));
+  const allowed = {
+    keys: [],
+    folders: prefixes?.filter((item) => item.startsWith(prefix)) ?? [],
+    next: null,
+  };
+  const page = usePolled<Omit<KeyPage, 'revision'>>(id, POLL_MS, async (signal) =>
+    isAllowed ? readKeys(query, signal) : allowed,
+  );
   const directory = prefix.slice(0, prefix.lastIndexOf('/') + 1);
   const empty = query.contains === '' ? 'No key has this prefix.' : 'No key or value contains this.';
   return (
@@ -83,18 +113,34 @@ export function KeysPage({ scope, parameters }: { readonly scope: TokenScope; re
         <div class="toolbar">
           <Filter label="Prefix" name="prefix" value={prefix} />
           <Filter label="Search keys and values" name="search" value={query.contains} />
-          <Button kind="primary" isDisabled={!scope.may.includes('write')} onClick={() => go(linkTo({ new: 'key', key: null }))}>New key</Button>
+          <Button
+            kind="primary"
+            isDisabled={!scope.may.includes('write')}
+            onClick={() => go(linkTo({ new: 'key', key: null }))}
+          >
+            New key
+          </Button>
         </div>
         <div class="toolbar">
           <Breadcrumbs directory={directory} />
           <CursorPager after={query.after} next={page.value?.next ?? null} />
         </div>
-        <Table key={id} label="Keys" columns={columns(directory)} rows={page.value && rowsOf(page.value)} keyOf={({ key }) => key} selected={selected} empty={isAllowed ? empty : 'This API token cannot read keys with this prefix.'} />
+        <Table
+          key={id}
+          label="Keys"
+          columns={columns(directory)}
+          rows={page.value && rowsOf(page.value)}
+          keyOf={({ key }) => key}
+          selected={selected}
+          empty={isAllowed ? empty : 'This API token cannot read keys with this prefix.'}
+        />
         <Problem text={page.error} />
       </section>
       <div class="column">
         {parameters.has('new') && <NewKey prefix={prefix} onChange={page.refresh} />}
-        {selected !== null && <KeyDetail key={selected} name={selected} scope={scope} onChange={page.refresh} />}
+        {selected !== null && (
+          <KeyDetail key={selected} name={selected} scope={scope} onChange={page.refresh} />
+        )}
         {isAllowed && <Changes key={prefix} prefix={prefix} />}
       </div>
     </div>

@@ -8,7 +8,12 @@ import { Badge, Card, Problem } from '../widgets.tsx';
 const ROWS_MAX = 200;
 const TONES: Readonly<Record<string, string>> = { succeeded: 'good', failed: 'bad', lost: 'bad' };
 
-const timeFormat = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' });
+const timeFormat = new Intl.DateTimeFormat(undefined, {
+  month: 'short',
+  day: 'numeric',
+  hour: '2-digit',
+  minute: '2-digit',
+});
 
 const ELECTION_COLUMNS: Column<Election>[] = [
   { title: 'Election', cell: ({ name }) => <span class="literal">{name}</span> },
@@ -17,18 +22,33 @@ const ELECTION_COLUMNS: Column<Election>[] = [
 ];
 
 const JOB_COLUMNS: Column<Job>[] = [
-  { title: 'Job', cell: ({ name }) => <span class="literal" title={name}>{name}</span> },
+  {
+    title: 'Job',
+    cell: ({ name }) => (
+      <span class="literal" title={name}>
+        {name}
+      </span>
+    ),
+  },
   { title: 'Every', kind: 'small', cell: ({ everyMs }) => formatSpan(everyMs) },
-  { title: 'Last run', cell: ({ lastRun: { startedAt, node } }) => `${timeFormat.format(startedAt)} on ${node}` },
+  {
+    title: 'Last run',
+    cell: ({ lastRun: { startedAt, node } }) => `${timeFormat.format(startedAt)} on ${node}`,
+  },
   {
     title: 'Result',
     kind: 'medium',
-    cell: ({ lastRun: { status, exitCode } }) => <Badge tone={TONES[status] ?? ''}>{exitCode ? `${status}, exit ${exitCode}` : status}</Badge>,
+    cell: ({ lastRun: { status, exitCode } }) => (
+      <Badge tone={TONES[status] ?? ''}>{exitCode ? `${status}, exit ${exitCode}` : status}</Badge>
+    ),
   },
   {
     title: 'Last success',
     cell: ({ lastSuccessAt, overdue }) => (
-      <span>{overdue && <Badge tone="bad">overdue</Badge>} {lastSuccessAt === null ? 'never' : timeFormat.format(lastSuccessAt)}</span>
+      <span>
+        {overdue && <Badge tone="bad">overdue</Badge>}{' '}
+        {lastSuccessAt === null ? 'never' : timeFormat.format(lastSuccessAt)}
+      </span>
     ),
   },
 ];
@@ -42,12 +62,25 @@ export function ElectionsAndJobs() {
   return (
     <div class="split even">
       <Card title="Periodic jobs">
-        <Table label="Periodic jobs" columns={JOB_COLUMNS} rows={jobs?.slice(0, ROWS_MAX)} keyOf={({ name }) => name} stacks empty="No periodic job has run." />
+        <Table
+          label="Periodic jobs"
+          columns={JOB_COLUMNS}
+          rows={jobs?.slice(0, ROWS_MAX)}
+          keyOf={({ name }) => name}
+          stacks
+          empty="No periodic job has run."
+        />
         <More length={jobs?.length} />
         <Problem text={error} />
       </Card>
       <Card title="Elections">
-        <Table label="Elections" columns={ELECTION_COLUMNS} rows={value?.elections.slice(0, ROWS_MAX)} keyOf={({ name }) => name} empty="No client election has a leader." />
+        <Table
+          label="Elections"
+          columns={ELECTION_COLUMNS}
+          rows={value?.elections.slice(0, ROWS_MAX)}
+          keyOf={({ name }) => name}
+          empty="No client election has a leader."
+        />
         <More length={value?.elections.length} />
       </Card>
     </div>

@@ -33,10 +33,21 @@ const describeQueue = ({ waiters, queue = [] }: ListedLock): string =>
   waiters === 0 ? '' : `${formatCount(waiters)}: ${queue.slice(0, 5).map(nameOf).join(', ')}`;
 
 const LOCK_COLUMNS: Column<ListedLock>[] = [
-  { title: 'Lock', cell: ({ name }) => <a class="literal" title={name} href={linkTo({ lock: name })}>{name}</a> },
+  {
+    title: 'Lock',
+    cell: ({ name }) => (
+      <a class="literal" title={name} href={linkTo({ lock: name })}>
+        {name}
+      </a>
+    ),
+  },
   { title: 'Holder', cell: (lock, isGone) => (isGone ? 'released' : describeHolders(lock)) },
   { title: 'Mode', kind: 'small extra', cell: ({ mode }) => mode },
-  { title: 'Token', kind: 'small number extra', cell: ({ holders: [first] }) => first && formatCount(first.token) },
+  {
+    title: 'Token',
+    kind: 'small number extra',
+    cell: ({ holders: [first] }) => first && formatCount(first.token),
+  },
   { title: 'Age', kind: 'medium extra', cell: ({ holders: [first] }) => first && describeAge(first) },
   { title: 'Queue', kind: 'extra', cell: describeQueue },
 ];
@@ -45,7 +56,12 @@ const HOLDER_COLUMNS: Column<Holder>[] = [
   { title: 'Holder', cell: (holder) => <span title={holder.address}>{nameOf(holder)}</span> },
   { title: 'Token', kind: 'small number', cell: ({ token }) => formatCount(token) },
   { title: 'Age', kind: 'small', cell: describeAge },
-  { title: 'Lease left', kind: 'small', cell: ({ remainingMs }) => (remainingMs > 0 ? formatSpan(remainingMs) : <Badge tone="warning">expired</Badge>) },
+  {
+    title: 'Lease left',
+    kind: 'small',
+    cell: ({ remainingMs }) =>
+      remainingMs > 0 ? formatSpan(remainingMs) : <Badge tone="warning">expired</Badge>,
+  },
 ];
 
 function LockDetail({ name, lock }: { readonly name: string; readonly lock: ListedLock | undefined }) {
@@ -57,8 +73,20 @@ function LockDetail({ name, lock }: { readonly name: string; readonly lock: List
   ];
   return (
     <Detail title={name} closeUrl={linkTo({ lock: null })}>
-      <Table label="Holders" columns={HOLDER_COLUMNS} rows={lock?.holders ?? []} keyOf={({ token }) => String(token)} empty="Not held, or not on this page of the list." />
-      <Table label="Queue" columns={columns} rows={queue} keyOf={({ position }) => String(position)} empty="No client is waiting." />
+      <Table
+        label="Holders"
+        columns={HOLDER_COLUMNS}
+        rows={lock?.holders ?? []}
+        keyOf={({ token }) => String(token)}
+        empty="Not held, or not on this page of the list."
+      />
+      <Table
+        label="Queue"
+        columns={columns}
+        rows={queue}
+        keyOf={({ position }) => String(position)}
+        empty="No client is waiting."
+      />
     </Detail>
   );
 }
@@ -67,11 +95,18 @@ function LockDetail({ name, lock }: { readonly name: string; readonly lock: List
 async function forceRelease({ name, holders }: ListedLock): Promise<void> {
   const { locks } = await readAgent<LockPage>('locks', { contains: name }, AbortSignal.timeout(10_000));
   const isNew = ({ token }: Holder): boolean => !holders.some((holder) => holder.token === token);
-  if (locks.find((lock) => lock.name === name)?.holders.some(isNew)) throw new Error('Not released: the lock has a new holder.');
+  if (locks.find((lock) => lock.name === name)?.holders.some(isNew))
+    throw new Error('Not released: the lock has a new holder.');
   await gateway(`locks/${encodeURIComponent(name)}`, {}, { method: 'DELETE' });
 }
 
-export function LocksPage({ session, parameters }: { readonly session: Session; readonly parameters: URLSearchParams }) {
+export function LocksPage({
+  session,
+  parameters,
+}: {
+  readonly session: Session;
+  readonly parameters: URLSearchParams;
+}) {
   const scope = session.type === 'signed-in' ? session.scope : null;
   const query = { contains: parameters.get('search') ?? '', skip: wholeNumber(parameters.get('skip')) };
   const id = JSON.stringify(query);
@@ -85,7 +120,14 @@ export function LocksPage({ session, parameters }: { readonly session: Session; 
       const isAllowed = allows(scope, 'administer', lock.name);
       const title = isAllowed ? undefined : 'Needs an API token that may administer this lock';
       return (
-        <Button label={`Force-release ${lock.name}`} title={title} isDisabled={isGone || !isAllowed} onClick={() => setReleasing(lock)}>Force-release</Button>
+        <Button
+          label={`Force-release ${lock.name}`}
+          title={title}
+          isDisabled={isGone || !isAllowed}
+          onClick={() => setReleasing(lock)}
+        >
+          Force-release
+        </Button>
       );
     },
   };
@@ -97,19 +139,42 @@ export function LocksPage({ session, parameters }: { readonly session: Session; 
             <Filter label="Search locks and clients" name="search" value={query.contains} />
             <Pager skip={query.skip} size={LOCKS_PER_PAGE} total={value?.total ?? 0} />
           </div>
-          <Table key={id} label="Locks" columns={[...LOCK_COLUMNS, action]} rows={value?.locks} keyOf={({ name }) => name} selected={selected} empty={query.contains === '' ? 'No lock is held.' : 'No lock or client has such a name.'} />
+          <Table
+            key={id}
+            label="Locks"
+            columns={[...LOCK_COLUMNS, action]}
+            rows={value?.locks}
+            keyOf={({ name }) => name}
+            selected={selected}
+            empty={query.contains === '' ? 'No lock is held.' : 'No lock or client has such a name.'}
+          />
           <Problem text={error} />
         </section>
         {selected !== null && (
           <div class="column">
-            <LockDetail key={selected} name={selected} lock={value?.locks.find(({ name }) => name === selected)} />
+            <LockDetail
+              key={selected}
+              name={selected}
+              lock={value?.locks.find(({ name }) => name === selected)}
+            />
           </div>
         )}
       </div>
-      {scope === null ? <SignIn session={session} subject="Elections and periodic jobs" /> : <ElectionsAndJobs />}
+      {scope === null ? (
+        <SignIn session={session} subject="Elections and periodic jobs" />
+      ) : (
+        <ElectionsAndJobs />
+      )}
       {releasing !== null && (
-        <Confirm title="Force-release this lock?" action="Force-release" run={() => forceRelease(releasing)} onClose={() => setReleasing(null)}>
-          This takes <span class="literal">{releasing.name}</span> from {describeHolders(releasing)}, and the next waiter gets it at once. A holder keeps working until it notices; only its fenced writes are rejected.
+        <Confirm
+          title="Force-release this lock?"
+          action="Force-release"
+          run={() => forceRelease(releasing)}
+          onClose={() => setReleasing(null)}
+        >
+          This takes <span class="literal">{releasing.name}</span> from {describeHolders(releasing)}, and the
+          next waiter gets it at once. A holder keeps working until it notices; only its fenced writes are
+          rejected.
         </Confirm>
       )}
     </>

@@ -24,7 +24,14 @@ function describeConsumers(consumers: readonly Consumer[]): string {
 }
 
 const logColumns = (consumersOf: (log: string) => readonly Consumer[]): Column<Log>[] => [
-  { title: 'Log', cell: ({ log }) => <a class="literal" title={log} href={linkTo({ log, from: null })}>{log}</a> },
+  {
+    title: 'Log',
+    cell: ({ log }) => (
+      <a class="literal" title={log} href={linkTo({ log, from: null })}>
+        {log}
+      </a>
+    ),
+  },
   { title: 'Consumers', kind: 'extra', cell: ({ log }) => describeConsumers(consumersOf(log)) },
   { title: 'Guard lock', kind: 'extra', cell: ({ guard }) => guard },
   { title: 'Retention', kind: 'medium extra', cell: describeRetention },
@@ -34,7 +41,10 @@ const logColumns = (consumersOf: (log: string) => readonly Consumer[]): Column<L
 
 const CONSUMER_COLUMNS: Column<Consumer>[] = [
   { title: 'Consumer', cell: ({ name }) => name },
-  { title: 'State', cell: ({ state }) => <Badge tone={state === 'ok' ? 'good' : 'bad'}>{state.replace('-', ' ')}</Badge> },
+  {
+    title: 'State',
+    cell: ({ state }) => <Badge tone={state === 'ok' ? 'good' : 'bad'}>{state.replace('-', ' ')}</Badge>,
+  },
   { title: 'Offset', kind: 'small number', cell: ({ offset }) => formatCount(offset) },
   { title: 'Lag', kind: 'small number', cell: ({ lag }) => formatCount(lag) },
 ];
@@ -58,10 +68,18 @@ export function LogsPage({ parameters }: { readonly parameters: URLSearchParams 
       <div class="split">
         {log === undefined ? (
           <section aria-label="Records">
-            <p class="empty">{logs.value === undefined ? 'Loading …' : 'This log does not exist, or the API token cannot read it.'}</p>
+            <p class="empty">
+              {logs.value === undefined
+                ? 'Loading …'
+                : 'This log does not exist, or the API token cannot read it.'}
+            </p>
           </section>
         ) : (
-          <Records key={selected} log={log} from={parameters.has('from') ? wholeNumber(parameters.get('from')) : null} />
+          <Records
+            key={selected}
+            log={log}
+            from={parameters.has('from') ? wholeNumber(parameters.get('from')) : null}
+          />
         )}
         <div class="column">
           <Detail title={selected} closeUrl={linkTo({ log: null, from: null })}>
@@ -69,7 +87,13 @@ export function LogsPage({ parameters }: { readonly parameters: URLSearchParams 
             <Problem text={logs.error} />
           </Detail>
           <Card title="Consumers">
-            <Table label="Consumers" columns={CONSUMER_COLUMNS} rows={recipes.value && consumersOf(selected)} keyOf={({ name }) => name} empty="This log has no consumer." />
+            <Table
+              label="Consumers"
+              columns={CONSUMER_COLUMNS}
+              rows={recipes.value && consumersOf(selected)}
+              keyOf={({ name }) => name}
+              empty="This log has no consumer."
+            />
           </Card>
         </div>
       </div>
@@ -84,7 +108,14 @@ export function LogsPage({ parameters }: { readonly parameters: URLSearchParams 
         <Filter label="Search logs" name="search" value={search} />
         <Pager skip={skip} size={PAGE_ROWS} total={found?.length ?? 0} />
       </div>
-      <Table key={`${skip} ${search}`} label="Logs" columns={logColumns(consumersOf)} rows={found?.slice(skip, skip + PAGE_ROWS)} keyOf={({ log }) => log} empty={search === '' ? 'There are no logs.' : 'No log has such a name.'} />
+      <Table
+        key={`${skip} ${search}`}
+        label="Logs"
+        columns={logColumns(consumersOf)}
+        rows={found?.slice(skip, skip + PAGE_ROWS)}
+        keyOf={({ log }) => log}
+        empty={search === '' ? 'There are no logs.' : 'No log has such a name.'}
+      />
       <Problem text={logs.error ?? recipes.error} />
     </section>
   );

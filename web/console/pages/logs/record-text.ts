@@ -22,9 +22,17 @@ export function recordText({ data, encoding }: LogRecord, lengthMax: number): Re
   const binary = encoding === 'base64' ? atob(data) : null;
   const utf8 = new TextEncoder().encode(binary === null ? data : '');
   if (binary === null && !CONTROL.test(data))
-    return { text: data.slice(0, lengthMax).replace(/\n$/, ''), isBinary: false, bytes: utf8.length, isCut: data.length > lengthMax };
+    return {
+      text: data.slice(0, lengthMax).replace(/\n$/, ''),
+      isBinary: false,
+      bytes: utf8.length,
+      isCut: data.length > lengthMax,
+    };
   const bytes = binary?.length ?? utf8.length;
-  const shown = Array.from({ length: Math.min(bytes, lengthMax) }, (_, at) => binary?.charCodeAt(at) ?? utf8[at]!);
+  const shown = Array.from(
+    { length: Math.min(bytes, lengthMax) },
+    (_, at) => binary?.charCodeAt(at) ?? utf8[at]!,
+  );
   const text = shown.map((byte) => byte.toString(16).padStart(2, '0')).join(' ');
   return { text, isBinary: true, bytes, isCut: bytes > lengthMax };
 }

@@ -24,7 +24,11 @@ const PAGE_RECORDS_MAX = 50;
 const PAGE_BYTES = 2_000_000;
 const PREVIEW_LENGTH = 256;
 
-async function readRecords(log: string, query: Readonly<Record<string, number>>, signal: AbortSignal): Promise<LogRecord[]> {
+async function readRecords(
+  log: string,
+  query: Readonly<Record<string, number>>,
+  signal: AbortSignal,
+): Promise<LogRecord[]> {
   const response = await gateway(`logs/${encodeURIComponent(log)}`, { ...query, as: 'jsonl' }, { signal });
   const records: LogRecord[] = [];
   for await (const line of linesOf(response)) records.push(JSON.parse(line));
@@ -32,7 +36,12 @@ async function readRecords(log: string, query: Readonly<Record<string, number>>,
 }
 
 /** Reads the last `size` records, unless the last one is still that of `previous`. */
-async function readTail(log: string, size: number, signal: AbortSignal, previous: readonly LogRecord[] = []): Promise<readonly LogRecord[]> {
+async function readTail(
+  log: string,
+  size: number,
+  signal: AbortSignal,
+  previous: readonly LogRecord[] = [],
+): Promise<readonly LogRecord[]> {
   const [last] = await readRecords(log, { last: 1 }, signal);
   const known = previous.at(-1);
   if (last?.offset === known?.offset && last?.data === known?.data) return previous;
@@ -41,14 +50,22 @@ async function readTail(log: string, size: number, signal: AbortSignal, previous
 
 function RecordRow({ record }: { readonly record: LogRecord }) {
   const [isWhole, setWhole] = useState(false);
-  const { text, isBinary, bytes, isCut } = useMemo(() => recordText(record, isWhole ? Number.POSITIVE_INFINITY : PREVIEW_LENGTH), [record.data, isWhole]);
+  const { text, isBinary, bytes, isCut } = useMemo(
+    () => recordText(record, isWhole ? Number.POSITIVE_INFINITY : PREVIEW_LENGTH),
+    [record.data, isWhole],
+  );
   return (
     <li>
       <span class="soft">{formatCount(record.offset)}</span>
-      <pre>{text}{isCut && ' …'}</pre>
+      <pre>
+        {text}
+        {isCut && ' …'}
+      </pre>
       <small>
         {isBinary && <Badge>hex</Badge>} {formatBytes(bytes)}
-        {(isCut || isWhole) && <Button onClick={() => setWhole(!isWhole)}>{isWhole ? 'Show less' : 'Show all'}</Button>}
+        {(isCut || isWhole) && (
+          <Button onClick={() => setWhole(!isWhole)}>{isWhole ? 'Show less' : 'Show all'}</Button>
+        )}
       </small>
     </li>
   );
@@ -57,22 +74,31 @@ function RecordRow({ record }: { readonly record: LogRecord }) {
 /** `from` is the first offset of the page, or null to follow the tail. */
 export function Records({ log, from }: { readonly log: Log; readonly from: number | null }) {
   const { log: name, start, count, bytes } = log;
-  const size = Math.max(1, Math.min(PAGE_RECORDS_MAX, Math.floor((PAGE_BYTES * (count - start)) / bytes) || PAGE_RECORDS_MAX));
+  const size = Math.max(
+    1,
+    Math.min(PAGE_RECORDS_MAX, Math.floor((PAGE_BYTES * (count - start)) / bytes) || PAGE_RECORDS_MAX),
+  );
   const first = from === null ? null : Math.max(from, start);
-  const { value, error } = usePolled<readonly LogRecord[]>(`${first} ${size}`, POLL_MS, async (signal, previous) => {
-    if (first === null) return readTail(name, size, signal, previous);
-    return previous?.length === size ? previous : readRecords(name, { from: first, limit: size }, signal);
-  });
+  const { value, error } = usePolled<readonly LogRecord[]>(
+    `${first} ${size}`,
+    POLL_MS,
+    async (signal, previous) => {
+      if (first === null) return readTail(name, size, signal, previous);
+      return previous?.length === size ? previous : readRecords(name, { from: first, limit: size }, signal);
+    },
+  );
   // New records would move the rows under the pointer.
   const [held, setHeld] = useState<readonly LogRecord[] | undefined>();
-  const records = (first === null && held?.some(({ data }) => data.length > PREVIEW_LENGTH) ? held : value) ?? [];
+  const records =
+    (first === null && held?.some(({ data }) => data.length > PREVIEW_LENGTH) ? held : value) ?? [];
   const shownFrom = first ?? records[0]?.offset ?? count;
   const show = (offset: number | null): void => go(linkTo({ from: offset }));
   const jump = (event: Event): void => {
     event.preventDefault();
     show(Number(new FormData(event.currentTarget as HTMLFormElement).get('offset')));
   };
-  const status = first !== null ? null : records === held && held !== value ? 'paused under the pointer' : 'following';
+  const status =
+    first !== null ? null : records === held && held !== value ? 'paused under the pointer' : 'following';
   return (
     <Card title="Records, newest first" actions={status && <Badge tone="good">{status}</Badge>}>
       <div class="toolbar">
@@ -81,18 +107,33 @@ export function Records({ log, from }: { readonly log: Log; readonly from: numbe
           <button type="submit">Go</button>
         </form>
         <div class="pager">
-          <Button isDisabled={shownFrom <= start} onClick={() => show(start)}>Oldest</Button>
-          <Button isDisabled={shownFrom <= start} onClick={() => show(Math.max(start, shownFrom - size))}>Older</Button>
-          <Button isDisabled={first === null || first + size >= count} onClick={() => show(shownFrom + size)}>Newer</Button>
-          <Button kind="primary" onClick={() => show(first === null ? shownFrom : null)}>{first === null ? 'Pause' : 'Follow'}</Button>
+          <Button isDisabled={shownFrom <= start} onClick={() => show(start)}>
+            Oldest
+          </Button>
+          <Button isDisabled={shownFrom <= start} onClick={() => show(Math.max(start, shownFrom - size))}>
+            Older
+          </Button>
+          <Button isDisabled={first === null || first + size >= count} onClick={() => show(shownFrom + size)}>
+            Newer
+          </Button>
+          <Button kind="primary" onClick={() => show(first === null ? shownFrom : null)}>
+            {first === null ? 'Pause' : 'Follow'}
+          </Button>
         </div>
       </div>
-      <ol class="records" aria-label="Records" onPointerEnter={() => setHeld(value)} onPointerLeave={() => setHeld(undefined)}>
+      <ol
+        class="records"
+        aria-label="Records"
+        onPointerEnter={() => setHeld(value)}
+        onPointerLeave={() => setHeld(undefined)}
+      >
         {records.toReversed().map((record) => (
           <RecordRow key={record.offset} record={record} />
         ))}
       </ol>
-      {records.length === 0 && <p class="empty">{value === undefined ? 'Loading …' : 'There are no records here yet.'}</p>}
+      {records.length === 0 && (
+        <p class="empty">{value === undefined ? 'Loading …' : 'There are no records here yet.'}</p>
+      )}
       <Problem text={error} />
     </Card>
   );

@@ -13,7 +13,15 @@ const POLL_MS = 3_000;
 const SHOWN_SECONDS = 15 * 60;
 const CHANGES_SHOWN = 3;
 
-function Chart({ title, now, points }: { readonly title: string; readonly now: string; readonly points: readonly Point[] }) {
+function Chart({
+  title,
+  now,
+  points,
+}: {
+  readonly title: string;
+  readonly now: string;
+  readonly points: readonly Point[];
+}) {
   const host = useRef<HTMLDivElement>(null);
   const plot = useRef<Plot | null>(null);
   useEffect(() => {
@@ -29,10 +37,16 @@ function Chart({ title, now, points }: { readonly title: string; readonly now: s
 }
 
 function Leaders({ samples, nowMs }: { readonly samples: readonly TrendSample[]; readonly nowMs: number }) {
-  const periods = leaderPeriods(samples.map(({ clockMs, leader }) => ({ atMs: clockMs, leader })), nowMs);
+  const periods = leaderPeriods(
+    samples.map(({ clockMs, leader }) => ({ atMs: clockMs, leader })),
+    nowMs,
+  );
   const width = (ms: number): string => `${ms / (SHOWN_SECONDS * 10)}%`;
   return (
-    <Card title="Leader changes" actions={<span class="soft">{Math.max(0, periods.length - 1)} in 15 min</span>}>
+    <Card
+      title="Leader changes"
+      actions={<span class="soft">{Math.max(0, periods.length - 1)} in 15 min</span>}
+    >
       <ul class="track leaders" aria-hidden="true">
         {periods.map(({ leader, fromMs, toMs }) => (
           <li key={fromMs} title={leader} style={{ right: width(nowMs - toMs), width: width(toMs - fromMs) }}>
@@ -41,27 +55,46 @@ function Leaders({ samples, nowMs }: { readonly samples: readonly TrendSample[];
         ))}
       </ul>
       <ol class="periods">
-        {periods.toReversed().slice(0, CHANGES_SHOWN).map(({ leader, fromMs, toMs }) => (
-          <li key={fromMs}>
-            <span><strong>{leader}</strong> {toMs === nowMs ? 'is' : 'was'} leader</span>
-            <small>{toMs === nowMs ? `for ${fromMs === samples[0]?.clockMs ? 'at least ' : ''}${formatSpan(toMs - fromMs)}` : `until ${formatSpan(nowMs - toMs)} ago`}</small>
-          </li>
-        ))}
+        {periods
+          .toReversed()
+          .slice(0, CHANGES_SHOWN)
+          .map(({ leader, fromMs, toMs }) => (
+            <li key={fromMs}>
+              <span>
+                <strong>{leader}</strong> {toMs === nowMs ? 'is' : 'was'} leader
+              </span>
+              <small>
+                {toMs === nowMs
+                  ? `for ${fromMs === samples[0]?.clockMs ? 'at least ' : ''}${formatSpan(toMs - fromMs)}`
+                  : `until ${formatSpan(nowMs - toMs)} ago`}
+              </small>
+            </li>
+          ))}
       </ol>
     </Card>
   );
 }
 
 export function Charts() {
-  const { value } = usePolled('history', POLL_MS, (signal) => readAgent<{ samples: readonly TrendSample[] }>('history', {}, signal));
+  const { value } = usePolled('history', POLL_MS, (signal) =>
+    readAgent<{ samples: readonly TrendSample[] }>('history', {}, signal),
+  );
   const samples = value?.samples ?? [];
   const { clockMs: nowMs = 0, committedPerSecond = null, requestMs = null } = samples.at(-1) ?? {};
   const pointsOf = (field: 'committedPerSecond' | 'requestMs'): Point[] =>
     samples.map((sample) => [(sample.clockMs - nowMs) / 1_000, sample[field]]);
   return (
     <div class="charts">
-      <Chart title="Throughput, entries/s" now={committedPerSecond === null ? '' : formatCount(Math.round(committedPerSecond))} points={pointsOf('committedPerSecond')} />
-      <Chart title="Mean latency, ms" now={requestMs === null ? 'no requests' : formatDuration(requestMs)} points={pointsOf('requestMs')} />
+      <Chart
+        title="Throughput, entries/s"
+        now={committedPerSecond === null ? '' : formatCount(Math.round(committedPerSecond))}
+        points={pointsOf('committedPerSecond')}
+      />
+      <Chart
+        title="Mean latency, ms"
+        now={requestMs === null ? 'no requests' : formatDuration(requestMs)}
+        points={pointsOf('requestMs')}
+      />
       <Leaders samples={samples} nowMs={nowMs} />
     </div>
   );

@@ -15,7 +15,13 @@ const UNKNOWN = '–';
 /** The alerts use the same threshold. */
 const LIMIT_WARNING = 0.8;
 const TABLES_IN_BYTES = ['values', 'idempotency-keys'];
-const TONES: Readonly<Record<string, string>> = { leader: 'accent', down: 'bad', paused: 'bad', candidate: 'warning', unknown: 'warning' };
+const TONES: Readonly<Record<string, string>> = {
+  leader: 'accent',
+  down: 'bad',
+  paused: 'bad',
+  candidate: 'warning',
+  unknown: 'warning',
+};
 
 export const latestView = new Cell<ClusterView | null>(null);
 
@@ -29,19 +35,53 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
   const committed = Math.max(...view.nodes.map(({ commitIndex }) => commitIndex));
   const throttling = (node: NodeView) => {
     const conditions = details?.vitals[node.id]?.throttled;
-    return conditions?.length ? <Badge tone="bad">{conditions.join(', ')}</Badge> : conditions ? 'none' : UNKNOWN;
+    return conditions?.length ? (
+      <Badge tone="bad">{conditions.join(', ')}</Badge>
+    ) : conditions ? (
+      'none'
+    ) : (
+      UNKNOWN
+    );
   };
   return [
     { title: 'Node', cell: ({ id, address }) => <strong title={address}>{id}</strong> },
-    { title: 'Role', cell: (node) => <Badge tone={TONES[serverState(view, node)] ?? ''}>{serverState(view, node)}</Badge> },
-    { title: 'Health', kind: 'medium', cell: (node) => (isUp(node) ? (healthProblem(node) ?? 'healthy') : (healthProblem(node) ?? UNKNOWN)) },
+    {
+      title: 'Role',
+      cell: (node) => <Badge tone={TONES[serverState(view, node)] ?? ''}>{serverState(view, node)}</Badge>,
+    },
+    {
+      title: 'Health',
+      kind: 'medium',
+      cell: (node) => (isUp(node) ? (healthProblem(node) ?? 'healthy') : (healthProblem(node) ?? UNKNOWN)),
+    },
     { title: 'Version', cell: vital(({ version }) => version) },
     { title: 'Uptime', kind: 'number', cell: live(({ uptimeMs }) => formatSpan(uptimeMs)) },
-    { title: 'Lag, entries', kind: 'number', cell: (node) => (node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, committed - node.appliedIndex))) },
-    { title: 'Disk used', kind: 'number', cell: vital(({ stateBytes }) => formatBytes(stateBytes + (details?.recordBytes ?? 0))) },
-    { title: 'Disk free', kind: 'number', cell: vital(({ freeBytes }) => (freeBytes === null ? null : formatBytes(freeBytes))) },
-    { title: 'fsync', kind: 'number', cell: live(({ fsyncMs }) => (fsyncMs === null ? 'idle' : formatDuration(fsyncMs))) },
-    { title: 'Temperature', kind: 'number', cell: vital(({ celsius }) => (celsius === null ? null : withUnit(Math.round(celsius), '°C'))) },
+    {
+      title: 'Lag, entries',
+      kind: 'number',
+      cell: (node) =>
+        node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, committed - node.appliedIndex)),
+    },
+    {
+      title: 'Disk used',
+      kind: 'number',
+      cell: vital(({ stateBytes }) => formatBytes(stateBytes + (details?.recordBytes ?? 0))),
+    },
+    {
+      title: 'Disk free',
+      kind: 'number',
+      cell: vital(({ freeBytes }) => (freeBytes === null ? null : formatBytes(freeBytes))),
+    },
+    {
+      title: 'fsync',
+      kind: 'number',
+      cell: live(({ fsyncMs }) => (fsyncMs === null ? 'idle' : formatDuration(fsyncMs))),
+    },
+    {
+      title: 'Temperature',
+      kind: 'number',
+      cell: vital(({ celsius }) => (celsius === null ? null : withUnit(Math.round(celsius), '°C'))),
+    },
     { title: 'Throttling', kind: 'medium', cell: throttling },
   ];
 }
@@ -56,7 +96,9 @@ function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
           return (
             <li key={table} class={used > limit * LIMIT_WARNING ? 'high' : ''}>
               <span>{name}</span>
-              <small>{format(used)} of {format(limit)} · {percent(used / limit)}</small>
+              <small>
+                {format(used)} of {format(limit)} · {percent(used / limit)}
+              </small>
               <progress aria-label={name} value={used} max={limit} />
             </li>
           );
@@ -68,17 +110,26 @@ function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
 }
 
 function Alerts({ alerts, grafana }: Pick<NodesView, 'alerts' | 'grafana'>) {
-  const link = grafana !== null && <a href={grafana} target="_blank" rel="noreferrer">Open Grafana</a>;
+  const link = grafana !== null && (
+    <a href={grafana} target="_blank" rel="noreferrer">
+      Open Grafana
+    </a>
+  );
   return (
     <Card title="Alerts" actions={link}>
-      {alerts === null && <p class="empty">Start the agent with <code>--prometheus URL</code> to see firing alerts.</p>}
+      {alerts === null && (
+        <p class="empty">
+          Start the agent with <code>--prometheus URL</code> to see firing alerts.
+        </p>
+      )}
       {alerts === 'unreachable' && <Problem text="The agent cannot reach Prometheus." />}
       {Array.isArray(alerts) && alerts.length === 0 && <p class="empty">No alert is firing.</p>}
       {alerts !== null && alerts !== 'unreachable' && (
         <ul class="alerts">
           {alerts.map(({ name, severity, summary }) => (
             <li key={name + summary}>
-              <Badge tone={severity === 'critical' ? 'bad' : 'warning'}>{severity}</Badge> <strong>{name}</strong>
+              <Badge tone={severity === 'critical' ? 'bad' : 'warning'}>{severity}</Badge>{' '}
+              <strong>{name}</strong>
               <p class="soft">{summary}</p>
             </li>
           ))}
@@ -96,7 +147,14 @@ export function NodesPage() {
   return (
     <>
       <section aria-label="Node list">
-        <Table label="Nodes" columns={columns(view, value)} rows={view.nodes} keyOf={({ id }) => id} stacks empty="No server is known yet." />
+        <Table
+          label="Nodes"
+          columns={columns(view, value)}
+          rows={view.nodes}
+          keyOf={({ id }) => id}
+          stacks
+          empty="No server is known yet."
+        />
         <Problem text={error} />
       </section>
       <Charts />
