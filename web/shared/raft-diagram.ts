@@ -245,7 +245,8 @@ export class RaftDiagram {
       { class: isClient ? 'client' : 'server', role: 'img' },
       ...(timer === null ? [] : [svg('circle', { class: 'track', cx: x, cy: y, r: TIMER_RADIUS }), timer]),
       body,
-      ...lines,
+      // The spaces make the text match the accessible name word for word.
+      ...lines.flatMap((line) => [line, ' ']),
     );
     setText(lines[0] as SVGTextElement, name);
     this.#makeSelectable(group, { type: 'host', name }, 0);

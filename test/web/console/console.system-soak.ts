@@ -34,7 +34,12 @@ interface Look {
 /** Opens the console in a new context. Teardown fails if the page threw or violated its Content Security Policy. */
 async function openConsole(t: ExecutionContext, look: Look = {}): Promise<Page> {
   const { url = address, width = 1280, colorScheme = 'light' } = look;
-  const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme });
+  // Without a GPU, the traffic animation competes with the lab for the processor.
+  const context = await browser.newContext({
+    viewport: { width, height: 900 },
+    colorScheme,
+    reducedMotion: 'reduce',
+  });
   const page = await context.newPage();
   page.setDefaultTimeout(WAIT_TIMEOUT_MS);
   const errors: string[] = [];
@@ -283,10 +288,6 @@ test.serial(
 
 test.serial('console: shows a scenario while it runs, and its verdict', async (t) => {
   const page = await openConsole(t);
-  const others = {
-    dark: await openConsole(t, { colorScheme: 'dark' }),
-    phone: await openConsole(t, { width: 390 }),
-  };
   const first = await leader(page);
   const chaos = startBramble(t, ['chaos', 'one-way-partition', '--dir', 'lab', '--duration', '1s'], {
     folder,
@@ -295,9 +296,6 @@ test.serial('console: shows a scenario while it runs, and its verdict', async (t
   await scenario.filter({ hasText: 'one-way-partition' }).waitFor();
   // Its second fault may bring the first leader back before this test looks at the headline.
   await page.locator(`.leaders li:not([title="${first}"])`).first().waitFor({ state: 'attached' });
-  for (const [name, look] of Object.entries({ light: page, ...others })) {
-    await look.screenshot({ path: artifactPath(`scenario-${name}.png`), fullPage: name === 'phone' });
-  }
   const { code, stdout, stderr } = await chaos.ended;
   t.is(code, 0, `${stdout}${stderr}`);
   await scenario.and(page.locator('.passed')).waitFor();

@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import type { TestFn } from 'ava';
 import { type Client, connect } from 'bramble';
 import type { Browser, Page } from 'playwright-core';
 import type { LabDescription } from '../../../lab/local/cluster.ts';
@@ -57,10 +58,23 @@ export async function startDataLab(
   return { lab, origin: new URL(lab.console).origin, client, browser };
 }
 
+/** Starts one lab for all tests of a file. */
+export function shareDataLab(test: TestFn): () => DataLab {
+  const undos: (() => Promise<void> | void)[] = [];
+  let lab: DataLab;
+  test.before(async () => {
+    lab = await startDataLab({ teardown: (undo) => void undos.push(undo) });
+  });
+  test.after.always(async () => {
+    for (const undo of undos.reverse()) await undo();
+  });
+  return () => lab;
+}
+
 /** Opens a URL in a new tab. Teardown fails if the page threw, broke its policy, or sent a request elsewhere. */
 export async function visit(
   t: Teardown,
-  { browser, origin }: DataLab,
+  { browser, origin }: Pick<DataLab, 'browser' | 'origin'>,
   url: string,
   device: Device,
   colorScheme: 'light' | 'dark' = 'light',

@@ -3,13 +3,14 @@
 import { readFileSync } from 'node:fs';
 import type { ExecutionContext, TestFn } from 'ava';
 import type { Page } from 'playwright-core';
+import type { NodesView } from '../../../agent/console/api.ts';
 import { eventually } from '../../support/processes.ts';
 import {
   type DataLab,
   type Device,
   HOME_TOKEN,
   openPage,
-  startDataLab,
+  shareDataLab,
   usabilityProblems,
   visit,
 } from './data-lab.ts';
@@ -141,11 +142,22 @@ async function nodes(task: Task): Promise<void> {
   await row(page, 'Nodes', /n1leaderhealthy\d+\.\d+\.\d+/).waitFor();
   await page.getByRole('progressbar', { name: 'sessions' }).waitFor();
   await page.getByRole('region', { name: 'Leader changes' }).getByText('n1 is leader').waitFor();
+  // This lab has no Prometheus.
+  const alerts = [{ name: 'BrambleNoLeader', severity: 'critical', summary: MARKUP }];
+  const view = (await (await fetch(`${task.origin}/api/nodes`)).json()) as NodesView;
+  await page.route('**/api/nodes*', (route) =>
+    route.fulfill({ json: { ...view, alerts, grafana: task.origin } }),
+  );
+  await page.getByRole('region', { name: 'Alerts' }).getByText(MARKUP).waitFor();
+  await link(page, 'Open Grafana').waitFor();
   await assertUsable(task, page);
   await page.goBack();
   await page.getByRole('heading', { name: 'Timeline' }).waitFor();
   await link(page, 'Playground').click();
   await page.getByRole('button', { name: /^n1: / }).waitFor();
+  const slider = (await page.getByRole('slider').boundingBox())!;
+  task.t.true(slider.x + slider.width <= page.viewportSize()!.width);
+  task.t.true((await page.getByRole('button', { name: 'Next event' }).boundingBox())!.height <= 70);
   await assertUsable(task, page);
   await page.getByLabel('Scene').selectOption('no-fsync');
   await page.locator('.mutation pre span').first().filter({ hasText: /\S/ }).waitFor();
@@ -195,26 +207,15 @@ const TASKS = {
   'no token and the agent token show no data, and a limited token only its prefixes': access,
 };
 
-/** Declares the tests, and returns the lab that they share. */
-export function testDataTasks(
-  test: TestFn,
-  looks: readonly (readonly [Device, 'light' | 'dark'])[],
-): () => DataLab {
-  const undos: (() => Promise<void> | void)[] = [];
-  let lab: DataLab;
-  test.before(async () => {
-    lab = await startDataLab({ teardown: (undo) => void undos.push(undo) });
-  });
-  test.after.always(async () => {
-    for (const undo of undos.reverse()) await undo();
-  });
+export function testDataTasks(test: TestFn, looks: readonly (readonly [Device, 'light' | 'dark'])[]): void {
+  const shared = shareDataLab(test);
   for (const [device, scheme] of looks) {
     for (const [title, task] of Object.entries(TASKS)) {
       test.serial(`${device}, ${scheme}: ${title}`, (t) => {
+        const lab = shared();
         const open = (url = lab.lab.console): Promise<Page> => visit(t, lab, url, device, scheme);
         return task({ ...lab, t, id: `${task.name}-${device}-${scheme}`, open });
       });
     }
   }
-  return () => lab;
 }

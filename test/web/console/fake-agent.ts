@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { ClusterView, Recording, TimelineEvent } from '../../../agent/api.ts';
+import type { TrendSample } from '../../../agent/console/api.ts';
 import { consolePage } from '../../../agent/pages/pages.ts';
 import type { Teardown } from '../../support/processes.ts';
 
@@ -23,6 +24,7 @@ export interface FakeAgentOptions {
   readonly view: ClusterView;
   readonly happenings?: readonly TimelineEvent[];
   readonly recording?: Recording;
+  readonly history?: readonly TrendSample[];
   /** The command that restarts the lab. */
   readonly lab?: string;
   /** Handles a mutating request. By default every request succeeds. */
@@ -67,7 +69,8 @@ export async function startFakeAgent(t: Teardown, options: FakeAgentOptions): Pr
     if (request.method !== 'GET') return void change(request, response);
     if (request.url === '/api/recording')
       return void response.end(JSON.stringify(options.recording ?? { servers: [] }));
-    if (request.url?.startsWith('/api/history')) return void response.end('{"samples":[]}');
+    if (request.url?.startsWith('/api/history'))
+      return void response.end(JSON.stringify({ samples: options.history ?? [] }));
     if (request.url !== '/') return follow(response);
     response.writeHead(200, page.headers).end(page.body);
   });

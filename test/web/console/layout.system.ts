@@ -140,7 +140,7 @@ test.serial('console: a leader whose agent is unresponsive is drawn as the leade
   const silent = nodeView('n1', { role: 'unknown', health: 'its agent is silent' });
   const page = await browser.newPage();
   await page.goto(await serveConsole(t, clusterView({ nodes: [silent, nodeView('n2'), nodeView('n3')] })));
-  await page.getByRole('button', { name: 'Server n1: leader, term 3, its agent is silent' }).waitFor();
+  await page.getByRole('button', { name: 'Server n1: leader, its agent is silent, term 3' }).waitFor();
   await page.close();
   t.pass();
 });

@@ -1,35 +1,32 @@
 // Generates the console's screenshots: `node test/web/console/pictures.ts` starts a lab, drops the leader's inbound
-// traffic, and writes web/console/screenshots/phone.webp during the fault and {light,dark}.webp after the verdict. It
-// then replays the election for election.webp, and pauses a lock holder for lock.webp and lecture.webp.
+// traffic, and writes web/console/screenshots/{light,dark}.webp after the verdict. It then replays the election, pauses
+// a lock holder, and visits the other pages. Look at the pictures before you commit them.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from 'bramble';
 import type { Page } from 'playwright-core';
 import type { FaultRequest } from '../../../agent/api.ts';
-import { openBrowser, webpOf } from '../../support/browser.ts';
-import { startBramble, temporaryFolder, WAIT_TIMEOUT_MS } from '../../support/processes.ts';
+import { webpOf } from '../../support/browser.ts';
+import { openPage, startDataLab, visit } from './data-lab.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'web', 'console', 'screenshots');
 /** Gives the timeline some data from before the fault. */
-const CALM_MS = 25_000;
-const FAULT_SECONDS = 20;
+const CALM_MS = 15_000;
+const FAULT_SECONDS = 10;
 const MARGIN_PIXELS = 10;
 
 const undos: (() => Promise<void> | void)[] = [];
 const forAll = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
 
-/** Takes a picture of the page down to the end of a section. */
-async function take(page: Page, name: string, lastSection: string): Promise<void> {
-  const end = await page.locator(lastSection).boundingBox();
-  const picture = await webpOf(page, {
-    width: page.viewportSize()!.width,
-    height: Math.round(end!.y + end!.height) + MARGIN_PIXELS,
-  });
-  writeFileSync(join(FOLDER, `${name}.webp`), picture);
+/** Takes a picture of the window, or of its top part. */
+async function take(page: Page, name: string, heightMax = Number.POSITIVE_INFINITY): Promise<void> {
+  const { width, height } = page.viewportSize()!;
+  await page.mouse.move(0, 0);
+  const clip = { width, height: Math.min(height, heightMax), scale: width > 1_280 ? 0.6 : 1 };
+  writeFileSync(join(FOLDER, `${name}.webp`), await webpOf(page, clip));
 }
-
-const leader = (page: Page) => page.locator('.headline').filter({ hasText: 'is leader' }).textContent();
 
 async function dropLeaderInbound(address: string, token: string): Promise<void> {
   const api = new URL('/api/', address);
@@ -45,23 +42,17 @@ async function dropLeaderInbound(address: string, token: string): Promise<void> 
   if (!answer.ok) throw new Error(`Cannot partition ${node}: ${await answer.text()}`);
 }
 
-/** Pauses a lock holder in the lecture view, and takes screenshots while its fenced write is displayed. */
-async function takeLockStory(lecture: Page, plain: Page): Promise<void> {
-  await lecture.getByRole('button', { name: 'Pause the holder' }).first().click();
-  const refused = plain.locator('#lock-list > ul > li').filter({ hasText: 'was rejected' }).first();
+/** Pauses a lock holder, and takes screenshots while its fenced write is displayed. */
+async function takeLockStory(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Pause the holder' }).first().click();
+  const refused = page.locator('#lock-list > ul > li').filter({ hasText: 'was rejected' }).first();
   await refused.waitFor();
-  const { width, height } = lecture.viewportSize()!;
-  writeFileSync(join(FOLDER, 'lecture.webp'), await webpOf(lecture, { width, height, scale: 0.6 }));
-  await refused.scrollIntoViewIfNeeded();
+  await take(page, 'lecture');
+  await page.keyboard.press('l');
+  await refused.locator('.holder').waitFor();
   const box = (await refused.boundingBox())!;
-  const scrolled = (await plain.evaluate('scrollY')) as number;
-  const clip = {
-    ...box,
-    x: box.x - MARGIN_PIXELS,
-    y: box.y + scrolled,
-    width: box.width + 2 * MARGIN_PIXELS,
-  };
-  writeFileSync(join(FOLDER, 'lock.webp'), await webpOf(plain, { ...clip, scale: 1.5 }));
+  const clip = { ...box, x: box.x - MARGIN_PIXELS, width: box.width + 2 * MARGIN_PIXELS, scale: 1.5 };
+  writeFileSync(join(FOLDER, 'lock.webp'), await webpOf(page, clip));
 }
 
 /** Opens the replay and steps through the latest election until a vote is in flight. */
@@ -73,50 +64,74 @@ async function takeElection(page: Page): Promise<void> {
     if (steps === 200) throw new Error('the election has no vote that can be seen');
     await page.keyboard.press('ArrowRight');
   }
-  const { width, height } = page.viewportSize()!;
-  writeFileSync(join(FOLDER, 'election.webp'), await webpOf(page, { width, height, scale: 0.6 }));
+  await take(page, 'election');
   await page.keyboard.press('Escape');
 }
 
-async function takeAll(): Promise<void> {
-  const browser = await openBrowser(forAll);
-  const lab = startBramble(forAll, ['lab', '--json', '--dir', 'lab'], { folder: temporaryFolder(forAll) });
-  const { console: address, tokenFile } = JSON.parse(await lab.line(/^\{"servers"/));
-  const open = async (width: number, colorScheme: 'light' | 'dark'): Promise<Page> => {
-    const page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme });
-    page.setDefaultTimeout(WAIT_TIMEOUT_MS);
-    await page.goto(address);
-    return page;
+async function addSampleData(client: Client): Promise<void> {
+  const keys = {
+    'config/heating': '{\n  "day": 21,\n  "night": 17\n}',
+    'config/mqtt/host': 'pi1.local',
+    'config/timezone': 'Europe/Berlin',
   };
-  const phone = await open(390, 'light');
-  const light = await open(1_280, 'light');
-  const dark = await open(1_280, 'dark');
-  await lab.line(/"event":"workload"/);
+  await client.write(Object.entries(keys).map(([put, value]) => ({ put, value })));
+  await client.logs.create('readings', { keep: { bytes: 5_000_000 } });
+  for (let at = 0; at < 40; at++)
+    await client.append('readings', `{"room":"kitchen","celsius":${20 + (at % 3)}}`);
+  await client.append('readings', Uint8Array.of(0x02, 0x8a, 0x00, 0xff, 0x10));
+  await client.consumers.seek('readings', 'archiver', 29);
+  const lock = await client.lock('backup', { holder: 'pi1', ttlMs: 60_000 });
+  await client.kv.put('config/maintenance', 'backup in progress', { lock, bound: true });
+  for (const holder of ['pi2', 'pi3']) client.lock('backup', { holder }).catch(() => {});
+  await client.elections.campaign('scheduler', 'pi3', { ttlMs: 60_000 });
+  await client.jobs.once('nightly-report', { everyMs: 86_400_000, node: 'pi2' }, async () => {});
+}
+
+async function takeDataPages(page: Page, client: Client): Promise<void> {
+  const follow = (name: string) => page.getByRole('link', { name, exact: true }).click();
+  await openPage(page, 'Nodes');
+  await page.locator('.periods li').nth(1).waitFor();
+  await page.getByRole('progressbar').first().waitFor();
+  await take(page, 'nodes');
+  await openPage(page, 'Keys');
+  await follow('config/');
+  await follow('heating');
+  await page.getByText('watching').waitFor();
+  await client.kv.put('config/mqtt/port', '1883');
+  await page.locator('.changes li').waitFor();
+  await take(page, 'keys', 520);
+  await openPage(page, 'Logs');
+  await follow('readings');
+  await page.getByText('02 8a').waitFor();
+  await page.getByText('archiver').waitFor();
+  await take(page, 'logs', 440);
+  await openPage(page, 'Locks');
+  await follow('backup');
+  await page.getByRole('table', { name: 'Queue' }).getByText('pi3').waitFor();
+  await page.getByText('nightly-report', { exact: true }).waitFor();
+  await take(page, 'locks', 650);
+}
+
+async function takeAll(): Promise<void> {
+  const dataLab = await startDataLab(forAll, []);
+  const { lab, client } = dataLab;
+  const page = await visit(forAll, dataLab, lab.console, 'laptop');
+  await page.getByRole('button', { name: 'Pause the holder' }).first().waitFor();
   await sleep(CALM_MS);
-
-  await dropLeaderInbound(address, readFileSync(tokenFile, 'utf8').trim());
-  await phone.getByRole('list', { name: 'Active faults' }).getByRole('listitem').waitFor();
-  await sleep((FAULT_SECONDS / 4) * 1_000);
-  const successor = await leader(phone);
-  await take(phone, 'phone', '#faults');
-
-  await lab.line(/"event":"verdict"/);
-  for (const [name, page] of Object.entries({ light, dark })) {
-    await page.locator('#scenario.passed').waitFor();
-    await page.locator('#lock-list').filter({ hasText: 'token' }).waitFor();
-    await take(page, name, '#time');
+  await dropLeaderInbound(lab.console, readFileSync(lab.tokenFile, 'utf8').trim());
+  await page.locator('#scenario.passed').waitFor();
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme, reducedMotion: 'no-preference' });
+    await page.locator('#lock-list .holder').first().waitFor();
+    await take(page, colorScheme);
   }
-  const isCalm = (await leader(light)) === successor;
-  const lecture = await open(1_920, 'light');
-  await lecture.setViewportSize({ width: 1_920, height: 1_080 });
-  await lecture.keyboard.press('l');
-  await takeElection(lecture);
-  await takeLockStory(lecture, light);
-  lab.kill('SIGINT');
-  await lab.ended;
-  if (isCalm) return;
-  const advice = 'take the pictures again when the machine is less busy';
-  throw new Error(`the leader changed once more, without a fault: ${advice}`);
+  await page.setViewportSize({ width: 1_920, height: 1_080 });
+  await page.keyboard.press('l');
+  await takeElection(page);
+  await takeLockStory(page);
+  await page.setViewportSize({ width: 1_280, height: 800 });
+  await addSampleData(client);
+  await takeDataPages(page, client);
 }
 
 try {

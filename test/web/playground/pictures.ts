@@ -14,8 +14,6 @@ const SIZE = { width: 1_280, height: 800 };
 interface Picture {
   readonly name: string;
   readonly scene: string;
-  readonly colorScheme?: 'light' | 'dark';
-  readonly width?: number;
   /** How many tasks are done before the picture, if not all. */
   readonly tasks?: number;
   /** The instant to show: this long after the latest event that contains this text. */
@@ -24,15 +22,8 @@ interface Picture {
   readonly entry?: string;
 }
 
-const VOTES: Omit<Picture, 'name'> = {
-  scene: 'election',
-  tasks: 2,
-  after: ['requests votes', 14],
-};
 const PICTURES: readonly Picture[] = [
-  { name: 'light', ...VOTES },
-  { name: 'dark', ...VOTES, colorScheme: 'dark' },
-  { name: 'late-holder', scene: 'late-holder' },
+  { name: 'light', scene: 'election', tasks: 2, after: ['requests votes', 14] },
   {
     name: 'no-fsync',
     scene: 'no-fsync',
@@ -40,19 +31,11 @@ const PICTURES: readonly Picture[] = [
     after: ['x is A1', 0.1],
     entry: 'write x = A1',
   },
-  {
-    name: 'tablet',
-    scene: 'partition',
-    width: 800,
-    tasks: 2,
-    after: ['requests votes', 10],
-  },
 ];
 
 async function take(browser: Browser, address: string, picture: Picture): Promise<void> {
-  const { name, scene, tasks, after, entry, width = SIZE.width, colorScheme = 'light' } = picture;
-  const height = width < SIZE.width ? SIZE.width : SIZE.height;
-  const visitor = await Visitor.open(browser, `${address}#scene=${scene}`, { width, height, colorScheme });
+  const { name, scene, tasks, after, entry } = picture;
+  const visitor = await Visitor.open(browser, `${address}#scene=${scene}`, SIZE);
   const { page } = visitor;
   await visitor.playScene(scene, tasks);
   if (after !== undefined) {
@@ -63,7 +46,7 @@ async function take(browser: Browser, address: string, picture: Picture): Promis
   if (entry !== undefined) await page.getByRole('button', { name: entry }).first().click();
   await page.locator('#speed').selectOption('1/20');
   await page.waitForTimeout(200);
-  writeFileSync(join(FOLDER, `${name}.webp`), await webpOf(page, { width, height }));
+  writeFileSync(join(FOLDER, `${name}.webp`), await webpOf(page, SIZE));
   await visitor.close();
 }
 

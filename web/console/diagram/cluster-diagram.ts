@@ -214,7 +214,9 @@ function createServer(node: NodeView, onSelect: (place: FaultTarget) => void): S
       svg('circle', { class: 'halo' }),
       svg('circle', { class: 'body' }),
       svg('text', { class: 'name', y: -1 }),
+      ' ',
       svg('text', { class: 'role', y: 15 }),
+      ' ',
       svg('text', { class: 'first' }),
     ),
     () => onSelect({ type: 'server', node: node.id }),
@@ -242,7 +244,7 @@ function describeProblem({ node, faults }: ServerState, elapsedMs: number): stri
 
 function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
   const { node, place, at } = state;
-  const line = truncate(describeProblem(state, elapsedMs) ?? `ok · term ${node.term}`, 24);
+  const line = truncate(describeProblem(state, elapsedMs) ?? `term ${node.term}`, 24);
   return clampInside(
     { lines: [line], x: at.x, y: at.y + serverLabelOffset(ring, place), anchor: 'middle' },
     ring,
@@ -265,7 +267,7 @@ function updateServer(element: SVGGElement, state: ServerState, context: RenderC
     transform: `translate(${at.x} ${at.y})`,
     class: `server ${isStopped(shownRole) ? 'stopped' : shownRole}${node.id.length > 5 ? ' long' : ''}${faults.length === 0 ? '' : ' faulty'}${problem === null ? '' : ' troubled'}`,
     'aria-pressed': String(isServerSelected(context.selection, node.id)),
-    'aria-label': `Server ${node.id}: ${shownRole}, term ${node.term}, ${problem ?? 'ok'}`,
+    'aria-label': `Server ${node.id}: ${shownRole}, ${problem === null ? '' : `${problem}, `}term ${node.term}`,
   });
 }
 

@@ -2,14 +2,26 @@
 
 import { render } from 'preact';
 import { byId, setAttributes } from '../../shared/dom.ts';
+import { summarize } from '../panels/summary.ts';
 import { KeysPage } from './keys/keys.tsx';
 import { LocksPage } from './locks/locks.tsx';
 import { LogsPage } from './logs/logs.tsx';
 import { NodesPage } from './nodes/nodes.tsx';
 import { type Place, place, startRouter } from './router.ts';
 import { Account, SignIn, useSession } from './sign-in.tsx';
+import { latestView, useCell } from './state.ts';
 
 const TITLES = { keys: 'Keys', logs: 'Logs', locks: 'Locks', nodes: 'Nodes' } as const;
+
+function Health() {
+  const view = useCell(latestView);
+  const { tone = '', headline = '', details = '' } = view === null ? {} : summarize(view);
+  return (
+    <p class={`health ${tone}`} title={details}>
+      <strong>{headline}</strong> {details.split(' · term ')[0]}
+    </p>
+  );
+}
 
 function Page({ page, parameters }: Place & { readonly page: keyof typeof TITLES }) {
   const session = useSession();
@@ -29,6 +41,7 @@ function Page({ page, parameters }: Place & { readonly page: keyof typeof TITLES
     <>
       <div class="page-title">
         <h2>{TITLES[page]}</h2>
+        <Health />
         {scope !== null && page !== 'nodes' && <Account scope={scope} />}
       </div>
       {content()}

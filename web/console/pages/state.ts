@@ -1,6 +1,7 @@
 // Hooks for shared state and for data that the pages poll.
 
 import { useEffect, useState } from 'preact/hooks';
+import type { ClusterView } from '../../../agent/api.ts';
 
 /** A value outside the component tree that components can subscribe to. */
 export class Cell<T> {
@@ -35,6 +36,8 @@ export function useCell<T>(cell: Cell<T>): T {
   }, [cell]);
   return cell.value;
 }
+
+export const latestView = new Cell<ClusterView | null>(null);
 
 /** Hidden tabs stop their requests, because a browser allows only six connections to the agent. */
 export const isVisible = new Cell(!document.hidden);

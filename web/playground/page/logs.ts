@@ -19,7 +19,7 @@ export class Logs {
     parent.replaceChildren(
       ...servers.map((node) => {
         const cells = Array.from({ length: CELLS }, () => {
-          const cell = html('button', { type: 'button', class: 'cell' }, html('b'), html('small'));
+          const cell = html('button', { type: 'button', class: 'cell' }, html('b'), ' ', html('small'));
           cell.addEventListener('click', () => {
             const choice = this.#shown.get(cell);
             if (choice !== undefined) select(choice);
@@ -81,7 +81,7 @@ export class Logs {
       disabled: false,
       'aria-pressed': String(isSelected),
       title: `${entry.text} (${state})`,
-      'aria-label': `Entry ${index} of term ${term}: ${entry.text}; ${state}`,
+      'aria-label': `${entry.short} ${index} · t${term}: ${entry.text}; ${state}`,
     });
     setText(cell.children[0] as Element, entry.short);
     setText(cell.children[1] as Element, `${index} · t${term}`);

@@ -19,8 +19,10 @@ type Row = Partial<KeySummary> & { readonly key: string };
 const isFolder = ({ revision }: Row): boolean => revision === undefined;
 const folderLink = (prefix: string): string => linkTo({ prefix, after: null, search: null });
 
-const rowsOf = ({ folders, keys }: Pick<KeyPage, 'folders' | 'keys'>): Row[] =>
-  [...folders.map((key) => ({ key })), ...keys].sort((a, b) => (a.key < b.key ? -1 : 1));
+const rowsOf = ({ folders, keys }: Pick<KeyPage, 'folders' | 'keys'>): Row[] => [
+  ...folders.map((key) => ({ key })),
+  ...keys,
+];
 
 /** `directory` is the part of each key that the breadcrumbs show. */
 const columns = (directory: string): Column<Row>[] => [

@@ -12,6 +12,7 @@ const timeFormat = new Intl.DateTimeFormat(undefined, {
   month: 'short',
   day: 'numeric',
   hour: '2-digit',
+  hourCycle: 'h23',
   minute: '2-digit',
 });
 
@@ -33,6 +34,7 @@ const JOB_COLUMNS: Column<Job>[] = [
   { title: 'Every', kind: 'small', cell: ({ everyMs }) => formatSpan(everyMs) },
   {
     title: 'Last run',
+    kind: 'wide',
     cell: ({ lastRun: { startedAt, node } }) => `${timeFormat.format(startedAt)} on ${node}`,
   },
   {

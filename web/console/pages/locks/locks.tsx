@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { type ListedLock, LOCKS_PER_PAGE, type LockPage } from '../../../../agent/console/api.ts';
-import { formatCount, formatSpan } from '../../format.ts';
+import { formatCount, formatSpan, pluralize } from '../../format.ts';
 import { linkTo } from '../router.ts';
 import { allows, gateway, readAgent } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';
@@ -29,12 +29,15 @@ function describeHolders({ holders: [first, ...others] }: ListedLock): string {
   return others.length === 0 ? nameOf(first) : `${nameOf(first)} and ${formatCount(others.length)} more`;
 }
 
-const describeQueue = ({ waiters, queue = [] }: ListedLock): string =>
-  waiters === 0 ? '' : `${formatCount(waiters)}: ${queue.slice(0, 5).map(nameOf).join(', ')}`;
+function describeQueue({ waiters, queue: [next] = [] }: ListedLock): string {
+  if (next === undefined) return waiters === 0 ? '' : pluralize(waiters, 'waiter');
+  return waiters === 1 ? nameOf(next) : `${nameOf(next)} and ${formatCount(waiters - 1)} more`;
+}
 
 const LOCK_COLUMNS: Column<ListedLock>[] = [
   {
     title: 'Lock',
+    kind: 'wide',
     cell: ({ name }) => (
       <a class="literal" title={name} href={linkTo({ lock: name })}>
         {name}
@@ -48,7 +51,7 @@ const LOCK_COLUMNS: Column<ListedLock>[] = [
     kind: 'small number extra',
     cell: ({ holders: [first] }) => first && formatCount(first.token),
   },
-  { title: 'Age', kind: 'medium extra', cell: ({ holders: [first] }) => first && describeAge(first) },
+  { title: 'Age', kind: 'small extra', cell: ({ holders: [first] }) => first && describeAge(first) },
   { title: 'Queue', kind: 'extra', cell: describeQueue },
 ];
 
@@ -57,14 +60,24 @@ const HOLDER_COLUMNS: Column<Holder>[] = [
   { title: 'Token', kind: 'small number', cell: ({ token }) => formatCount(token) },
   { title: 'Age', kind: 'small', cell: describeAge },
   {
-    title: 'Lease left',
+    title: 'Lease',
     kind: 'small',
     cell: ({ remainingMs }) =>
       remainingMs > 0 ? formatSpan(remainingMs) : <Badge tone="warning">expired</Badge>,
   },
 ];
 
-function LockDetail({ name, lock }: { readonly name: string; readonly lock: ListedLock | undefined }) {
+/** Resolves to null if the lock has neither holders nor waiters. */
+async function readLock(name: string, signal: AbortSignal): Promise<ListedLock | null> {
+  for (let skip = 0; ; skip += LOCKS_PER_PAGE) {
+    const { locks, total } = await readAgent<LockPage>('locks', { contains: name, skip }, signal);
+    const lock = locks.find((item) => item.name === name);
+    if (lock !== undefined || skip + LOCKS_PER_PAGE >= total) return lock ?? null;
+  }
+}
+
+function LockDetail({ name }: { readonly name: string }) {
+  const { value: lock } = usePolled(name, POLL_MS, (signal) => readLock(name, signal));
   const queue = lock?.queue?.map((waiter, at) => ({ ...waiter, position: at + 1 })) ?? [];
   const columns: Column<(typeof queue)[number]>[] = [
     { title: 'Waiter', cell: nameOf },
@@ -76,14 +89,14 @@ function LockDetail({ name, lock }: { readonly name: string; readonly lock: List
       <Table
         label="Holders"
         columns={HOLDER_COLUMNS}
-        rows={lock?.holders ?? []}
+        rows={lock === null ? [] : lock?.holders}
         keyOf={({ token }) => String(token)}
-        empty="Not held, or not on this page of the list."
+        empty="The lock is not held."
       />
       <Table
         label="Queue"
         columns={columns}
-        rows={queue}
+        rows={lock === undefined ? undefined : queue}
         keyOf={({ position }) => String(position)}
         empty="No client is waiting."
       />
@@ -93,10 +106,9 @@ function LockDetail({ name, lock }: { readonly name: string; readonly lock: List
 
 /** Refuses if the lock has passed to another client since the user saw it. */
 async function forceRelease({ name, holders }: ListedLock): Promise<void> {
-  const { locks } = await readAgent<LockPage>('locks', { contains: name }, AbortSignal.timeout(10_000));
+  const current = await readLock(name, AbortSignal.timeout(10_000));
   const isNew = ({ token }: Holder): boolean => !holders.some((holder) => holder.token === token);
-  if (locks.find((lock) => lock.name === name)?.holders.some(isNew))
-    throw new Error('Not released: the lock has a new holder.');
+  if (current?.holders.some(isNew)) throw new Error('Not released: the lock has a new holder.');
   await gateway(`locks/${encodeURIComponent(name)}`, {}, { method: 'DELETE' });
 }
 
@@ -152,11 +164,7 @@ export function LocksPage({
         </section>
         {selected !== null && (
           <div class="column">
-            <LockDetail
-              key={selected}
-              name={selected}
-              lock={value?.locks.find(({ name }) => name === selected)}
-            />
+            <LockDetail key={selected} name={selected} />
           </div>
         )}
       </div>

@@ -2,11 +2,11 @@
 
 import { formatBytes, formatCount, formatSpan } from '../../format.ts';
 import { type Consumer, useRecipes } from '../recipes.ts';
-import { linkTo } from '../router.ts';
+import { go, linkTo } from '../router.ts';
 import { readGateway } from '../session.ts';
-import { usePolled } from '../state.ts';
+import { type Polled, usePolled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
-import { Badge, Card, Detail, Facts, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
+import { Badge, Detail, Facts, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
 import { type Log, Records } from './records.tsx';
 
 const POLL_MS = 2_000;
@@ -26,6 +26,7 @@ function describeConsumers(consumers: readonly Consumer[]): string {
 const logColumns = (consumersOf: (log: string) => readonly Consumer[]): Column<Log>[] => [
   {
     title: 'Log',
+    kind: 'wide',
     cell: ({ log }) => (
       <a class="literal" title={log} href={linkTo({ log, from: null })}>
         {log}
@@ -35,7 +36,7 @@ const logColumns = (consumersOf: (log: string) => readonly Consumer[]): Column<L
   { title: 'Consumers', kind: 'extra', cell: ({ log }) => describeConsumers(consumersOf(log)) },
   { title: 'Guard lock', kind: 'extra', cell: ({ guard }) => guard },
   { title: 'Retention', kind: 'medium extra', cell: describeRetention },
-  { title: 'Records', kind: 'small number', cell: ({ start, count }) => formatCount(count - start) },
+  { title: 'Records', kind: 'medium number', cell: ({ start, count }) => formatCount(count - start) },
   { title: 'Size', kind: 'small number', cell: ({ bytes }) => formatBytes(bytes) },
 ];
 
@@ -57,66 +58,101 @@ const factsOf = (log: Log) => ({
   'Guard lock': log.guard ?? 'none',
 });
 
-export function LogsPage({ parameters }: { readonly parameters: URLSearchParams }) {
-  const logs = usePolled('logs', POLL_MS, (signal) => readGateway<readonly Log[]>('logs', {}, signal));
-  const recipes = useRecipes();
-  const consumersOf = (name: string) => recipes.value?.consumers.filter(({ log }) => log === name) ?? [];
-  const selected = parameters.get('log');
-  if (selected !== null) {
-    const log = logs.value?.find((item) => item.log === selected);
-    return (
-      <div class="split">
-        {log === undefined ? (
-          <section aria-label="Records">
-            <p class="empty">
-              {logs.value === undefined
-                ? 'Loading …'
-                : 'This log does not exist, or the API token cannot read it.'}
-            </p>
-          </section>
-        ) : (
-          <Records
-            key={selected}
-            log={log}
-            from={parameters.has('from') ? wholeNumber(parameters.get('from')) : null}
+const ORDERS = { size: 'Largest first', lag: 'Most lag first', name: 'By name' } as const;
+
+interface ViewProps {
+  readonly logs: Polled<readonly Log[]>;
+  /** By log. Undefined while loading. */
+  readonly consumers: ReadonlyMap<string, readonly Consumer[]> | undefined;
+  readonly parameters: URLSearchParams;
+}
+
+function OneLog({ logs, consumers, parameters }: ViewProps) {
+  const name = parameters.get('log')!;
+  const log = logs.value?.find((item) => item.log === name);
+  const absence =
+    logs.value === undefined ? 'Loading …' : 'This log does not exist, or the API token cannot read it.';
+  return (
+    <div class="split">
+      {log === undefined ? (
+        <section aria-label="Records">
+          <p class="empty">{absence}</p>
+        </section>
+      ) : (
+        <Records log={log} from={parameters.has('from') ? wholeNumber(parameters.get('from')) : null} />
+      )}
+      <div class="column">
+        <Detail title={name} closeUrl={linkTo({ log: null, from: null })}>
+          {log && <Facts facts={factsOf(log)} />}
+          <Table
+            label="Consumers"
+            columns={CONSUMER_COLUMNS}
+            rows={consumers && (consumers.get(name) ?? [])}
+            keyOf={(consumer) => consumer.name}
+            empty="This log has no consumer."
           />
-        )}
-        <div class="column">
-          <Detail title={selected} closeUrl={linkTo({ log: null, from: null })}>
-            {log && <Facts facts={factsOf(log)} />}
-            <Problem text={logs.error} />
-          </Detail>
-          <Card title="Consumers">
-            <Table
-              label="Consumers"
-              columns={CONSUMER_COLUMNS}
-              rows={recipes.value && consumersOf(selected)}
-              keyOf={({ name }) => name}
-              empty="This log has no consumer."
-            />
-          </Card>
-        </div>
+        </Detail>
       </div>
-    );
-  }
+    </div>
+  );
+}
+
+function LogList({ logs, consumers, parameters }: ViewProps) {
   const search = parameters.get('search') ?? '';
   const skip = wholeNumber(parameters.get('skip'));
-  const found = logs.value?.filter(({ log }) => log.toLowerCase().includes(search.toLowerCase()));
+  const order = parameters.get('order') ?? 'size';
+  const consumersOf = (log: string) => consumers?.get(log) ?? [];
+  const weight = ({ log, bytes }: Log): number =>
+    order === 'lag' ? Math.max(-1, ...consumersOf(log).map(({ lag }) => lag)) : order === 'size' ? bytes : 0;
+  // The gateway sorts by name, which the stable sort keeps among equals.
+  const found = logs.value
+    ?.filter(({ log }) => log.toLowerCase().includes(search.toLowerCase()))
+    .sort((a, b) => weight(b) - weight(a));
   return (
     <section aria-label="Log list">
       <div class="toolbar">
         <Filter label="Search logs" name="search" value={search} />
+        <select
+          aria-label="Order"
+          value={order}
+          onChange={(event) => go(linkTo({ order: event.currentTarget.value, skip: null }))}
+        >
+          {Object.entries(ORDERS).map(([value, text]) => (
+            <option key={value} value={value}>
+              {text}
+            </option>
+          ))}
+        </select>
         <Pager skip={skip} size={PAGE_ROWS} total={found?.length ?? 0} />
       </div>
       <Table
-        key={`${skip} ${search}`}
+        key={`${skip} ${order} ${search}`}
         label="Logs"
         columns={logColumns(consumersOf)}
         rows={found?.slice(skip, skip + PAGE_ROWS)}
         keyOf={({ log }) => log}
         empty={search === '' ? 'There are no logs.' : 'No log has such a name.'}
       />
-      <Problem text={logs.error ?? recipes.error} />
     </section>
+  );
+}
+
+export function LogsPage({ parameters }: { readonly parameters: URLSearchParams }) {
+  const logs = usePolled('logs', POLL_MS, (signal) => readGateway<readonly Log[]>('logs', {}, signal));
+  const recipes = useRecipes();
+  const consumers = new Map<string, Consumer[]>();
+  for (const consumer of recipes.value?.consumers ?? [])
+    consumers.set(consumer.log, [...(consumers.get(consumer.log) ?? []), consumer]);
+  const View = parameters.has('log') ? OneLog : LogList;
+  return (
+    <>
+      <View
+        key={parameters.get('log')}
+        logs={logs}
+        consumers={recipes.value && consumers}
+        parameters={parameters}
+      />
+      <Problem text={logs.error ?? recipes.error} />
+    </>
   );
 }

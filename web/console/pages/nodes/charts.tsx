@@ -10,17 +10,20 @@ import { usePolled } from '../state.ts';
 import { Card } from '../widgets.tsx';
 
 const POLL_MS = 3_000;
-const SHOWN_SECONDS = 15 * 60;
+/** The charts use the shortest period that covers the agent's history, so that they are legible soon after its start. */
+const PERIODS_SECONDS = [60, 180, 360, 900];
 const CHANGES_SHOWN = 3;
 
 function Chart({
   title,
   now,
   points,
+  seconds,
 }: {
   readonly title: string;
   readonly now: string;
   readonly points: readonly Point[];
+  readonly seconds: number;
 }) {
   const host = useRef<HTMLDivElement>(null);
   const plot = useRef<Plot | null>(null);
@@ -28,7 +31,7 @@ function Chart({
     plot.current = createPlot(host.current!, 44);
     return plot.current.destroy;
   }, []);
-  useEffect(() => plot.current?.show(points, SHOWN_SECONDS), [points]);
+  useEffect(() => plot.current?.show(points, seconds), [points]);
   return (
     <Card title={title} actions={<span class="soft">{now}</span>}>
       <div class="plot" ref={host} aria-hidden="true" />
@@ -36,21 +39,33 @@ function Chart({
   );
 }
 
-function Leaders({ samples, nowMs }: { readonly samples: readonly TrendSample[]; readonly nowMs: number }) {
+function Leaders({
+  samples,
+  nowMs,
+  seconds,
+}: {
+  readonly samples: readonly TrendSample[];
+  readonly nowMs: number;
+  readonly seconds: number;
+}) {
   const periods = leaderPeriods(
     samples.map(({ clockMs, leader }) => ({ atMs: clockMs, leader })),
     nowMs,
   );
-  const width = (ms: number): string => `${ms / (SHOWN_SECONDS * 10)}%`;
+  const width = (ms: number): string => `${ms / (seconds * 10)}%`;
   return (
     <Card
       title="Leader changes"
-      actions={<span class="soft">{Math.max(0, periods.length - 1)} in 15 min</span>}
+      actions={
+        <span class="soft">
+          {Math.max(0, periods.length - 1)} in {seconds / 60} min
+        </span>
+      }
     >
       <ul class="track leaders" aria-hidden="true">
         {periods.map(({ leader, fromMs, toMs }) => (
           <li key={fromMs} title={leader} style={{ right: width(nowMs - toMs), width: width(toMs - fromMs) }}>
-            {toMs - fromMs > 80_000 && leader}
+            {toMs - fromMs > seconds * 90 && leader}
           </li>
         ))}
       </ul>
@@ -81,6 +96,8 @@ export function Charts() {
   );
   const samples = value?.samples ?? [];
   const { clockMs: nowMs = 0, committedPerSecond = null, requestMs = null } = samples.at(-1) ?? {};
+  const historyMs = nowMs - (samples[0]?.clockMs ?? nowMs);
+  const seconds = PERIODS_SECONDS.find((period) => historyMs <= period * 1_000) ?? PERIODS_SECONDS.at(-1)!;
   const pointsOf = (field: 'committedPerSecond' | 'requestMs'): Point[] =>
     samples.map((sample) => [(sample.clockMs - nowMs) / 1_000, sample[field]]);
   return (
@@ -89,13 +106,15 @@ export function Charts() {
         title="Throughput, entries/s"
         now={committedPerSecond === null ? '' : formatCount(Math.round(committedPerSecond))}
         points={pointsOf('committedPerSecond')}
+        seconds={seconds}
       />
       <Chart
         title="Mean latency, ms"
         now={requestMs === null ? 'no requests' : formatDuration(requestMs)}
         points={pointsOf('requestMs')}
+        seconds={seconds}
       />
-      <Leaders samples={samples} nowMs={nowMs} />
+      <Leaders samples={samples} nowMs={nowMs} seconds={seconds} />
     </div>
   );
 }

@@ -1,11 +1,13 @@
 // The Nodes page: each node's health, the use of the cluster's limits, and firing alerts.
 
+import { useMemo, useState } from 'preact/hooks';
 import type { ClusterView, NodeView, NodeVitals } from '../../../../agent/api.ts';
 import type { NodesView } from '../../../../agent/console/api.ts';
 import { formatBytes, formatCount, formatDuration, formatSpan, percent, withUnit } from '../../format.ts';
+import { LogAligner } from '../../panels/log-range.ts';
 import { healthProblem, isStopped, serverState } from '../../panels/summary.ts';
 import { readAgent } from '../session.ts';
-import { Cell, useCell, usePolled } from '../state.ts';
+import { latestView, useCell, usePolled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
 import { Badge, Card, Problem } from '../widgets.tsx';
 import { Charts } from './charts.tsx';
@@ -22,8 +24,6 @@ const TONES: Readonly<Record<string, string>> = {
   candidate: 'warning',
   unknown: 'warning',
 };
-
-export const latestView = new Cell<ClusterView | null>(null);
 
 function columns(view: ClusterView, details: NodesView | undefined): Column<NodeView>[] {
   const isUp = (node: NodeView): boolean => !isStopped(serverState(view, node));
@@ -60,7 +60,7 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
       title: 'Lag, entries',
       kind: 'number',
       cell: (node) =>
-        node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, committed - node.appliedIndex)),
+        node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, committed - node.commitIndex)),
     },
     {
       title: 'Disk used',
@@ -142,6 +142,8 @@ function Alerts({ alerts, grafana }: Pick<NodesView, 'alerts' | 'grafana'>) {
 export function NodesPage() {
   const view = useCell(latestView);
   const { value, error } = usePolled('nodes', POLL_MS, (signal) => readAgent<NodesView>('nodes', {}, signal));
+  const [aligner] = useState(() => new LogAligner());
+  const nodes = useMemo(() => aligner.align(view?.nodes ?? [], performance.now()), [view]);
   if (view === null) return <p class="empty">Loading …</p>;
   const reference = value?.vitals[view.leader ?? view.node] ?? value?.vitals[view.node];
   return (
@@ -149,8 +151,8 @@ export function NodesPage() {
       <section aria-label="Node list">
         <Table
           label="Nodes"
-          columns={columns(view, value)}
-          rows={view.nodes}
+          columns={columns({ ...view, nodes }, value)}
+          rows={nodes}
           keyOf={({ id }) => id}
           stacks
           empty="No server is known yet."

@@ -1,0 +1,80 @@
+// The Keys and Logs pages at the cluster's limits. They stay responsive because what they render and download does not
+// grow with the data. Durations are logged, not asserted.
+
+import test, { type ExecutionContext } from 'ava';
+import type { Page } from 'playwright-core';
+import { KEYS_MAX, LOGS_MAX, RECORD_BYTES_MAX } from '#core/base/limits.ts';
+import { openPage, shareDataLab, visit } from './data-lab.ts';
+
+const shared = shareDataLab(test);
+const BATCH = 125;
+
+/** Splits [0, count) into batches. */
+const batches = (count: number, size: number): number[][] =>
+  Array.from({ length: Math.ceil(count / size) }, (_, batch) =>
+    Array.from({ length: Math.min(size, count - batch * size) }, (_, at) => batch * size + at),
+  );
+
+/** Runs an action, and waits for the text that it reveals. */
+async function step(
+  t: ExecutionContext,
+  page: Page,
+  action: Promise<void>,
+  text: string | RegExp,
+): Promise<void> {
+  const startedAt = performance.now();
+  await action;
+  await page.getByText(text, { exact: true }).first().waitFor();
+  t.log(`${text}: ${Math.round(performance.now() - startedAt)} ms`);
+  t.true((await page.locator('#page *').count()) < 1_000);
+}
+
+const click = (page: Page, role: 'link' | 'button', name: string): Promise<void> =>
+  page.getByRole(role, { name, exact: true }).click();
+
+/** The size of the largest response to a gateway path since the page was loaded. */
+const largestResponse = (page: Page, path: string): Promise<number> =>
+  page.evaluate(`Math.max(0, ...performance.getEntriesByType('resource')
+    .filter(({ name }) => name.includes('/gateway/v1/${path}')).map(({ decodedBodySize }) => decodedBodySize))`);
+
+test.serial('100,000 keys are paged and searched', async (t) => {
+  const { client, lab } = shared();
+  const count = KEYS_MAX - (await client.kv.snapshot()).entries.length;
+  for (const batch of batches(count, BATCH))
+    await client.write(batch.map((at) => ({ put: `many/${100_000 + at}`, value: `v${at}` })));
+  const page = await visit(t, shared(), lab.console, 'laptop');
+  await step(t, page, openPage(page, 'Keys'), 'many/');
+  await step(t, page, click(page, 'link', 'many/'), '100049');
+  await step(t, page, click(page, 'button', 'Next'), '100099');
+  await step(t, page, page.getByLabel('Prefix', { exact: true }).fill('many/1777'), '177749');
+  await step(t, page, page.getByLabel('Prefix', { exact: true }).fill('many/'), '100049');
+  await step(t, page, page.getByLabel('Search keys and values').fill('v99900'), '199900');
+  const bytes = await largestResponse(page, 'keys');
+  t.true(bytes > 0 && bytes < 10_000, `${bytes} bytes`);
+});
+
+test.serial('10,000 logs are paged and searched, and one of 1 GB is read at both ends', async (t) => {
+  const { client, lab } = shared();
+  await client.logs.create('large');
+  const record = new Uint8Array(RECORD_BYTES_MAX).fill(0xab);
+  for (const batch of batches(Math.ceil(1e9 / record.length), 2))
+    await Promise.all(batch.map(() => client.append('large', record)));
+  for (const batch of batches(LOGS_MAX - (await client.logs.list()).length, BATCH))
+    await Promise.all(batch.map((at) => client.logs.create(`many-${at}`)));
+  const page = await visit(t, shared(), lab.console, 'laptop');
+  await step(t, page, openPage(page, 'Logs'), '1–50 of 10,000');
+  await step(t, page, click(page, 'button', 'Next'), '51–100 of 10,000');
+  await step(t, page, page.getByLabel('Search logs').fill('large'), '1–1 of 1');
+  await page.getByText(/^1\.0.GB$/).waitFor();
+  await step(t, page, click(page, 'link', 'large'), /^ab ab ab/);
+  await page.mouse.move(0, 0);
+  await client.append('large', 'the tail');
+  await step(t, page, Promise.resolve(), 'the tail');
+  await click(page, 'button', 'Oldest');
+  await page
+    .locator('.records li')
+    .filter({ hasText: /^0ab ab/ })
+    .waitFor();
+  const bytes = await largestResponse(page, 'logs/large');
+  t.true(bytes > 0 && bytes < 4 * RECORD_BYTES_MAX, `${bytes} bytes`);
+});
