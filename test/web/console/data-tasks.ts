@@ -100,7 +100,7 @@ async function logs(task: Task): Promise<void> {
   await client.append(id, MARKUP);
   await client.append(id, Uint8Array.of(0, 255, 16));
   await page.getByText('00 ff 10').waitFor();
-  await page.getByText(MARKUP).waitFor();
+  await page.getByRole('list', { name: 'Records' }).getByText(MARKUP).waitFor();
   await assertUsable(task, page);
   await button(page, 'Oldest').click();
   await page.getByText('record 0.').waitFor();
@@ -153,13 +153,14 @@ async function nodes(task: Task): Promise<void> {
   await assertUsable(task, page);
   await page.goBack();
   await page.getByRole('heading', { name: 'Timeline' }).waitFor();
-  await link(page, 'Playground').click();
+}
+
+async function playground(task: Task): Promise<void> {
+  const page = await task.open(`${task.origin}/playground#scene=no-fsync`);
   await page.getByRole('button', { name: /^n1: / }).waitFor();
   const slider = (await page.getByRole('slider').boundingBox())!;
   task.t.true(slider.x + slider.width <= page.viewportSize()!.width);
   task.t.true((await page.getByRole('button', { name: 'Next event' }).boundingBox())!.height <= 70);
-  await assertUsable(task, page);
-  await page.getByLabel('Scene').selectOption('no-fsync');
   await page.locator('.mutation pre span').first().filter({ hasText: /\S/ }).waitFor();
   await assertUsable(task, page);
 }
@@ -203,7 +204,8 @@ const TASKS = {
   'keys are browsed, watched, searched, edited with compare-and-swap, created and deleted': keys,
   'logs show their consumers’ lag, page, follow, and show binary records as hex': logs,
   'locks show holders, queues, elections and jobs, and are force-released after a confirmation': locks,
-  'the Cluster and Nodes pages and the playground are accessible': nodes,
+  'nodes show their health, limits, leader changes and alerts': nodes,
+  'the playground fits the screen, and shows the code around an injected bug': playground,
   'no token and the agent token show no data, and a limited token only its prefixes': access,
 };
 

@@ -61,6 +61,10 @@ test('consolePage: its policy allows exactly its own script and style, and no ot
     t.true(policy.includes(`${element}-src 'sha256-${hash}'`), element);
   }
   t.regex(policy, /^default-src 'none'/);
-  t.notRegex(page, /(?:src|href)="(?!data:|playground")/, 'no external resources');
+  t.notRegex(
+    page,
+    /(?:src|href)="(?!data:|(?:playground|\/(?:nodes|keys|logs|locks)?)")/,
+    'no external resources',
+  );
   t.notRegex(page, /\sstyle="/, 'the policy blocks style attributes');
 });

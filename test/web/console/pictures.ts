@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
 import type { Page } from 'playwright-core';
 import type { FaultRequest } from '../../../agent/api.ts';
-import { webpOf } from '../../support/browser.ts';
+import { holds, webpOf } from '../../support/browser.ts';
 import { openPage, startDataLab, visit } from './data-lab.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'web', 'console', 'screenshots');
@@ -49,9 +49,14 @@ async function takeLockStory(page: Page): Promise<void> {
   await refused.waitFor();
   await take(page, 'lecture');
   await page.keyboard.press('l');
-  await refused.locator('.holder').waitFor();
   const box = (await refused.boundingBox())!;
   const clip = { ...box, x: box.x - MARGIN_PIXELS, width: box.width + 2 * MARGIN_PIXELS, scale: 1.5 };
+  // The lock changes hands several times per second, so the picture is of a copy that no longer updates.
+  await holds(
+    page,
+    `((row) => row?.querySelector('.waiter') && !row.parentNode.replaceWith(row.parentNode.cloneNode(true)))(
+      document.querySelector('#lock-list > ul > li:has(.holder):has(p:not(:empty))'))`,
+  );
   writeFileSync(join(FOLDER, 'lock.webp'), await webpOf(page, clip));
 }
 
@@ -103,7 +108,7 @@ async function takeDataPages(page: Page, client: Client): Promise<void> {
   await openPage(page, 'Logs');
   await follow('readings');
   await page.getByText('02 8a').waitFor();
-  await page.getByText('archiver').waitFor();
+  await page.getByRole('cell', { name: 'archiver' }).waitFor();
   await take(page, 'logs', 440);
   await openPage(page, 'Locks');
   await follow('backup');

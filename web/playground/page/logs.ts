@@ -62,6 +62,7 @@ export class Logs {
       setAttributes(cell, {
         class: 'cell none',
         disabled: true,
+        'aria-hidden': 'true',
         'aria-label': null,
         title: null,
         'aria-pressed': null,
@@ -79,6 +80,7 @@ export class Logs {
     setAttributes(cell, {
       class: `cell term-${term % COLOURS} ${isDurable ? 'durable' : ''} ${isCommitted ? 'committed' : ''} ${isApplied ? 'applied' : ''} ${isRefused ? 'refused' : ''}`,
       disabled: false,
+      'aria-hidden': null,
       'aria-pressed': String(isSelected),
       title: `${entry.text} (${state})`,
       'aria-label': `${entry.short} ${index} · t${term}: ${entry.text}; ${state}`,

@@ -111,7 +111,7 @@ function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
 
 function Alerts({ alerts, grafana }: Pick<NodesView, 'alerts' | 'grafana'>) {
   const link = grafana !== null && (
-    <a href={grafana} target="_blank" rel="noreferrer">
+    <a href={`${grafana}/d/bramble-cluster`} target="_blank" rel="noreferrer">
       Open Grafana
     </a>
   );
