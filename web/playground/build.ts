@@ -75,16 +75,24 @@ export function difference(before: string, after: string): Patch {
 /** The largest change that one mutation may cause in the bundle. */
 const PATCH_CHARACTERS_MAX = 1_000;
 
-const CONTEXT_LINES = 5;
+const CONTEXT_LINES = 4;
+const CONTEXT_LINES_MAX = 12;
+
+/** The last lines, from the start of a documentation comment if one is near: it says what the code is for. */
+function leadingContext(lines: readonly string[]): readonly string[] {
+  const near = lines.slice(-CONTEXT_LINES_MAX);
+  const comment = near.findLastIndex((line) => line.trimStart().startsWith('/**'));
+  return near.slice(comment === -1 ? -CONTEXT_LINES : comment);
+}
 
 /** The source lines that a mutation changes, and those around them, without their common indentation. */
-export function excerpt(source: string, { file, from, to }: SourceMutation): MutatedCode {
+function excerpt(source: string, { file, from, to }: SourceMutation): MutatedCode {
   const start = source.lastIndexOf('\n', source.indexOf(from) + from.search(/\S/)) + 1;
   const end = source.indexOf('\n', source.indexOf(from) + from.trimEnd().length);
   const linesBefore = source.slice(0, start).split('\n').slice(0, -1);
   const mutated = source.replace(from, () => to);
   const parts = [
-    linesBefore.slice(-CONTEXT_LINES),
+    leadingContext(linesBefore),
     source.slice(start, end).split('\n'),
     mutated.slice(start, Math.max(start, end + to.length - from.length)).split('\n'),
     source

@@ -21,7 +21,7 @@ export class Panel {
     this.#act = act;
     this.#deselectButton = html(
       'button',
-      { type: 'button', class: 'quiet', 'aria-label': 'Whole cluster', title: 'The whole cluster' },
+      { type: 'button', class: 'quiet', 'aria-label': 'All: the whole cluster', title: 'The whole cluster' },
       'All',
     );
     this.#deselectButton.addEventListener('click', close);
