@@ -112,22 +112,23 @@ async function logs(task: Task): Promise<void> {
 
 async function locks(task: Task): Promise<void> {
   const { t, id, client, open } = task;
-  const held = await client.lock(id, { holder: 'alice', ttlMs: 60_000 });
-  const waiting = client.lock(id, { holder: MARKUP, ttlMs: 60_000 });
+  const name = `${id}/a:b`;
+  const held = await client.lock(name, { holder: 'alice', ttlMs: 60_000 });
+  const waiting = client.lock(name, { holder: MARKUP, ttlMs: 60_000 });
   await using _leadership = await client.elections.campaign(`${id}-leader`, MARKUP, { ttlMs: 60_000 });
   await client.jobs.once(`${id}-backup`, { everyMs: 86_400_000, node: 'pi1' }, async () => {});
   const page = await open();
   await openPage(page, 'Locks');
   await row(page, 'Elections', `${id}-leader${MARKUP}`).waitFor();
   await row(page, 'Periodic jobs', new RegExp(`${id}-backup.*on pi1succeeded`)).waitFor();
-  await link(page, id).click();
+  await link(page, name).click();
   await row(page, 'Holders', new RegExp(`alice${held.token}.*\\d.s`)).waitFor();
   await row(page, 'Queue', MARKUP).waitFor();
   await assertUsable(task, page);
-  await button(page, `Force-release ${id}`).click();
+  await button(page, `Force-release ${name}`).click();
   await confirm(page, 'Cancel');
-  t.is((await client.locks.list()).find(({ lock }) => lock === id)?.grants[0]?.token, held.token);
-  await button(page, `Force-release ${id}`).click();
+  t.is((await client.locks.list()).find(({ lock }) => lock === name)?.grants[0]?.token, held.token);
+  await button(page, `Force-release ${name}`).click();
   await confirm(page, 'Force-release');
   await using next = await waiting;
   await row(page, 'Holders', `${MARKUP}${next.token}`).waitFor();

@@ -31,10 +31,12 @@ export const allows = (scope: TokenScope | null, right: string, name: string): b
 export class RequestError extends Error {
   /** 0 if there was no response. */
   readonly status: number;
+  readonly reason: string | undefined;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, reason?: string) {
     super(message);
     this.status = status;
+    this.reason = reason;
   }
 }
 
@@ -47,9 +49,9 @@ export async function request(path: string, init: RequestInit): Promise<Response
     throw new RequestError(0, `The agent did not respond.${doubt}`);
   });
   if (response.ok) return response;
-  const { detail, error, mayHaveHappened } = await response.json().catch(() => ({}));
+  const { detail, reason, error, mayHaveHappened } = await response.json().catch(() => ({}));
   const message = detail ?? error?.message ?? `The agent returned HTTP ${response.status}`;
-  throw new RequestError(response.status, `${message}.${mayHaveHappened ? doubt : ''}`);
+  throw new RequestError(response.status, `${message}.${mayHaveHappened ? doubt : ''}`, reason);
 }
 
 type Query = Readonly<Record<string, string | number>>;

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { type ListedLock, LOCKS_PER_PAGE, type LockPage } from '../../../../agent/console/api.ts';
 import { formatCount, formatSpan, pluralize } from '../../format.ts';
 import { linkTo } from '../router.ts';
-import { allows, gateway, readAgent } from '../session.ts';
+import { allows, gateway, type RequestError, readAgent } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';
 import { usePolled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
@@ -104,12 +104,18 @@ function LockDetail({ name }: { readonly name: string }) {
   );
 }
 
-/** Refuses if the lock has passed to another client since the user saw it. */
+/** Releases only the holders that the user saw: the lock may have passed to another client since. */
 async function forceRelease({ name, holders }: ListedLock): Promise<void> {
-  const current = await readLock(name, AbortSignal.timeout(10_000));
-  const isNew = ({ token }: Holder): boolean => !holders.some((holder) => holder.token === token);
-  if (current?.holders.some(isNew)) throw new Error('Not released: the lock has a new holder.');
-  await gateway(`locks/${encodeURIComponent(name)}`, {}, { method: 'DELETE' });
+  const token = Math.max(1, ...holders.map((holder) => holder.token));
+  const release = (query = {}) => gateway(`locks/${encodeURIComponent(name)}`, query, { method: 'DELETE' });
+  const newHolder = new Error('Not released: the lock has a new holder.');
+  await release({ 'up-to-token': token }).catch(async (error: RequestError) => {
+    if (error.reason !== 'version-too-low') throw error.reason === 'token-not-current' ? newHolder : error;
+    // Below cluster version 5, the check and the release are two steps.
+    const current = await readLock(name, AbortSignal.timeout(10_000));
+    if (current?.holders.some((holder) => holder.token > token)) throw newHolder;
+    await release();
+  });
 }
 
 export function LocksPage({
