@@ -17,10 +17,10 @@ test('DELETE /v1/locks/NAME?up-to-token revokes the lock only from the holder th
   });
   await using client = await connect({ servers: [server.address], insecure: true });
   const release = (token: number, headers = {}) =>
-    ask(`/locks/a?up-to-token=${token}`, { method: 'DELETE', headers });
-  const first = await client.lock('a');
+    ask(`/locks/jobs%2Fa?up-to-token=${token}`, { method: 'DELETE', headers });
+  const first = await client.lock('jobs/a');
   await first.release({ durable: true });
-  const { token } = await client.lock('a', { ttlMs: 60_000 });
+  const { token } = await client.lock('jobs/a', { ttlMs: 60_000 });
   t.like(await jsonOf(release(first.token)), { status: 409, reason: 'token-not-current' });
   t.is(
     (await release(token, { forwarded: FORWARDED_BY_AGENT, authorization: 'Bearer revoked' })).status,

@@ -62,7 +62,12 @@ func main() {
 	equal(*ok(c.RenewLeaseWithResponse(x, holder, &RenewLeaseParams{Token: token})).JSON200.Token, *token)
 	equal((*ok(c.ListLocksWithResponse(x)).JSON200)[0].Holders[0].Token, *token)
 	equal(ok(c.ReleaseLeaseWithResponse(x, waiter)).JSON200.Lease, waiter)
-	equal(ok(c.ForceReleaseWithResponse(x, "go")).JSON200.Lock, "go")
+	equal(ok(c.ForceReleaseWithResponse(x, "go", &ForceReleaseParams{UpToToken: token})).JSON200.Lock, "go")
+
+	equal(ok(c.BrowseKeysWithResponse(x, &BrowseKeysParams{Prefix: new("go/a")})).JSON200.Keys[0].Preview, "grün")
+	equal(len(ok(c.ListRecipesWithResponse(x)).JSON200.Jobs), 0)
+	equal(ok(c.GetRecipeMetricsWithResponse(x)).JSON200.Omitted.Jobs, 0)
+	equal(ok(c.GetTokenWithResponse(x)).ApplicationproblemJSONDefault.Reason, "token-unknown")
 
 	equal(ok(c.GetIndexWithResponse(x, nil)).JSON200.Links["getStatus"], "v1/status")
 	equal((*ok(c.GetDescriptionWithResponse(x)).JSON200)["openapi"], "3.1.0")

@@ -55,6 +55,11 @@ assert [lock.holders[0].token for lock in call("list_locks", 200) if lock.lock =
 assert call("release_lease", 200, "b" * 32).lease == "b" * 32
 assert call("force_release", 200, "py").lock == "py"
 
+assert call("browse_keys", 200, prefix="py/", contains="GRÜN").keys[0].preview == "grün"
+assert call("list_recipes", 200).jobs == []
+assert call("get_recipe_metrics", 200).omitted.jobs == 0
+assert call("get_token", 401).reason == "token-unknown"
+
 assert call("get_index", 200).links["getStatus"] == "v1/status"
 assert call("get_description", 200)["openapi"] == "3.1.0"
 assert "class Client" in call("get_python_client", 200)
