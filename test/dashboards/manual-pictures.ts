@@ -31,6 +31,15 @@ try {
       name,
       (await drawn(prometheus, { dashboard: committedDashboard(name), variables, window })).html,
     );
+  const cluster = committedDashboard('cluster');
+  const panels = cluster.panels.slice(
+    0,
+    cluster.panels.findIndex(({ type }, at) => type === 'row' && at > 0),
+  );
+  pages.set(
+    'failover',
+    (await drawn(prometheus, { dashboard: { ...cluster, panels }, variables, window })).html,
+  );
   await screenshots(pages, target);
 } finally {
   for (const undo of undos.reverse()) await undo();
