@@ -22,6 +22,7 @@ import { decimal, duration, LeaseName, Lock, LockLine, LockName, Positive, Relea
 const LOCK = inPath('lock', LockName, 'The name of the lock. It may contain slashes and colons.', {
   names: 'one',
 });
+const ONLY = inQuery('name', LockName, 'Only this lock, without `client` and `slots`.', { names: 'one' });
 const WAIT = inQuery(
   'wait',
   duration(),
@@ -88,7 +89,9 @@ const toLockJson = ({ lock, grants, waiters }: LockInfo): z.output<typeof Lock> 
 });
 
 async function list(call: Call): Promise<Reply> {
-  const locks = await call.client.locks.list();
+  const name = call.get(ONLY);
+  const { locks: table } = call.client;
+  const locks = name === undefined ? await table.list() : [(await table.find(name)) ?? []].flat();
   return json(Locks, locks.filter(({ lock }) => isInScope(call.principal, lock)).map(toLockJson));
 }
 
@@ -107,7 +110,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     details:
       '`remainingMs` is the remaining lease time on the leader’s clock. The first in `queue` gets the lock next.',
     right: 'read',
-    parameters: [],
+    parameters: [ONLY],
     responses: { 200: { help: 'The locks in the order of their names', schema: Locks } },
     run: list,
   },

@@ -2670,8 +2670,14 @@ class Elections(RecipeSteps):
         key = ELECTIONS + lock_name(name)
         if leader := _leader_of(key, (await self._entry(key, deadline=deadline)).value):
             return leader
+        try:
+            locks = await self._list("/v1/locks", deadline, name=name)
+        except Error as error:
+            if error.reason != "bad-request":  # An older gateway does not know the parameter.
+                raise
+            locks = await self._list("/v1/locks", deadline)
         # An expired grant stays in the lock table until another client waits.
-        for lock in map(lock_info_from, await self._list("/v1/locks", deadline)):
+        for lock in map(lock_info_from, locks):
             for holder in lock.holders if lock.name == name else ():
                 if holder.mode == "exclusive" and holder.remaining != 0:
                     return Leader(name, None, holder.token)
@@ -3076,8 +3082,8 @@ class Jobs(RecipeSteps):
         This machine's clock fixes the period at the time of the call, so a run may cross midnight. While one node runs
         the job, the others wait. If the job raises, the call records the failure and raises that error. The next node
         then runs the job, as it does if this one dies first. The call raises LockLost if the lock was lost during the
-        run, which then does not count, and ClockError if the clock is implausible. With an AsyncClient, `job` may be a
-        coroutine function.
+        run, which then does not count, and ClockError if the clock is implausible. `sys.exit(0)` counts as a success.
+        With an AsyncClient, `job` may be a coroutine function.
 
         every: the length of a period: whole seconds, up to 366 days. Days begin at midnight, and weeks on Monday.
         time_zone: the IANA time zone of periods that exceed an hour. Any but UTC needs Python 3.9.

@@ -33,9 +33,9 @@ import type { LogRecord } from './data/log-record.ts';
 import { commitTransaction } from './data/transaction.ts';
 import { Leases } from './lock/leases.ts';
 import type { LockHandle } from './lock/lock.ts';
-import { listIncidents, listLocks } from './lock/lock-list.ts';
+import { findLock, listIncidents, listLocks } from './lock/lock-list.ts';
 import { Locks } from './lock/locks.ts';
-import { formatValue } from './options/arguments.ts';
+import { checkLockName, formatValue } from './options/arguments.ts';
 import type {
   CreateLogOptions,
   KeepOptions,
@@ -121,6 +121,8 @@ export class Client {
   readonly locks: {
     /** Lists up to `limit` locks that are held or waited for, sorted by name. */
     list(limit?: number): Promise<LockInfo[]>;
+    /** Reads one lock, without its slots and its clients' names and addresses. Null if it is neither held nor waited for. */
+    find(name: string): Promise<LockInfo | null>;
     /**
      * Lists the incidents with late holders and waiters that the first seed server recorded as the leader, after the
      * incident `since`. The server keeps the latest 100.
@@ -200,6 +202,10 @@ export class Client {
     this.logs = logs;
     this.locks = {
       list: (limit) => listLocks(this.#reader, limit),
+      find: async (name) => {
+        checkLockName(name, `Cannot read lock "${name}"`);
+        return findLock(this.#reader, name);
+      },
       incidents: (since) => listIncidents(this.#channel, timeoutMs, since),
       forceRelease: (name, options) => locks.forceRelease(name, options),
     };

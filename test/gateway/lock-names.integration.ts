@@ -12,6 +12,11 @@ test('a lock name may have slashes and colons, whether or not the path encodes t
     const held = new Reading(await gateway().ask(`/locks/${lock}`, { method: 'POST' }));
     const token = /"token":(\d+)/.exec(await held.until(/"token":\d+\D/))?.[1];
     t.is((await gateway().ask(`/locks/${encoded}?wait=0s`, { method: 'POST' })).status, 409, lock);
+    const found = await jsonOf<{ lock: string }[]>(gateway().ask(`/locks?name=${encoded}`));
+    t.deepEqual(
+      found.map((each) => each.lock),
+      [lock],
+    );
     const created = gateway().ask(`/logs/log${at}?guard=${encoded}`, { method: 'PUT' });
     t.like(await jsonOf(created), { guard: lock });
     const append = { method: 'POST', body: 'x', headers: { 'bramble-token': `${lock}:${token}` } };

@@ -44,7 +44,7 @@ test('pytest passes', (t) => pytest(t, []));
 
 test('pytest passes against a server and a gateway of f2b6ee89', async (t) => {
   const { entry } = await release('f2b6ee89');
-  const files = ['api', 'locks', 'streams'].map((name) => `tests/test_${name}.py`);
+  const files = ['api', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
   await pytest(t, [...files, '-m', 'not current', '-k', 'not https'], { BRAMBLE_TEST_MAIN: entry });
 });
 

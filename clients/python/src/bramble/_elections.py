@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from ._arguments import text_of
+from ._errors import Error
 from ._lock import AsyncLock, BaseLock, Lock
 from ._observer import Observer
 from ._recipe_layout import ELECTIONS, NUMBER, lock_name, parse_value, to_json
@@ -134,8 +135,14 @@ class Elections(RecipeSteps):
         key = ELECTIONS + lock_name(name)
         if leader := _leader_of(key, (await self._entry(key, deadline=deadline)).value):
             return leader
+        try:
+            locks = await self._list("/v1/locks", deadline, name=name)
+        except Error as error:
+            if error.reason != "bad-request":  # An older gateway does not know the parameter.
+                raise
+            locks = await self._list("/v1/locks", deadline)
         # An expired grant stays in the lock table until another client waits.
-        for lock in map(lock_info_from, await self._list("/v1/locks", deadline)):
+        for lock in map(lock_info_from, locks):
             for holder in lock.holders if lock.name == name else ():
                 if holder.mode == "exclusive" and holder.remaining != 0:
                     return Leader(name, None, holder.token)

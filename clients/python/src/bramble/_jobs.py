@@ -167,8 +167,8 @@ class Jobs(RecipeSteps):
         This machine's clock fixes the period at the time of the call, so a run may cross midnight. While one node runs
         the job, the others wait. If the job raises, the call records the failure and raises that error. The next node
         then runs the job, as it does if this one dies first. The call raises LockLost if the lock was lost during the
-        run, which then does not count, and ClockError if the clock is implausible. With an AsyncClient, `job` may be a
-        coroutine function.
+        run, which then does not count, and ClockError if the clock is implausible. `sys.exit(0)` counts as a success.
+        With an AsyncClient, `job` may be a coroutine function.
 
         every: the length of a period: whole seconds, up to 366 days. Days begin at midnight, and weeks on Monday.
         time_zone: the IANA time zone of periods that exceed an hour. Any but UTC needs Python 3.9.
