@@ -33,6 +33,7 @@ let isStopping = false;
 
 /** Starts a component and restarts it whenever it exits. */
 function supervise(name: string, start: () => ChildProcess): void {
+  if (isStopping) return;
   const child = start();
   const startedAt = performance.now();
   components.set(name, child);
@@ -48,7 +49,7 @@ function supervise(name: string, start: () => ChildProcess): void {
     printLine(`${name} ended ${signal === null ? `with code ${code}` : `by ${signal}`}`);
     // Back off, so that a crash loop does not keep the machine busy.
     await sleep(performance.now() - startedAt < 3_000 ? 1_000 : 100);
-    if (!isStopping) supervise(name, start);
+    supervise(name, start);
   });
 }
 
@@ -60,13 +61,14 @@ async function stopProcess(child: ChildProcess): Promise<void> {
 
 /** Stops the components before the lab, so that they can close their sessions. */
 async function stopAll(code: number): Promise<void> {
+  if (isStopping) return;
   isStopping = true;
   await Promise.all([...components.values()].map(stopProcess));
   if (lab !== null) await stopProcess(lab);
   process.exit(code);
 }
 
-// --- what is started --------------------------------------------------------------------------------------------------
+// --- startup ----------------------------------------------------------------------------------------------------------
 
 /** Starts a lab whose data persists between runs. Returns the environment variables for connecting to it. */
 async function startLab(): Promise<NodeJS.ProcessEnv> {
@@ -141,7 +143,16 @@ async function start(): Promise<void> {
   printLine(`The site is at ${site}. Kill any of its processes to test failover. Ctrl-C stops them all.`);
 }
 
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stopAll(0));
+if (process.argv.length > 2) {
+  const isHelp = process.argv.includes('--help') || process.argv.includes('-h');
+  const usage =
+    'Usage: npm run feed\nStarts the example site. docs/recipes/feed-example.md lists its variables.\n';
+  (isHelp ? process.stdout : process.stderr).write(usage);
+  process.exit(isHelp ? 0 : 2);
+}
+// The children are detached, so neither a repeated signal nor a crash may end this process without stopping them.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => stopAll(0));
+process.on('exit', () => [...components.values(), lab].map((child) => child?.kill()));
 start().catch((error: Error) => {
   if (isStopping) return;
   process.stderr.write(`${error.message}\n`);

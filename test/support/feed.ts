@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { freePort, type Running, startProgram, type Teardown } from './processes.ts';
 
-const START = join(import.meta.dirname, '..', '..', 'examples', 'feed', 'start.ts');
+export const START = join(import.meta.dirname, '..', '..', 'examples', 'feed', 'start.ts');
 
 export interface Page {
   readonly status: number;
