@@ -9,7 +9,7 @@ import { startGateway } from '../support/gateways.ts';
 import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
 const API_TOKEN = 'a-token-for-all-names';
-/** One more key holds the consumer's position. */
+/** Leaves room for the consumer’s position. */
 const KEYS = 99_900;
 const LOGS = 10_000;
 const range = (length: number, from = 0): number[] => Array.from({ length }, (_, at) => from + at);
@@ -31,9 +31,10 @@ test('the console’s routes page, search and list a full cluster', async (t) =>
     await client.write(
       range(100, from).map((at) => ({ put: `group-${at % 10}/${at}`, value: `value ${at};` })),
     );
-  for (let from = 0; from < LOGS; from += 100)
+  // A new cluster has the 100 logs file_0 to file_99.
+  for (let from = 100; from < LOGS; from += 100)
     await Promise.all(range(100, from).map((at) => client.logs.create(`log-${at}`)));
-  await client.consumers.seek('log-7', 'mailer', 'start');
+  await client.consumers.seek('log-700', 'mailer', 'start');
 
   const read = async <T>(path: string): Promise<T> => {
     const startedAt = performance.now();
@@ -54,7 +55,7 @@ test('the console’s routes page, search and list a full cluster', async (t) =>
   }
   t.deepEqual(found, ['group-9/99899']);
   t.is((await read<unknown[]>('logs')).length, LOGS);
-  t.like(await read('recipes'), { consumers: [{ log: 'log-7', lag: 0 }] });
+  t.like(await read('recipes'), { consumers: [{ log: 'log-700', lag: 0 }] });
   const hasLag = async () =>
     /^bramble_consumer_lag_records\{/m.test(await (await agent.get('/metrics')).text());
   await eventually(hasLag, 'the consumer has a metric');
