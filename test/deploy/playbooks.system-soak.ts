@@ -97,41 +97,45 @@ async function play(
   };
 }
 
-test('preflight.yml: refuses an inventory that would break a member, and names the remedy', async (t) => {
-  t.timeout(5 * 60_000);
-  const nodes = {
-    well: { ...FOUND, config: { node: 'well', cluster: 'bramble' } },
-    fresh: { ...FOUND, key: '', begun: false },
-    renamed: { ...FOUND, config: { node: 'pi3', cluster: 'bramble' } },
-    // Its cluster has never formed: any name will do.
-    waiting: { ...FOUND, begun: false, config: { node: 'pi4', cluster: 'other' } },
-    elsewhere: { ...FOUND, config: { node: 'elsewhere', cluster: 'other' } },
-    stranger: { ...FOUND, key: 'f'.repeat(64) },
-    twin: { ...FOUND, address: ADDRESS },
-    narrow: { ...FOUND, architecture: 'armhf', version: '', build: '' },
-    itself: { ...FOUND, address: '127.0.0.1' },
-    // Reached through a port that a router forwards.
-    forwarded: { ...FOUND, address: '203.0.113.7', addresses: '192.168.1.12 fd00::12' },
-  };
-  const tasks = [{ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'preflight' } }];
-  const report = await play(t, { nodes, tasks });
-  for (const node of ['fresh', 'waiting']) t.notRegex(report(node), /FAILED/, node);
-  t.regex(report('twin'), /192\.168\.1\.11 is also the address of well/);
-  t.regex(report('itself'), /cannot reach itself at 127\.0\.0\.1.*Set bramble_address/);
-  t.regex(report('forwarded'), /does not have that address.*It has 192\.168\.1\.12\./);
-  t.regex(report('renamed'), /is pi3 in its cluster.*reset\.yml --limit renamed/);
-  t.regex(report('elsewhere'), /belongs to the cluster \\?"other/);
-  t.regex(report('stranger'), /another cluster key.*ansible stranger --become -m fetch/);
-  t.regex(report('narrow'), /no package for the architecture armhf/);
-  const space = [{ 'ansible.builtin.set_fact': { bramble_cluster: 'my cluster' } }, ...tasks];
-  t.regex(
-    (await play(t, { nodes: { pi1: FOUND }, tasks: space }))('pi1'),
-    /bramble_cluster is .*my cluster.*must be/,
-  );
-  t.notRegex(report('narrow'), /npm run build/, 'there is no package that a build could make');
-  const alone = await play(t, { nodes: { pi1: FOUND, pi2: FOUND }, tasks, limit: 'pi1' });
-  t.regex(alone('pi1'), /without --limit/);
-});
+// The preflight is expensive, so its tests do not compete with each other.
+test.serial(
+  'preflight.yml: refuses an inventory that would break a member, and names the remedy',
+  async (t) => {
+    t.timeout(5 * 60_000);
+    const nodes = {
+      well: { ...FOUND, config: { node: 'well', cluster: 'bramble' } },
+      fresh: { ...FOUND, key: '', begun: false },
+      renamed: { ...FOUND, config: { node: 'pi3', cluster: 'bramble' } },
+      // Its cluster has never formed: any name will do.
+      waiting: { ...FOUND, begun: false, config: { node: 'pi4', cluster: 'other' } },
+      elsewhere: { ...FOUND, config: { node: 'elsewhere', cluster: 'other' } },
+      stranger: { ...FOUND, key: 'f'.repeat(64) },
+      twin: { ...FOUND, address: ADDRESS },
+      narrow: { ...FOUND, architecture: 'armhf', version: '', build: '' },
+      itself: { ...FOUND, address: '127.0.0.1' },
+      // Reached through a port that a router forwards.
+      forwarded: { ...FOUND, address: '203.0.113.7', addresses: '192.168.1.12 fd00::12' },
+    };
+    const tasks = [{ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'preflight' } }];
+    const report = await play(t, { nodes, tasks });
+    for (const node of ['fresh', 'waiting']) t.notRegex(report(node), /FAILED/, node);
+    t.regex(report('twin'), /192\.168\.1\.11 is also the address of well/);
+    t.regex(report('itself'), /cannot reach itself at 127\.0\.0\.1.*Set bramble_address/);
+    t.regex(report('forwarded'), /does not have that address.*It has 192\.168\.1\.12\./);
+    t.regex(report('renamed'), /is pi3 in its cluster.*reset\.yml --limit renamed/);
+    t.regex(report('elsewhere'), /belongs to the cluster \\?"other/);
+    t.regex(report('stranger'), /another cluster key.*ansible stranger --become -m fetch/);
+    t.regex(report('narrow'), /no package for the architecture armhf/);
+    const space = [{ 'ansible.builtin.set_fact': { bramble_cluster: 'my cluster' } }, ...tasks];
+    t.regex(
+      (await play(t, { nodes: { pi1: FOUND }, tasks: space }))('pi1'),
+      /bramble_cluster is .*my cluster.*must be/,
+    );
+    t.notRegex(report('narrow'), /npm run build/, 'there is no package that a build could make');
+    const alone = await play(t, { nodes: { pi1: FOUND, pi2: FOUND }, tasks, limit: 'pi1' });
+    t.regex(alone('pi1'), /without --limit/);
+  },
+);
 
 test('configure.yml: a server that still waits for its cluster gets the current peer list', async (t) => {
   t.timeout(5 * 60_000);
@@ -160,7 +164,7 @@ test('configure.yml: a server that still waits for its cluster gets the current 
   t.regex(report('pi2'), /"advertise": "192.168.1.12:7700"/, 'it has moved since');
 });
 
-test('preflight.yml: refuses to change the addresses of a majority at once', async (t) => {
+test.serial('preflight.yml: refuses to change the addresses of a majority at once', async (t) => {
   t.timeout(5 * 60_000);
   const tasks = [{ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'preflight' } }];
   const at = (node: string, listen: string) => ({ ...FOUND, config: { node, listen } });

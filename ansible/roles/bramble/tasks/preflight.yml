@@ -32,6 +32,8 @@
     bramble_build: "{{ bramble_package_file.stat.checksum | default('') }}"
     bramble_moved: "{{ bramble_has_identity and bramble_found.config.listen | default(bramble_at) != bramble_at }}"
     bramble_checked: true
+    # ansible_play_batch shrinks during the next task, as soon as one node fails it.
+    bramble_surveyed: "{{ ansible_play_batch | intersect(bramble_nodes) | sort }}"
   vars:
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
 
@@ -47,7 +49,7 @@
         otherwise: >-
           {{ inventory_hostname }} is not in the inventory group "{{ bramble_group }}". Add it, or set bramble_group to the group of
           the cluster's nodes.
-      - ok: "{{ bramble_nodes | difference(ansible_play_batch) | length == 0 }}"
+      - ok: "{{ bramble_nodes | difference(bramble_surveyed) | length == 0 }}"
         otherwise: This play must include all nodes of the cluster at once. Run it without --limit and without serial.
       - ok: "{{ bramble_found.root | default(true) }}"
         otherwise: "The role needs root. Add become: true to the play."
@@ -114,7 +116,6 @@
         otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER, such as backup@nas.local:bramble.
     bramble_architectures: [arm64, amd64]
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
-    bramble_surveyed: "{{ ansible_play_batch | intersect(bramble_nodes) | sort }}"
     bramble_movers: "{{ bramble_surveyed | map('extract', hostvars) | selectattr('bramble_moved') | map(attribute='inventory_hostname') }}"
     bramble_peers: >-
       {% set peers = [] %}{% for host in bramble_surveyed if host != inventory_hostname %}{% set _ = peers.append(
