@@ -5,6 +5,7 @@ import type { Page } from 'playwright-core';
 import type { ClusterView } from '../../../agent/api.ts';
 import { artifactPath, openBrowser } from '../../support/browser.ts';
 import { faultView } from '../../support/cluster-view.ts';
+import { eventually } from '../../support/processes.ts';
 import { type Device, SIZES, usabilityProblems, visit } from './data-lab.ts';
 import { startFakeAgent } from './fake-agent.ts';
 import { FILES, fiveServers, refusal } from './fixtures.ts';
@@ -23,10 +24,18 @@ const STATES: readonly (readonly [Partial<ClusterView>, RegExp])[] = [
   ],
 ];
 
-const controlPositions = (page: Page): Promise<string[]> =>
-  page.evaluate(`[...document.querySelectorAll('header :is(a, button), #cluster button, #lock-list button, #composer button, #heal-all')]
-    .map((control) => control.getBoundingClientRect())
-    .map(({ x, y }) => Math.round(x) + ',' + Math.round(y))`);
+/** Waits while the page is disconnected, as it briefly is on a busy machine: its headline is then longer. */
+async function controlPositions(page: Page): Promise<string[]> {
+  const controls = 'header :is(a, button), #cluster button, #lock-list button, #composer button, #heal-all';
+  let positions: string[] = [];
+  await eventually(async () => {
+    positions = await page.evaluate(`[...document.querySelectorAll('body:not(.stale) :is(${controls})')]
+      .map((control) => control.getBoundingClientRect())
+      .map(({ x, y }) => Math.round(x) + ',' + Math.round(y))`);
+    return positions.length > 0;
+  }, 'the page is connected');
+  return positions;
+}
 
 for (const device of Object.keys(SIZES) as Device[]) {
   test.serial(`${device}: no control moves, and the page reports the outage in progress`, async (t) => {
