@@ -6,7 +6,7 @@ import { type SteadyRow, steadyRows } from './steady-rows.ts';
 
 export interface Column<Row> {
   readonly title: string;
-  /** Class names: a width, `number` to align right, and `extra` to omit the column where there is little room. */
+  /** Class names: a width, `number` to align right, and `minor` or `extra` to omit it if room is short. */
   readonly kind?: string;
   /** `isGone`: the row no longer exists, and is shown only because the pointer is over the table. */
   readonly cell: (row: Row, isGone: boolean) => ComponentChildren;

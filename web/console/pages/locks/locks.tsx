@@ -37,7 +37,6 @@ function describeQueue({ waiters, queue: [next] = [] }: ListedLock): string {
 const LOCK_COLUMNS: Column<ListedLock>[] = [
   {
     title: 'Lock',
-    kind: 'wide',
     cell: ({ name }) => (
       <a class="literal" title={name} href={linkTo({ lock: name })}>
         {name}
@@ -45,7 +44,7 @@ const LOCK_COLUMNS: Column<ListedLock>[] = [
     ),
   },
   { title: 'Holder', cell: (lock, isGone) => (isGone ? 'released' : describeHolders(lock)) },
-  { title: 'Mode', kind: 'small extra', cell: ({ mode }) => mode },
+  { title: 'Mode', kind: 'small extra minor', cell: ({ mode }) => mode },
   {
     title: 'Token',
     kind: 'small number extra',
