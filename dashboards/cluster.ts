@@ -240,7 +240,7 @@ export const cluster = dashboard({
             'Whether each periodic job has missed its deadline for a success. Red is bad: "bramble once list" shows its last run.',
           unit: 'none',
           width: 12,
-          height: 8,
+          height: 7,
           queries: [{ expression: expr.jobOverdue, legend: '{{name}}' }],
           valueLabels: YES_IS_BAD,
         }),
