@@ -1,5 +1,5 @@
-// The commands of the bramble program: core's command table and the agent's own. The links brambled and
-// bramble-agent are short for `bramble server` and `bramble agent`.
+// The commands of the bramble program: core's command table and those of the agent, gateway, lab and checker. The
+// symbolic links brambled and bramble-agent are short for `bramble server` and `bramble agent`.
 
 import { basename, dirname } from 'node:path';
 import { isSea } from 'node:sea';
@@ -24,7 +24,7 @@ export interface Build {
   readonly commit: string;
 }
 
-/** Puts the commands of the agent, the gateway, the lab and chaos after `server` in the list. */
+/** Adds the commands that live outside core to core's table: after `server`, except for `check`, which comes last. */
 function allCommands(commands: readonly Command[]): Command[] {
   const [server, ...others] = commands as [Command, ...Command[]];
   const faults = [FAULT_LIST, FAULT_ADD, FAULT_CLEAR];

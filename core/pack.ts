@@ -60,9 +60,9 @@ function declare(): void {
     [compiler, '-p', 'tsconfig.pack.json', '--outDir', staging],
     { cwd: folder, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
   );
-  // To stderr: `npm pack --json` has stdout for its own answer.
+  // Print the compiler's output on stderr, because `npm pack --json` uses stdout for its result.
   process.stderr.write(stdout);
-  if (status !== 0) fail(`Cannot build the package: tsc ended with ${status}. Fix the errors above.`);
+  if (status !== 0) fail(`Cannot build the package: tsc exited with code ${status}. Fix the errors above.`);
 }
 
 function bundle(): void {
@@ -85,7 +85,7 @@ function bundle(): void {
   });
 }
 
-/** tsc leaves `./a.ts` as it is in declarations. */
+/** Rewrites `./a.ts` imports in a declaration file to `./a.js`, which tsc does not do. */
 function fixDeclaration(text: string): string {
   const fixed = text.replace(/((?:\bfrom|\bimport)\s*\(?\s*)(['"])(\.[^'"]*)\.ts\2/g, '$1$2$3.js$2');
   // The default libs lack the disposal types, so a project with default settings needs this reference.

@@ -1,5 +1,5 @@
 /**
- * The entry `bramble/rpc`: the coursework's calls under their own names.
+ * The entry `bramble/rpc`: the `RPC_` functions that the lock service coursework prescribes.
  *
  *   const rpc = new RpcConnection({ insecure: true, profile: 'coursework' });
  *   await RPC_init(rpc, 0, 7700, 'localhost');       // 0, and rpc.message is "Connected!"

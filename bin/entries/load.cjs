@@ -1,4 +1,5 @@
-// Loads the secondary entries: from their sources in a checkout, and from their bundle in a package.
+// Loads the subpath entry points (`bramble/cli` and others): from their sources in a checkout, and from their bundle in
+// a package.
 'use strict';
 
 const { existsSync } = require('node:fs');

@@ -1,5 +1,5 @@
-// The secondary entries of the package. They exist for programs that already import them; bramble's own code imports
-// these files by path. Each .mjs file in this folder lists the names that stay available.
+// The subpath entry points of the package, such as `bramble/cli`. They exist for programs that already import them;
+// bramble's own code imports these files by path. Each .mjs file in this folder lists the names that stay available.
 
 export * as faults from '../../core/base/fault-kinds.ts';
 export * as cli from '../../core/cli/index.ts';

@@ -33,7 +33,7 @@ export const WRAPPER_COMMANDS = [
   SERVICE_REGISTER,
 ];
 
-/** Returns only if the command line needs no wrapper. The parameter has fields of `Program`. */
+/** Returns only if the command line needs no wrapper. See `Program` for the fields of `program`. */
 export async function startWrapper(program: {
   readonly argv: readonly string[];
   readonly entry: string | null;

@@ -1,6 +1,6 @@
 /**
- * The coursework's calls: init, acquire, append, release and close. They run one at a time, and each returns a numeric
- * code.
+ * The calls that the lock service coursework prescribes: init, acquire, append, release and close. They run one at a
+ * time, and each returns a numeric code.
  *
  * There are two profiles. 'coursework' uses the prescribed timing: the client retransmits every 2 s, fails after five
  * unanswered attempts, and waits 1 s after an ACK. Its 2 s lease is not renewed. It has no client-side deadline, so
@@ -73,7 +73,7 @@ export class RpcCalls {
     this.#profile = profile;
   }
 
-  /** The message of the last call: "Connected!", "Disconnected!", or why the call was refused. */
+  /** Describes the result of the last call: "Connected!", "Disconnected!", or why the call was refused. */
   get message(): string {
     return this.#message;
   }

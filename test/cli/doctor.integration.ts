@@ -139,7 +139,7 @@ test('doctor: reports an unresponsive member, a version mismatch and a missing l
     'ok n1 is healthy',
     'wrong no leader, so writes are unavailable',
     'warning n3 (c:1): no answer',
-    'ok datagrams of 1232 bytes arrive, of 1372 bytes get lost: n1 → n3 (a tunnel or DSL link lowers the path MTU; the servers adapt)',
+    'ok datagrams of 1232 bytes arrive, those of 1372 bytes are lost: n1 → n3 (a tunnel or DSL link lowers the path MTU; the servers adapt)',
     'warning n2 runs 1, this program is 2',
   ]);
   const removed = assessCluster({ ...status, leader: 'n2' }, 'n4', '1').map(({ text }) => text);

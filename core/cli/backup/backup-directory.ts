@@ -112,12 +112,12 @@ function replay(contents: Contents & { readonly storageId: string }): Omit<Stopp
   for (const { index, term, type, data } of entries) {
     if (type !== 'command') continue;
     const decoded = decodeCommand(data);
-    assert(decoded.ok, () => `entry ${index} cannot be read`);
+    assert(decoded.ok, () => `the command in Raft log entry ${index} cannot be decoded`);
     for (const effect of machine.apply({ index, term, command: decoded.value }).files)
       unsnapshotted.apply(effect);
   }
   const last = entries.at(-1) ?? snapshot;
-  assert(last !== null, 'a log with a configuration has an entry');
+  assert(last !== null, 'the directory has a membership, but neither a snapshot nor a Raft log entry');
   const payload = {
     index: last.index,
     term: last.term,

@@ -26,11 +26,14 @@ import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 const MAGIC = utf8('bramble backup 1\n');
 const CHUNK_BYTES = 1_048_576;
 const FRAME_BYTES = 8;
-/** Large enough for a state with every table at its limit. */
+/** Large enough for a state machine in which every table (keys, locks, sessions and so on) is at its size limit. */
 const BLOCK_BYTES_MAX = 1_073_741_824;
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Refuses to replace a file unless it is empty, as after `mktemp`, or holds a backup of any version or a part of one. */
+/**
+ * Throws unless `file` is safe to replace: absent, empty (as after `mktemp`), or a complete or partial backup of any
+ * version.
+ */
 async function checkReplaceable(file: string, path: string): Promise<void> {
   if (lstatSync(file, { throwIfNoEntry: false })?.isFile() !== true) return;
   const expected = MAGIC.subarray(0, 'bramble backup '.length);

@@ -39,7 +39,7 @@ export async function backUp(context: Context): Promise<number> {
     );
   }
   const path = fromFolder(context.folder, name);
-  // Only the flag applies here. BRAMBLE_DATA is meant for servers and must not redirect a client.
+  // Only --data on the command line selects an offline backup. BRAMBLE_DATA is meant for servers, and is ignored here.
   if (context.settings.source('data') === 'flag') return backUpStopped(context, path);
   return withClient(context, async (client) => {
     const { output } = context;
@@ -155,7 +155,7 @@ export async function copyLogs(
     try {
       if (isPinned) return await client.recordsOf(index, { id, from });
     } catch (error) {
-      // An older server does not support this request.
+      // A new leader has not pinned the records, and a server of an older release does not support this request.
       if (!(error instanceof RefusedError) || !NOT_PINNED_REASONS.includes(error.reason)) throw error;
       isPinned = false;
     }

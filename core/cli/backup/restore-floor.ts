@@ -18,7 +18,7 @@ const FILE_TIME_SLACK_MS = 26 * 3_600_000;
 export interface FloorInput {
   /** The value of --floor, or null. */
   readonly given: number | null;
-  /** The highest number that the backup's cluster had issued. */
+  /** The highest fencing token, revision or id that the backup's cluster had issued. */
   readonly highest: number;
   /** The wall-clock time and the backup file's modification time, in milliseconds since 1970. */
   readonly nowMs: number;
@@ -44,7 +44,8 @@ export function chooseFloor(input: FloorInput): number {
 function clockProblem({ highest, nowMs, modifiedMs }: FloorInput): string | null {
   if (nowMs < PLAUSIBLE_FROM_MS) return 'which is before this program was released';
   if (nowMs >= PLAUSIBLE_UNTIL_MS) return 'which is too far in the future';
-  if (nowMs * 1_000 <= highest) return "which is behind the floor of the backup's own cluster";
+  if (nowMs * 1_000 <= highest)
+    return "which would give lower numbers than the backup's cluster has already issued";
   if (nowMs < modifiedMs - FILE_TIME_SLACK_MS)
     return `which is before the backup file was written (${isoTime(modifiedMs)})`;
   return null;

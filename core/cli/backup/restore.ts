@@ -66,7 +66,7 @@ export async function restore(context: Context): Promise<number> {
     // With the retention policies, storage can restore a trimmed log as segments, so that the next trim frees space.
     const keeps = new Map(image.keeps.map(({ log, keep }) => [log, keep]));
     storage.setRetentionSource({ version: () => version, keep: (log) => keeps.get(log) ?? {} });
-    // The largest state takes hundreds of megabytes, and only its decoded form is needed from here on.
+    // The encoded state can take hundreds of megabytes, and only its decoded form is needed from here on.
     discard(payload.machine);
     const configuration = encodeConfiguration({
       clusterId: hex(nodeEntropy.bytes(16)),
@@ -83,7 +83,7 @@ export async function restore(context: Context): Promise<number> {
     };
     for (const log of image.logs) logs.push(await restoreLog(storage, log, next));
     if ((await file.block()).length > 0)
-      throw new CommandError('The backup has data after its end', EXIT.refused);
+      throw new CommandError('The backup file has more records than its manifest lists', EXIT.refused);
     const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
     await writeSnapshot(storage, { ...payload, configuration, machine, logs });
     await rm(join(directory, RESTORE_MARKER));
@@ -178,7 +178,7 @@ async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Ui
   return { ...log, bytes, chain };
 }
 
-/** The state of the new cluster, and the floor of its numbers. */
+/** Returns the state of the new cluster, and the floor above which it issues fencing tokens, revisions and ids. */
 function restoredState(payload: SnapshotPayload, input: Omit<FloorInput, 'highest'>) {
   const image = decodeMachine(payload.machine);
   if (!image.ok) throw new CommandError(`Cannot decode the state: ${image.problem}`, EXIT.refused);
@@ -187,7 +187,10 @@ function restoredState(payload: SnapshotPayload, input: Omit<FloorInput, 'highes
   return { image: restoredImage({ ...image.value, logs: payload.logs }, floor), floor };
 }
 
-/** A floor in the environment or in a configuration file would be used again by the next restore. */
+/**
+ * Returns --floor, or null. It must be on the command line: the next restore would reuse a value from the environment
+ * or a configuration file.
+ */
 function readFloorFlag({ settings }: Context): number | null {
   const floor = settings.number('floor');
   if (floor === null || settings.source('floor') === 'flag') return floor;

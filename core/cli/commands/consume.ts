@@ -79,7 +79,7 @@ export const CONSUME: Command = {
       ttlMs,
       graceMs: readGrace(context, ttlMs),
     } as const;
-    // Imported lazily: the wrapper also loads this file.
+    // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
     const { runConsumer } = await import('../recipes/run-consumer.ts');
     return runConsumer(context, plan);
   },

@@ -19,7 +19,7 @@ interface InstalledPaths {
   readonly data: string;
 }
 
-/** Where the Debian package's systemd unit has its configuration and its data. */
+/** The configuration file and data directory that the Debian package's systemd unit uses. */
 const INSTALLED: InstalledPaths = { config: '/etc/bramble/server.json', data: '/var/lib/bramble' };
 
 const COLOURS = { ok: 'green', warning: 'yellow', wrong: 'red' } as const;

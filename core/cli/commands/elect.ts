@@ -30,11 +30,11 @@ export const ELECT: Command = {
       name: 'value',
       type: 'text',
       placeholder: 'VALUE',
-      help: 'what to publish as the leader, such as this node’s address',
+      help: 'the value to publish while leading, such as this node’s address',
       isFlagOnly: true,
     },
     { name: 'leader', type: 'switch', help: 'print the current leader’s value', isFlagOnly: true },
-    { name: 'observe', type: 'switch', help: 'follow the leader, until Ctrl-C', isFlagOnly: true },
+    { name: 'observe', type: 'switch', help: 'print each leader change, until Ctrl-C', isFlagOnly: true },
     TTL,
     GRACE,
     // A BRAMBLE_WAIT that is meant for `lock` must not end a campaign.

@@ -102,7 +102,7 @@ function warnIfMistyped(context: Context, name: string): void {
 
 /** Holds the lock. With CMD, this process is the watcher, and its parent is the wrapper that runs CMD. */
 export async function hold(context: Context, options: HoldOptions): Promise<number> {
-  // Imported lazily: the wrapper also loads this file, and does not need that module.
+  // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
   const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');
   return context.child === null ? holdUntilSignal(context, options) : holdForCommand(context, options);
 }

@@ -43,7 +43,7 @@ export const ONCE: Command = {
       name: 'attempts',
       type: 'integer',
       placeholder: 'N',
-      help: 'how often CMD may start per period, on all nodes together',
+      help: 'the maximum number of runs per period, across all nodes',
       default: '3',
     },
     { name: 'at-most-once', type: 'switch', help: 'never repeat a failed or interrupted run' },
@@ -54,7 +54,12 @@ export const ONCE: Command = {
       help: 'the job is overdue this long after its last success (default: 1.5 periods)',
       isFlagOnly: true,
     },
-    { name: 'node', type: 'text', placeholder: 'NAME', help: 'this node in listings (default: host name)' },
+    {
+      name: 'node',
+      type: 'text',
+      placeholder: 'NAME',
+      help: 'the node name in once list (default: host name)',
+    },
     { ...WAIT, help: 'skip if another node’s run has not ended after this time' },
     JOB_TTL,
     GRACE,
@@ -83,13 +88,13 @@ export const ONCE: Command = {
       ttlMs,
     };
     const graceMs = readGrace(context, ttlMs);
-    // Imported lazily: the wrapper also loads this file.
+    // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
     const { runOnce } = await import('../recipes/run-once.ts');
     return runOnce(context, options, graceMs);
   },
 };
 
-/** Reads a duration of whole seconds that may have days, and returns milliseconds. */
+/** Reads a duration flag, such as `30s` or `7d`, in milliseconds. The duration must be a whole number of seconds. */
 function readSeconds({ settings }: Context, flag: string): number | undefined {
   const text = settings.text(flag);
   if (text === null) return undefined;
@@ -145,7 +150,7 @@ function jobRow({ name, everyMs, lastRun, overdue }: JobInfo): string[] {
 export const ONCE_DELETE: Command = {
   words: ['once', 'delete'],
   family: 'client',
-  summary: 'Forget a job, so that its current period can run again',
+  summary: 'Delete a job’s run history, so that its current period can run again',
   details: ['The job is no longer listed or reported as overdue. A running job cannot be deleted.'],
   positionals: [{ name: 'NAME' }],
   flags: CLIENT_FLAGS,

@@ -62,7 +62,7 @@ export const APPEND: Command = {
         throw wrongUsage('bramble append: --from-json, --lines and TEXT are mutually exclusive');
       return appendLines(context, log, fence, jsonRecords(context));
     }
-    // BRAMBLE_LINES in the environment must not keep a record from being appended.
+    // TEXT takes precedence over BRAMBLE_LINES in the environment. Only --lines on the command line conflicts with it.
     if (settings.switch('lines') && positionals[1] === undefined)
       return appendLines(context, log, fence, textRecords(context));
     if (settings.source('lines') === 'flag') {

@@ -30,7 +30,7 @@ export const SERVICE_REGISTER: Command = {
   examples: ['bramble service register api 10.0.0.11:8080 -- ./api --port 8080'],
   async run(context) {
     const ttlMs = readTtl(context);
-    // Imported lazily: the wrapper also loads this file.
+    // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
     const { runService } = await import('../recipes/run-service.ts');
     return runService(context, ttlMs);
   },

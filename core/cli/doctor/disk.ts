@@ -41,14 +41,14 @@ export async function checkDisk(dataDir: string): Promise<readonly Finding[]> {
   ];
 }
 
-/** Returns no finding if the directory belongs to a server, or can become a server's. */
+/** Reports a data directory that contains another program's files, in which a server would refuse to start. */
 async function checkOwner(dataDir: string): Promise<readonly Finding[]> {
   const fileSystem = rootedFileSystem(realFileSystem, dataDir, () => {});
   try {
     await assertNoForeignFiles(fileSystem, dataDir);
     return [];
   } catch (error) {
-    // The probe reports a directory that cannot be read.
+    // If the directory cannot be read, the fsync latency probe reports that.
     if (!(error instanceof ForeignFilesError)) return [];
     return [
       wrong('data', `${error.message}, so a server cannot start there`, 'set --data to an empty directory'),

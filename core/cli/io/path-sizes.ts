@@ -32,8 +32,8 @@ export function pathSizes(status: ClusterStatus): readonly PathSize[] {
   return [...sizes.values()].sort((a, b) => a.bytes - b.bytes);
 }
 
-/** `datagrams of 1232 bytes arrive, of 1452 bytes get lost: n1 → n2` */
+/** Formats one group, such as `datagrams of 1232 bytes arrive, those of 1452 bytes are lost: n1 → n2`. */
 export function describeSize({ bytes, lostBytes, paths }: PathSize): string {
-  const lost = lostBytes === 0 ? '' : `, of ${lostBytes} bytes get lost`;
+  const lost = lostBytes === 0 ? '' : `, those of ${lostBytes} bytes are lost`;
   return `datagrams of ${bytes} bytes arrive${lost}: ${paths.join(', ')}`;
 }

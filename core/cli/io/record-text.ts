@@ -1,4 +1,4 @@
-/** Formats records for stdout: as they are, or as JSON, with base64 for what is not UTF-8. */
+/** Formats records for stdout: verbatim, or as JSON, with base64 for data that is not UTF-8. Also lays out tables. */
 
 import { utf8Text } from '../../base/bytes.ts';
 

@@ -15,7 +15,8 @@ const BYTE_TABLES: readonly string[] = ['values', 'idempotency-keys'];
 const NEARLY_FULL = 0.8;
 
 /**
- * Uses the metrics of the server with the highest applied index, among those that report them. Earlier releases do not.
+ * Returns the usage according to the server with the highest applied index. Servers of older releases do not report
+ * table metrics, and are skipped.
  */
 export function tableUsage({ servers }: Pick<ClusterStatus, 'servers'>): TableUsage[] {
   const [metrics = new Map<string, number>()] = servers

@@ -30,5 +30,5 @@ export function describeAvailableRaise(status: ClusterStatus): string | null {
   );
   const summary =
     features.length === 0 ? `version ${highest}` : features.map(([, description]) => description).join('; ');
-  return `every server supports cluster version ${highest}, and ${version} is in force; the raise brings: ${summary}`;
+  return `every server supports cluster version ${highest}, but the cluster uses ${version}; raising it enables: ${summary}`;
 }

@@ -1,7 +1,7 @@
 /**
  * Puts a job in its own cgroup (cgroups(7), version 2). The cgroup contains every process that the job starts, even one
  * that changes user, and can kill them all at once. This requires permission to create child cgroups: root, a service
- * with `Delegate=yes`, or a desktop terminal. Otherwise the job's processes are found only by ancestry and mark.
+ * with `Delegate=yes`, or a desktop terminal. Otherwise the job's processes are found only by ancestry and job id.
  *
  * bramble does not request a systemd user scope, although any login could. A scope ends with the user's last session,
  * and would kill processes that should survive it (nohup).
@@ -49,7 +49,8 @@ export function enterJobGroup(mark: string): JobGroup | null {
         if (target !== current) move(process.pid, target);
         current = target;
       } catch {
-        // Inside the cgroup, listJobProcesses() excludes this process by pid. Outside, it finds the job by its mark.
+        // A failed move is harmless. If this process stays in the cgroup, listJobProcesses() excludes it by pid. If it
+        // stays outside, that function finds CMD by the job id in its environment.
       }
     };
     return { directory, leave: () => moveTo(parentGroup), enter: () => moveTo(directory) };
@@ -61,7 +62,7 @@ export function enterJobGroup(mark: string): JobGroup | null {
 /** Removes the cgroup, after moving surviving processes (daemons) to its parent. */
 export function removeJobGroup(directory: string): void {
   try {
-    // The cgroups of nested locks, whose watchers have also exited.
+    // First remove the cgroups of any nested `bramble lock` commands, which have also exited.
     const nested = readdirSync(directory).filter((name) => name.startsWith(PREFIX));
     for (const name of nested) removeJobGroup(join(directory, name));
     const pids = readFileSync(join(directory, 'cgroup.procs'), 'utf8').trim().split('\n');

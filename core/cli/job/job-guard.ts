@@ -64,7 +64,7 @@ export class JobGuard {
     return this.#stopped;
   }
 
-  /** When the job is due for TERM; null once it has ended. */
+  /** When the job must be sent SIGTERM; null once the job has ended. */
   get terminateAtMs(): number | null {
     return this.#isDone ? null : stopTimes(this.#state).terminateAtMs;
   }

@@ -1,7 +1,7 @@
 /**
- * Finds the processes of the job in `lock NAME -- CMD`: CMD, every process with the job's mark, and their descendants.
- * The mark is a random id in the environment and in the cgroup's name, and identifies orphaned processes. A process's
- * environment is readable only by its user, but its cgroup is readable by all.
+ * Finds the processes of the job in `lock NAME -- CMD`: CMD, every process marked with the job id, and their
+ * descendants. The job id is a random string in the environment and in the cgroup's name, and identifies orphaned
+ * processes. A process's environment is readable only by its user, but its cgroup is readable by all.
  *
  * Linux provides all this in /proc. Other systems use `ps`, which has no cgroups and, on macOS, hides the environment
  * of system programs.
@@ -153,7 +153,7 @@ function readStat(pid: number): Stat | null {
 
 /** Uses POSIX's columns, and BSD's -E, which shows the environment after the command. */
 function scanWithPs({ mark, wrapper }: JobIdentity): ProcessInfo[] {
-  // Match the variable, not the bare mark: the watcher has the mark in its arguments, but is not part of the job.
+  // Match the variable, not the bare job id: the watcher has the id in its arguments, but is not part of the job.
   const marked = new RegExp(`\\bBRAMBLE_JOB=[\\w,]*${mark}`);
   const columns = ['-o', 'pid=', '-o', 'ppid=', '-o', 'pgid=', '-o', 'stat=', '-o', 'command='];
   const args = ['-A', '-E', '-ww', ...columns];
@@ -162,7 +162,7 @@ function scanWithPs({ mark, wrapper }: JobIdentity): ProcessInfo[] {
     const row = /^\s*(\d+)\s+(\d+)\s+(\d+)\s+([^\sZ]\S*)\s+(.*)$/.exec(line);
     if (row === null) return [];
     const [pid, parent, group] = row.slice(1, 4).map(Number) as [number, number, number];
-    // `ps` lists itself, and has inherited the mark from this process.
+    // `ps` lists itself, and has inherited the job id from this process.
     if (pid === ps) return [];
     return [{ pid, parent, group, command: row[5] as string }];
   });

@@ -53,7 +53,7 @@ export interface JobOptions {
    * Called with the processes that could not be killed, because they belong to another user or are blocked on a device.
    */
   readonly onStuck: (processes: readonly JobProcess[]) => void;
-  /** Called early, with the name of a process that bramble could not kill if the lock were lost. */
+  /** Called while the lock is still held, with the name of a process that bramble could not kill if it were lost. */
   readonly onOtherUser: (name: string) => void;
 }
 
@@ -84,7 +84,7 @@ export class Job implements LockUser {
     this.#socket.on('end', onDisconnect).on('error', onDisconnect).on('close', onDisconnect);
   }
 
-  /** Starts CMD. Before running it again, wait for `whenIdle`. */
+  /** Starts CMD, and resolves when the job has ended. Before running it again, wait for `whenIdle`. */
   run(run: Omit<Extract<ToWrapper, { type: 'run' }>, 'type'>): Promise<JobEnd> {
     if (this.#isWrapperGone) return Promise.resolve({ type: 'too-late' });
     this.#isStarted = false;
@@ -134,7 +134,7 @@ export class Job implements LockUser {
     throw new CommandError('The bramble process that was waiting for the lock died', EXIT.lockLost);
   }
 
-  /** Call this last. If the wrapper has died, the watcher removes the cgroup in its place. */
+  /** Closes the socket to the wrapper; call this last. If the wrapper has died, also removes the job's cgroup. */
   close(): void {
     if (this.#isWrapperGone && this.#cgroup !== null) removeJobGroup(this.#cgroup);
     this.#socket.destroy();

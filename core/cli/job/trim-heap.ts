@@ -9,7 +9,7 @@ import { nodeClock } from '../../node/clock.ts';
 
 /** A short job ends before the first collection, and does not pay for it. */
 const FIRST_DELAY_MS = 1_000;
-/** Startup may take longer than that, so the interval grows in steps. */
+/** The interval grows by this factor, so that the garbage of a slow startup is also collected soon. */
 const INTERVAL_GROWTH = 8;
 const INTERVAL_MS_MAX = 60_000;
 const RETRY_MS = 330;
@@ -25,7 +25,7 @@ export const FRUGAL_MALLOC = {
 
 type Collect = (options: object) => void;
 
-/** `terminateAtMs` returns when the job is due for TERM, or null if no job is running. */
+/** `terminateAtMs` returns when the job must be sent SIGTERM, or null if no job is running. */
 export function trimHeapPeriodically(terminateAtMs: () => number | null): void {
   let intervalMs = FIRST_DELAY_MS;
   const trim = (): void => {

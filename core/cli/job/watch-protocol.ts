@@ -1,6 +1,7 @@
 /**
- * The messages between a lock's wrapper and its watcher: JSON lines over one socket. Times are milliseconds on the
- * monotonic clock, which both processes share.
+ * The messages between the two processes of `lock NAME -- CMD`: the wrapper, which runs CMD, and the watcher, which
+ * holds the lock. They are JSON lines over one socket. Times are milliseconds on the monotonic clock, which both
+ * processes share.
  */
 
 import {
@@ -13,8 +14,8 @@ import {
 } from '../../base/limits.ts';
 
 /**
- * The first argument of a watcher process. It is followed by the socket's descriptor, the job's mark, and the wrapper's
- * own command line, which the watcher executes.
+ * The first argument of a watcher process. It is followed by the socket's descriptor, the job id, and the wrapper's own
+ * command line, which the watcher executes.
  */
 export const WATCHER_ARGUMENT = '__watch';
 
@@ -28,7 +29,7 @@ export interface WrapperLink {
 /** The times that decide when a job is terminated. */
 export interface JobLease {
   readonly ttlMs: number;
-  /** The time between TERM and KILL, at most `graceLimitMs(ttlMs)`. By default it follows from the TTL. */
+  /** The time between TERM and KILL, at most `graceLimitMs(ttlMs)`. The default is derived from the TTL. */
   readonly graceMs?: number | null;
   readonly deadlineMs: number;
 }
@@ -38,11 +39,11 @@ export type ToWrapper =
       readonly type: 'run';
       /** The variables in which CMD's environment differs from the wrapper's; null removes a variable. */
       readonly variables: Readonly<Record<string, string | null>>;
-      /** CMD's stdin, in base64. A job with input is one of a series: `run` may be sent again after it ends. */
+      /** CMD's stdin, in base64. It is set if CMD runs once per record, so another `run` may follow this one. */
       readonly input?: string;
     } & JobLease)
   | { readonly type: 'deadline'; readonly deadlineMs: number }
-  /** The wrapper must no longer start CMD. */
+  /** The lock is lost: the wrapper must not start CMD, and terminates it if it has just started. */
   | { readonly type: 'cancel' }
   /** A signal for CMD that arrived before CMD started. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
@@ -55,9 +56,9 @@ export type FromWrapper =
   /** The wrapper did not start CMD, because the lease was about to expire or the watcher cancelled the start. */
   | { readonly type: 'too-late' }
   | { readonly type: 'ended'; readonly exit: number | null; readonly signal: NodeJS.Signals | null }
-  /** A signal that arrived while CMD was running. */
+  /** A signal that the wrapper received while CMD was running. The wrapper forwards it to CMD itself. */
   | { readonly type: 'signalled'; readonly signal: NodeJS.Signals }
-  /** A signal that arrived while CMD was not running. Otherwise the wrapper forwards signals to CMD itself. */
+  /** A signal that the wrapper received while CMD was not running. The watcher handles it. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 
 export interface StopState extends JobLease {

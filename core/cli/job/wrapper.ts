@@ -60,7 +60,9 @@ export interface WrapperOptions {
   readonly descriptors: readonly number[];
 }
 
-/** 24 hex digits. A mark must be unique but is no secret, so it is not worth the memory of node:crypto. */
+/**
+ * Returns 24 hex digits. A job id must be unique but is not a secret, so loading node:crypto is not worth the memory.
+ */
 function randomMark(): string {
   return Array.from({ length: 24 }, () => Math.floor(Math.random() * 16).toString(16)).join('');
 }
@@ -77,7 +79,7 @@ export class Wrapper {
   #lease: JobLease | null = null;
   readonly #outerMarks = process.env.BRAMBLE_JOB;
   #isCancelled = false;
-  /** True once the wrapper has given up on its watcher. */
+  /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
   #isWatcherStalled = false;
   #child: ChildProcess | null = null;
   #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
@@ -119,7 +121,7 @@ export class Wrapper {
       this.#report(`Cannot start the watcher for ${this.#program}: ${error.message}`);
       this.#finish(EXIT.lockLost);
     });
-    // If CMD has also exited, its event fires in the same event loop iteration, so wait for the end of it.
+    // If CMD has also exited, its `exit` event fires in the same event loop iteration. Handle that event first.
     this.#watcher.on('exit', (exit, signal) => setImmediate(() => void this.#watcherEnded(exit, signal)));
     trimHeapPeriodically(() => {
       if (this.#child === null || this.#lease === null) return null;
@@ -186,7 +188,7 @@ export class Wrapper {
     child.on('exit', (exit, signal) => {
       this.#child = null;
       const end = { type: 'ended', exit, signal } as const;
-      // The result of one run in a series is not the result of the command line.
+      // With `input`, CMD runs once per record, so this run's exit status is not that of the whole command.
       if (input === undefined) this.#commandEnd = end;
       this.#send(end);
     });

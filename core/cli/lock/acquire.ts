@@ -22,14 +22,14 @@ export interface HoldOptions {
   readonly shared: boolean;
   readonly slots: number | null;
   readonly ttlMs: number | null;
-  /** The time between TERM and KILL for CMD. By default it follows from the TTL. */
+  /** The time between TERM and KILL for CMD. The default is derived from the TTL. */
   readonly graceMs?: number | null;
   readonly waitMs: number | null;
   readonly try: boolean;
   readonly conflictExit: number;
   /** The start of the progress line, such as `Waiting for lock "files"`. */
   readonly progressLabel: string;
-  /** Called before the lock is used. */
+  /** Called after the grant, before CMD starts or the token is printed. */
   readonly onAcquired?: (client: Client, lock: LockHandle) => Promise<void>;
 }
 

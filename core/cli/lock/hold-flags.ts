@@ -14,7 +14,7 @@ export const TTL: Flag = {
   default: '2s',
 };
 
-/** Longer than a lock's, so that a short outage does not terminate CMD. */
+/** The default is longer than that of `bramble lock`, so that a short outage does not terminate CMD. */
 export const JOB_TTL: Flag = { ...TTL, default: '10s' };
 
 export const GRACE: Flag = {

@@ -21,8 +21,8 @@ import { holderName } from './holder-name.ts';
 import { supervise } from './supervisor.ts';
 
 /**
- * How long a release may continue after a further signal. With responsive servers, two quick signals then behave like
- * one.
+ * How long the command still waits for a release after another signal has arrived. If the servers are responsive,
+ * pressing Ctrl-C twice therefore still releases the lock.
  */
 const RELEASE_GRACE_MS = 500;
 

@@ -5,7 +5,7 @@ import { compactDuration, formatDuration } from '../parsing/durations.ts';
 import { clientDisplayName } from './holder-name.ts';
 
 const COLUMNS = ['LOCK', 'MODE', 'TOKEN', 'SESSION', 'HEARD FROM', 'LEASE LEFT', 'WAITERS'];
-/** A longer queue would not fit a line. */
+/** The maximum number of waiters named in a row. More would not fit on one line. */
 const WAITERS_SHOWN = 5;
 
 /**

@@ -1,5 +1,6 @@
 /**
- * Runs CMD through the wrapper, for every command that takes one. This process is the watcher.
+ * Runs CMD for every command that takes one. This code runs in the watcher process, which holds the lock and tells the
+ * wrapper process (job/wrapper.ts) to start CMD.
  *
  * Invariant: under a lock, CMD runs only between the grant and the end of the lease.
  */
@@ -23,7 +24,7 @@ import { holderName } from './holder-name.ts';
 
 export interface RunOptions {
   readonly graceMs?: number | null | undefined;
-  /** Set for CMD, besides the lock and the connection settings. */
+  /** Environment variables for CMD, in addition to those for the lock and the connection settings. */
   readonly variables?: Readonly<Record<string, string>>;
   /** CMD's stdin, instead of the wrapper's. */
   readonly input?: Uint8Array;
@@ -76,7 +77,10 @@ export class Supervisor {
 
   constructor(context: Context) {
     const { wrapper, child } = context;
-    assert(wrapper !== undefined && child !== null, 'CMD has a wrapper that runs it');
+    assert(
+      wrapper !== undefined && child !== null,
+      'a supervisor needs a CMD and a wrapper process to run it',
+    );
     this.#context = context;
     this.program = child[0] as string;
     this.job = new Job({

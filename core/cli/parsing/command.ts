@@ -38,7 +38,7 @@ export interface Positional {
 export type Family = 'client' | 'server' | 'agent' | 'gateway' | 'lab' | 'local';
 
 export interface Command {
-  /** Such as `['lock', 'list']`. If several commands match the command line's first words, the longest wins. */
+  /** The command's name, such as `['lock', 'list']`. If several commands match a command line, the longest wins. */
   readonly words: readonly string[];
   readonly family: Family;
   readonly summary: string;
@@ -74,7 +74,7 @@ export interface Surroundings {
   readonly version: string;
   /** The commit that a single binary was built from; null in a checkout. */
   readonly commit: string | null;
-  /** The folder of one of the checkout's packages; null in a single binary. */
+  /** A top-level folder of the source checkout, such as bin/; null in a single binary. */
   readonly checkout: string | null;
   /** Set only in the watcher process of `lock NAME -- CMD`: the link to the wrapper, which runs CMD. */
   readonly wrapper?: WrapperLink | undefined;
@@ -84,7 +84,7 @@ export interface Context extends Surroundings {
   readonly command: Command;
   readonly settings: Settings;
   readonly positionals: readonly string[];
-  /** What follows `--`; null if there was none. */
+  /** The CMD and its arguments, which follow `--`; null if there is none. */
   readonly child: readonly string[] | null;
   /**
    * Registers a cleanup that runs when the command ends, even if a closed stdout ends it early. Cleanups run in reverse

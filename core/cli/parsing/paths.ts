@@ -19,7 +19,9 @@ import { makeDirectory, realFileSystem } from '../../storage/fs/real-file-system
 import { decodeText } from '../io/text.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 
-/** `checkout`: the folder of one of the checkout's packages; null in a single binary. */
+/**
+ * Returns the base of relative paths. `checkout` is a top-level folder of the source checkout; null in a single binary.
+ */
 export function startFolder(
   environment: Readonly<Record<string, string | undefined>>,
   checkout: string | null,
@@ -50,8 +52,8 @@ function workingFolder(): string {
 }
 
 /**
- * Whether `manifest` belongs to a package of the checkout, and the working directory is that package's. Every package
- * has the script, and npm picks the one nearest to where it was invoked.
+ * Whether npm is running one of bramble's own scripts: `manifest` is a package.json of the checkout, and the working
+ * directory is its folder. npm uses the package.json nearest to where it was invoked.
  */
 function isOwnScript(
   manifest: string | undefined,

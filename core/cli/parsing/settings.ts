@@ -8,7 +8,7 @@ const PRECEDENCE: Readonly<Record<Source, number>> = { flag: 3, environment: 2, 
 
 export type Value = string | number | boolean | readonly string[];
 
-/** A flag's environment variable, unless the flag names another. */
+/** The default name of a flag's environment variable. `Flag.variable` overrides it. */
 export const environmentName = (flag: string): string => `BRAMBLE_${flag.toUpperCase().replaceAll('-', '_')}`;
 
 export class Settings {
@@ -28,7 +28,7 @@ export class Settings {
     return this.#values.get(flag)?.source ?? null;
   }
 
-  /** The end of a message about these flags. It names the source of each that the user did not type. */
+  /** Returns a suffix for an error message that says which of `flags` come from the environment or a file. */
   origins(...flags: readonly string[]): string {
     const describe = (flag: string): string => {
       const source = this.source(flag);

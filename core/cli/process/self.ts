@@ -3,7 +3,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import process from 'node:process';
 
-/** `entry` is the program's own file, or null in a single binary, which is its own entry. */
+/** `entry` is the path of the program's main script, or null in a single binary, which needs no script. */
 export function spawnSelf(
   entry: string | null,
   args: readonly string[],

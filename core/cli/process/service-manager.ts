@@ -23,7 +23,7 @@ export interface ServiceManager {
 /** One successful check in a period is enough, so the process has three chances. */
 const CHECKS_PER_PERIOD = 3;
 
-/** Does nothing if no service manager listens. */
+/** Returns a notifier, which does nothing unless systemd has set NOTIFY_SOCKET. */
 export function serviceManager(
   logger: Logger,
   environment: Readonly<Record<string, string | undefined>> = process.env,

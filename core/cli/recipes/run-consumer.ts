@@ -1,7 +1,7 @@
 /**
  * Runs the CMD of `bramble consume` for each record.
  *
- * Invariant: the position passes a record only after CMD has exited with 0 on its own.
+ * Invariant: the consumer's position advances past a record only after CMD has exited with 0 on its own.
  */
 
 import type { ConsumeOptions, RecordHandler } from '../../index.ts';
@@ -31,7 +31,7 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
       const result = await supervisor.run(client, lock, { variables, input: data, graceMs });
       const exit = result.exitCode();
       if (result.isStopped) {
-        // Without its lock, the consumer queues again instead of failing.
+        // Release the lock, so that `consume` queues for it again instead of failing on the error below.
         await lock.release().catch(() => {});
         await job.whenIdle();
       }

@@ -1,4 +1,4 @@
-/** Runs the CMD of `bramble once`, unless another node has. */
+/** Runs the CMD of `bramble once`, unless another node has already run it in this period. */
 
 import { LockLostError } from '../../base/errors.ts';
 import type { JobContext, JobOptions } from '../../index.ts';

@@ -101,8 +101,8 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const serving = server.start().then(() => null);
   isServing = true;
   if (isSingle && (await Promise.race([serving, failure, shutdownRequested])) === null) {
-    // Write the log files first, so that a program can open them as soon as it reads "listening". Skip this if the
-    // backlog is large.
+    // Write the logs' record files first, so that a program can open them as soon as it reads "listening". Skip this if
+    // so many records are unwritten that it would delay the startup.
     if (!storage.isRepairDeferred) await Promise.race([storage.filesWritten(), failure, shutdownRequested]);
     await announce();
   }

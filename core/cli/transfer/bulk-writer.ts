@@ -38,8 +38,8 @@ export class BulkWriter {
         this.applied += batch.length;
       } catch (error) {
         if (!(error instanceof RefusedError) || error.code === CODES.notHolder) throw error;
-        // A refused transaction has no effect. Single writes skip an absent key, locate the write that a limit refuses,
-        // and work on a cluster version without transactions.
+        // A refused transaction has no effect, so retry its writes one by one. That skips the deletion of an absent
+        // key, finds the write that exceeds a limit, and works on a cluster version without transactions.
         for (const write of batch) await this.#writeOne(write);
       }
       onProgress();
@@ -81,7 +81,7 @@ function* batches(writes: readonly KeyWrite[]): Generator<KeyWrite[], void, unde
   let [steps, sizeBytes] = [0, 0];
   for (const write of writes) {
     const writeSteps = 'ttlMs' in write ? 2 : 1;
-    // Each step carries the key.
+    // A TTL is a second step in the transaction, which repeats the key.
     const writeBytes =
       'put' in write ? writeSteps * utf8Bytes(write.put) + utf8Bytes(write.value) : utf8Bytes(write.delete);
     if (steps + writeSteps > BATCH_WRITES_MAX || sizeBytes + writeBytes > RECORD_BYTES_MAX) {

@@ -13,7 +13,7 @@ import { EXIT, wrongUsage } from '../process/exit.ts';
 import { withBulkWriter } from './bulk-writer.ts';
 import { keyLines } from './formats.ts';
 
-/** These commands show their own progress. */
+/** Turns off the generic progress line of `withClient`, because these commands show their own. */
 const OWN_PROGRESS = { endless: true };
 
 const keys = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
@@ -32,7 +32,7 @@ export function exportKeys(context: Context, prefix: string): Promise<number> {
           for (const { key, value, ttlMs, bound } of page) {
             const mayCorrect = key <= lastKey;
             if (!mayCorrect) lastKey = key;
-            // An ephemeral key cannot outlive its lock, which an import does not have.
+            // An ephemeral key is tied to a lock, which the importing client would not hold, so it is not exported.
             if (bound && !mayCorrect) omitted += 1;
             else
               lines.push(`${escapeControls(JSON.stringify({ key, value: bound ? null : value, ttlMs }))}\n`);
@@ -45,7 +45,8 @@ export function exportKeys(context: Context, prefix: string): Promise<number> {
         if (count > 0) output.message(`The export is incomplete after ${keys(count)}; run it again.`);
         throw error;
       }
-      const omission = omitted === 0 ? '' : `, and omitted ${omitted} ephemeral`;
+      const omission =
+        omitted === 0 ? '' : `, and omitted ${omitted} ephemeral ${omitted === 1 ? 'key' : 'keys'}`;
       if (!settings.switch('json')) notice(context, `Exported ${keys(count)}${omission}.`);
       return EXIT.fine;
     },
@@ -61,7 +62,7 @@ export async function importKeys(context: Context, file: string): Promise<number
   const format = keyLines(path === null ? 'stdin' : file);
   const read = () =>
     readJsonLines(path === null ? interactiveStdin(context) : createReadStream(path), format);
-  // A regular file can be read twice, so an invalid one changes nothing.
+  // A regular file can be read twice, so validate all of it before writing anything.
   let total: number | null = null;
   if (path !== null && (!existsSync(path) || statSync(path).isFile())) {
     total = 0;

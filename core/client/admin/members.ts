@@ -168,7 +168,7 @@ export class Members {
     try {
       return await this.#sessions.hasTable(about);
     } catch (error) {
-      // No session is available. Send the change without a sequence number, because it may be what frees capacity.
+      // No session is available. Send the change without a sequence number: it may be needed to repair the cluster.
       if (error instanceof RefusedError) return false;
       throw error;
     }
@@ -201,7 +201,7 @@ export class Members {
     const outcome = await this.#channel.start({ body, backoff, ...target, timeoutMs }).outcome;
     if (outcome.type === 'response') return;
     callOutcome.isIndefinite ||= outcome.isIndefinite;
-    // A refusal keeps its reason, which decides whether the caller retries.
+    // Throw a RefusedError even if the outcome is indefinite, because the caller retries based on its reason.
     if (outcome.type === 'refused') throw refusal(about, outcome.code, outcome.reason);
     throw failure(about, outcome, timeoutMs);
   }

@@ -99,7 +99,7 @@ async function firstResponse(exchanges: readonly Exchange[]): Promise<readonly [
   return best[0] ?? best[1] ?? (outcomes[0] as (typeof outcomes)[0]);
 }
 
-/** Queries each server. After the first response, the others have STATUS_GRACE_MS left. */
+/** Queries each server. After the first response, waits at most STATUS_GRACE_MS for the others. */
 async function queryEach(
   channel: Channel,
   { about, body, servers, timeoutMs }: Query,
@@ -119,7 +119,8 @@ async function queryEach(
       results[index] = { address, body: outcome.body, roundTripMs, problem: null };
       grace ??= clock.after(STATUS_GRACE_MS, () => {
         for (const slow of exchanges.flat()) {
-          // The server may have restarted. A caller that polls with short deadlines would otherwise never detect that.
+          // The server may have restarted, so force a new handshake. A caller that polls with short deadlines would
+          // otherwise never detect the restart.
           if (!slow.settled) channel.endpoint.suspect(slow.server);
           slow.withdraw();
         }

@@ -135,8 +135,8 @@ export class AppendLogs {
     let hasResponded = options.last !== undefined;
     let isInOutage = false;
     for (;;) {
-      // With `onOutage` the iteration survives outages. But the address or the key may be wrong, so the first request
-      // is not a long poll.
+      // With `onOutage` the iteration survives outages. But the first request is not a long poll, so that a wrong
+      // address or encryption key fails quickly.
       const waitMs = follow && (hasResponded || onOutage === undefined) ? PARK_MS_DEFAULT : 0;
       let records: LogRecord[];
       try {
@@ -158,8 +158,7 @@ export class AppendLogs {
     }
   }
 
-  // --- log management -----
-  //   -------------------------------------------------------------------------------------------
+  // --- log management ------------------------------------------------------------------------------------------------
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
     CHECK_OPTIONS.get(options, LIST.action);

@@ -32,10 +32,10 @@ export function makeIdempotent(operation: WriteOperation, options: OnceOptions, 
   if (typeof clientId !== 'string' || !/^[1-9]\d{0,21}$/.test(clientId))
     throw new UsageError(`${action}: clientId is ${formatValue(clientId)}, not an id from newClientId`);
   if (sequence === undefined || !Number.isSafeInteger(sequence) || sequence < 1)
-    throw new UsageError(`${action}: sequence is ${formatValue(sequence)}, not an integer from 1`);
+    throw new UsageError(`${action}: sequence is ${formatValue(sequence)}, not a positive integer`);
   const number = Number(clientId.slice(0, -CLIENT_ID_SALT_DIGITS));
   const salted = sender * SALTS + Number(clientId.slice(-CLIENT_ID_SALT_DIGITS));
-  // The cluster issues no id 0.
+  // An id that is too large becomes 0, which the cluster never issues, so the servers refuse it as unknown.
   const writeId = { clientId: Number.isSafeInteger(number) ? number : 0, sequence, sender: salted };
   return { type: 'once', key: writeId, digest: '', operation };
 }

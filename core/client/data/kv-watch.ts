@@ -17,8 +17,8 @@ import type { Reader } from '../request/reader.ts';
 import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
 
 /**
- * How many recent changes to request: most of those that a server retains. The oldest may be compacted before the
- * request arrives.
+ * How many of the latest changes to search for deletions: three quarters of those that a server retains, because it may
+ * compact the oldest before the request arrives.
  */
 const RECENT_CHANGES = (KV_CHANGES_KEPT / 4) * 3;
 
@@ -29,7 +29,7 @@ export class KeyWatch {
   readonly #signal: AbortSignal;
   /** For each key that the caller knows, the revision of its value. */
   readonly #known = new Map<string, number>();
-  /** True if `#known` contains every key that the caller has. The deletion of any other key is then not reported. */
+  /** True if `#keyRevisions` contains every key that the caller has. The deletion of any other key is then not reported. */
   #isComplete: boolean;
   /** The caller has all changes up to this revision; -1 if its revisions belong to another cluster. */
   #since: number;
@@ -116,7 +116,7 @@ export class KeyWatch {
     }
   }
 
-  /** A different cluster has its own revisions, so the recorded ones are meaningless. */
+  /** Invalidates the recorded revisions after a different cluster has responded, since it has its own revisions. */
   #resetRevisions(): void {
     for (const key of this.#known.keys()) this.#known.set(key, -1);
     this.#since = -1;
@@ -130,7 +130,7 @@ export class KeyWatch {
   }
 
   /**
-   * Lists the keys again, returns the differences from `#known`, and updates it.
+   * Lists the keys again, returns the differences from `#keyRevisions`, and updates that map.
    *
    * Each change has its own revision, except for a compacted deletion. That gets the caller's previous revision, so it
    * sorts first.

@@ -150,8 +150,8 @@ export class KeyValues {
   /**
    * Reads the entries whose keys begin with `prefix`, all as of one revision.
    *
-   * @throws UnavailableError with reason history-trimmed if the keys change faster than a server of an earlier release
-   *   can report it
+   * @throws UnavailableError with reason history-trimmed if the revision is compacted before the last page arrives, in
+   * every attempt. Servers of older releases do not pin the revision, so heavy writes can cause this
    */
   async snapshot(prefix = '', options: SnapshotOptions = {}): Promise<KvSnapshot> {
     checkListing(prefix, options);
@@ -178,9 +178,9 @@ export class KeyValues {
 
   /**
    * Streams the keys that begin with `prefix` in pages, in constant memory. Applied in order, the pages yield a
-   * `snapshot`. They are sorted by key, unless the server loses its view, as in a leader change. Corrections of earlier
-   * entries may then follow, in which a deletion has the value null. An entry also reports the key's remaining TTL,
-   * or that it is ephemeral.
+   * `snapshot`. They are sorted by key, unless the server loses the revision that it pinned, as in a leader change.
+   * Corrections of earlier entries may then follow, in which a deletion has the value null. An entry also reports the
+   * key's remaining TTL, or that it is ephemeral.
    *
    * @throws RefusedError with reason history-trimmed if the servers have compacted those corrections
    */

@@ -77,7 +77,7 @@ function withLifetimes({ entries, lifetimes = [] }: KeysResponse): ScannedKey[] 
   return scanned;
 }
 
-/** The change history has no lifetimes, so a correction gets the lifetime that its key has now. */
+/** Adds the key's current TTL or ephemeral flag to a change, because the change history records neither. */
 async function withCurrentLifetime(
   reader: Reader,
   change: KvChange,
@@ -128,7 +128,7 @@ export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOp
         else entries.set(change.key, change as KvEntry);
       }
     }
-    // Only created keys are out of order, so the sort takes little more than one pass.
+    // Only keys created during the listing are out of order, so the sort takes little more than one pass.
     return { revision, entries: [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1)) };
   });
 }
@@ -174,7 +174,8 @@ async function* readPages(
     onProgress?.(characters);
     more = page.more && page.entries.length > 0;
     after = page.entries.at(-1)?.key ?? after;
-    // A stale page may be older than the pages before. Either way the changes bring both to the later revision.
+    // With `stale`, a page may have an older revision than earlier pages. In either order, applying the changes between
+    // the two revisions brings all entries to the later one.
     const since = Math.min(revision ?? page.revision, page.revision);
     revision = Math.max(revision ?? 0, page.revision);
     const changes = withLifetimes(page);

@@ -26,7 +26,8 @@ export type KeyChange = Extract<TransactionWrite, { type: 'kv-put' | 'kv-delete'
 const FORMS = '{ put, value }, { delete }, { cas, expect, value }, { add } or { append, data }';
 
 /**
- * Expands a change of a key into steps, with those for its options before and after it. `fenceOptions` has the lock.
+ * Expands a key change into transaction steps: a check for `ifRevision`, the change itself, and a step each for `bound`
+ * and `ttlMs`. `fenceOptions` names the lock that `bound` requires.
  */
 export function keySteps(
   change: KeyChange,
@@ -54,7 +55,7 @@ export function keySteps(
   return steps;
 }
 
-/** Checks a write, and returns the step that has its result. */
+/** Validates a write, and returns its main step, whose result the caller receives. */
 function parseWrite(write: Write, action: string): KeyChange | Extract<TransactionWrite, { type: 'append' }> {
   if (typeof write !== 'object' || write === null)
     throw new UsageError(`${action}: ${formatValue(write)} is not one of ${FORMS}`);
@@ -127,7 +128,7 @@ export async function commitTransaction(
   if (!Array.isArray(writes)) throw new UsageError(`${action}: writes is not an array`);
   checkWriteOptions(options, CHECK_OPTIONS.write, action);
   const steps: TransactionWrite[] = [];
-  /** For each write, the position of the step with its result, and where its steps end. */
+  /** For each write: the index of its main step, and the index after its last step. */
   const positions: { readonly result: number; readonly end: number }[] = [];
   for (const [at, write] of writes.entries()) {
     const numbered = `${action}: operation ${at + 1}`;

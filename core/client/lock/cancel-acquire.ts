@@ -57,8 +57,9 @@ class TableCancellation implements Cancellation {
 }
 
 /**
- * For a session with a window. There a cancel names only the owner, so an acquire that arrived after it would wait
- * forever. The client therefore retransmits the acquire until a server has it, and only then cancels it.
+ * For a session with a sliding window. Its cancel request names only the lock owner, so an acquire that arrived after
+ * the cancel would wait forever. The client therefore retransmits the acquire until a server has it, and only then
+ * cancels it.
  */
 class WindowCancellation implements Cancellation {
   readonly #session: Session;
@@ -81,9 +82,11 @@ class WindowCancellation implements Cancellation {
     if (this.#acquire.exchange.acknowledged) this.#cancel();
   }
 
-  /** Sends one cancel at a time. The window cannot advance meanwhile, so further cancels would exhaust it. */
+  /**
+   * Sends at most one cancel at a time. The open acquire blocks the window, so more would use up its sequence numbers.
+   */
   #cancel(): void {
-    // An unexpected release may have used the number reserved for the cancel. In that case cancel after a later ACK.
+    // An unexpected release may have used the sequence number reserved for the cancel. If so, cancel after a later ACK.
     if (this.#isCancelled || !this.#session.hasCapacity('ending')) return;
     this.#isCancelled = true;
     const { lock, owner } = this.#operation;

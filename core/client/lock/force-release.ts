@@ -34,7 +34,7 @@ export async function forceRelease(
   });
   if (reason === 'token-not-current')
     throw new RefusedError(
-      `${about.action}: it has a later holder than token ${upToToken}`,
+      `${about.action}: every current holder has a fencing token above ${upToToken}`,
       CODES.notHolder,
       reason,
     );

@@ -2,8 +2,8 @@
  * Named leases: locks for programs that keep no connection. Each call is independent, so any client that knows a
  * lease's id can continue where another stopped.
  *
- * The id opens its own session on the servers, with at most two requests: the acquire in slot 0 and the close in slot
- * 1. Every client therefore uses the same sequence numbers, and the servers execute each request once.
+ * Each lease has its own session on the servers, with at most two requests: the acquire in request slot 0 and the close
+ * in slot 1. Every client therefore uses the same sequence numbers, and the servers execute each request once.
  */
 
 import { hex } from '../../base/bytes.ts';
@@ -53,7 +53,7 @@ export interface Lease {
 }
 
 type Leased = Extract<ResponseBody, { type: 'leased' }> & {
-  /** The lease started no earlier than this. */
+  /** When the confirmed request was sent. The lease's current TTL started no earlier. */
   readonly sentAt: number;
 };
 type Acquire = Extract<Operation, { type: 'acquire' }>;
@@ -187,8 +187,8 @@ export class Leases {
       if (outcome.type === 'response') return false;
       if (outcome.type === 'withdrawn') throw failure(about, outcome, this.#timeoutMs);
       if (outcome.type !== 'refused' || outcome.reason !== 'malformed') throw this.#failure(about, outcome);
-      // A leader of an older release cannot check. Release only if `withinMs` is so short that a renewal is unlikely;
-      // otherwise let the TTL expire.
+      // A leader of an older release cannot check for a renewal. Release only if `withinMs` is so short that a renewal
+      // is unlikely; otherwise let the TTL expire.
       if (withinMs > UNCHECKED_RELEASE_MS_MAX) return false;
       await this.release(lease);
     } catch (error) {
@@ -221,7 +221,7 @@ export class Leases {
     const isOlderLeader = outcome.type === 'refused' && outcome.reason === 'malformed';
     if (isOlderLeader && action !== undefined) return this.#requestState(lease, about);
     if (outcome.type !== 'response' || outcome.body.type !== 'leased') throw this.#failure(about, outcome);
-    // If the attempt's send time was evicted, assume that no time is left on the lease.
+    // If the attempt is so old that its send time is no longer recorded, assume that the lease has no time left.
     const sentAt = exchange.sentAt(outcome.body.confirmedAttempt) ?? Number.NEGATIVE_INFINITY;
     return { ...outcome.body, sentAt };
   }
@@ -245,7 +245,9 @@ export class Leases {
     return outcome.body.session;
   }
 
-  /** Resolves when the lock is granted, or at `until`. In the latter case the acquire stays queued on the servers. */
+  /**
+   * Resolves when the lock is granted, or at `deadline`. In the latter case the acquire stays queued on the servers.
+   */
   async #wait(
     session: number,
     operation: Acquire,
@@ -307,7 +309,10 @@ export class Leases {
   }
 }
 
-/** Another client may have reused the id for a different acquire. Servers of older releases do not report the mode. */
+/**
+ * Throws if the lease is for a different lock or mode than requested, because another client has reused its id. Servers
+ * of older releases do not report the mode.
+ */
 function checkMatches(leased: Leased, requested: Acquire, about: RequestContext): Leased {
   const { lock, sharing = requested } = leased;
   if (lock !== requested.lock) throw refusal({ ...about, lock }, CODES.badRequest, 'lease-of-another-lock');

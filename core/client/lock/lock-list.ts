@@ -1,4 +1,4 @@
-/** Lists locks with their holders and waiters, and incidents with late clients. */
+/** Lists locks with their holders and waiters, and lock incidents: holders and waiters that responded too late. */
 
 import { HOLDERS_MAX } from '../../base/limits.ts';
 import type { LockIncident, LockInfo } from '../../wire/client-messages.ts';

@@ -82,7 +82,7 @@ export class HeldLock implements LockHandle {
   /** True if a failed call has reported the loss to the caller, so that disposal need not throw it again. */
   #isLossReported = false;
   #pendingRelease: Promise<void> | null = null;
-  /** True if the last release was sent, but is not known to be on the servers' disks. */
+  /** True if the final release was sent, but is not known to be on the servers' disks. */
   #mayBeUnwritten = false;
   #isOwnerRemoved = false;
   #isReentered = false;
@@ -150,7 +150,7 @@ export class HeldLock implements LockHandle {
     for (const listener of [...(this.#listeners ?? [])]) void runCallback(() => listener(this.deadline));
   }
 
-  /** True if enough of the lease is left for a renewal, so that the caller can get the handle. */
+  /** True if enough of the lease is left to renew it in time. Only then may the caller get the handle. */
   get fresh(): boolean {
     return this.held && this.remainingMs > this.ttlMs * RENEW_FRACTION;
   }
@@ -279,8 +279,8 @@ export class HeldLock implements LockHandle {
   retire(): void {
     if (this.#state === 'released' || this.#state === 'lost') return;
     this.#end('released');
-    const options = 'was released: its client was closed';
-    this.#loss = new LockLostError(`lock "${this.name}" (token ${this.token}) ${options}`);
+    const cause = 'was released: its client was closed';
+    this.#loss = new LockLostError(`lock "${this.name}" (token ${this.token}) ${cause}`);
     this.#controller?.abort(this.#loss);
   }
 

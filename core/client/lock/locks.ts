@@ -109,8 +109,8 @@ export class Locks {
       if (timer !== null || !operation.wait || options.waitMs === undefined) return;
       timer = this.#channel.clock.after(options.waitMs, () => end('waited'));
     };
-    // A short `waitMs` also reports an outage early. But one failover must not end a wait, even on slow disks, so retry
-    // for at least the duration of two.
+    // A short `waitMs` also shortens the request timeout, so that an outage is reported early. But one failover must
+    // not end a wait, even on slow disks, so the timeout is at least the duration of two failovers.
     const waitMs = (operation.wait ? options.waitMs : undefined) ?? Number.POSITIVE_INFINITY;
     const timeoutMs = Math.min(this.#timeoutMs, Math.max(waitMs, 2 * FAILOVER_BOUND_MS));
     try {

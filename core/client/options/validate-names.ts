@@ -41,8 +41,9 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   idempotencyKey: ['idempotency', 'idempotentkey'],
 };
 
+/** The unit suffixes with which callers may misname a `…Ms` option, as in `ttlSeconds` or a bare `ttl`. */
 const UNIT = /^(?:s|secs?|seconds|millis|milliseconds|minutes)?$/;
-/** Ordinary words that are one letter short of an option. */
+/** Ordinary words that are one letter short of an option's name, and must not be reported as typos. */
 const NON_TYPOS = ['shard', 'sale', 'tale', 'bond', 'sine', 'lots', 'older'];
 /** In a name of this length any single edit is a typo. In a shorter one it may give another word: `clock`, `state`. */
 const LONG_NAME = 8;

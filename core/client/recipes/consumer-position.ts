@@ -1,4 +1,4 @@
-/** A consumer's stored position, and how it relates to the log that has the name now. */
+/** A consumer's stored position, and whether it is still valid after its log was trimmed, recreated or restored. */
 
 import { crc32c } from '../../base/crc32c.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
@@ -11,7 +11,7 @@ const CHECKSUM_BYTES = 256;
 export interface Position {
   /** The next record to consume. */
   readonly cursor: string;
-  /** Identifies the previous record after a restore, which changes the log's identity. */
+  /** The checksum of the last consumed record. It verifies the position after a restore changes the log's identity. */
   readonly checksum: number | null;
 }
 
@@ -31,7 +31,7 @@ export function parsePosition(entry: KvEntry): Position | null {
   return position !== null && /^\d{1,15}@[\w.]*$/.test(position.cursor) ? position : null;
 }
 
-/** The token makes the value unique, so that a writer recognizes its own write after an unknown outcome. */
+/** Includes the fencing token, so that after an unknown outcome the writer can tell whether its write was applied. */
 export function formatPosition({ cursor, checksum }: Position, token: number): string {
   return JSON.stringify({ cursor, checksum, token });
 }

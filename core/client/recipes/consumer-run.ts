@@ -1,7 +1,7 @@
 /**
  * One instance of a consumer, for as long as it holds the consumer's lock.
  *
- * Invariant: the position passes a record only in a transaction that is fenced, is conditional on the position's
+ * Invariant: the position advances past a record only in a transaction that is fenced, is conditional on the position's
  * revision, and contains the handler's writes. So these writes are applied exactly once for each record.
  */
 
@@ -135,7 +135,7 @@ export class ConsumerRun {
   async #process(record: LogRecord): Promise<void> {
     const { handler, action } = this.#consumer;
     const lock = this.#lock;
-    // After a pause, the deadline passes before the signal is aborted.
+    // After this process was paused, the lock's deadline may have passed although its signal is not aborted yet.
     if (!lock.held) throw new LockLostError(`${action}: lock "${lock.name}" (token ${lock.token}) is lost`);
     let lastCommit: Promise<unknown> | null = null;
     let mayCommit = true;

@@ -24,7 +24,7 @@ export interface JobOptions extends Pick<LockOptions, 'ttlMs' | 'waitMs' | 'sign
    * local start time across a UTC period boundary, which would skip one run a year.
    */
   readonly timeZone?: string | undefined;
-  /** How often the job may be started in one period, on all nodes together; 3 by default. */
+  /** The maximum number of runs in one period, across all nodes; 3 by default. */
   readonly attempts?: number | undefined;
   /** True is the same as `attempts: 1`: no node repeats a failed or interrupted run. */
   readonly atMostOnce?: boolean | undefined;
@@ -57,7 +57,7 @@ const checkOptions = knownOptions<JobOptions>('{ everyMs: 86_400_000 }', {
   holder: 'value',
 });
 
-/** Validates the options, and fixes the period. */
+/** Validates the options, and determines the current period from the wall clock. */
 export function planJob(options: JobOptions, host: Host, action: string): JobPlan {
   checkOptions(options, action);
   checkSignal(options.signal, action);

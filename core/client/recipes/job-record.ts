@@ -8,7 +8,7 @@ import type { AttemptedPeriod } from './periods.ts';
 export interface JobRun {
   /** The start of the period, such as `2026-12-26T00:00:00`: local time if the period exceeds an hour, or else UTC. */
   readonly period: string;
-  /** Counts the attempts in the period from 1. */
+  /** The number of this attempt in the period, starting at 1. */
   readonly attempt: number;
   /** The machine that ran it. */
   readonly node: string;
@@ -38,7 +38,10 @@ export interface JobInfo {
   readonly lastSuccessAt: number | null;
   /** When the job becomes overdue unless it succeeds again. */
   readonly overdueAt: number;
-  /** True after `overdueAt`, and if the last success is as far in the future, which means that a clock is wrong. */
+  /**
+   * True after `overdueAt`. Also true if the last success is more than `overdueAfterMs` in the future, which means that
+   * a clock is wrong.
+   */
   readonly overdue: boolean;
 }
 

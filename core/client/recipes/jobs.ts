@@ -25,7 +25,7 @@ export interface JobContext {
   readonly signal: AbortSignal;
   /** The start of the period; see `JobRun.period`. It is the same in all attempts. */
   readonly period: string;
-  /** Counts the attempts in the period from 1. */
+  /** The number of this attempt in the period, starting at 1. */
   readonly attempt: number;
 }
 
@@ -46,11 +46,11 @@ type Skipped = Extract<JobResult<never>, { type: 'skipped' }>;
 interface Call extends JobPlan {
   readonly key: string;
   readonly action: string;
-  /** On the client's monotonic clock. */
+  /** When `once` was called, on the client's monotonic clock. */
   readonly calledAt: number;
 }
 
-/** A period that is still to be run, and the record as of `revision`. */
+/** A period that still needs a run, with the job's stored record and that record's revision. */
 interface Due {
   readonly type: 'due';
   readonly attempt: number;
@@ -103,7 +103,7 @@ export class Jobs {
       action,
       calledAt: client.clock.now(),
     };
-    // A call that comes too late needs no lock, and so writes nothing.
+    // Check before locking, so that a call for a finished period writes nothing.
     const before = await this.#check(call);
     if (before.type === 'skipped') return before;
     const { ttlMs, waitMs, signal, onQueued, holder } = options;
@@ -143,7 +143,7 @@ export class Jobs {
     );
   }
 
-  /** Counts the attempt. Returns null if the previous holder has recorded its result in the meantime. */
+  /** Records the start of an attempt. Returns null if the lock's previous holder has recorded its result meanwhile. */
   async #start(
     call: Call,
     due: Due,
@@ -222,7 +222,7 @@ export class Jobs {
   }
 
   /**
-   * Forgets a job, so that it is no longer listed and its current period can run again.
+   * Deletes a job's run history, so that it is no longer listed and its current period can run again.
    *
    * @throws RefusedError with reason lock-is-held if the job is running, or no-such-key
    */

@@ -35,7 +35,7 @@ export function hasShape(value: unknown, shape: Shape): boolean {
   });
 }
 
-/** Returns null if the value is not such an object. Any client may write any value to a key. */
+/** Parses a key's JSON value. Returns null if it does not match `shape`, since any client may write to any key. */
 export function parseValue<T>({ value }: KvEntry, shape: Shape): T | null {
   try {
     const parsed: unknown = JSON.parse(value);

@@ -14,7 +14,10 @@ const FIRST_MONDAY_MS = Date.UTC(1970, 0, 5);
 const PLAUSIBLE_FROM_MS = Date.UTC(2026, 0, 1);
 const PLAUSIBLE_UNTIL_MS = Date.UTC(2100, 0, 1);
 const PERIODS_KEPT = 16;
-/** A caller with a short period is not late merely because the cluster was slow. */
+/**
+ * A caller that has waited longer than a period skips its run, but only after this minimum: with a short period, a slow
+ * cluster alone could cause such a wait.
+ */
 const LATE_MS_MIN = 60_000;
 
 /** This machine's wall clock is implausible, so a periodic job was not run. */
@@ -53,7 +56,7 @@ function localTime(timeMs: number, timeZone: string): number {
 /** @throws RangeError if the time zone is unknown */
 export function periodAt(timeMs: number, everyMs: number, timeZone: string): Period {
   const local = localTime(timeMs, timeZone);
-  // In local time, the hour that repeats in autumn would count as already run.
+  // Periods of up to an hour use UTC. In local time, the hour that repeats in autumn would count as already run.
   const time = everyMs <= HOUR_MS ? timeMs : local;
   const origin = everyMs % WEEK_MS === 0 ? FIRST_MONDAY_MS : 0;
   const start = origin + Math.floor((time - origin) / everyMs) * everyMs;
@@ -75,8 +78,9 @@ export type Decision =
   | { readonly type: 'clock-behind' };
 
 /**
- * Decides by the recent periods instead of the highest one. Otherwise one run on a machine whose clock is in the future
- * would block the job until then. Periods are compared by overlap, because the job's period length may have changed.
+ * Decides whether to run the job in `period`. It considers the recent periods, not just the latest one: otherwise one
+ * run on a machine whose clock is in the future would block the job until then. Periods are compared by overlap,
+ * because the job's period length may have changed.
  */
 export function decide(
   history: readonly AttemptedPeriod[],

@@ -1,6 +1,6 @@
 /**
- * Computes retry delays for retry-policy.ts. The adaptive backoff follows the measured round-trip time; the coursework
- * backoff has fixed delays.
+ * Computes retry delays for retry-policy.ts. The adaptive backoff follows the measured round-trip time. The backoff of
+ * the 'coursework' profile (rpc.ts) has fixed delays.
  */
 
 import {

@@ -1,6 +1,7 @@
 /**
- * Multiplexes a client's exchanges over one endpoint: assigns request numbers and routes each response to its exchange.
- * A message that is malformed or matches no pending request is counted and dropped.
+ * Multiplexes a client's exchanges (requests with their retransmissions) over one endpoint: assigns request numbers and
+ * routes each response to its exchange. A message that is malformed or matches no pending request is counted and
+ * dropped.
  */
 
 import { ChurnMap } from '../../base/churn.ts';

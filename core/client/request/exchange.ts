@@ -26,7 +26,7 @@ export type { Outcome } from './outcome.ts';
 
 export interface ExchangeOptions extends RetryOptions {
   readonly session?: number;
-  /** Called for every attempt, because the value changes. */
+  /** Returns the `answeredBelow` field of the request header. Called for every attempt, because the value changes. */
   readonly answeredBelow?: (attempt: number) => number;
   /** Called for every ACK, which means that a server is processing the request. */
   readonly onAck?: () => void;
@@ -118,13 +118,15 @@ export class Exchange {
     if (!this.#settled) this.#settle({ type: 'withdrawn', isIndefinite: this.#policy.isIndefinite });
   }
 
-  /** A different cluster now responds. It cannot serve the key changes since a revision of the previous cluster. */
+  /**
+   * Called when a different cluster responds. Fails a pending watch request, whose revision is from the old cluster.
+   */
   onOtherCluster(): void {
     if (this.#settled || this.#options.body.type !== 'kv-changes') return;
     this.#settle({ type: 'refused', code: CODES.trimmed, reason: 'history-trimmed', isIndefinite: false });
   }
 
-  /** A suspected server has completed a handshake. */
+  /** Called when a server that was suspected of having restarted completes a new handshake. */
   onHandshake(address: Address, hasRestarted: boolean): void {
     if (!this.#settled) this.#execute(this.#policy.onHandshake(address, hasRestarted));
   }

@@ -39,7 +39,7 @@ export async function preservingIndefinite<T>(call: (callOutcome: CallOutcome) =
   }
 }
 
-/** Results of a retry that do not come from the idempotency table, and so say nothing about an earlier attempt. */
+/** The refusals of a retry that do not come from the idempotency table, and so say nothing about an earlier attempt. */
 export const UNCACHED_REASONS: readonly Reason[] = [
   'sequence-too-old',
   'client-id-unknown',

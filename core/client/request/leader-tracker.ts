@@ -52,7 +52,10 @@ export class LeaderTracker {
   #shortestRoundTripMs = Number.POSITIVE_INFINITY;
 
   constructor(servers: readonly ServerAddresses[]) {
-    assert(servers.length > 0 && servers.length <= SERVERS_MAX, () => `${servers.length} servers`);
+    assert(
+      servers.length > 0 && servers.length <= SERVERS_MAX,
+      () => `the client has ${servers.length} seed servers, not 1 to ${SERVERS_MAX}`,
+    );
     this.#seeds = servers.map((server) => (typeof server === 'string' ? [server] : server));
     this.#servers = orderAddresses(this.#seeds);
     this.#candidates = this.#servers;
@@ -112,13 +115,13 @@ export class LeaderTracker {
     return estimate;
   }
 
-  /** `isRough` is true if the time may include a handshake. */
+  /** Records a round-trip time. `isRough` is true if the time may include a handshake. */
   sample(address: Address, roundTripMs: number, isRough: boolean): void {
     this.#shortestRoundTripMs = Math.min(this.#shortestRoundTripMs, roundTripMs);
     this.estimate(address).sample(roundTripMs, isRough);
   }
 
-  /** Returns how far a round trip exceeds the shortest one observed. */
+  /** Returns by how much a round trip exceeds the shortest one observed, as a measure of the server's overload. */
   lateMs(roundTripMs: number): number {
     return Math.max(0, roundTripMs - this.#shortestRoundTripMs);
   }
@@ -221,7 +224,8 @@ export class LeaderTracker {
    * still know the members.
    */
   onNoLeader(address: Address, now: number, lateMs: number): void {
-    // A former leader that still responds was removed or partitioned, so the request does not slow down an election.
+    // If the former leader still responds, it was removed or partitioned, so requesting the members from it does not
+    // slow down an election.
     const isUrgent = !this.#knowsMembers || address === this.#lastLeader;
     if (this.#candidates.length === 1 || this.#memberRefresh.isDue(now, lateMs, isUrgent))
       this.onUnknownServer(address);

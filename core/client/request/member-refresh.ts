@@ -8,7 +8,7 @@
 
 /** Most elections end within this time, in milliseconds. */
 const ELECTION_MS = 500;
-/** Replaces ELECTION_MS if a response was more than SLOW_MS late. It is below the default request timeout. */
+/** Replaces ELECTION_MS if a response was more than SLOW_RESPONSE_MS late. It is below the default request timeout. */
 const SLOW_ELECTION_MS = 8_000;
 const SLOW_MS = 100;
 

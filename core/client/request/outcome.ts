@@ -130,7 +130,7 @@ const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
     'the lease holds or awaits the lock in another mode; release it first, or use a new lease',
   'client-id-unknown': 'its client id has expired, or belongs to another sender; get a new one',
   'sequence-too-old':
-    'its sequence number is below the window of its client id, so its first response is no longer kept',
+    'its sequence number is too far below the latest one of its client id, so its result is no longer cached',
   'too-many-client-ids':
     'the cluster has no room for another client id; each expires after ten minutes without use',
   'faults-not-allowed': 'this server was started without --allow-fault-injection',
@@ -170,9 +170,10 @@ export function connectivityHint(endpoint: Endpoint, servers: readonly Address[]
     if (networkError !== null) addresses.set(networkError, [...(addresses.get(networkError) ?? []), address]);
   }
   if (addresses.size > 0) {
-    return Array.from(addresses, ([networkError, about]) => `. ${about.join(', ')}: ${networkError}`).join(
-      '',
-    );
+    return Array.from(
+      addresses,
+      ([networkError, affected]) => `. ${affected.join(', ')}: ${networkError}`,
+    ).join('');
   }
   const reachable = servers.find((address) => endpoint.pathInfo(address) !== null);
   if (reachable === undefined) return '. Is a server running there, and does it use this key?';

@@ -197,8 +197,8 @@ export class RetryPolicy {
     this.#server = to;
     this.#unanswered++;
     this.#unansweredAtServer++;
-    // The backoff restarts with each server, and keeps growing only once all servers have timed out. A pinned request
-    // does not rotate, so its own timeouts count as well.
+    // The backoff restarts with each server, and keeps growing only once all servers have timed out. A request that is
+    // pinned to one server never moves on, so its own timeouts count as well.
     const step =
       tracker.failedRounds > 0 ? tracker.failedRounds + SUSPECT_AFTER_TIMEOUTS : this.#unansweredAtServer;
     return this.#options.pinned === undefined ? step : Math.max(step, this.#unansweredAtServer);
@@ -242,7 +242,8 @@ export class RetryPolicy {
     // One timeout may be a single lost datagram. After more, the client's unanswered requests take turns.
     if (triesMax !== null || this.#unanswered < SUSPECT_AFTER_TIMEOUTS || this.#options.pinned !== undefined)
       return { type: 'send', to: this.nextServer };
-    // Dividing removes the jitter. This request has already waited, and must not wait again if it is the only one.
+    // Dividing by 1.1 removes the backoff's jitter. This request has already waited for its timeout, and must not wait
+    // again if it is the only one in the queue.
     const delayMs = (probes: number) =>
       this.#backoff.afterTimeout(probes, tracker.timeoutMs(this.#server)) / 1.1;
     return { type: 'await-server', turn: { delayMs, withinMs: this.remainingMs, hasWaited: true } };
@@ -250,10 +251,11 @@ export class RetryPolicy {
 
   #rotateIfUnresponsive(): void {
     const { clock, endpoint, tracker, servedAt } = this.#ports;
-    // A large message timed out undelivered, and nothing was served since. That is more than one lost datagram.
+    // A large request timed out undelivered, and no request has succeeded since it was sent. That is more than one lost
+    // datagram, so move to the next server at once.
     const { at, isDelivered, isRefused } = this.#attempts.latest;
     if (!isDelivered && !isRefused && servedAt < at) this.#unansweredAtServer = ROTATE_AFTER_TIMEOUTS;
-    // Fixed delays are so long that the first timeout already triggers the check for a restart.
+    // The fixed delays of the 'coursework' profile are so long that the first timeout triggers the check for a restart.
     const suspectAfter = this.#backoff.triesMax === null ? SUSPECT_AFTER_TIMEOUTS : 1;
     if (this.#unansweredAtServer >= suspectAfter) endpoint.suspect(this.#server);
     const hasEverResponded = tracker.estimate(this.#server).smoothedMs !== null;
@@ -265,7 +267,7 @@ export class RetryPolicy {
     }
   }
 
-  /** The request is out of time or tries. */
+  /** Fails the request, because its deadline has passed or it has used all its attempts. */
   giveUp(): Decision {
     const { endpoint, tracker } = this.#ports;
     const { pinned } = this.#options;
@@ -279,7 +281,7 @@ export class RetryPolicy {
     return fail({ type: 'timed-out', sent: this.#attempts.count, to, isIndefinite, refusal, hint });
   }
 
-  /** A suspected server has completed a handshake. If it has restarted, it has lost the request. */
+  /** Called when a server completes a new handshake. If it has restarted, it has lost the request. */
   onHandshake(address: Address, hasRestarted: boolean): Decision {
     const { pinned = address } = this.#options;
     if (this.#unanswered === 0 || pinned !== address) return IGNORE;

@@ -1,6 +1,6 @@
 /**
- * Records the attempts of one request. It keeps the newest ones, and for older ones only whether any may have been
- * started.
+ * Records the attempts of one request. It keeps the newest ones. Of older ones it remembers only whether a server may
+ * have started to execute any.
  */
 
 import { SENT_TIMES_KEPT } from '../../base/limits.ts';

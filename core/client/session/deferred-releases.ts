@@ -21,7 +21,9 @@ interface PendingRelease {
 }
 
 export class DeferredReleases {
-  /** By lock name. Several handles of one client may have held it in shared mode. */
+  /**
+   * The pending releases by lock name. A lock can have several, if this client held it more than once in shared mode.
+   */
   readonly #pending = new ChurnMap<string, PendingRelease[]>();
 
   acknowledged(lock: string, release: PendingRelease): void {
@@ -43,8 +45,8 @@ export class DeferredReleases {
   }
 
   /**
-   * The term condition for each attempt of a request (wire/deferred-release.ts). Null if its lock has no pending
-   * release.
+   * Returns a function that computes, for each attempt of a request, the condition on the leader's term
+   * (wire/deferred-release.ts). Null if the request's lock has no pending release.
    */
   conditionFor(operation: Operation): ((attempt: number) => number) | null {
     const lock = operation.type === 'release' ? null : lockOf(operation);

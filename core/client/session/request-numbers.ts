@@ -22,7 +22,10 @@ export interface RequestNumber {
 }
 
 export interface RequestNumbers {
-  /** All requests with lower sequence numbers have completed. Always 1 with a table, where slot reuse conveys this. */
+  /**
+   * All requests with lower sequence numbers have completed. Always 1 with a slot table, where reusing a slot tells the
+   * servers that its previous request has completed.
+   */
   readonly answeredBelow: number;
   /** True if no request is in flight and no capacity is reserved for a held lock. */
   readonly idle: boolean;

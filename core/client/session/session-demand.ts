@@ -2,8 +2,8 @@
  * Decides when a client needs additional sessions. This happens only below cluster version 3, where a session has a
  * window of 32 requests; one session with a slot table has capacity for all requests.
  *
- * A blocked acquire pins the window. The client then opens another session, and closes it after it has been idle for a
- * while.
+ * An acquire that waits for a lock keeps the window from advancing. The client then opens another session, and closes
+ * it after it has been idle for a while.
  */
 
 import {
@@ -22,7 +22,7 @@ export class SessionDemand {
   readonly #close: (session: Session) => void;
   /** The idle sessions, each with the timer that closes it. */
   readonly #idle = new Map<Session, Timer>();
-  /** After a failed open, no session is opened just for throughput before this time. */
+  /** After opening a session has failed, the client opens none merely for throughput until this time. */
   #nextOpenAt = Number.NEGATIVE_INFINITY;
   #closed = false;
 

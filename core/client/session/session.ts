@@ -41,7 +41,10 @@ export interface BeginOptions {
   readonly onAck?: () => void;
   /** If true, the caller calls `finish` itself, because it may have to resend the request. */
   readonly finishManually?: boolean;
-  /** True for a `finishManually` release that the leader may defer. If it does, the session finishes the request. */
+  /**
+   * True for a release that the leader may acknowledge before writing it. If it does, the session calls `finish`
+   * despite `finishManually`.
+   */
   readonly mayDefer?: boolean;
 }
 
@@ -250,7 +253,8 @@ export class Session {
 
   /**
    * Checks with a server that the session is alive, if this process was paused or its machine suspended. `sleptMs` is
-   * the time spent suspended since the last check. Only timers measure it, because that costs more than a request.
+   * the time spent suspended since the last check. Only the keep-alive timer passes it, because it is too expensive to
+   * measure for every request.
    */
   #checkAfterPause(sleptMs: number): void {
     const { clock } = this.#channel;

@@ -7,7 +7,7 @@
  * Invariants:
  *
  * - A request that may have started in one session is never sent in another, unless it has an idempotency key.
- * - After such a move, only a cached result is definite: every other failure is an unknown outcome.
+ * - After a retry in another session, only a cached result is definite: every other failure is an unknown outcome.
  * - The queue of waiting requests is bounded.
  * - The client opens one session at a time.
  */

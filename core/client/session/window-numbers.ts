@@ -2,9 +2,9 @@
  * Sequence numbers for a session with a sliding window, which servers use below cluster version 3. The window spans 32
  * numbers from the oldest open request.
  *
- * An acquire that waits for hours pins the window: after 31 further requests the client could not even send the release
- * that the acquire waits for. So the session reserves numbers for what each lock owner must still send: 2 while it
- * waits (a cancel, and a release if the grant wins the race), then 1 for each reentrant hold.
+ * An acquire that waits for hours keeps the window from advancing: after 31 further requests the client could not even
+ * send the release that the acquire waits for. So the session reserves numbers for what each lock owner must still
+ * send: 2 while it waits (a cancel, and a release if the grant wins the race), then 1 for each reentrant hold.
  */
 
 import { ChurnMap } from '../../base/churn.ts';

@@ -15,7 +15,7 @@ test('chooseFloor: refuses an implausible clock unless the operator gives a floo
   const cases: [Partial<FloorInput>, RegExp][] = [
     [{ nowMs: 20_000, modifiedMs: 0 }, /shows 1970-01-01T00:00:20Z, which is before this program/],
     [{ nowMs: Date.UTC(2300, 0, 1) }, /too far in the future/],
-    [{ highest: (NOW_MS + 1) * 1_000 }, /behind the floor of the backup's own cluster/],
+    [{ highest: (NOW_MS + 1) * 1_000 }, /lower numbers than the backup's cluster has already issued/],
     [{ modifiedMs: NOW_MS + 2 * DAY_MS }, /before the backup file was written/],
   ];
   for (const [input, message] of cases) {

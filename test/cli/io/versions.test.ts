@@ -28,7 +28,7 @@ test('describeAvailableRaise: offers a raise only when every server responds and
   t.is(describeAvailableRaise({ ...cluster([3, 3, 3]), leader: null }), null);
   t.regex(
     describeAvailableRaise(cluster([3, 4, 3])) ?? '',
-    /supports cluster version 3, and 2 is in force.*10,000 locks/,
+    /supports cluster version 3, but the cluster uses 2.*10,000 locks/,
   );
 });
 
