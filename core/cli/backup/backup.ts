@@ -89,8 +89,8 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
   }
   if (settings.switch('json')) await output.json({ file: path, index, term, logs: logs.length, records });
   else if (!settings.switch('quiet')) {
-    const copied = `${logs.length} logs with ${records} records`;
-    await output.line(`${path}: ${copied}, as of entry ${index} of term ${term}`);
+    const summary = `${logs.length} logs with ${records} records`;
+    await output.line(`${path}: ${summary}, as of entry ${index} of term ${term}`);
     await output.line(
       'This is the state of one server. If several servers survive, use the backup with the highest term and, among equal terms, the highest entry.',
     );

@@ -162,8 +162,8 @@ function checkPositionals(
   child: readonly string[] | null,
 ): void {
   const countMax = command.positionals.length;
-  const least = command.positionals.filter((positional) => positional.optional !== true).length;
-  if (supplied.length < least) {
+  const countMin = command.positionals.filter((positional) => positional.optional !== true).length;
+  if (supplied.length < countMin) {
     throw wrongUsage(
       `${name(command)}: ${command.positionals[supplied.length]?.name} is missing; usage: ${usageLine(command)}`,
     );

@@ -70,8 +70,8 @@ export class LeaderTracker {
   /** The first seed server. If it has several addresses, the one that has responded. */
   get first(): Address {
     const addresses = this.#seeds[0] as readonly Address[];
-    const onResponse = addresses.find((address) => this.estimate(address).smoothedMs !== null);
-    return onResponse ?? (addresses[0] as Address);
+    const responsive = addresses.find((address) => this.estimate(address).smoothedMs !== null);
+    return responsive ?? (addresses[0] as Address);
   }
 
   /** The addresses of the seed servers: one for each server first, then the rest. */
@@ -132,10 +132,10 @@ export class LeaderTracker {
   timeoutMs(address: Address): number {
     const estimate = this.estimate(address);
     if (estimate.smoothedMs !== null) return estimate.timeoutMs;
-    const onResponse = [...this.#estimates.values()].filter(({ smoothedMs }) => smoothedMs !== null);
-    return onResponse.length === 0
+    const measured = [...this.#estimates.values()].filter(({ smoothedMs }) => smoothedMs !== null);
+    return measured.length === 0
       ? estimate.timeoutMs
-      : Math.max(...onResponse.map(({ timeoutMs }) => timeoutMs));
+      : Math.max(...measured.map(({ timeoutMs }) => timeoutMs));
   }
 
   /** The server at `address` has timed out. Rotates to the next one. */

@@ -27,13 +27,13 @@ export interface Turn {
 
 export class RetryQueue {
   /** The waiting requests, in the order in which they will probe. */
-  readonly #waiting = new Set<Waiter>();
+  readonly #waiters = new Set<Waiter>();
   #probeTimer: Timer | null = null;
   #probes = 0;
   #probedAt = Number.NEGATIVE_INFINITY;
 
   get isEmpty(): boolean {
-    return this.#waiting.size === 0;
+    return this.#waiters.size === 0;
   }
 
   /** Calls `retry` once: on its turn, at its deadline, or on `resumeAll`. */
@@ -41,7 +41,7 @@ export class RetryQueue {
     const waiting: Waiter = { retry, timer: null };
     if (Number.isFinite(withinMs))
       waiting.timer = clock.after(Math.max(0, withinMs), () => this.#resume(waiting));
-    this.#waiting.add(waiting);
+    this.#waiters.add(waiting);
     const waitedMs = hasWaited ? clock.now() - this.#probedAt : 0;
     if (this.#probeTimer === null) this.#scheduleProbe(clock, delayMs, waitedMs);
     return { cancel: () => this.#remove(waiting) };
@@ -50,20 +50,20 @@ export class RetryQueue {
   #scheduleProbe(clock: Clock, delayMs: Turn['delayMs'], waitedMs = 0): void {
     this.#probeTimer = clock.after(Math.max(0, delayMs(this.#probes + 1) - waitedMs), () => {
       this.#probeTimer = null;
-      const [next] = this.#waiting;
+      const [next] = this.#waiters;
       if (next === undefined) return;
       this.#probes += 1;
       this.#probedAt = clock.now();
       this.#resume(next);
       // The probe may never get a response, so schedule the next one now.
-      if (this.#probeTimer === null && this.#waiting.size > 0) this.#scheduleProbe(clock, delayMs);
+      if (this.#probeTimer === null && this.#waiters.size > 0) this.#scheduleProbe(clock, delayMs);
     });
   }
 
   #remove(waiting: Waiter): void {
     waiting.timer?.cancel();
-    this.#waiting.delete(waiting);
-    if (this.#waiting.size > 0) return;
+    this.#waiters.delete(waiting);
+    if (this.#waiters.size > 0) return;
     this.#probeTimer?.cancel();
     this.#probeTimer = null;
   }
@@ -76,6 +76,6 @@ export class RetryQueue {
   /** Resumes all waiting requests, because a leader has responded or the client has discovered another server. */
   resumeAll(): void {
     this.#probes = 0;
-    for (const waiting of [...this.#waiting]) this.#resume(waiting);
+    for (const waiting of [...this.#waiters]) this.#resume(waiting);
   }
 }
