@@ -24,7 +24,8 @@ export class CriticalError extends Error {
 }
 
 /**
- * Runs code that changes the Raft state, or state that must stay consistent with it. Any error becomes a CriticalError.
+ * Runs code that changes the Raft state, or state that must stay consistent with it. Wraps any error in a
+ * CriticalError, which ends the process.
  */
 export function critical<T>(work: () => T): T {
   try {

@@ -13,7 +13,7 @@ export interface ByteSource {
   subarray(start: number, end: number): Uint8Array;
 }
 
-/** One step writes or reads this many items, or little more than this many bytes. */
+/** One step (steps.ts) encodes or decodes at most STEP_ITEMS items, and little more than STEP_BYTES bytes. */
 const STEP_ITEMS = 512;
 const STEP_BYTES = 65_536;
 
@@ -28,7 +28,7 @@ function writtenPiece(bytes: Uint8Array): Piece {
   return { length: bytes.length, write: (writer) => writer.raw(bytes) };
 }
 
-/** Encodes the items once to learn the size of each run of them. Keeps none of the bytes. */
+/** Splits the items into pieces, and encodes each piece once to learn its size. Keeps none of the bytes. */
 function* measure<T>(items: readonly T[], write: Write<T>): Steps<Piece[]> {
   const pieces: Piece[] = [];
   const scratch = new Writer();
@@ -83,7 +83,7 @@ export class SourceWriter {
     return this.#writer;
   }
 
-  /** Writes a count and the items now. Their bytes stay in memory. */
+  /** Encodes the item count and the items immediately. The encoded bytes stay in memory. */
   *list<T>(items: Listing<T>, write: Write<T>): Steps {
     this.#writer.varint(items.length);
     let count = 0;
@@ -126,7 +126,7 @@ export class SourceWriter {
  */
 export class StreamReader {
   #missingBytes: number;
-  /** The bytes that `#reader` reads, and the chunks that came after them. */
+  /** `#reader` reads `#bytes`. `#chunks` holds the input that arrived later. */
   #bytes: Uint8Array = new Uint8Array();
   #reader = new Reader(this.#bytes);
   #chunks: Uint8Array[] = [];

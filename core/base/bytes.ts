@@ -2,7 +2,7 @@
  * Reads and writes bytes. Only this file knows how numbers and strings are laid out in a message.
  *
  * Numbers are little-endian, or LEB128 varints up to 2^53 - 1. A Reader never reads past its end and never allocates
- * more than its input's size. Invalid input throws DecodeError, which only `decode` catches. So every decoder is total.
+ * more than its input's size. Invalid input throws DecodeError, which only `decode` catches. So `decode` never throws for bad input.
  */
 
 import { assert } from './assert.ts';
@@ -86,11 +86,11 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** For smaller arrays the call costs more than it saves. */
+/** `discard` ignores smaller arrays, because freeing them explicitly costs more than it saves. */
 const DISCARDED_BYTES_MIN = 1_024;
 
 /**
- * Frees the entire buffer behind `bytes`. Call it when nothing reads the bytes any more. Does nothing if `kept` shares
+ * Frees the entire buffer behind `bytes`. Call it when nothing reads the bytes any more. Does nothing if `stillUsed` shares
  * that buffer.
  *
  * Without this, off-heap buffers accumulate, and every 64 MiB of them trigger a full garbage collection. A use after
@@ -126,12 +126,12 @@ function recycle(slab: Slab): void {
   if (slab.bytes.length === SLAB_BYTES && spareSlabs.length < SPARE_SLABS_MAX) spareSlabs.push(slab);
 }
 
-/** The placeholder of a Writer that has finished or has lent its buffer. */
+/** Replaces the buffer of a Writer that has finished, or whose buffer is in use by `lend`. */
 const NO_SLAB = newSlab(0);
 
-/** After lending, a Writer reuses its buffer unless it is larger than this. */
+/** After `lend`, a Writer reuses its buffer unless the buffer is larger than this. */
 const LENT_BYTES_KEPT = 2 * 1_048_576;
-/** Lent bytes are overwritten with this value on return, so that a use after free fails at once. */
+/** `lend` overwrites the bytes with this value when it ends, so that a use after free fails at once. */
 const POISON = 0xdb;
 
 /** Writes bytes into memory that grows as needed. `finish` returns exactly what was written, and ends the writer. */
@@ -188,7 +188,7 @@ export class Writer {
 
   /** An integer in [0, 2^53), in eight bytes. */
   u64(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, () => `not a counter: ${value}`);
+    assert(Number.isSafeInteger(value) && value >= 0, () => `not a non-negative safe integer: ${value}`);
     const at = this.#reserve(8);
     const { view } = this.#slab;
     view.setUint32(at, value % 0x1_0000_0000, true);
@@ -198,7 +198,7 @@ export class Writer {
 
   /** An integer in [0, 2^53), in one to eight bytes. */
   varint(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, () => `not a counter: ${value}`);
+    assert(Number.isSafeInteger(value) && value >= 0, () => `not a non-negative safe integer: ${value}`);
     let rest = value;
     while (rest >= 0x80) {
       this.u8((rest % 0x80) | 0x80);
@@ -255,7 +255,10 @@ export class Writer {
     return this;
   }
 
-  /** Passes the written bytes to `use`, then starts again in the same memory. They are valid only during `use`. */
+  /**
+   * Passes the written bytes to `use`, then resets the writer and reuses its buffer. The bytes are valid only during
+   * `use`.
+   */
   clear(use: (written: Uint8Array) => void): void {
     use(this.#slab.bytes.subarray(0, this.#at));
     this.#at = 0;
@@ -293,8 +296,8 @@ export class Writer {
 }
 
 /**
- * Most names are ASCII and at most this long. For them, joining the characters takes half as long as decoding UTF-8. V8
- * joins longer strings only later, when they are used.
+ * Most names are ASCII and at most this long. Building such a string character by character takes half as long as
+ * decoding UTF-8. For longer strings V8 defers the concatenation, so nothing would be gained.
  */
 const SHORT_TEXT_BYTES = 12;
 
@@ -333,7 +336,7 @@ export class Reader {
 
   bool(): boolean {
     const value = this.u8();
-    if (value > 1) this.fail(`not a flag: ${value}`);
+    if (value > 1) this.fail(`not a boolean: ${value}`);
     return value === 1;
   }
 

@@ -60,8 +60,7 @@ export function codeRow(code: Code): CodeRow {
 
 /**
  * The reasons that refine a refusal's code. On the wire a reason is its index in this list. Whether a request took
- * effect follows from the code alone.
- * reasons.ts explains each one.
+ * effect follows from the code alone. reasons.ts explains each reason.
  */
 export const REASONS = [
   'none',

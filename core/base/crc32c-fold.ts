@@ -17,14 +17,14 @@
  * 16 nibbles at once. Plank et al., "Screaming Fast Galois Field Arithmetic Using Intel SIMD Instructions" (FAST '13),
  * multiply that way.
  *
- * A block has four rows of 32 bytes. The four bytes of a column can have every remainder of 32 bits; four bytes that
+ * A block has four rows of 32 bytes. The four bytes of a column can represent any 32-bit remainder; four bytes that
  * are 16 apart could not. So each nibble of a column moves into the same column of the next block, in the same way for
  * all columns.
  */
 
 /**
- * Entry 8 × row + i is a column, its first row in the lowest byte. It has the same remainder as bit i of that row one
- * block earlier.
+ * Entry 8 × row + i holds the four bytes of a column, with the first row in the lowest byte. That column has the same
+ * CRC remainder as bit i of `row` in the previous block.
  */
 // biome-ignore format: a table
 const MOVED = [
@@ -39,7 +39,7 @@ export const FOLD_BYTES_MAX = 65_536;
 const ROWS = [0, 1, 2, 3];
 const ROW_BYTES = 32;
 const VECTOR_BYTES = 16;
-/** The two halves of a row, and the two nibbles of a byte. */
+/** Indexes the two vectors of a row, and also the two nibbles of a byte. */
 const HALVES = [0, 1];
 
 /**
@@ -61,7 +61,7 @@ const section = (id: number, content: readonly number[]): number[] => [
 
 const get = (local: number): number[] => [0x20, local];
 const set = (local: number): number[] => [0x21, local];
-/** The constant is signed, so its last byte must be below 64. */
+/** Emits i32.const. Its operand is a signed LEB128 number, so the last byte must be below 64. */
 const number = (value: number): number[] => [0x41, (value & 0x7f) | 0x80, value >>> 7];
 const load = (offset: number): number[] => [0xfd, 0x00, 0, ...leb128(offset)];
 const store = (offset: number): number[] => [0xfd, 0x0b, 0, ...leb128(offset)];

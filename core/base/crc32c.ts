@@ -1,5 +1,5 @@
 /**
- * CRC-32C (Castagnoli; RFC 3720 appendix B.4), the checksum of the write-ahead log and of every record's chain.
+ * CRC-32C (Castagnoli; RFC 3720 appendix B.4), the checksum of the write-ahead log and of the logs' records.
  *
  * `crc32c(bytes, seed)` continues a checksum: crc32c(b, crc32c(a)) is the checksum of a followed by b. So a log's chain
  * value needs only one number for each record.
@@ -7,7 +7,7 @@
 
 import { BLOCK_BYTES, compileFold, FOLD_BYTES_MAX, type Fold } from './crc32c-fold.ts';
 
-/** The numbers are signed, because JavaScript's bitwise operators work with signed numbers. */
+/** The lookup tables for slicing-by-8. Their entries are signed, like the results of JavaScript's bitwise operators. */
 const TABLES: Int32Array[] = [];
 
 function buildTables(): void {
@@ -41,7 +41,7 @@ const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES as [
   Int32Array,
 ];
 
-/** The input sizes from which reading words, and folding, are faster than reading bytes. */
+/** The smallest inputs for which reading 32-bit words, and folding (crc32c-fold.ts), are faster than reading bytes. */
 const WORDS_FROM_BYTES = 256;
 const FOLD_FROM_BYTES = 768;
 

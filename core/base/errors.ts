@@ -105,7 +105,7 @@ export class LockLostError extends BrambleError {
   }
 }
 
-/** The usual `instanceof`, without the classes' own rules. */
+/** The standard `instanceof` check, which ignores the `Symbol.hasInstance` overrides in this file. */
 function isInstance(type: abstract new (...args: never[]) => unknown, value: unknown): boolean {
   return Function.prototype[Symbol.hasInstance].call(type, value);
 }
@@ -165,7 +165,7 @@ let isWatching = false;
 interface Suppressing {
   /** What the disposal threw. */
   readonly error: unknown;
-  /** What was thrown before. */
+  /** What the `await using` block threw before the disposal. */
   readonly suppressed: unknown;
 }
 

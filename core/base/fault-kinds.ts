@@ -27,7 +27,7 @@ export type Values = Readonly<Record<Parameter, number>>;
 export const REORDER_DELAY_MS = 10;
 /** With rate, a datagram is dropped if it would wait longer than this. */
 export const RATE_QUEUE_MS = 500;
-/** The headers are included. */
+/** The size of the largest Ethernet frame, including all headers. */
 const DATAGRAM_BYTES_MAX = 1_514;
 
 /** A setting that the console offers in addition to target and duration. */
@@ -44,7 +44,10 @@ interface Offer {
   readonly hint: string;
 }
 
-/** A fault and its target. `link` is, for example, "n1 → n2"; `others` is the peer or "the others". */
+/**
+ * The input for describing a fault in words. `link` is, for example, "n1 → n2"; `others` is the peer's name or "the
+ * others".
+ */
 interface Placed extends Partial<Values> {
   readonly node: string;
   readonly direction?: 'in' | 'out' | 'both';
@@ -61,12 +64,12 @@ export interface Fate {
 
 /** The shaper's context when it applies a fault to a datagram. */
 interface Passage {
-  /** Whether the datagram is among the fault's `percent`. */
+  /** True if the shaper has randomly selected this datagram, with the fault's `percent` as the probability. */
   readonly isPicked: boolean;
   /** Draws a random number from 0 to 1. */
   readonly fraction: () => number;
   readonly now: number;
-  /** When the link to this peer is idle again in this direction. The shaper keeps it for each fault. */
+  /** For rate limits: when the link to this peer is idle again in this direction. The shaper stores one per fault. */
   readonly line: { freeAt: number };
 }
 
@@ -80,9 +83,9 @@ interface Tc {
   readonly netem: (values: Values, earlier: NetemOptions) => NetemOptions;
   /** The action of the filter in front of that netem. */
   readonly action?: (values: Values) => string;
-  /** The counter of netem that shows the fault's hits; null if none does. */
+  /** The netem counter that shows how many datagrams the fault has affected; null if no counter does. */
   readonly counter: 'drops' | 'packets' | null;
-  /** The kernel refuses this kind while another peer has a netem, too. */
+  /** True if the kernel refuses this kind while another peer has a netem qdisc, too. */
   readonly needsOnlyNetem?: true;
 }
 
@@ -99,7 +102,7 @@ export interface Conditions {
 export interface KindRow extends Offer {
   /** What the fault acts on: the datagrams between servers, a server's disk, or its process. */
   readonly place: 'network' | 'disk' | 'process';
-  /** The parameters that a request must have, and those that it may have. */
+  /** The parameters that a request for this fault must have (`needs`), and those that are optional (`takes`). */
   readonly needs: readonly Parameter[];
   readonly takes: readonly Parameter[];
   /** True if the fault blocks everything, so that other faults on the same target have no visible effect. */
@@ -110,13 +113,13 @@ export interface KindRow extends Offer {
   readonly amount?: Amount;
   /** The longest duration in seconds, if the console offers less for this kind than for others. */
   readonly secondsMax?: number;
-  /** "n1 → n2 delayed by 40 ms" */
+  /** Describes an active fault, such as "n1 → n2 delayed by 40 ms". */
   readonly sentence: (fault: Placed) => string;
   /** A short label shown next to the target: "+40 ms". */
   readonly effect: (amount: string) => string;
   /** The button's label: "Delay n1 → n2 by 40 ms". */
   readonly order: (place: string, amount: string) => string;
-  /** Its parameters in a scenario, for a strength from 0 to 1. */
+  /** Returns the fault's parameters in a chaos scenario, for a strength from 0 to 1. */
   readonly measures: (strength: number) => Partial<Values>;
 
   /** What the server's shaper does to a datagram. Returns null to drop it, and `fate` itself to leave it alone. */
@@ -146,7 +149,7 @@ const percentAmount = (preset: number): Amount => ({
 const percentForStrength = (strength: number) => ({ percent: Math.round(5 + 45 * strength) });
 const none = () => ({});
 
-/** Returns a copy with one bit flipped. `fraction` says which one. */
+/** Returns a copy with one bit flipped. `fraction`, from 0 to 1, is the bit's relative position. */
 function flipped(datagram: Uint8Array, fraction: number): Uint8Array {
   const copy = datagram.slice();
   const bit = Math.floor(fraction * copy.length * 8);
@@ -210,7 +213,7 @@ const TABLE = {
     order: (place, amount) => `Duplicate ${amount} on ${place}`,
     measures: percentForStrength,
     shaper: (_, fate, { isPicked }) => (isPicked ? { ...fate, copies: fate.copies + 1 } : fate),
-    // A second netem could duplicate the copy again, without end.
+    // A second netem qdisc could duplicate the duplicates, in an endless loop.
     tc: { netem: ({ percent }) => ({ duplicate: `${percent}%` }), counter: null, needsOnlyNetem: true },
     simulator: { weight: 1, conditions: (prng) => ({ duplicate: 0.1 + prng.fraction() * 0.4, delayMs: 20 }) },
   },
@@ -273,8 +276,8 @@ const TABLE = {
     },
     tc: {
       netem: ({ kilobitsPerSecond }) => ({ rate: `${kilobitsPerSecond}kbit` }),
-      // netem limits how many datagrams wait, not how long. A policer with the same rate drops each datagram that
-      // would wait behind more than its burst.
+      // netem limits the number of queued datagrams, but not their delay. So a policer with the same rate drops each
+      // datagram that would wait longer than RATE_QUEUE_MS.
       action: ({ kilobitsPerSecond }) => {
         const burst = Math.round((kilobitsPerSecond * RATE_QUEUE_MS) / 8) + DATAGRAM_BYTES_MAX;
         return `police rate ${kilobitsPerSecond}kbit burst ${burst} conform-exceed drop/ok`;
@@ -358,12 +361,12 @@ const TABLE = {
 export type FaultKind = keyof typeof TABLE;
 export const FAULT_KINDS: Readonly<Record<FaultKind, KindRow>> = TABLE;
 
-/** The kinds whose entries fit `Row`, such as `KindWith<{ place: 'disk' }>`. */
+/** The fault kinds whose table rows match the type `Row`, such as `KindWith<{ place: 'disk' }>`. */
 export type KindWith<Row> = {
   [Kind in FaultKind]: (typeof TABLE)[Kind] extends Row ? Kind : never;
 }[FaultKind];
 
-/** The kinds whose entries pass a test, in the order of the table. */
+/** Returns the fault kinds whose table rows satisfy `test`, in table order. */
 export function kindsWhere(test: (row: KindRow) => boolean): FaultKind[] {
   return (Object.keys(TABLE) as FaultKind[]).filter((kind) => test(FAULT_KINDS[kind]));
 }

@@ -15,7 +15,7 @@ export type DiskFaultKind = KindWith<{ place: 'disk' }>;
 export type NetworkFaultKind = KindWith<{ place: 'network' }>;
 type ServerFaultKind = DiskFaultKind | NetworkFaultKind;
 
-/** A datagram names a kind by its position in this list. */
+/** On the wire, a fault kind is encoded as its index in this list. */
 export const SERVER_FAULT_KINDS = kindsWhere(
   ({ place }) => place !== 'process',
 ) as readonly ServerFaultKind[];
@@ -49,7 +49,7 @@ export interface StandingFault {
   readonly fault: ServerFault;
   /** The time until the fault expires. */
   readonly remainingMs: number;
-  /** How many datagrams or disk operations it has dropped, delayed, changed or refused. */
+  /** How many datagrams or disk operations the fault has dropped, delayed, changed or refused. */
   readonly hits: number;
 }
 

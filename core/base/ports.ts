@@ -1,6 +1,6 @@
 /**
- * The ports for time, randomness and log messages. core/node implements them for production. In tests and in the
- * simulator a seed decides what they return.
+ * The interfaces (ports) through which the code gets time and randomness and writes log messages. core/node implements
+ * them for production. Tests and the simulator use deterministic, seeded implementations.
  */
 
 /** A scheduled callback. */
@@ -18,7 +18,8 @@ export interface Clock {
   /** Calls back in the next iteration of the event loop, after the pending callbacks. */
   soon(callback: () => void): void;
   /**
-   * Increases by the milliseconds that the machine is suspended, during which `now` stops. Absent if it never suspends.
+   * A counter that grows by the milliseconds for which the machine is suspended, during which `now` stops. Absent on a
+   * clock that is never suspended.
    */
   sleptMs?(): number;
 }

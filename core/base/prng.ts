@@ -53,7 +53,7 @@ export class Prng implements Entropy {
     return bytes;
   }
 
-  /** Returns an independent generator. So the numbers that one part draws do not change those of another. */
+  /** Returns an independent generator, so that the draws of one component do not change those of another. */
   fork(): Prng {
     return new Prng(this.u32() + this.u32() * 0x20_0000);
   }

@@ -32,7 +32,10 @@ export class RoundTripEstimate {
     );
   }
 
-  /** `isRough` says that the sample may include more than the round trip. The next sample then replaces it. */
+  /**
+   * Adds a measured round trip. `isRough` marks a sample that may include other delays: it is used only until the first
+   * exact sample arrives.
+   */
   sample(roundTripMs: number, isRough = false): void {
     assert(roundTripMs >= 0, () => `negative round-trip time: ${roundTripMs} ms`);
     if (isRough && this.#smoothedMs !== null) return;

@@ -12,17 +12,20 @@ export interface Listing<T> extends Iterable<T> {
   readonly length: number;
 }
 
-/** The weight of one step. An item of a few small fields weighs 1. */
+/** How much work one step does, in units of one item with a few small fields. */
 const STEP_WEIGHT = 512;
 /** Scanning this many bytes of a string takes as long as handling a small item. */
 export const BYTES_PER_WEIGHT = 128;
-/** One turn of the event loop runs steps for this long, and at most this many: simulated time does not pass. */
+/**
+ * `runTurn` yields to the event loop after this time, or after this many steps. The step limit is needed in the
+ * simulator, whose clock stands still during a computation.
+ */
 const TURN_MS = 4;
 const TURN_STEPS = 32;
 
 const unitWeight = (): number => 1;
 
-/** Visits all items, and pauses after each step's weight of them. */
+/** Visits all items, and yields whenever their total weight reaches STEP_WEIGHT. */
 export function* each<T>(
   items: Iterable<T>,
   visit: (item: T) => void,

@@ -1,4 +1,4 @@
-/** What a client takes from its process and machine. */
+/** Provides a client's defaults from its environment: the BRAMBLE_* variables, the host name and the wall clock. */
 
 import { hostname } from 'node:os';
 import process from 'node:process';

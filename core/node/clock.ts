@@ -9,7 +9,7 @@ import { uptime } from 'node:os';
 import { hrtime } from 'node:process';
 import type { Clock, Timer } from '../base/ports.ts';
 
-/** Each request reads the clock several times. Without a BigInt that takes half the time. */
+/** Avoids `hrtime.bigint`, which takes twice as long: each request reads the clock several times. */
 const now = (): number => {
   const [seconds, nanoseconds] = hrtime();
   return seconds * 1e3 + nanoseconds / 1e6;

@@ -71,7 +71,10 @@ class NodeAead implements Aead {
     this.#key = new Uint8Array(key);
   }
 
-  /** OpenSSL would import plain bytes for each datagram, which takes longer than sealing one. */
+  /**
+   * Caches the key as a KeyObject. Otherwise OpenSSL would import the raw key for each datagram, which takes longer
+   * than the encryption.
+   */
   #importedKey(): KeyObject {
     this.#keyObject ??= createSecretKey(this.#key);
     return this.#keyObject;

@@ -35,7 +35,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
 /** The errors about a host, as opposed to a port, that only TCP receives. */
 const HOST_ERRORS: readonly (string | undefined)[] = ['EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH'];
 
-/** macOS 15 also reports this if the parent application lacks the Local Network permission. */
+/** macOS 15 also reports EHOSTUNREACH if the parent application lacks the Local Network permission. */
 const MACOS_DESCRIPTIONS = {
   EHOSTUNREACH:
     'macOS found no route to that machine (EHOSTUNREACH). Allow your terminal to use the local network in System Settings, Privacy & Security, Local Network; then restart the terminal. If it is already allowed, is the machine on, and the address right?',

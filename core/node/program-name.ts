@@ -8,7 +8,7 @@ const INTERPRETER = /^(?:(?:ba|da|k|z)?sh|node|deno|bun|perl|php|ruby|python[\d.
 /** Generic entry files, for which the folder's name is used instead. */
 const ENTRY = /^(?:index|main|__main__)\.\w+$/;
 
-/** `argv` begins with the program, such as `['python3', 'train.py', '--fast']`, which is `train.py`. */
+/** Returns the display name for a command line. For example, `['python3', 'train.py', '--fast']` gives `train.py`. */
 export function programName(argv: readonly string[]): string {
   const [program = '', file = ''] = argv;
   const own = basename(program);

@@ -53,8 +53,8 @@ async function resolveToAddresses(text: string, resolver: Resolver): Promise<Add
  * Returns the IP addresses of each server of a cluster. A name may have several, and a name such as `localhost` does
  * not say on which of them the server listens. Each address is returned only once.
  *
- * A server whose name cannot be resolved is skipped, and `warn` gets the reason. So a machine that is down, and its
- * name with it, does not keep the client from the other servers. If no server is left, the function throws.
+ * A server whose name cannot be resolved is skipped, and `warn` gets the reason. So a machine whose name disappears
+ * while it is down does not keep the client from the other servers. If no server is left, the function throws.
  */
 export async function resolveServers(
   servers: readonly string[],

@@ -74,7 +74,7 @@ export function findMember(configuration: Configuration, node: string): Member |
   return configuration.members.find((member) => member.node === node) ?? null;
 }
 
-/** Whether this server may vote with this disk. */
+/** Whether the configuration has a voter with this server's node name and storage id. */
 export function isVoter(configuration: Configuration, server: ServerId): boolean {
   const member = findMember(configuration, server.node);
   return member?.voter === true && member.storageId === server.storageId;
@@ -86,9 +86,9 @@ export function votersOf(configuration: Configuration): readonly Member[] {
 
 /**
  * Counts the changes between two configurations. A proposal may have only one.
- * - A learner with another disk counts as one, since learners do not vote.
- * - A voter with another disk counts as two: the old voter leaves, and a new one joins.
- * - Another cluster version counts as one, so that it has an entry of its own.
+ * - A learner with a new storage id counts as one, since learners do not vote.
+ * - A voter with a new storage id counts as two: the old voter leaves, and a new one joins.
+ * - A new cluster version counts as one, so that it has an entry of its own.
  */
 export function changedMembers(before: Configuration, after: Configuration): number {
   const nodes = new Set([...before.members, ...after.members].map((member) => member.node));

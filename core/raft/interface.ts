@@ -11,14 +11,14 @@ export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'lear
 /** All values are in milliseconds. docs/internals/protocol.md has the formula for them. */
 export interface Timing {
   /**
-   * T: a leader without contact to a majority for this long steps down (`#hasQuorum` in leadership.ts has an
-   * exception). An election starts after a random time in [T, 2T).
+   * The election timeout, called T in comments. A leader without contact to a majority for this long steps down
+   * (`#hasQuorum` in leadership.ts has an exception). An election starts after a random time in [T, 2T).
    */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
   /**
-   * A candidate waits this much longer than T before it campaigns again. This is twice the voters' fsync p99, because
-   * each voter syncs its vote to the disk.
+   * A candidate waits this much longer than the election timeout before it campaigns again. This is twice the voters'
+   * fsync p99, because each voter syncs its vote to the disk.
    */
   readonly voteWriteMs: number;
 }
@@ -82,8 +82,8 @@ export type ProposeRefusal =
 export type TransferRefusal = 'not-leader' | 'not-a-voter' | 'transferring';
 
 /**
- * True for messages that report a write. They must wait until it is durable. The others only need their term to be
- * durable.
+ * True for the message types that promise durable state, and so must wait until the pending write is durable. The other
+ * types wait only until the sender's term is durable.
  */
 export const FOLLOWS_WRITE: Readonly<Record<RaftBody['type'], boolean>> = {
   'pre-vote': false,

@@ -36,11 +36,11 @@ const LATE_ROUND_TRIPS = 3;
  * third of the replies are missing.
  */
 const FAST_ROUNDS = 4;
-/** A voter that is unresponsive for more than this many T counts as down rather than slow. */
+/** A voter that is unresponsive for more than this many election timeouts counts as down rather than slow. */
 const DOWN_TIMEOUTS = 4;
 /**
- * How many of its own pauses the leader remembers. They are at least T / 3 apart, and the longest T is only a few times
- * the shortest, so ten cover the period that the quorum check examines.
+ * How many of its own pauses the leader remembers. They are at least a third of an election timeout apart, and the
+ * longest timeout is only a few times the shortest, so ten cover the period that the quorum check examines.
  */
 const PAUSES_KEPT = 10;
 
@@ -62,9 +62,11 @@ export class Leadership {
   readonly #reads = new ReadIndex();
   #heartbeatAt = 0;
   #fastRoundAt = 0;
-  /** The values of T that recent rounds were paced by, longest first, and until when each applies. */
+  /**
+   * The election timeouts that were in effect for recent heartbeat rounds, longest first, and until when each applies.
+   */
   #recentTimeouts: readonly { readonly timeoutMs: number; readonly until: number }[] = [];
-  /** This server's recent pauses, each from when a round was due until it was sent. */
+  /** This process's recent pauses. Each lasts from when a heartbeat round was due until it was sent. */
   #pauses: readonly { readonly from: number; readonly until: number }[] = [];
   /** The index of the first entry of the leader's own term; Infinity while this server does not lead. */
   #ownTermFrom = Number.POSITIVE_INFINITY;
@@ -105,14 +107,17 @@ export class Leadership {
     this.#ownTermFrom = Number.POSITIVE_INFINITY;
   }
 
-  // --- queries -- -----------------------------------------------------------------------------------------------------
+  // --- queries -------------------------------------------------------------------------------------------------------
 
   /** True once an entry of the leader's own term is committed. */
   get serving(): boolean {
     return this.#ports.local.commitIndex >= this.#ownTermFrom;
   }
 
-  /** When the next round is due. It is due earlier while the last round lacks a quorum, since replies may be lost. */
+  /**
+   * When the next heartbeat round is due. It is due earlier while the last round lacks a quorum, since replies may be
+   * lost.
+   */
   get heartbeatAt(): number {
     return this.#reads.isAcknowledged ? this.#heartbeatAt : this.#fastRoundAt;
   }
@@ -206,14 +211,15 @@ export class Leadership {
   }
 
   /**
-   * Whether a majority has replied within T (CheckQuorum). If no other voter could win without the leader's vote, the
-   * leader waits 2T: a brief network delay would otherwise cost an election, and no other server could lead any sooner.
+   * Whether a majority has replied within the election timeout T (CheckQuorum). If no other voter could win without the
+   * leader's vote, the leader waits 2T: a brief network delay would otherwise cost an election, and no other server
+   * could lead any sooner.
    *
    * This is safe. Election timeouts are up to 2T, and Raft only requires a leader to step down within one (dissertation
    * §6.2). No read, lease or commit depends on this check.
    */
   #hasQuorum(now: number): boolean {
-    // After T decreases, the most recent rounds were still paced by the longer T, and so are their replies.
+    // After the election timeout decreases, the latest rounds and their replies still follow the longer one.
     const longest = this.#recentTimeouts.find(({ until }) => now < until)?.timeoutMs ?? 0;
     const electionTimeoutMs = Math.max(this.#ports.timing().electionTimeoutMs, longest);
     const silencesMs = votersOf(this.#configuration)
@@ -282,7 +288,7 @@ export class Leadership {
     this.#confirmed.push(...this.#reads.confirmed(quorumIndex(rounds)));
   }
 
-  /** Promotes a learner that has caught up within one short round, is responsive, and has a healthy disk. */
+  /** Promotes a learner that has caught up within one election timeout, is responsive, and has a healthy disk. */
   #promoteLearners(now: number): void {
     const { electionTimeoutMs } = this.#ports.timing();
     for (const progress of this.#followers.members()) {
@@ -313,7 +319,8 @@ export class Leadership {
       case 'append-reply':
         assert(
           body.durableIndex <= lastIndex,
-          () => `${from.node} has ${body.durableIndex}, the log ends before`,
+          () =>
+            `${from.node} acknowledged entry ${body.durableIndex}, but the leader's log ends at ${lastIndex}`,
         );
         if (progress.acknowledged(body.durableIndex, now)) {
           this.advanceCommit(now);
@@ -360,8 +367,8 @@ export class Leadership {
   }
 
   /**
-   * Commits an entry that another server has proved a former leader committed. A matching index and term imply that all
-   * earlier entries match too (Raft §5.3, §5.4.3), so no replicas need counting.
+   * Commits an entry that, as another server has proved, a former leader committed. A matching index and term imply
+   * that all earlier entries match too (Raft §5.3, §5.4.3), so no replicas need counting.
    */
   learnCommitted({ index, term }: Pick<LogEntry, 'index' | 'term'>, now: number): void {
     if (index > this.#ports.local.commitIndex && this.#ports.log.term(index) === term)
@@ -398,7 +405,7 @@ export class Leadership {
 
   // --- work for raft.ts ----------------------------------------------------------------------------------------------
 
-  /** Sends the members what they lack. Begins a round if a read is waiting for one. */
+  /** Sends each member the entries that it lacks. Starts a heartbeat round if a read is waiting for one. */
   replicate(now: number): void {
     this.#followers.sync(now);
     if (this.#reads.wantsRound(now, this.#ports.timing().heartbeatMs)) this.tick(now, true);

@@ -79,7 +79,7 @@ export class LocalLog {
     return { type: 'append-reply', durableIndex: this.#receivedIndex };
   }
 
-  /** Adds entries that follow this log. Entries that conflict with them are removed first (Raft §5.3). */
+  /** Appends entries whose predecessor matches this log. Conflicting entries are removed first (Raft §5.3). */
   #accept({ previousIndex, entries, commitIndex }: Append): void {
     for (const entry of entries) {
       if (entry.index <= this.#commitIndex || this.#log.term(entry.index) === entry.term) continue;
@@ -125,7 +125,7 @@ export class LocalLog {
     if (index <= this.#commitIndex) return;
     assert(
       index <= this.#log.lastIndex,
-      () => `commit index ${index}, the log ends at ${this.#log.lastIndex}`,
+      () => `cannot commit entry ${index}: the log ends at ${this.#log.lastIndex}`,
     );
     this.#commitIndex = index;
   }
@@ -170,9 +170,15 @@ export class LocalLog {
    */
   install(snapshot: LogSnapshot): void {
     const { index, term } = snapshot;
-    assert(index >= this.#applyFrom, () => `snapshot at ${index}, applied is ${this.#applyFrom - 1}`);
+    assert(
+      index >= this.#applyFrom,
+      () => `cannot install a snapshot at ${index}: the applied index is ${this.#applyFrom - 1}`,
+    );
     const kept = this.#log.term(index) === term;
-    assert(kept || index > this.#commitIndex, () => `snapshot at ${index} of another term than the log's`);
+    assert(
+      kept || index > this.#commitIndex,
+      () => `the snapshot at ${index} conflicts with a committed entry`,
+    );
     this.#log.install(snapshot);
     this.#commitIndex = Math.max(this.#commitIndex, index);
     this.#applyFrom = index + 1;
@@ -187,14 +193,23 @@ export class LocalLog {
    * it ignores a write whose last entry another leader has replaced.
    */
   saved(index: number): void {
-    assert(index < this.#applyFrom, () => `a snapshot at ${index}, applied is ${this.#applyFrom - 1}`);
+    assert(
+      index < this.#applyFrom,
+      () => `the saved snapshot at ${index} is beyond the applied index ${this.#applyFrom - 1}`,
+    );
     this.#durableIndex = Math.max(this.#durableIndex, index);
   }
 
   /** Drops the entries up to `index`, which the durable snapshot covers. */
   compact(index: number): void {
-    assert(index <= this.#durableIndex, () => `cannot compact to ${index}: durable is ${this.#durableIndex}`);
-    assert(index < this.#applyFrom, () => `cannot compact to ${index}: applied is ${this.#applyFrom - 1}`);
+    assert(
+      index <= this.#durableIndex,
+      () => `cannot compact to ${index}: the durable index is ${this.#durableIndex}`,
+    );
+    assert(
+      index < this.#applyFrom,
+      () => `cannot compact to ${index}: the applied index is ${this.#applyFrom - 1}`,
+    );
     this.#log.compact(index);
   }
 }

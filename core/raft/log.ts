@@ -23,7 +23,7 @@ export interface RaftLogStart {
   readonly entries: readonly LogEntry[];
 }
 
-/** What the log knows of a snapshot. It covers every entry up to `index`, and `term` is the term of that entry. */
+/** A snapshot's metadata. The snapshot covers every entry up to `index`, and `term` is the term of that entry. */
 export interface LogSnapshot {
   readonly index: number;
   readonly term: number;
@@ -92,12 +92,12 @@ export class RaftLog {
     );
     assert(
       entry.term >= this.lastTerm,
-      () => `entry ${entry.index}: term ${entry.term} after ${this.lastTerm}`,
+      () => `entry ${entry.index} has term ${entry.term}, below the log's last term ${this.lastTerm}`,
     );
     this.#entries.push(entry);
     if (entry.type !== 'configuration') return;
     const decoded = decodeConfiguration(entry.data);
-    assert(decoded.ok, () => `entry ${entry.index}: a configuration that cannot be read`);
+    assert(decoded.ok, () => `entry ${entry.index}: cannot decode its configuration`);
     this.#configurations.push({ index: entry.index, configuration: decoded.value });
   }
 

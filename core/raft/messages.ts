@@ -10,7 +10,7 @@ import type { LogEntry, ServerId } from './types.ts';
 
 /** What a server reports about its disk with every heartbeat reply. */
 export interface DiskReport {
-  /** True if more than the reserve is free. The leader may then admit commands that grow the data. */
+  /** True if the disk has more free space than its reserve. The leader may then admit commands that grow the data. */
   readonly roomy: boolean;
   /** How long the current disk operation has been running, in milliseconds; 0 if none is. */
   readonly stalledMs: number;
@@ -56,7 +56,7 @@ export type RaftBody =
    * `transfersOver`: transfers up to this number were aborted. A delayed or duplicated vote request or TimeoutNow that
    * refers to one of them deposes no leader.
    *
-   * `electionTimeoutMs`: the leader's T. Followers adopt it, since they measure no round trips themselves.
+   * `electionTimeoutMs`: the leader's election timeout. Followers adopt it, since they measure no round trips themselves.
    */
   | {
       readonly type: 'heartbeat';

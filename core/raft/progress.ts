@@ -43,14 +43,14 @@ export class Progress {
   /** The highest cluster version that the member supports; 0 before its first reply. */
   versionMax = 0;
   /**
-   * Since when the member has been reporting that it lacks entries that it had acknowledged. Null if it does not, or if
-   * it has acknowledged something since.
+   * When the member first reported missing entries that it had acknowledged. Null if there was no such report since its
+   * last acknowledgement.
    */
   lossSince: number | null = null;
   /** When the in-flight probe was sent; null if the leader may send one. */
   probeSentAt: number | null = null;
   /**
-   * A learner's round (dissertation §4.2.1). The learner must reach `roundTarget`, which was the last index at
+   * A learner's catch-up round (dissertation §4.2.1). The learner must reach `roundTarget`, which was the last index at
    * `roundStartedAt`.
    */
   roundTarget: number;
@@ -62,10 +62,10 @@ export class Progress {
   readonly #acknowledgements = new RoundTripEstimate(REPEAT_FLOOR_MS);
   /** The timeout multiplier after a retransmission (Karn's algorithm). */
   #backoff = 1;
-  /** When an in-flight entry was last acknowledged, and the number of retransmissions since. */
+  /** When the retransmission timer last restarted, and the number of retransmissions since the last acknowledgement. */
   #quietSince = 0;
   #retransmits = 0;
-  /** The newest gap that was filled: its last entry, and when it was filled. */
+  /** The last gap whose entries the leader resent: the gap's last index, and the time of the resend. */
   #filled = { to: 0, at: Number.NEGATIVE_INFINITY };
 
   constructor(member: Member, at: { readonly nextIndex: number; readonly now: number }) {
@@ -183,7 +183,8 @@ export class Progress {
   }
 
   /**
-   * Whether the leader may fill a gap now. The member reports the same gap repeatedly while the entries are in flight.
+   * Whether the leader may resend the entries of a gap now. The member keeps reporting the gap while they are in
+   * flight.
    */
   mayFillGap(gap: { readonly from: number; readonly to: number }, now: number): boolean {
     const timeoutMs = this.#timeoutMs;

@@ -4,7 +4,7 @@ import { assert } from '../base/assert.ts';
 
 /** Returns how many of `voters` are a majority. */
 export function majority(voters: number): number {
-  assert(voters >= 1, () => `no voters: ${voters}`);
+  assert(voters >= 1, () => `a majority needs at least one voter, not ${voters}`);
   return Math.floor(voters / 2) + 1;
 }
 

@@ -57,7 +57,7 @@ export class Raft {
   #leader: string | null = null;
   #leaderHeardAt = Number.NEGATIVE_INFINITY;
   #electionAt: number;
-  /** The T of this term's leader; 0 while it is unknown. */
+  /** The election timeout of this term's leader; 0 while it is unknown. */
   #leaderTimeoutMs = 0;
   #votes = new Set<string>();
   /** The latest heartbeat round that this server has not replied to; 0 if there is none. */
@@ -109,11 +109,11 @@ export class Raft {
     }
     assert(
       this.#term >= this.log.lastTerm,
-      () => `hard state of term ${this.#term}, log of term ${this.log.lastTerm}`,
+      () => `the hard state's term ${this.#term} is below the log's last term ${this.log.lastTerm}`,
     );
   }
 
-  // --- queries -- -----------------------------------------------------------------------------------------------------
+  // --- queries -------------------------------------------------------------------------------------------------------
 
   /** A follower that may not vote is a learner. */
   get role(): Role {
@@ -259,7 +259,7 @@ export class Raft {
     }
   }
 
-  /** T: this server's own, or the leader's if that is longer. */
+  /** This server's own election timeout, or the leader's if that is longer. */
   get #electionTimeoutMs(): number {
     return Math.max(this.#timing.electionTimeoutMs, this.#leaderTimeoutMs);
   }
@@ -278,8 +278,9 @@ export class Raft {
   }
 
   /**
-   * A voter is eligible for election. So may a server that the newest configuration has removed, until that configuration
-   * is committed: it may be the only server with that entry, and then no other server can win (dissertation §4.2.2).
+   * Whether this server may campaign. Every voter may. So may a former voter that the newest configuration has removed,
+   * until that configuration is committed: it may be the only server with that entry, and then no other server can win
+   * (dissertation §4.2.2).
    */
   get #isEligible(): boolean {
     const { configuration, configurationIndex } = this.log;
@@ -306,7 +307,7 @@ export class Raft {
   }
 
   #setTerm(term: number): void {
-    assert(term > this.#term, () => `term ${term} after ${this.#term}`);
+    assert(term > this.#term, () => `the new term ${term} is not above the current term ${this.#term}`);
     this.#term = term;
     this.#votedFor = null;
     this.#hardStateChanged = true;
@@ -326,7 +327,7 @@ export class Raft {
   #becomeLeader(now: number): void {
     assert(
       this.#durableTerm === this.#term,
-      () => `leads term ${this.#term}, durable is ${this.#durableTerm}`,
+      () => `cannot lead term ${this.#term}: the durable term is ${this.#durableTerm}`,
     );
     this.#role = 'leader';
     this.#leader = this.self.node;
@@ -334,7 +335,7 @@ export class Raft {
   }
 
   #countVote(from: ServerId, now: number): void {
-    // A vote counts only if it comes from the disk that the configuration names.
+    // A vote counts only if the sender's storage id is the one in the configuration.
     if (!isVoter(this.configuration, from)) return;
     this.#votes.add(from.node);
     if (this.#votes.size < majority(votersOf(this.configuration).length)) return;
@@ -467,8 +468,7 @@ export class Raft {
         this.#votedFor = key;
         this.#hardStateChanged = true;
       }
-      // If the vote request itself brought this server into the term, the election time was already reset. Then this is
-      // the second time.
+      // Granting a vote resets the election timer, even if the request's higher term has just reset it too.
       this.#resetElection(now);
     }
     this.#send(from.node, { type: 'vote-reply', granted }, this.#term);
@@ -496,7 +496,7 @@ export class Raft {
     this.#leadership.snapshotFinished(node, index);
   }
 
-  /** Another server knows that this entry is committed. The leader may have no other way to learn it. */
+  /** Commits an entry that a follower reports as committed. The leader may have no other way to learn that. */
   learnCommitted(entry: Pick<LogEntry, 'index' | 'term'>, now: number): void {
     if (this.#role === 'leader') this.#leadership.learnCommitted(entry, now);
   }
@@ -511,7 +511,7 @@ export class Raft {
 
   /** Installs a snapshot from the leader, which must already be durable. */
   install(snapshot: LogSnapshot): void {
-    assert(this.#role !== 'leader', 'a leader installs no snapshot');
+    assert(this.#role !== 'leader', 'a leader cannot install a snapshot');
     this.#local.install(snapshot);
     this.#snapshotIndex = snapshot.index;
     if (this.#leader !== null) {
@@ -520,9 +520,9 @@ export class Raft {
   }
 
   /**
-   * Drops the entries up to `index`, which the durable snapshot covers. Entries that a member lacks and will soon get
-   * stay, up to KEPT_BYTES_MAX. Without them a member with a slow disk would need one snapshot after another while
-   * clients write.
+   * Drops the entries up to `index`, which the durable snapshot covers. Keeps up to RETAINED_BYTES_MAX of entries that
+   * a responsive member still lacks. Without them, a member with a slow disk would need one snapshot after another
+   * while clients write.
    */
   compact(index: number, now: number): void {
     this.#local.saved(index);
@@ -538,9 +538,9 @@ export class Raft {
   }
 
   /**
-   * Drops entries up to `index` from memory without a snapshot; the write-ahead log still has them. They are applied,
-   * so a member that lacks them gets a snapshot of the applied state. The newest `keptBytes` stay, and as in `compact`
-   * those that a member will soon get.
+   * Drops applied entries up to `index` from memory without a snapshot; the write-ahead log still has them. A member
+   * that lacks them gets a snapshot of the applied state. Keeps the newest `retainedBytes` of entries and, like
+   * `compact`, those that a responsive member still lacks.
    */
   forget(index: number, keptBytes: number, now: number): void {
     const last = Math.min(index, this.durableIndex);
@@ -549,7 +549,7 @@ export class Raft {
     this.#local.compact(Math.max(unneeded, this.log.fittingFrom(last, KEPT_BYTES_MAX)));
   }
 
-  // --- Ready and completed writes ------ -----------------------------------------------------------------------------
+  // --- Ready and completed writes ------------------------------------------------------------------------------------
 
   #send(to: string, body: RaftBody, term: number): void {
     if (to === this.self.node) return;
@@ -560,7 +560,7 @@ export class Raft {
     });
   }
 
-  /** A new commit index alone causes no write. It is written when something else is. */
+  /** A new commit index alone causes no write. It is saved with the next entries, term or vote. */
   #hardStateToWrite(writesAnyway: boolean): HardState | null {
     const commitAdvanced = writesAnyway && this.commitIndex > this.#writtenCommitIndex;
     if (!this.#hardStateChanged && !commitAdvanced) return null;

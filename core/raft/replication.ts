@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - An append is sent only if the log still has the term of the entry before it. Otherwise the member needs a snapshot.
- * - An acknowledgement counts only if it comes from the disk that the configuration names.
+ * - An acknowledgement counts only if the sender's storage id is the one in the configuration.
  */
 
 import { assert } from '../base/assert.ts';
@@ -16,7 +16,7 @@ import type { RaftBody } from './messages.ts';
 import { Progress } from './progress.ts';
 import type { LogEntry, ServerId } from './types.ts';
 
-/** The largest append message. Its fragments can be sent within a few turns. */
+/** The largest append message. Its fragments can be sent within a few event loop turns. */
 export const APPEND_BYTES_MAX = 512 * 1024;
 const APPEND_ENTRIES_MAX = 1_024;
 /**
@@ -70,7 +70,7 @@ export class Replication {
     }
   }
 
-  /** The sender's Progress, or null if the configuration does not name that server with that disk. */
+  /** The sender's Progress, or null if the configuration has no member with that node name and storage id. */
   of(from: ServerId): Progress | null {
     const progress = this.#progress.get(from.node);
     return progress === undefined || progress.member.storageId !== from.storageId ? null : progress;
@@ -101,9 +101,9 @@ export class Replication {
   }
 
   /**
-   * A tail loss probe: an entry or its acknowledgement seems lost, and no later message may reveal that. A small amount
-   * is retransmitted as is. For a larger one, an empty append prompts the member to reply with a gap or an
-   * acknowledgement.
+   * Sends a tail loss probe: an entry or its acknowledgement seems lost, and no later message may reveal that. If few
+   * bytes are in flight, they are all retransmitted. Otherwise an empty append prompts the member to reply with a gap
+   * or an acknowledgement.
    */
   #retransmit(progress: Progress, now: number): void {
     const last = progress.nextIndex - 1;
@@ -132,7 +132,7 @@ export class Replication {
     }
   }
 
-  /** The logs differ at the probe. Goes further back, to where the terms say that the logs may agree (Raft §5.3). */
+  /** Handles a rejected append. Moves the probe back to the last index at which the logs may agree (Raft §5.3). */
   onConflict(
     progress: Progress,
     conflict: Extract<RaftBody, { type: 'append-conflict' }>,
@@ -167,8 +167,8 @@ export class Replication {
 
   /**
    * Handles a member that reports missing entries which it had acknowledged. A delayed message causes one such report;
-   * a disk restored from an older image causes them continuously. After T without an acknowledgement, the leader resets
-   * the member's progress and resends.
+   * a disk restored from an older image causes them continuously. After an election timeout without an
+   * acknowledgement, the leader resets the member's progress and resends.
    */
   #onLoss(progress: Progress, now: number): void {
     progress.lossSince ??= now;
@@ -214,7 +214,7 @@ export class Replication {
 
   #sendAppend(progress: Progress, previousIndex: number, entries: readonly LogEntry[]): void {
     const previousTerm = this.#ports.log.term(previousIndex);
-    assert(previousTerm !== null, () => `no term for ${previousIndex}`);
+    assert(previousTerm !== null, () => `the log lacks entry ${previousIndex}, which precedes the append`);
     const body = {
       type: 'append',
       previousIndex,

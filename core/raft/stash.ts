@@ -26,7 +26,7 @@ export class Stash {
     this.#bytes = bytes;
   }
 
-  /** Takes an append that now follows the log, or returns null. */
+  /** Removes and returns a stashed append whose preceding entry is now in the log; null if there is none. */
   take(log: RaftLog): Append | null {
     for (const [previousIndex, append] of this.#appends) {
       if (log.term(previousIndex) !== append.previousTerm) continue;

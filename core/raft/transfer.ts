@@ -36,7 +36,7 @@ export class Transfers {
     this.#abortedUpTo = this.#number;
   }
 
-  /** This server no longer leads. */
+  /** Resets the leader's state when this server steps down. */
   end(): void {
     this.current = null;
     this.#abortedUpTo = 0;

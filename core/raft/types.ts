@@ -1,4 +1,4 @@
-/** The types that Raft and its neighbours share: entries, the persistent state and the identity of a server. */
+/** The types that Raft shares with storage and the server: entries, the persistent state and a server's identity. */
 
 export type EntryType = 'no-op' | 'command' | 'configuration';
 
@@ -7,7 +7,7 @@ export interface LogEntry {
   readonly index: number;
   readonly term: number;
   readonly type: EntryType;
-  /** An encoded command or configuration, which neither Raft nor the disk looks into. Empty for a no-op. */
+  /** An encoded command or configuration, opaque to storage. Empty for a no-op. */
   readonly data: Uint8Array;
 }
 
@@ -29,13 +29,13 @@ export interface HardState {
   readonly term: number;
   readonly votedFor: string | null;
   /**
-   * The commit index that was known when this was written. Safety does not need it. It is written only together with
-   * something else. With it, a server that restarts can apply its entries before it hears from a leader.
+   * The commit index at the time of the write. It lets a restarted server apply its entries before a leader contacts
+   * it. Safety does not depend on it, so it is saved only together with entries, a term or a vote.
    */
   readonly commitIndex: number;
 }
 
-/** Returns the name of a server as `votedFor` has it. */
+/** Returns `node/storageId`, the format of `votedFor`. */
 export function serverKey(server: ServerId): string {
   return `${server.node}/${server.storageId}`;
 }

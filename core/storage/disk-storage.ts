@@ -279,7 +279,7 @@ class DiskStorage implements Storage {
     // If the WAL does not contain the snapshot's last entry, it restarts after the snapshot. New entries wait until the
     // snapshot is durable.
     const restarted = isInWal ? null : this.#wal.restartAfter(position, durable);
-    // These two fail only after `work` has failed, and the error of `work` is the one reported.
+    // These two promises reject only after `work` has, and the caller gets the error of `work`.
     durable.catch(() => {});
     restarted?.catch(() => {});
     const work = this.#makeDurable(snapshot, { filesSynced, waitsForSpace: !isInWal });
@@ -306,7 +306,7 @@ class DiskStorage implements Storage {
     snapshot: NewSnapshot,
     options: { readonly filesSynced: Promise<Map<number, number> | null>; readonly waitsForSpace: boolean },
   ): Promise<boolean> {
-    // Once the log has moved to a new segment, every write before the snapshot is durable.
+    // Once the WAL has rolled over to a new segment, every write before the snapshot is durable.
     if (!options.waitsForSpace && !(await this.#wal.rotate())) {
       await options.filesSynced;
       return false;

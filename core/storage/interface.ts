@@ -36,7 +36,7 @@ export type NewSnapshot = Omit<Snapshot, 'machine'> & {
 
 export type StateSource = ByteSource | Spool;
 
-/** A temporary file for the leader's state. Operations take effect in the order of their calls. */
+/** A temporary file that buffers a snapshot arriving from the leader. Operations take effect in call order. */
 export interface Spool {
   readonly length: number;
   /** Resolves to false if the disk is full. */
@@ -172,14 +172,19 @@ export interface Storage {
   readonly spool: Spool;
   /** The next snapshot will have about this size. The reserve grows so that it fits on a full disk too. */
   expectSnapshot(bytes: number): void;
-  /** Reports that an operation of this size was rejected for lack of space. Replaces the previous size. */
+  /**
+   * Tells the storage that an operation of this size was rejected for lack of space. `room.isShort` is then true until
+   * that many bytes are free. Replaces the size of an earlier call.
+   */
   requestSpace(bytes: number): void;
   /** The size of the log entries since the last snapshot, which determines when the next snapshot is due. */
   readonly logBytes: number;
   /** Bytes of deleted and trimmed records that stay on the disk until the next snapshot. */
   readonly replacedBytes: number;
 
-  /** Called before any entry is applied. Without a source, storage writes the files of cluster version 4. */
+  /**
+   * Must be called before any entry is applied. Without a source, logs are stored in the format of cluster version 4.
+   */
   setRetentionSource(source: RetentionSource): void;
   /**
    * Queues changes to the record files, which are written later, in order. Never blocks. `index` is the entry that
@@ -208,8 +213,8 @@ export interface Storage {
   fileStates(): readonly RecordsState[];
   fileState(id: number): RecordsState | null;
   /**
-   * The total size of all records before `ordinal`, and the chain value there. Rejects if the log does not have that
-   * position.
+   * Returns the total size and the running checksum (chain) of all records before offset `ordinal`. Rejects if the log
+   * does not have that position.
    */
   recordsBefore(id: number, ordinal: number): Promise<{ readonly bytes: number; readonly chain: number }>;
   /**

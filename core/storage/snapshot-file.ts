@@ -58,7 +58,7 @@ function snapshotPath(index: number): string {
 function encodeManifest(stored: StoredSnapshot<StateSource>, storageId: string): Uint8Array {
   const { snapshot } = stored;
   const identity = unhex(storageId);
-  assert(identity !== null && identity.length === 16, () => `storage id "${storageId}"`);
+  assert(identity !== null && identity.length === 16, () => `invalid storage id "${storageId}"`);
   const writer = new Writer(1_024)
     .u16(VERSION)
     .raw(identity)
@@ -234,7 +234,7 @@ function decodeManifest(path: string, bytes: Uint8Array, storageId: string): Man
   const { snapshot } = decoded.value;
   if (decoded.value.storageId !== storageId) {
     throw new DamageError(
-      `it belongs to storage ${decoded.value.storageId}, the directory to ${storageId}`,
+      `it belongs to storage ${decoded.value.storageId}, but the directory's storage id is ${storageId}`,
       path,
       PREFIX_BYTES,
     );

@@ -24,7 +24,7 @@ import type { DiskSpace, SpaceState } from './interface.ts';
 
 export const RESERVE_FILE_NAME = 'reserve';
 
-/** The size of the next snapshot is an estimate. */
+/** A safety factor for the size of the next snapshot, which is only an estimate. */
 const SNAPSHOT_MARGIN = 9 / 8;
 
 /** The storage was closed while an operation waited for free space. */
@@ -121,7 +121,10 @@ export class Space {
     this.#neededBytes = bytes;
   }
 
-  /** `pendingBytes` are certain to be written. */
+  /**
+   * Reports the space left for new data. `pendingBytes` are not written yet but certainly will be, so they count as
+   * used.
+   */
   room(pendingBytes: number, walBytes: number): DiskSpace {
     const { isShort } = this;
     const bytes = this.#spareBytes - (this.#writtenBytes() - this.#writtenAtCheck) - pendingBytes;
@@ -134,7 +137,10 @@ export class Space {
     };
   }
 
-  /** A quarter of the base reserve is meant for a snapshot. The file grows by what a larger snapshot needs. */
+  /**
+   * Sizes the reserve file for a snapshot of `bytes`. A quarter of the base reserve is meant for a snapshot, and the
+   * file grows by whatever a larger one needs.
+   */
   expectSnapshot(bytes: number): void {
     const step = this.#reserveBytes / 4;
     if (step === 0) return;

@@ -40,7 +40,7 @@ export class BlackHoleDetector {
   /** The default size first, and then the smaller ones that are searched. */
   readonly #sizes: readonly number[];
   readonly #defaultBytes: number;
-  /** The largest datagram since the last check, and the largest that was ever checked. */
+  /** The size of the largest datagram sent since the last check, and the largest size that any check has covered. */
   #sentBytes = 0;
   #checkedBytes = BASE_DATAGRAM_BYTES;
   #checkAt = Number.NEGATIVE_INFINITY;
@@ -67,7 +67,7 @@ export class BlackHoleDetector {
     return this.#search !== null && this.#unanswered < SEARCH_TRIES ? this.#checkAt : null;
   }
 
-  /** The next larger size, which the path drops; 0 if the size is not reduced. */
+  /** The smallest datagram size that the path is known to drop; 0 if the size is not reduced. */
   get lostBytes(): number {
     return this.#sizes.findLast((bytes) => bytes > this.bytes) ?? 0;
   }

@@ -18,7 +18,7 @@ export interface ChannelHost {
   readonly links: Links;
   /** The largest datagram that the path to an address carries. Null if unknown: the channel then probes for it. */
   datagramBytes(to: Address): number | null;
-  /** The largest packet that this machine's own networks carry. */
+  /** The smallest MTU of this machine's network interfaces. */
   readonly packetBytesMax: number;
   /** Shared by all channels: each channel finishes packing before the next one starts. */
   readonly packer: Packer;

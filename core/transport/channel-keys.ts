@@ -5,7 +5,10 @@ import { type KeyRing, type SealedClass, trafficKey } from '../wire/keys.ts';
 import { type Aead, type Crypto, open, seal } from '../wire/seal.ts';
 import type { KeyClass } from './interface.ts';
 
-/** The keys of both directions, derived from one key of the class. Null if the endpoint is insecure. */
+/**
+ * The traffic keys for both directions, derived from one class key (wire/keys.ts). Both are null on an insecure
+ * endpoint.
+ */
 interface KeyPair {
   readonly sealer: () => Aead | null;
   readonly opener: () => Aead | null;

@@ -80,7 +80,9 @@ export class Channel {
     boot: string;
     bootBytes: Uint8Array;
     address: Address;
-    /** This endpoint has never used a counter above this one towards this boot. */
+    /**
+     * The initial send counter: at least as high as any counter that this endpoint has used towards the remote boot.
+     */
     counter: number;
     /** Datagrams with this counter or a lower one are refused as replays. */
     seenUpTo: number;
@@ -152,8 +154,8 @@ export class Channel {
     // The queued messages may not fit the datagrams to the new address.
     this.#sendSmall();
     this.#route.move(to);
-    // The process at the old address knows the ids of the messages in flight, and could use them to validate the new
-    // one.
+    // The process at the old address knows the ids of the messages in flight, and could acknowledge them to validate a
+    // spoofed address. So the transfers restart under new ids.
     if (!this.#route.isValidated) this.#sender.restart(() => true, this.#host.clock.now());
     this.#resize();
   }
@@ -235,7 +237,8 @@ export class Channel {
       this.#sendSmall();
       this.#route.blackHole.reported(frame, this.#host.clock.now());
       this.#resize();
-      // An unvalidated address gets one large datagram in response to this one. Use it for the next probe.
+      // An unvalidated address gets only one large datagram for each datagram received. Save that credit for the next
+      // probe.
       if (this.#route.blackHole.isSearching) this.#route.sentFragments();
     }
     this.#flushSoon();
@@ -354,12 +357,15 @@ export class Channel {
     if (this.#paceTimer === null) this.#burst();
     packer.finish();
     this.#checkPath();
-    // Small messages belong to the socket now and no longer count. Fragmented ones count until they are delivered.
+    // Small messages have been passed to the socket, so release their share of the send queue. Fragmented messages keep
+    // theirs until they are delivered.
     this.#dequeue(this.#queuedBytes - this.#sender.queuedBytes);
     this.#scheduleRetransmit();
   }
 
-  /** Checks and reports travel in datagrams of their own, which every path carries. */
+  /**
+   * Sends the black hole detector's checks and reports. Each goes in its own small datagram, which every path carries.
+   */
   #checkPath(): void {
     const { clock } = this.#host;
     const { blackHole, address, envelopeBytes, isValidated: isProven } = this.#route;

@@ -75,7 +75,7 @@ export class Channels {
     this.#budgets = { peer: budgets(), client, gateway: client, insecure: budgets(), observer };
   }
 
-  /** A new channel starts counting here. No closed channel used a higher counter. */
+  /** The initial send counter of a new channel. No closed channel used a higher counter. */
   get counterFloor(): number {
     return this.#counterFloor;
   }
@@ -95,7 +95,7 @@ export class Channels {
     return this.#lastLookup;
   }
 
-  /** Datagrams of a boot without a channel are refused up to this counter. */
+  /** The highest counter received from a dormant boot, or 0. Its datagrams up to this counter are replays. */
   seenUpTo(keyClass: KeyClass, boot: string): number {
     return this.#dormant.get(channelKey(keyClass, boot))?.seenUpTo ?? 0;
   }

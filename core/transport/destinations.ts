@@ -198,7 +198,7 @@ export class Destinations {
     }
   }
 
-  /** Ends the handshake. */
+  /** Stops sending hellos to the destination, and withdraws its challenge. */
   #endHandshake(destination: Destination): void {
     destination.timer?.cancel();
     destination.timer = null;

@@ -76,7 +76,7 @@ export interface EndpointOptions {
   readonly clusterId?: Uint8Array | null;
   /** The largest datagram to send. By default this is the path MTU, or the socket's limit for loopback addresses. */
   readonly datagramBytesMax?: number;
-  /** The largest packet that this machine's own networks carry, if known. */
+  /** The smallest MTU of this machine's network interfaces, if known. */
   readonly packetBytesMax?: number | null;
   /** How many boots are remembered. Only tests set it. */
   readonly bootsMax?: BootsMax;
@@ -100,7 +100,7 @@ class DatagramEndpoint implements Endpoint {
   readonly #destinations: Destinations;
   readonly #derivations: FairBuckets;
   readonly #hellos: FairBuckets;
-  /** The seals for hellos: one for each key of each class. */
+  /** The ciphers for hello datagrams: one for each key of each key class. */
   readonly #helloSeals = new Map<KeyClass, readonly (Aead | null)[]>();
   #unflushed: Flushable[] = [];
   #handler: ((from: Remote, message: Uint8Array) => void) | null = null;
@@ -115,7 +115,7 @@ class DatagramEndpoint implements Endpoint {
     assert(
       datagramBytesMax === undefined ||
         (datagramBytesMax >= DATAGRAM_BYTES_MIN && datagramBytesMax <= DATAGRAM_BYTES_ACCEPTED),
-      () => `datagrams of at most ${datagramBytesMax} bytes`,
+      () => `datagramBytesMax is out of range: ${datagramBytesMax}`,
     );
     const { clusterId } = options;
     assert(
@@ -368,7 +368,7 @@ class DatagramEndpoint implements Endpoint {
       });
       assert(
         reply.length <= datagram.length,
-        () => `a reply of ${reply.length} bytes to a hello of ${datagram.length}`,
+        () => `a hello reply of ${reply.length} bytes is larger than its request of ${datagram.length} bytes`,
       );
       this.#transmit(reply, from);
       return null;

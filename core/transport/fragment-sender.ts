@@ -330,7 +330,8 @@ export class FragmentSender {
       this.#timerStartedAt = nowMs;
     }
     this.#markStalledLost(nowMs);
-    // Add, as `deadline` does. A subtraction rounds differently, and at the deadline there would be nothing to do.
+    // Use the same addition as `deadline`. A subtraction could round differently, so that the timer would fire with
+    // nothing expired.
     const hasTimedOut = (sinceMs: number) => sinceMs + TRANSFER_STALL_MS <= nowMs;
     // If the remote is unresponsive, a queued message times out as early as one in flight.
     const isExpired = ({ addedAt }: Waiting) => hasTimedOut(addedAt) && hasTimedOut(this.#lastAckAt);
@@ -358,7 +359,10 @@ export class FragmentSender {
     this.#sentFragments = this.#sentFragments.filter((sent) => sent.transfer !== transfer);
     this.#activeBytes -= transfer.shape.size;
     this.queuedBytes -= transfer.shape.size;
-    assert(this.#activeBytes >= 0, () => `${this.#activeBytes} bytes in flight`);
+    assert(
+      this.#activeBytes >= 0,
+      () => `the size of the active transfers is negative: ${this.#activeBytes}`,
+    );
     this.#activate(nowMs);
   }
 

@@ -41,7 +41,10 @@ export interface DatagramSocket {
 
 /** The authenticated other end of an exchange: one boot of one process. Replies are sent to it. */
 export interface Remote {
-  /** 32 random hexadecimal digits, new at each start of the program. A server may also change them while it runs. */
+  /**
+   * The remote's boot id: 32 random hexadecimal digits, new at each process start. A server may also change it while it
+   * runs.
+   */
   readonly boot: string;
   readonly keyClass: KeyClass;
   /** The source address of its newest authenticated datagram. It changes when the remote moves. */
@@ -54,7 +57,7 @@ export interface Remote {
 export interface PathInfo {
   /** The largest datagram that is known to arrive. */
   readonly datagramBytes: number;
-  /** The smallest datagram size that was lost repeatedly; 0 if there is none. */
+  /** The smallest datagram size that the path has dropped repeatedly; 0 if there is none. */
   readonly lostBytes: number;
   /** When the last fragment of an incomplete message arrived on this path. Null if no message is incomplete. */
   readonly progressAt: number | null;

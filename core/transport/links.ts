@@ -7,7 +7,10 @@ import { PEERS_KNOWN_MAX } from '../base/limits.ts';
 import type { ReplayWindow } from '../wire/replay-window.ts';
 import type { Address, LinkCounters } from './interface.ts';
 
-/** A datagram counts as lost when so many later ones have arrived. Between idle servers that takes about a second. */
+/**
+ * A missing datagram counts as lost once this many later ones have arrived. Between idle servers that takes about a
+ * second.
+ */
 const LATE_DATAGRAMS = 32;
 
 export class Links {
@@ -34,7 +37,7 @@ export class Links {
   }
 }
 
-/** Finds the gaps in the numbers of one sender. Each gap is reported once. */
+/** Finds the gaps in the datagram counters of one sender. Each gap is reported once. */
 export class LossDetector {
   /** Every counter up to this one is classified as received or lost. Null before the first datagram. */
   #classifiedUpTo: number | null = null;

@@ -21,7 +21,7 @@ export class Packer {
 
   /** From now on, passes datagrams with at most `capacity` bytes of frames to `emit`. */
   begin(capacity: number, emit: Emit): void {
-    assert(this.#writer.size === 0, 'two channels pack at once');
+    assert(this.#writer.size === 0, 'two channels are using the packer at the same time');
     this.#capacity = capacity;
     this.#emit = emit;
   }
@@ -33,7 +33,10 @@ export class Packer {
 
   /** `size` is the frame's size, or an upper bound for it. */
   add(frame: Frame, size: number, to: Address): void {
-    assert(size <= this.#capacity, () => `a frame of ${size} bytes where ${this.#capacity} fit`);
+    assert(
+      size <= this.#capacity,
+      () => `a frame of ${size} bytes exceeds the datagram's capacity of ${this.#capacity}`,
+    );
     if (to !== this.#to || this.#writer.size + size > this.#room) this.finish();
     if (this.#writer.size === 0) this.#room = this.#capacity;
     this.#to = to;

@@ -85,7 +85,7 @@ export class PathSize {
     this.#tries++;
   }
 
-  /** Returns true if `ack` acknowledges the probe. The path then carries more than was known. */
+  /** Returns true if `ack` acknowledges the probe. `bytes` is then raised to the probe's size. */
   acknowledged(ack: FragmentAck): boolean {
     if (this.#probe === null || ack.id !== this.#probe.id || ack.base < this.#probe.count) return false;
     this.#probe = null;

@@ -44,7 +44,7 @@ export class Budget {
 
   release(size: number): void {
     this.#used -= size;
-    assert(this.#used >= 0, () => `a budget of ${this.#used} bytes in use`);
+    assert(this.#used >= 0, () => `the budget's used bytes are negative: ${this.#used}`);
   }
 }
 
@@ -59,7 +59,10 @@ export interface Budgets {
 export type Reassembled =
   | { readonly type: 'refused' }
   | { readonly type: 'full' }
-  /** Acknowledge the message after all frames of this turn. `isFirst`: this is fragment 0 of an incomplete message. */
+  /**
+   * The fragment is stored, or was a duplicate, and needs an acknowledgement. `isFirst`: it is fragment 0 of an
+   * incomplete message.
+   */
   | { readonly type: 'kept'; readonly isFirst?: boolean }
   | { readonly type: 'whole'; readonly message: Uint8Array };
 
@@ -121,9 +124,9 @@ export class Reassembly {
   }
 
   /**
-   * The sender observes the same limits, so if it exceeds them it has abandoned an earlier message, as it does when it
-   * restarts one under a new id after the MTU has shrunk. That is most likely the message that has been idle longest.
-   * Returns false if even that one may still be in flight.
+   * Evicts the incomplete message that has been idle longest. The sender observes the same limits, so if it exceeds
+   * them it has abandoned a message, as when it restarts one under a new id after the MTU has shrunk. Returns false if
+   * even that message may still be in flight.
    */
   #replaceOldest(nowMs: number): boolean {
     for (const [id, { assembly, lastFragmentAt }] of this.#assemblies) {

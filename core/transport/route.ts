@@ -59,13 +59,18 @@ export class Route {
     return { datagramBytes: bytes, lostBytes };
   }
 
-  /** The bytes of fragments that fit one datagram. Fragments are acknowledged, so they may use the probed size. */
+  /**
+   * How many bytes of fragment frames fit one datagram. Fragments are acknowledged, so they may use the probed size.
+   */
   get fragmentBytesMax(): number {
     const { bytes } = this.blackHole.isReduced ? this.blackHole : this.path;
     return (this.isValidated ? bytes : Math.min(bytes, DATAGRAM_BYTES_MAX)) - this.envelopeBytes;
   }
 
-  /** The bytes of whole messages that fit one datagram. They are not acknowledged, so they never use a probed size. */
+  /**
+   * How many bytes of unfragmented messages fit one datagram. These are not acknowledged, so they never use a probed
+   * size.
+   */
   get messageBytesMax(): number {
     return Math.min(this.fragmentBytesMax, this.blackHole.bytes - this.envelopeBytes);
   }

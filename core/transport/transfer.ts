@@ -36,7 +36,7 @@ export interface Transfer extends Outgoing {
   unacknowledged: number;
   /** When the transfer started or was last acknowledged. */
   lastAckAt: number;
-  /** How often it has stalled since then. */
+  /** How often the transfer has stalled since `lastAckAt`. */
   stalls: number;
 }
 

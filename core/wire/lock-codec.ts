@@ -49,7 +49,11 @@ export function decodeLockRequest(reader: Reader, tag: number): LockBody | null 
     case LOCK_TAGS.lease: {
       const lease = name();
       if (reader.remaining === 0) return { type: 'lease', lease };
-      return { type: 'lease', lease, action: LEASE_ACTIONS[reader.u8()] ?? reader.fail('unknown action') };
+      return {
+        type: 'lease',
+        lease,
+        action: LEASE_ACTIONS[reader.u8()] ?? reader.fail('unknown lease action'),
+      };
     }
     case LOCK_TAGS.introduce: {
       const names = reader.list(NAMES_PER_MESSAGE_MAX, () => ({ owner: reader.varint(), name: name() }));
@@ -80,7 +84,7 @@ export function decodeIncidents(reader: Reader): LockIncident[] {
   };
   return reader.list(PAGE_RECORDS_MAX, () => ({
     number: reader.varint(),
-    type: INCIDENT_TYPES[reader.u8()] ?? reader.fail('unknown incident'),
+    type: INCIDENT_TYPES[reader.u8()] ?? reader.fail('unknown incident type'),
     lock: reader.text(DECODED_NAME_BYTES_MAX),
     token: reader.varint(),
     ...client(),

@@ -259,7 +259,7 @@ export function decodeOperation(reader: Reader, tag = reader.u8()): Operation {
       return { type: 'trim-log', log: name(), before: reader.varint() };
     case TAGS.administer: {
       const change = decodeChange(reader, reader.u8());
-      return change === null ? reader.fail('unknown change') : { type: 'administer', change };
+      return change === null ? reader.fail('unknown cluster change') : { type: 'administer', change };
     }
     case TAGS['close-session']:
       return { type: 'close-session' };

@@ -179,7 +179,8 @@ function readAppend(reader: Reader, messageTerm: number): RaftBody {
     const term = reader.varint();
     const type = ENTRY_TYPES[reader.u8()];
     if (type === undefined) reader.fail('unknown kind of entry');
-    if (term < lastTerm || term > messageTerm) reader.fail(`entry of term ${term} after ${lastTerm}`);
+    if (term < lastTerm || term > messageTerm)
+      reader.fail(`entry term ${term} is outside the range ${lastTerm} to ${messageTerm}`);
     lastTerm = term;
     index += 1;
     const data = reader.bytes(MESSAGE_BYTES_MAX);

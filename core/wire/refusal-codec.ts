@@ -20,7 +20,10 @@ const RETRY_AFTER = /^\+(\d{1,6})$/;
 
 const REAL_REASON = /^=(\d{1,4})$/;
 
-/** The reasons that earlier releases see in place of newer ones. Clients handle both the same way. */
+/**
+ * For each newer reason, the older one that clients of earlier releases see instead. Clients react to both in the same
+ * way.
+ */
 const FALLBACKS: Readonly<Partial<Record<Reason, Reason>>> = {
   'internal-error': 'none',
   'release-pending': 'queue-full',

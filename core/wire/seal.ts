@@ -60,7 +60,7 @@ export function seal(options: {
   const datagram = aead.seal(nonce, header, plaintext);
   assert(
     datagram.length === header.length + plaintext.length + TAG_BYTES,
-    () => `sealing ${plaintext.length} bytes gave ${datagram.length}`,
+    () => `sealing ${plaintext.length} bytes produced a datagram of the wrong size, ${datagram.length} bytes`,
   );
   return datagram;
 }

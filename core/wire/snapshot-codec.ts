@@ -86,7 +86,10 @@ const SECTIONS = {
 } as const;
 const CACHED_RESULTS_MAX = Math.ceil(FIRST_ANSWERS_BYTES_MAX / FIRST_ANSWER_BYTES);
 const NONCE_BYTES = 16;
-/** Each grant belongs to a session, so this limits the locks and the grants of one lock. */
+/**
+ * An upper bound for decoding the list of locks and the grants of one lock. It holds because each grant belongs to a
+ * session.
+ */
 const GRANTS_MAX = SESSIONS_MAX * GRANTS_PER_SESSION_MAX;
 
 export function encodeMachine(image: MachineImage): Uint8Array {

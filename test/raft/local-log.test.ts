@@ -88,7 +88,7 @@ test('LocalLog: applies nothing while it installs a snapshot, and then applies t
   t.is(local.commitIndex, 3);
   t.deepEqual(local.take('follower').committed, [entry(3, 1)]);
   t.throws(() => local.install({ index: 3, term: 1, configuration }), {
-    message: /snapshot at 3, applied is 3/,
+    message: /snapshot at 3: the applied index is 3/,
   });
 });
 
@@ -103,10 +103,10 @@ test('LocalLog: a snapshot that conflicts with the log discards the later entrie
 
 test('LocalLog: compacts only entries that this server has made durable and applied', (t) => {
   const local = recovered([1, 1], 1);
-  t.throws(() => local.compact(1), { message: /cannot compact to 1: applied is 0/ });
+  t.throws(() => local.compact(1), { message: /cannot compact to 1: the applied index is 0/ });
   local.take('leader');
   t.notThrows(() => local.compact(1));
-  t.throws(() => local.compact(3), { message: /cannot compact to 3: durable is 2/ });
+  t.throws(() => local.compact(3), { message: /cannot compact to 3: the durable index is 2/ });
 });
 
 test('LocalLog: a saved snapshot makes its entries durable, even if the report of their write names a replaced entry', (t) => {

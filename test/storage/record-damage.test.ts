@@ -166,7 +166,9 @@ test('openStorage: keeps foreign files in files/, and moves one aside with a war
   t.is(await readFile(`${directory}/files/.displaced-a-1`, 'utf8'), 'edited');
   t.is(await readFile(`${directory}/files/notes`, 'utf8'), 'mine');
   await t.throwsAsync(readFile(`${directory}/files/copy`), { code: 'ENOENT' });
-  t.true(logger.has('renamed a foreign file') && logger.has('kept a foreign file in files/'));
+  t.true(
+    logger.has('renamed a file in files/') && logger.has('kept a file in files/ that bramble did not create'),
+  );
   storage.applyFiles([model.create(3, 'c'), model.append(3, 'z')]);
   await save(storage, model, 2);
   t.is(await readFile(`${directory}/files/c`, 'utf8'), 'z');
@@ -188,7 +190,7 @@ test('openStorage: restores the hard links in a directory that was copied withou
   const storage = await openTest(copy, { logger });
   t.is((await stat(`${copy}/files/a`)).nlink, 2);
   t.deepEqual(await readdir(`${copy}/files`), ['a', 'b']);
-  t.false(logger.has('renamed a foreign file'));
+  t.false(logger.has('renamed a file in files/'));
   await storage.close();
 });
 

@@ -60,7 +60,7 @@ class Run {
     this.#disk = this.#disk.powerCut({ names: 'synced', data: 'synced' });
     await this.#open();
     assert.deepEqual(this.#failures, []);
-    assert(!this.#logger.has('renamed a foreign file') && !this.#logger.has('does not match'));
+    assert(!this.#logger.has('renamed a file in files/') && !this.#logger.has('does not match'));
   }
 
   async #open(): Promise<void> {

@@ -10,7 +10,7 @@ import { type RecoveredLog, recoverLog } from '../wal/recovery.ts';
 
 export interface Contents {
   readonly snapshot: Snapshot | null;
-  /** Null unless `streams` was given. */
+  /** The data that was verified but not kept in memory. Null unless the option `streams` is set. */
   readonly backlog: Backlog | null;
   /** The entries after the snapshot, and the segments that hold them. */
   readonly log: RecoveredLog;
@@ -28,7 +28,7 @@ export async function readContents(
   options: {
     readonly storageId: string;
     readonly logger: Logger;
-    /** Keeps neither the snapshot's state nor the older part of a long log in memory. */
+    /** If true, neither the snapshot's state nor the older part of a long WAL is kept in memory. */
     readonly streams?: boolean;
     readonly verifyBytesMax?: number;
     /** With more logs than this, verification of their files is deferred. By default all are verified. */

@@ -55,7 +55,10 @@ function hasStartDate({ start }: Owner): boolean {
   return start.startsWith(`${START_UNKNOWN} `);
 }
 
-/** Returns null if the name is missing or is not a lock. No process owns the directory then. */
+/**
+ * Returns the process that the lock link names. Null if the link is missing or malformed: the directory has no owner
+ * then.
+ */
 async function readOwner(fileSystem: FileSystem, name: string): Promise<Owner | null> {
   const owner = await readLink(fileSystem, name);
   if (owner?.start !== START_UNKNOWN) return owner;
@@ -68,7 +71,8 @@ async function writeOwner(fileSystem: FileSystem, owner: Owner): Promise<void> {
   const { processId, start } = owner;
   await fileSystem.symbolicLink(`${processId} ${hasStartDate(owner) ? START_UNKNOWN : start}`, LOCK_NAME);
   if (!hasStartDate(owner)) return;
-  // Best effort: without the date, a later start at worst needs the operator's help.
+  // Best effort: without the start date, a later server cannot detect pid reuse, and an operator may have to remove the
+  // lock.
   await fileSystem.remove(DATE_NAME).catch(() => {});
   await fileSystem.symbolicLink(`${processId} ${start}`, DATE_NAME).catch(() => {});
 }

@@ -9,8 +9,8 @@
  */
 
 /**
- * 'write': the file must exist · 'create': it must not exist · 'replace': it is emptied if it exists. Every mode also
- * allows reading.
+ * With 'read' and 'write' the file must exist. With 'create' it must not exist. 'replace' creates the file or empties
+ * it. Every mode allows reading.
  */
 export type OpenMode = 'read' | 'write' | 'create' | 'replace';
 
@@ -33,7 +33,7 @@ export interface OpenFile {
 
 export interface FileStatus {
   readonly size: number;
-  /** Equal for two names exactly if both are links to one file. */
+  /** The device and inode numbers. They are equal for two names exactly if both are hard links to one file. */
   readonly identity: string;
   readonly type: 'file' | 'directory' | 'other';
 }

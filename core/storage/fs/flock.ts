@@ -44,10 +44,7 @@ export async function lockFile(path: string): Promise<KernelLock> {
   return { type: 'taken' };
 }
 
-/**
- * Opens for writing, since NFS locks only files that are open for writing. If another user owns the file, it may only
- * be open for reading.
- */
+/** Opens the file for writing, since NFS locks only such files. Falls back to reading if another user owns the file. */
 async function openLocking(path: string): Promise<number> {
   const locking = LOCKS_AT_OPEN ? O_EXLOCK | O_NONBLOCK : 0;
   try {

@@ -104,8 +104,8 @@ async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * The same mode as the service's own directory. Client data is stored unencrypted, and the machine may have other
- * users.
+ * The same permissions as the data directory of the systemd service. Client data is stored unencrypted, and the machine
+ * may have other users.
  */
 const DIRECTORY_MODE = 0o750;
 

@@ -51,7 +51,10 @@ const INDEX_ENTRY_BYTES = 12;
 /** How many index entries are read at once. */
 const INDEX_CHUNK = 4_096;
 
-/** The point before the record `ordinal`, with the bytes and the chain value of all records before it. */
+/**
+ * A position in a log: the offset `ordinal`, with the total size and the running checksum (chain) of all records before
+ * it.
+ */
 export interface Position {
   readonly ordinal: number;
   readonly bytes: number;
@@ -77,7 +80,7 @@ export interface Segment extends SegmentName {
   base: Position | null;
   /** False until the files are created. */
   exists: boolean;
-  /** True if an earlier process may have written beyond the end that this process knows. */
+  /** True if the files date from before the last restart, and so may hold bytes beyond the known end of the segment. */
   isInherited: boolean;
   isSynced: boolean;
   /** Bytes of records written since the last sync of the data file. */
@@ -153,7 +156,10 @@ export async function loadBase(handles: HandleCache, segment: Segment): Promise<
   return segment.base;
 }
 
-/** Creates the segment's files, or empties them. An inherited segment with the right header keeps its contents. */
+/**
+ * Creates the segment's files, or empties them. Files from before the last restart keep their contents if the header
+ * matches.
+ */
 export async function createSegment(handles: HandleCache, segment: Segment): Promise<void> {
   const header = encodeHeader(segment, await loadBase(handles, segment));
   if (segment.isInherited) {
@@ -402,7 +408,8 @@ export async function syncSegment(handles: HandleCache, segment: Segment): Promi
 }
 
 /**
- * Removes a file of the store if it exists. No read may be in flight. Directories are the operator's and are skipped.
+ * Removes a file in store/ if it exists. No read may be in flight. Skips directories, which only an operator can have
+ * created.
  */
 export async function removeFile({ fileSystem, handles }: Files, path: string): Promise<void> {
   handles.forget(path);

@@ -25,7 +25,8 @@ export class Layout {
     if (lastSegment(log).first > 0) return true;
     if ((this.source?.version() ?? 0) < SEGMENTS_VERSION) return false;
     if (log.start > 0) return true;
-    // While records are ahead of the state machine, it may know another log by this name.
+    // While the files are ahead of the state machine, it may still use this name for another log, with another
+    // retention.
     if (log.written.ordinal < (log.staged ?? 0)) return false;
     const keep = this.source?.keep(log.name);
     return keep?.bytes !== undefined || keep?.ageMs !== undefined;

@@ -1,6 +1,6 @@
 /**
  * Maintains files/: hard links to each log's last data file, for users to read. file-names.ts chooses the names.
- * Foreign files in that directory are preserved, and renamed if a log needs their name.
+ * Files that bramble did not create are preserved, and renamed if a log needs their name.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -18,7 +18,10 @@ export type IsDataFile = (identity: string, name: string) => Promise<boolean>;
 /** The paths of the logs' data files, by their names in files/. */
 export interface NamedFiles {
   readonly wanted: ReadonlyMap<string, string>;
-  /** The same paths, by the names that they may have had on another file system. */
+  /**
+   * The same paths by plain log name, which is the file name if the directory was copied from a case-sensitive file
+   * system.
+   */
   readonly former: ReadonlyMap<string, string>;
 }
 
@@ -110,13 +113,19 @@ async function isCopy(
   }
 }
 
-/** Renames a foreign file. Log names cannot start with a dot, so the new name never collides with one. */
+/**
+ * Renames a file that bramble did not create. Log names cannot start with a dot, so the new name never collides with
+ * one.
+ */
 async function displace(fileSystem: FileSystem, name: string, logger: Logger): Promise<void> {
   for (let count = 1; ; count++) {
     const displacedPath = linkPath(`.displaced-${name}-${count}`);
     if ((await fileSystem.status(displacedPath)) !== null) continue;
     await fileSystem.rename(linkPath(name), displacedPath);
-    logger.log('warn', 'renamed a foreign file that had the name of a log', { name, movedTo: displacedPath });
+    logger.log('warn', 'renamed a file in files/ that bramble did not create, because a log needs its name', {
+      name,
+      movedTo: displacedPath,
+    });
     return;
   }
 }
@@ -132,9 +141,13 @@ export async function removeLink(
     await fileSystem.remove(linkPath(options.name));
     return;
   }
-  options.logger.log('warn', 'kept a foreign file that has the name of a deleted log', {
-    name: options.name,
-  });
+  options.logger.log(
+    'warn',
+    'kept a file in files/ that bramble did not create, although it has the name of a deleted log',
+    {
+      name: options.name,
+    },
+  );
 }
 
 /**
@@ -156,7 +169,7 @@ export async function reconcileLinks(
       original !== undefined && (await isCopy(fileSystem, { ...status, path: linkPath(name) }, original));
     if (isOld || (await isDataFile(status.identity, name))) await fileSystem.remove(linkPath(name));
     else if (!name.startsWith('.')) {
-      logger.log('warn', 'kept a foreign file in files/', { name });
+      logger.log('warn', 'kept a file in files/ that bramble did not create', { name });
     }
   });
   await forEachConcurrently(wanted, FILES_AT_ONCE, ([name, path]) =>

@@ -45,7 +45,7 @@ export interface RecordParts extends Files {
   readonly reads: Reads;
 }
 
-/** The segments that a manifest needs, each with its log's start in that manifest. */
+/** The segments that a snapshot's manifest needs, each with the start offset that the manifest records for its log. */
 type Pins = Map<Segment, number>;
 
 export class LogFiles {
@@ -62,13 +62,14 @@ export class LogFiles {
   #durable: Pins = new Map();
   #inFlight: Pins = new Map();
   /**
-   * Segments that no log uses any more, with their log's name: candidates for removal, and those pinned by a manifest.
+   * Segments that no log uses any more, each with its log's name. `#retired` are candidates for removal; `#pinned` must
+   * stay because a manifest needs them.
    */
   readonly #retired = new Map<Segment, string>();
   readonly #pinned = new Map<Segment, string>();
   /** Bytes of deleted and trimmed segments that the next snapshot frees. */
   replacedBytes = 0;
-  /** The files found at startup, and the subset that no segment uses. */
+  /** The paths of the files found in store/ at startup, and the subset that no segment uses. */
   readonly #found: readonly string[];
   readonly #leftovers: Set<string>;
   #identities: Promise<ReadonlyMap<string, string>> | null = null;
@@ -111,7 +112,7 @@ export class LogFiles {
     return newest;
   }
 
-  /** Returns a generation that no file has. */
+  /** Returns a new generation number, higher than that of any existing file. */
   nextGeneration(): number {
     this.#generation += 1;
     return this.#generation;
@@ -124,7 +125,7 @@ export class LogFiles {
     return newSegment({ ...last, generation: this.nextGeneration() }, base);
   }
 
-  /** Prepares the creation of a segment's files. Leftovers under their names belong to the segment from now on. */
+  /** Prepares the creation of a segment's files. Leftover files with the same names are adopted instead of removed. */
   async claim(segment: Segment): Promise<void> {
     if (segment.first > 0 && !this.#hasDowngradeGuard) {
       await this.#parts.fileSystem.makeDirectory(DOWNGRADE_GUARD);
@@ -208,7 +209,9 @@ export class LogFiles {
     return true;
   }
 
-  /** Records that `piece`, which is durable, now holds the end of `source`. */
+  /**
+   * Records a split: the durable segment `piece` now holds the last records of `source`. Updates the manifests' pins.
+   */
   split(source: Segment, piece: Segment): void {
     for (const pins of [this.#durable, this.#inFlight]) {
       const start = pins.get(source);
@@ -270,7 +273,10 @@ export class LogFiles {
     return true;
   }
 
-  /** The manifest in flight has become durable, or was abandoned. */
+  /**
+   * Called when the snapshot in progress has become durable or was abandoned. Makes the pinned segments candidates for
+   * removal again.
+   */
   endManifest(isDurable: boolean): void {
     if (isDurable) this.#durable = this.#inFlight;
     this.#inFlight = new Map();

@@ -24,7 +24,7 @@ export interface Log {
   readonly name: string;
   /** In ascending order. Empty only once the log is deleted. */
   segments: readonly Segment[];
-  /** The first record that is not trimmed. */
+  /** The offset of the first record that is not trimmed. */
   start: number;
   /** The end of the records in the files. */
   written: Position;
@@ -32,9 +32,12 @@ export interface Log {
   end: Position;
   pending: PendingRecord[];
   isDeleted: boolean;
-  /** The first record that a backup or a follower may still read; Infinity if no such reader needs the log. */
+  /**
+   * The offset of the first record that a backup or a follower may still read; Infinity if no such reader needs the
+   * log.
+   */
   heldFrom: number;
-  /** The log's start in the manifest that waits for its sync; Infinity if there is none. */
+  /** The log's start offset in the snapshot that is waiting for the files to be synced; Infinity if there is none. */
   syncFrom: number;
   /** True if this process has changed the log, and not only replayed the write-ahead log. */
   isChanged: boolean;
@@ -58,12 +61,12 @@ export function newLog(
   return { id, name, segments, start, written: end, end, pending: [], ...unheld, ...flags };
 }
 
-/** The first record that must stay on the disk, apart from what a durable manifest needs. */
+/** The offset of the first record that must stay on the disk, not counting what the durable snapshot needs. */
 export function neededFrom(log: Log): number {
   return Math.min(log.start, log.heldFrom, log.syncFrom, log.end.ordinal);
 }
 
-/** The index in `log.segments` of the segment that holds the record `ordinal`, or would get it. */
+/** The index in `log.segments` of the segment that holds the record `ordinal`, or to which it would be appended. */
 export function segmentAt({ segments }: Pick<Log, 'segments'>, ordinal: number): number {
   return segments.findLastIndex(({ first }) => first <= ordinal);
 }
@@ -75,7 +78,10 @@ export function lastSegment(log: Log): Segment {
 /** Adds a record in memory. */
 export function appendRecord(log: Log, effect: Extract<FileEffect, { type: 'append' }>): void {
   const { offset, data, chain } = effect;
-  assert(offset === log.end.ordinal, () => `append at ${offset} to log ${log.id} of ${log.end.ordinal}`);
+  assert(
+    offset === log.end.ordinal,
+    () => `cannot append at offset ${offset}: log ${log.id} ends at ${log.end.ordinal}`,
+  );
   // The chain value is not recomputed: the state machine has just computed it from the same bytes, and every read of
   // the file verifies it.
   const bytes = log.end.bytes + data.length;
@@ -92,7 +98,10 @@ export async function positionAt(handles: HandleCache, log: Log, ordinal: number
   return (await readIndex(handles, segment, { from: ordinal, to: ordinal }))[0];
 }
 
-/** Returns the first position from `from` on that is at most `bytesMax` before `end`, or else the last record's. */
+/**
+ * Returns the start of the longest suffix of records [from, end) that takes at most `bytesMax` on disk. The suffix
+ * always includes the last record.
+ */
 export async function tailStart(
   handles: HandleCache,
   log: Log,

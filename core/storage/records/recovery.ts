@@ -84,7 +84,7 @@ export async function recoverRecords(
         return { ...newSegment(name, base), exists: true, isInherited: true, isSynced: true };
       },
     );
-    // The manifest of a follower that was short of space may be ahead of its state machine.
+    // A follower that was short of disk space may have saved records that its state machine has not applied yet.
     return { ...newLog(info, segments, end), staged: info.count };
   });
   // A log has at least two files.
@@ -130,7 +130,11 @@ export async function checkSegments(handles: HandleCache, log: Log, end: Positio
     const path = indexPath(segment);
     const base = await readHeader(handles, segment);
     if (base.ordinal > start && segment.first === 0) {
-      throw new DamageError(`it begins with record ${base.ordinal}, the manifest with ${start}`, path, 0);
+      throw new DamageError(
+        `it begins with record ${base.ordinal}, but the snapshot needs the records from ${start}`,
+        path,
+        0,
+      );
     }
     segment.base = base;
     const { ordinal } = expected;

@@ -19,7 +19,7 @@ export interface ScrubListener {
 export class Scrubber {
   readonly #parts: RecordParts;
   readonly #listener: ScrubListener;
-  /** What is left to verify; the last one is next. */
+  /** The ranges that are left to verify, in reverse order. */
   readonly #ranges: Unverified[];
   #timer: Timer | null = null;
   #isClosed = false;

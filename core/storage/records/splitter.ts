@@ -43,9 +43,12 @@ interface Waste {
 export class RecordSplitter {
   readonly #parts: RecordParts;
   readonly #files: LogFiles;
-  /** The logs that the next steps examine. */
+  /** The logs whose trimmed records `step` has yet to measure. */
   readonly due = new Set<Log>();
-  /** Waste that is not worth a split now, but may be once the disk fills up or the cluster version is raised. */
+  /**
+   * The logs whose trimmed records are not worth a split now, but may be once the disk fills up or the cluster version
+   * is raised.
+   */
   readonly waiting = new Map<Log, Waste>();
 
   constructor(parts: RecordParts, files: LogFiles) {
@@ -81,7 +84,7 @@ export class RecordSplitter {
     return Math.min(PIECE_BYTES_MAX, this.#parts.layout.segmentBytes(log, diskBytes(waste.end, log.end)));
   }
 
-  /** Measures the waste of one log that is due, and splits off one piece if that is worthwhile. */
+  /** Takes one log from `due`, measures its trimmed records, and splits off one piece if that is worthwhile. */
   async step(): Promise<void> {
     const [log] = this.due;
     if (log === undefined) return;
@@ -113,7 +116,7 @@ export class RecordSplitter {
     const next = log.segments[at];
     const end = next === undefined ? log.written : await loadBase(handles, next);
     const from = layout.isSegmented(log) ? await this.#pieceStart(log, waste, end) : waste.end;
-    // The source is truncated at this position, so its index entry must be right.
+    // Verify the record at the split position, because the source is truncated according to its index entry.
     await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
     const bytes = diskBytes(from, end);
     if (bytes > space.freeBytes && !(await space.makeRoom(bytes - space.freeBytes))) return false;
@@ -125,14 +128,14 @@ export class RecordSplitter {
       if (!isNoSpace(error) && !(error instanceof DamageError)) throw error;
       await removeFile(this.#parts, dataPath(piece));
       if (error instanceof DamageError) throw error;
-      // The next review retries, after one more step of the reserve file is released.
+      // Shrink the reserve file by one more step. The next `review` retries the split.
       await space.makeRoom(0);
       return false;
     }
     log.segments = log.segments.toSpliced(at, 0, piece);
     this.#files.changed.add(log);
     await this.#files.link(log).catch((error) => {
-      // The writer retries it.
+      // On a full disk, RecordWriter creates the link later.
       if (!isNoSpace(error)) throw error;
     });
     if (piece.generation !== source.generation) return true;
@@ -147,7 +150,8 @@ export class RecordSplitter {
 
   async #pieceStart(log: Log, waste: Waste, end: Position): Promise<Position> {
     const { handles, space } = this.#parts;
-    // Each piece wastes part of two blocks, so pieces must be large. Borrow the space from the reserve file.
+    // Each piece leaves two file system blocks partly empty, so pieces must be large. Borrow the space from the reserve
+    // file.
     const wanted = Math.min(this.#pieceBytes(log, waste), diskBytes(waste.end, end));
     const missing = 0.75 * wanted - space.freeBytes;
     if (missing > 0) await space.makeRoom(missing);

@@ -63,7 +63,8 @@ export class RecordStore {
   /** Repairs the files after a crash. With very many files, the repair is deferred until the server runs. */
   static async open(options: RecordStoreOptions, recovered: RecoveredRecords): Promise<RecordStore> {
     const store = new RecordStore(options, recovered);
-    // A segment may replace the end of another, and the last process may have exited before its name was durable.
+    // A split may have moved records into a new segment, and the previous process may have exited before it synced the
+    // directory.
     if (recovered.logs.some((log) => lastSegment(log).first > 0)) {
       await options.fileSystem.syncDirectory(STORE_DIRECTORY);
     }
@@ -229,7 +230,7 @@ export class RecordStore {
       case 'trim':
         assert(
           effect.before <= log.end.ordinal || log.staged !== null,
-          () => `trim before ${effect.before} of log ${log.id} of ${log.end.ordinal}`,
+          () => `cannot trim before offset ${effect.before}: log ${log.id} ends at ${log.end.ordinal}`,
         );
         if (effect.before <= log.start) return log;
         this.#beforeRemoval(log);
@@ -284,12 +285,12 @@ export class RecordStore {
     });
   }
 
-  /** The manifest in flight is abandoned. */
+  /** Called when the snapshot in progress is abandoned. Unpins its segments. */
   abandon(): void {
     void this.#worker.endManifest(false);
   }
 
-  /** The manifest in flight is durable now. Removes the segments that only the previous one needed. */
+  /** Called when the snapshot in progress is durable. Removes the segments that only the previous snapshot needed. */
   retire(): Promise<void> {
     return this.#worker.endManifest(true);
   }

@@ -17,14 +17,15 @@ import { STORE_DIRECTORY } from './format.ts';
 
 const MARKER_NAME = 'doubted';
 
-/** A disk that has just failed may hang forever, and the server must still exit. */
+/** The timeout for writing the marker. A disk that has just failed may hang forever, and the server must still exit. */
 const WAIT_MS = 1_000;
 
 /** Writes the marker, if the disk still accepts writes. */
 export async function markForVerification(fileSystem: FileSystem, clock: Clock): Promise<void> {
   await new Promise<void>((resolve) => {
     const timer = clock.after(WAIT_MS, resolve);
-    // A disk that cannot create a file was made read-only. The server can write again only after a remount.
+    // Ignore errors: if the file cannot be created, the file system has become read-only, and the server can write
+    // again only after a remount.
     void writeMarker(fileSystem)
       .catch(() => {})
       .then(() => {

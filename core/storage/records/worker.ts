@@ -30,7 +30,7 @@ const LINGER_MS = 50;
 const LINGER_BYTES = FILE_CHUNK_BYTES;
 
 export interface SyncRequest {
-  /** The manifest's logs, each with its count. */
+  /** The logs in the snapshot's manifest, each with its end offset. */
   readonly logs: ReadonlyMap<Log, number>;
   /** True: the request waits for space. False: it is refused if its records cannot be written. */
   readonly waitsForSpace: boolean;
@@ -108,7 +108,10 @@ export class RecordWorker {
     request?.done(isDurable);
   }
 
-  /** The manifest in flight is durable, or abandoned. Resolves when the segments that this frees are removed. */
+  /**
+   * Called when the snapshot in progress is durable or abandoned. Resolves when the segments that this frees are
+   * removed.
+   */
   endManifest(isDurable: boolean): Promise<void> {
     if (this.#isStopped) return Promise.resolve();
     this.start();

@@ -116,9 +116,9 @@ function readHardState(reader: Reader): HardState {
 
 export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   const storageId = unhex(header.storageId);
-  assert(storageId !== null && storageId.length === 16, () => `storage id "${header.storageId}"`);
-  assert(header.salt.length === SALT_BYTES, () => `salt of ${header.salt.length} bytes`);
-  assert(header.marker.length === MARKER_BYTES, () => `marker of ${header.marker.length} bytes`);
+  assert(storageId !== null && storageId.length === 16, () => `invalid storage id "${header.storageId}"`);
+  assert(header.salt.length === SALT_BYTES, () => `invalid salt size: ${header.salt.length} bytes`);
+  assert(header.marker.length === MARKER_BYTES, () => `invalid marker size: ${header.marker.length} bytes`);
   const body = new Writer()
     .u16(VERSION)
     .raw(storageId)

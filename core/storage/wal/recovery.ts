@@ -82,7 +82,7 @@ class LogView {
   baseIndex: number;
   baseTerm: number;
   skipped: Skipped | null = null;
-  /** The memory of the entries that were put since the last `skip`. */
+  /** The memory used by the entries that were added since the last `skip`. */
   #addedBytes = 0;
 
   constructor(baseIndex: number, baseTerm: number) {
@@ -120,8 +120,8 @@ class LogView {
   }
 
   /**
-   * Drops committed entries until the rest fits in memory. No later record replaces them. Returns those that the
-   * snapshot does not cover.
+   * Drops the oldest committed entries from memory until the rest takes at most `retainedBytes`. This is safe because
+   * no later record replaces a committed entry. Returns the dropped entries that the snapshot does not cover.
    */
   skip(
     commitIndex: number,
@@ -230,7 +230,7 @@ function checkSegment(
   const { path, previous } = expected;
   if (header.storageId !== expected.storageId) {
     throw new DamageError(
-      `it belongs to storage ${header.storageId}, the directory to ${expected.storageId}`,
+      `it belongs to storage ${header.storageId}, but the directory's storage id is ${expected.storageId}`,
       path,
       0,
     );
@@ -295,8 +295,8 @@ interface RecoveryOptions {
 }
 
 /**
- * Reads all segments. Throws a DamageError that names the segment and the offset. Changes nothing. With `onSkipped`, the
- * older entries of a long log go there instead of into the result.
+ * Reads all segments, and changes nothing. Throws a DamageError that names the segment and the offset. If `onSkipped`
+ * is set, the older entries of a long WAL are passed to it instead of being returned.
  */
 export async function recoverLog(fileSystem: FileSystem, options: RecoveryOptions): Promise<RecoveredLog> {
   const { storageId, snapshot, onSkipped, skipsTo = Number.POSITIVE_INFINITY } = options;
@@ -339,7 +339,7 @@ export async function recoverLog(fileSystem: FileSystem, options: RecoveryOption
     }
     segments.push({ number, size: end, lastIndex: view.lastIndex });
     previous = { header, last, end, tornEnd: findTornEnd(bytes, end), size: bytes.length };
-    // The entries are copies.
+    // The decoded entries are copies, so the segment's buffer can be freed.
     discard(bytes);
   }
   if (view === null || previous === null) throw new DamageError('the segment is missing', segmentPath(1), 0);

@@ -13,14 +13,17 @@ import type { RecoveredLog } from './recovery.ts';
  */
 export async function repairWal(fileSystem: FileSystem, log: RecoveredLog): Promise<void> {
   const current = log.segments.at(-1);
-  assert(current !== undefined, 'a log has at least one segment');
+  assert(current !== undefined, 'the WAL has no segment');
   const file = await fileSystem.open(`${WAL_DIRECTORY}/${segmentName(current.number)}`, 'write');
   try {
     if (log.hasTail) await file.truncate(current.size);
     const record = new Uint8Array(log.sealed ? 0 : current.size - log.lastRecordAt);
     if (record.length > 0) {
       const size = await file.read(record, log.lastRecordAt);
-      assert(size === record.length, () => `the last record has ${size} of its ${record.length} bytes`);
+      assert(
+        size === record.length,
+        () => `read only ${size} of the ${record.length} bytes of the last WAL record`,
+      );
       await file.write(record, log.lastRecordAt);
     }
     await file.sync();

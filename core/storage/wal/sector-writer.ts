@@ -14,7 +14,7 @@ import { errorCode } from '../fs/file-system.ts';
 
 /** The unit of SD cards, and of most disks. A disk with larger sectors refuses such writes. */
 const SECTOR_BYTES = 512;
-/** A page of WebAssembly's memory. */
+/** The size of the aligned buffer: one page of WebAssembly memory. */
 const MEMORY_BYTES = 65_536;
 
 /** Node's types do not declare WebAssembly. */
@@ -51,7 +51,10 @@ function alignedMemory(): Uint8Array | null {
 export class SectorWriter {
   readonly #descriptor: number;
   readonly #memory: Uint8Array;
-  /** The end of the last record, whose last sector is still at the start of the buffer. Null if it is not. */
+  /**
+   * The file offset at which the last record ended, if the buffer still starts with that record's last sector;
+   * otherwise null.
+   */
   #end: number | null = null;
   #isUnsupported = false;
 

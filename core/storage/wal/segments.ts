@@ -80,7 +80,7 @@ export class WalSegments {
   #file: OpenFile | null = null;
   /** Where the file ends. Between `size` and here there are only zeros. */
   #fileEnd: number;
-  /** False after the disk was full, until the next segment begins. */
+  /** Whether to preallocate zeros. False from a write that failed on a full disk until the next segment begins. */
   #preallocates = true;
   #durableUpTo: WalPosition;
   #sealed: boolean;
@@ -109,7 +109,7 @@ export class WalSegments {
 
   get #current(): SegmentState {
     const current = this.#segments.at(-1);
-    assert(current !== undefined, 'a log has at least one segment');
+    assert(current !== undefined, 'the WAL has no segment');
     return current;
   }
 

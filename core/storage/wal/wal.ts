@@ -54,10 +54,10 @@ export class Wal {
   #running: Promise<void> | null = null;
   #writeNumber: WriteNumber = 0;
   #unpersisted = 0;
-  /** The log's last entry: including queued writes, and the last durable one. */
+  /** The WAL's last entry including queued writes, and its last durable entry. */
   #last: Position;
   #durableLast: Position;
-  /** Includes queued entries. */
+  /** The terms and sizes of the entries after the snapshot, including queued ones. */
   #index: WalIndex;
   /** True if the next write must create a new segment, because the WAL restarts after a snapshot. */
   #restart: boolean;
@@ -228,7 +228,10 @@ export class Wal {
     this.#onDurable({ write: first.durable.write + count - 1, ...this.#durableLast });
   }
 
-  /** A term or a vote alone never waits: an election depends on it. Neither does a task. */
+  /**
+   * Whether the next batch should start now. A write without entries (a term or a vote) never waits for a group commit,
+   * because an election depends on it. Neither does a task.
+   */
   #isBatchReady(): boolean {
     const isUrgent = (item: QueuedWrite | QueuedTask): boolean => countEntries([item]) === 0;
     return (
@@ -336,7 +339,7 @@ export class Wal {
   forget(position: Position): void {
     assert(
       this.termAt(position.index) === position.term,
-      () => `the log has another term at ${position.index}`,
+      () => `the WAL's entry ${position.index} does not have the snapshot's term ${position.term}`,
     );
     this.#index.forget(position);
   }
