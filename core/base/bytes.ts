@@ -2,7 +2,8 @@
  * Reads and writes bytes. Only this file knows how numbers and strings are laid out in a message.
  *
  * Numbers are little-endian, or LEB128 varints up to 2^53 - 1. A Reader never reads past its end and never allocates
- * more than its input's size. Invalid input throws DecodeError, which only `decode` catches. So `decode` never throws for bad input.
+ * more than its input's size. Invalid input throws DecodeError, which only `decode` catches.
+ * So `decode` never throws for bad input.
  */
 
 import { assert } from './assert.ts';
@@ -90,8 +91,8 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 const DISCARDED_BYTES_MIN = 1_024;
 
 /**
- * Frees the entire buffer behind `bytes`. Call it when nothing reads the bytes any more. Does nothing if `stillUsed` shares
- * that buffer.
+ * Frees the entire buffer behind `bytes`. Call it when nothing reads the bytes any more. Does nothing if `stillUsed`
+ * shares that buffer.
  *
  * Without this, off-heap buffers accumulate, and every 64 MiB of them trigger a full garbage collection. A use after
  * free sees an empty array, never another message's data.

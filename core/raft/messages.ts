@@ -56,7 +56,7 @@ export type RaftBody =
    * `transfersOver`: transfers up to this number were aborted. A delayed or duplicated vote request or TimeoutNow that
    * refers to one of them deposes no leader.
    *
-   * `electionTimeoutMs`: the leader's election timeout. Followers adopt it, since they measure no round trips themselves.
+   * `electionTimeoutMs`: the leader's election timeout. Followers adopt it, since they measure no round trips.
    */
   | {
       readonly type: 'heartbeat';

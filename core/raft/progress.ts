@@ -50,8 +50,8 @@ export class Progress {
   /** When the in-flight probe was sent; null if the leader may send one. */
   probeSentAt: number | null = null;
   /**
-   * A learner's catch-up round (dissertation §4.2.1). The learner must reach `roundTarget`, which was the last index at
-   * `roundStartedAt`.
+   * A learner's catch-up round (dissertation §4.2.1). The learner must reach `roundTarget`, which was the last index
+   * at `roundStartedAt`.
    */
   roundTarget: number;
   roundStartedAt: number;

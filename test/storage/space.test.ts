@@ -2,7 +2,9 @@
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
-import { PREALLOCATE_BYTES } from '#core/base/limits.ts';
+import { PREALLOCATE_BYTES, RESERVE_BYTES_MIN } from '#core/base/limits.ts';
+import { Prng } from '#core/base/prng.ts';
+import { openStorage } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { type Call, FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
 import { same } from '../support/same.ts';
@@ -13,6 +15,7 @@ import {
   LogModel,
   openTest,
   TestLogger,
+  testClock,
 } from '../support/storage-kit.ts';
 
 const DIRECTORY = '/data';
@@ -130,14 +133,25 @@ test('openStorage: starts on a disk without a free byte, and writes small entrie
 });
 
 test('openStorage: a fresh directory on a small file system gets a reserve file that fits', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  fileSystem.capacityBytes = 100_000;
-  const storage = await open(fileSystem);
-  t.is(storage.space, 'low');
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1)] }));
-  await storage.close();
-  t.pass();
+  const cases = [
+    { capacityBytes: 16 * 1_048_576, reserveFileBytes: 1_048_576, space: 'ok' },
+    { capacityBytes: 1_048_576, reserveFileBytes: RESERVE_BYTES_MIN, space: 'ok' },
+    // Even the smallest reserve file would not fit, so none is created.
+    { capacityBytes: 100_000, reserveFileBytes: undefined, space: 'low' },
+  ];
+  for (const expected of cases) {
+    const { capacityBytes } = expected;
+    const fileSystem = new FaultyFileSystem();
+    fileSystem.capacityBytes = capacityBytes;
+    // Unlike `open`, this leaves the size of the reserve to the storage.
+    const ports = { fileSystem, clock: testClock, entropy: new Prng(1), logger: new TestLogger() };
+    const storage = await openStorage({ directory: DIRECTORY, ...ports });
+    const reserveFileBytes = fileSystem.contents().get(`${DIRECTORY}/reserve`)?.length;
+    t.deepEqual({ capacityBytes, reserveFileBytes, space: storage.space }, expected);
+    const watch = new DurableWatch(storage);
+    await watch.reach(storage.write({ entries: [entry(1)] }));
+    await storage.close();
+  }
 });
 
 test('saveSnapshot: aborts when the disk is full, and loses nothing', async (t) => {
