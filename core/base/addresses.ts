@@ -15,9 +15,9 @@ export function canonicalIPv6(text: string): string | null {
   const halves = address.split('::').map((half) => (half === '' ? [] : parseGroups(half)));
   const [head, tail] = halves;
   if (halves.length > 2 || head === undefined || head === null || tail === null) return null;
-  const missing = GROUPS - head.length - (tail?.length ?? 0);
-  if (tail === undefined ? missing !== 0 : missing < 1) return null;
-  const groups = [...head, ...Array<number>(missing).fill(0), ...(tail ?? [])];
+  const omittedGroups = GROUPS - head.length - (tail?.length ?? 0);
+  if (tail === undefined ? omittedGroups !== 0 : omittedGroups < 1) return null;
+  const groups = [...head, ...Array<number>(omittedGroups).fill(0), ...(tail ?? [])];
   return [format(groups), ...zone].join('%');
 }
 
@@ -44,14 +44,14 @@ function format(groups: readonly number[]): string {
     return `::ffff:${bytes.join('.')}`;
   }
   // Shorten the longest run of zeros, or the first of several equally long ones. A single zero is not shortened.
-  let [low, high] = [0, 0];
+  let [runStart, runEnd] = [0, 0];
   for (let from = 0; from < GROUPS; from++) {
     let to = from;
     while (groups[to] === 0) to++;
-    if (to - from > Math.max(1, high - low)) [low, high] = [from, to];
+    if (to - from > Math.max(1, runEnd - runStart)) [runStart, runEnd] = [from, to];
   }
-  if (high === 0) return digits.join(':');
-  return `${digits.slice(0, low).join(':')}::${digits.slice(high).join(':')}`;
+  if (runEnd === 0) return digits.join(':');
+  return `${digits.slice(0, runStart).join(':')}::${digits.slice(runEnd).join(':')}`;
 }
 
 /** Returns `[host]:port` with the host in its canonical form. Returns any other string unchanged. */

@@ -24,7 +24,7 @@ interface Piece {
   readonly write: (writer: Writer) => void;
 }
 
-function writtenPiece(bytes: Uint8Array): Piece {
+function encodedPiece(bytes: Uint8Array): Piece {
   return { length: bytes.length, write: (writer) => writer.raw(bytes) };
 }
 
@@ -107,14 +107,14 @@ export class SourceWriter {
   }
 
   #endPiece(): void {
-    this.#parts.push(writtenPiece(this.#writer.finish()));
+    this.#parts.push(encodedPiece(this.#writer.finish()));
     this.#writer = new Writer();
   }
 
   /** Returns `prefix` followed by everything that was written. */
   *finish(prefix: Uint8Array): Steps<ByteSource> {
     this.#endPiece();
-    const pieces = [writtenPiece(prefix)];
+    const pieces = [encodedPiece(prefix)];
     for (const part of this.#parts) pieces.push(...(typeof part === 'function' ? yield* part() : [part]));
     return new Pieces(pieces);
   }
@@ -131,7 +131,7 @@ export class StreamReader {
   #reader = new Reader(this.#bytes);
   #chunks: Uint8Array[] = [];
   #queuedBytes = 0;
-  #wantedBytes = 0;
+  #bytesToResume = 0;
 
   constructor(length: number) {
     this.#missingBytes = length;
@@ -144,7 +144,7 @@ export class StreamReader {
   }
 
   get isStarved(): boolean {
-    return this.#queuedBytes < this.#wantedBytes && this.#missingBytes > 0;
+    return this.#queuedBytes < this.#bytesToResume && this.#missingBytes > 0;
   }
 
   /** The bytes that are not decoded yet, including those still to come. */
@@ -179,7 +179,7 @@ export class StreamReader {
         items.push(read(this.#reader));
       } catch (error) {
         if (!(error instanceof DecodeError) || this.#queuedBytes + this.#missingBytes <= 0) throw error;
-        yield* this.#extend(start);
+        yield* this.#refill(start);
         continue;
       }
       stepBytes += this.#reader.position - start;
@@ -191,9 +191,9 @@ export class StreamReader {
   }
 
   /** Rewinds to `start` with more input. At least doubles the buffer, so that a long item is not decoded many times. */
-  *#extend(start: number): Steps {
+  *#refill(start: number): Steps {
     const rest = this.#bytes.subarray(start);
-    this.#wantedBytes = Math.max(1, rest.length);
+    this.#bytesToResume = Math.max(1, rest.length);
     while (this.isStarved) yield;
     this.#bytes =
       rest.length === 0 && this.#chunks.length === 1
@@ -202,7 +202,7 @@ export class StreamReader {
     this.#reader = new Reader(this.#bytes);
     this.#chunks = [];
     this.#queuedBytes = 0;
-    this.#wantedBytes = 0;
+    this.#bytesToResume = 0;
   }
 
   end(): void {

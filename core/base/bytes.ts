@@ -75,8 +75,8 @@ export function utf8Bytes(text: string): number {
     const unit = text.charCodeAt(at);
     if (unit < 0x80) continue;
     // Each half of a surrogate pair accounts for two of the character's four bytes.
-    const isHalf = unit >= 0xd800 && unit < 0xe000;
-    bytes += unit < 0x800 || isHalf ? 1 : 2;
+    const isSurrogate = unit >= 0xd800 && unit < 0xe000;
+    bytes += unit < 0x800 || isSurrogate ? 1 : 2;
   }
   return bytes;
 }
@@ -88,7 +88,7 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /** `discard` ignores smaller arrays, because freeing them explicitly costs more than it saves. */
-const DISCARDED_BYTES_MIN = 1_024;
+const DISCARD_BYTES_MIN = 1_024;
 
 /**
  * Frees the entire buffer behind `bytes`. Call it when nothing reads the bytes any more. Does nothing if `stillUsed`
@@ -97,10 +97,10 @@ const DISCARDED_BYTES_MIN = 1_024;
  * Without this, off-heap buffers accumulate, and every 64 MiB of them trigger a full garbage collection. A use after
  * free sees an empty array, never another message's data.
  */
-export function discard(bytes: Uint8Array, kept?: Uint8Array): void {
-  if (bytes.length < DISCARDED_BYTES_MIN) return;
+export function discard(bytes: Uint8Array, stillUsed?: Uint8Array): void {
+  if (bytes.length < DISCARD_BYTES_MIN) return;
   const { buffer } = bytes;
-  if (!(buffer instanceof ArrayBuffer) || buffer === kept?.buffer) return;
+  if (!(buffer instanceof ArrayBuffer) || buffer === stillUsed?.buffer) return;
   // Node 20 lacks `transfer`, and the library still supports Node 20.
   if (typeof buffer.transfer === 'function') buffer.transfer(0);
 }
@@ -131,27 +131,27 @@ function recycle(slab: Slab): void {
 const NO_SLAB = newSlab(0);
 
 /** After `lend`, a Writer reuses its buffer unless the buffer is larger than this. */
-const LENT_BYTES_KEPT = 2 * 1_048_576;
+const REUSED_BUFFER_BYTES_MAX = 2 * 1_048_576;
 /** `lend` overwrites the bytes with this value when it ends, so that a use after free fails at once. */
 const POISON = 0xdb;
 
 /** Writes bytes into memory that grows as needed. `finish` returns exactly what was written, and ends the writer. */
 export class Writer {
   #slab: Slab;
-  #at = 0;
+  #offset = 0;
 
   constructor(capacity = SLAB_BYTES) {
     this.#slab = capacity > SLAB_BYTES ? newSlab(capacity) : (spareSlabs.pop() ?? newSlab(SLAB_BYTES));
   }
 
   get size(): number {
-    return this.#at;
+    return this.#offset;
   }
 
   #reserve(size: number): number {
-    const at = this.#at;
-    this.#at = at + size;
-    if (this.#at > this.#slab.bytes.length) this.#grow(at);
+    const at = this.#offset;
+    this.#offset = at + size;
+    if (this.#offset > this.#slab.bytes.length) this.#grow(at);
     return at;
   }
 
@@ -159,7 +159,7 @@ export class Writer {
     const { bytes } = this.#slab;
     assert(bytes.length > 0, 'write after finish');
     // Allocate only a little extra: a large field is written in one piece, and little follows it.
-    const grown = newSlab(Math.max(this.#at + (this.#at >>> 4) + 64, bytes.length * 2));
+    const grown = newSlab(Math.max(this.#offset + (this.#offset >>> 4) + 64, bytes.length * 2));
     grown.bytes.set(bytes.subarray(0, written));
     recycle(this.#slab);
     this.#slab = grown;
@@ -235,7 +235,7 @@ export class Writer {
     for (let index = 0; index < text.length; index++) {
       const character = text.charCodeAt(index);
       if (character >= 0x80) {
-        this.#at = start;
+        this.#offset = start;
         return this.bytes(utf8(text));
       }
       bytes[start + 1 + index] = character;
@@ -261,8 +261,8 @@ export class Writer {
    * `use`.
    */
   clear(use: (written: Uint8Array) => void): void {
-    use(this.#slab.bytes.subarray(0, this.#at));
-    this.#at = 0;
+    use(this.#slab.bytes.subarray(0, this.#offset));
+    this.#offset = 0;
   }
 
   /**
@@ -272,12 +272,12 @@ export class Writer {
   lend<T>(use: (written: Uint8Array) => Promise<T>): Promise<T> {
     const slab = this.#slab;
     assert(slab !== NO_SLAB, 'the buffer is already lent');
-    const written = slab.bytes.subarray(0, this.#at);
+    const written = slab.bytes.subarray(0, this.#offset);
     this.#slab = NO_SLAB;
     return use(written).finally(() => {
       written.fill(POISON);
-      this.#slab = slab.bytes.length > LENT_BYTES_KEPT ? newSlab(SLAB_BYTES) : slab;
-      this.#at = 0;
+      this.#slab = slab.bytes.length > REUSED_BUFFER_BYTES_MAX ? newSlab(SLAB_BYTES) : slab;
+      this.#offset = 0;
     });
   }
 
@@ -288,11 +288,11 @@ export class Writer {
     this.#slab = NO_SLAB;
     if (bytes.length > SLAB_BYTES) {
       // Return a nearly full buffer without copying, since it wastes little memory.
-      const isFull = this.#at >= bytes.length - (bytes.length >>> 3);
-      return isFull ? bytes.subarray(0, this.#at) : bytes.slice(0, this.#at);
+      const isNearlyFull = this.#offset >= bytes.length - (bytes.length >>> 3);
+      return isNearlyFull ? bytes.subarray(0, this.#offset) : bytes.slice(0, this.#offset);
     }
     recycle(slab);
-    return bytes.slice(0, this.#at);
+    return bytes.slice(0, this.#offset);
   }
 }
 
@@ -305,7 +305,7 @@ const SHORT_TEXT_BYTES = 12;
 /** Reads what a Writer wrote. Byte strings are views of the input, not copies. */
 export class Reader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #offset = 0;
 
   // Uses no DataView: creating one takes longer than reading most messages.
   constructor(bytes: Uint8Array) {
@@ -313,11 +313,11 @@ export class Reader {
   }
 
   get position(): number {
-    return this.#at;
+    return this.#offset;
   }
 
   get remaining(): number {
-    return this.#bytes.length - this.#at;
+    return this.#bytes.length - this.#offset;
   }
 
   fail(problem: string): never {
@@ -325,9 +325,9 @@ export class Reader {
   }
 
   #take(size: number): number {
-    const at = this.#at;
+    const at = this.#offset;
     if (size > this.#bytes.length - at) this.fail('unexpected end of input');
-    this.#at = at + size;
+    this.#offset = at + size;
     return at;
   }
 
@@ -383,7 +383,7 @@ export class Reader {
   }
 
   text(sizeMax: number): string {
-    const start = this.#at;
+    const start = this.#offset;
     const size = this.varint();
     if (size <= Math.min(sizeMax, SHORT_TEXT_BYTES)) {
       const at = this.#take(size);
@@ -392,7 +392,7 @@ export class Reader {
         text += String.fromCharCode(this.#bytes[index] as number);
       if (text.length === size) return text;
     }
-    this.#at = start;
+    this.#offset = start;
     const text = utf8Text(this.bytes(sizeMax));
     return text === null ? this.fail('not UTF-8') : text;
   }

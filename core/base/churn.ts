@@ -11,7 +11,7 @@
  */
 
 /** The inner Map is replaced after this many deletions, and only if there were more deletions than entries to copy. */
-const RENEW_AFTER_DELETIONS = 256;
+const REBUILD_AFTER_DELETIONS = 256;
 
 export class ChurnMap<Key, Value> {
   #map = new Map<Key, Value>();
@@ -37,7 +37,7 @@ export class ChurnMap<Key, Value> {
   delete(key: Key): boolean {
     if (!this.#map.delete(key)) return false;
     this.#deletions += 1;
-    if (this.#deletions > RENEW_AFTER_DELETIONS && this.#deletions > this.#map.size) {
+    if (this.#deletions > REBUILD_AFTER_DELETIONS && this.#deletions > this.#map.size) {
       this.#map = new Map(this.#map);
       this.#deletions = 0;
     }

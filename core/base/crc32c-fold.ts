@@ -27,7 +27,7 @@
  * CRC remainder as bit i of `row` in the previous block.
  */
 // biome-ignore format: a table
-const MOVED = [
+const FOLDED_COLUMNS = [
   0x108825e6, 0xb29011e0, 0x8d7754e4, 0x6dd23146, 0x44cf8d26, 0x89ad7955, 0xf7e63008, 0x0b70a2b2,
   0xdba44d7b, 0x53f45854, 0x38835f02, 0xee6d51ae, 0xabe63bd2, 0xbf9b0080, 0x97617624, 0x5515c140,
   0x06c13a78, 0x92e99b5a, 0x5e3678a5, 0xb08744cc, 0x8959febc, 0xfad6e945, 0x8e489c9b, 0xf4f42d0b,
@@ -46,10 +46,11 @@ const HALVES = [0, 1];
  * The memory holds three parts: the tables, the last block and the input. A table says what each of the 16 values of a
  * nibble in `row` adds to the row `to` of the next block.
  */
-const tableAt = (row: number, half: number, to: number): number => VECTOR_BYTES * (8 * row + 4 * half + to);
-const LAST_AT = VECTOR_BYTES * 32;
-const INPUT_AT = LAST_AT + BLOCK_BYTES;
-const PAGES = 2;
+const tableOffset = (row: number, half: number, to: number): number =>
+  VECTOR_BYTES * (8 * row + 4 * half + to);
+const RESULT_OFFSET = VECTOR_BYTES * 32;
+const INPUT_OFFSET = RESULT_OFFSET + BLOCK_BYTES;
+const MEMORY_PAGES = 2;
 
 const leb128 = (value: number): number[] =>
   value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...leb128(value >>> 7)];
@@ -59,52 +60,58 @@ const section = (id: number, content: readonly number[]): number[] => [
   ...content,
 ];
 
-const get = (local: number): number[] => [0x20, local];
-const set = (local: number): number[] => [0x21, local];
+const localGet = (local: number): number[] => [0x20, local];
+const localSet = (local: number): number[] => [0x21, local];
 /** Emits i32.const. Its operand is a signed LEB128 number, so the last byte must be below 64. */
-const number = (value: number): number[] => [0x41, (value & 0x7f) | 0x80, value >>> 7];
+const i32Const = (value: number): number[] => [0x41, (value & 0x7f) | 0x80, value >>> 7];
 const load = (offset: number): number[] => [0xfd, 0x00, 0, ...leb128(offset)];
 const store = (offset: number): number[] => [0xfd, 0x0b, 0, ...leb128(offset)];
-const LOOK_UP = [0xfd, 0x80, 0x02]; // i8x16.relaxed_swizzle
-const FOR_EACH_BYTE = [0xfd, 0x0f]; // i8x16.splat
+const SWIZZLE = [0xfd, 0x80, 0x02]; // i8x16.relaxed_swizzle
+const SPLAT = [0xfd, 0x0f]; // i8x16.splat
 const SHIFT_RIGHT = [0xfd, 0x6d]; // i8x16.shr_u
 const AND = [0xfd, 0x4e];
 const XOR = [0xfd, 0x51];
 
 /** The function's local variables. Its parameters are the addresses of the current block and of the last one. */
-const AT = 0;
-const LAST = 1;
+const CURRENT_BLOCK = 0;
+const LAST_BLOCK = 1;
 const vector = (row: number, half: number): number => 2 + 2 * row + half;
 const nibbles = (row: number, half: number): number => 10 + 2 * row + half;
 
 function foldCode(): number[] {
-  const inBlock = (row: number, half: number): number => ROW_BYTES * row + VECTOR_BYTES * half;
+  const offsetInBlock = (row: number, half: number): number => ROW_BYTES * row + VECTOR_BYTES * half;
   const loadFirst = (row: number, half: number): number[] => [
-    ...[...get(AT), ...load(inBlock(row, half)), ...set(vector(row, half))],
+    ...[...localGet(CURRENT_BLOCK), ...load(offsetInBlock(row, half)), ...localSet(vector(row, half))],
   ];
   const split = (row: number, half: number): number[] => [
-    ...[...get(vector(row, half)), ...number(15), ...FOR_EACH_BYTE, ...AND, ...set(nibbles(row, 0))],
-    ...[...get(vector(row, half)), ...number(4), ...SHIFT_RIGHT, ...set(nibbles(row, 1))],
+    ...[...localGet(vector(row, half)), ...i32Const(15), ...SPLAT, ...AND, ...localSet(nibbles(row, 0))],
+    ...[...localGet(vector(row, half)), ...i32Const(4), ...SHIFT_RIGHT, ...localSet(nibbles(row, 1))],
   ];
   const add = (row: number, nibble: number, to: number): number[] => [
-    ...[...number(0), ...load(tableAt(row, nibble, to)), ...get(nibbles(row, nibble)), ...LOOK_UP, ...XOR],
+    ...[
+      ...i32Const(0),
+      ...load(tableOffset(row, nibble, to)),
+      ...localGet(nibbles(row, nibble)),
+      ...SWIZZLE,
+      ...XOR,
+    ],
   ];
   const move = (to: number, half: number): number[] => [
-    ...[...get(AT), ...load(inBlock(to, half))],
+    ...[...localGet(CURRENT_BLOCK), ...load(offsetInBlock(to, half))],
     ...ROWS.flatMap((row) => HALVES.flatMap((nibble) => add(row, nibble, to))),
-    ...set(vector(to, half)),
+    ...localSet(vector(to, half)),
   ];
   const storeLast = (row: number, half: number): number[] => [
-    ...[...number(0), ...get(vector(row, half)), ...store(LAST_AT + inBlock(row, half))],
+    ...[...i32Const(0), ...localGet(vector(row, half)), ...store(RESULT_OFFSET + offsetInBlock(row, half))],
   ];
   const forAll = (code: (row: number, half: number) => number[]): number[] =>
     HALVES.flatMap((half) => ROWS.flatMap((row) => code(row, half)));
   return [
     ...forAll(loadFirst),
     ...[0x03, 0x40], // loop
-    ...[...get(AT), ...number(BLOCK_BYTES), 0x6a, ...set(AT)],
+    ...[...localGet(CURRENT_BLOCK), ...i32Const(BLOCK_BYTES), 0x6a, ...localSet(CURRENT_BLOCK)],
     ...HALVES.flatMap((half) => [split, move].flatMap((code) => ROWS.flatMap((row) => code(row, half)))),
-    ...[...get(AT), ...get(LAST), 0x49, 0x0d, 0], // i32.lt_u, br_if
+    ...[...localGet(CURRENT_BLOCK), ...localGet(LAST_BLOCK), 0x49, 0x0d, 0], // i32.lt_u, br_if
     0x0b,
     ...forAll(storeLast),
     0x0b,
@@ -121,14 +128,14 @@ function program(): Uint8Array<ArrayBuffer> {
     ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
     ...section(1, [1, 0x60, 2, 0x7f, 0x7f, 0]),
     ...section(3, [1, 0]),
-    ...section(5, [1, 0, PAGES]),
+    ...section(5, [1, 0, MEMORY_PAGES]),
     ...section(7, [2, 1, 0x6d, 2, 0, 1, 0x66, 0, 0]),
     ...section(10, [1, ...leb128(code.length), ...code]),
   ]);
 }
 
 /** Node's types do not declare WebAssembly. */
-interface Assembly {
+interface WebAssemblyApi {
   readonly Module: new (bytes: Uint8Array<ArrayBuffer>) => object;
   readonly Instance: new (
     module: object,
@@ -147,23 +154,23 @@ export type Fold = (bytes: Uint8Array, crc: number) => Int32Array;
 
 /** Returns null if these instructions are missing: before Node 21, on some processors, or with `--jitless`. */
 export function compileFold(): Fold | null {
-  const { WebAssembly } = globalThis as { WebAssembly?: Assembly };
+  const { WebAssembly } = globalThis as { WebAssembly?: WebAssemblyApi };
   if (WebAssembly === undefined) return null;
-  let instance: InstanceType<Assembly['Instance']>;
+  let instance: InstanceType<WebAssemblyApi['Instance']>;
   try {
     instance = new WebAssembly.Instance(new WebAssembly.Module(program()));
   } catch {
     return null;
   }
   const { m: memory, f: fold } = instance.exports;
-  const input = new Uint8Array(memory.buffer, INPUT_AT);
-  const first = new Int32Array(memory.buffer, INPUT_AT, 1);
-  const last = new Int32Array(memory.buffer, LAST_AT, BLOCK_BYTES / 4);
-  fillTables(new Uint8Array(memory.buffer, 0, LAST_AT));
+  const input = new Uint8Array(memory.buffer, INPUT_OFFSET);
+  const first = new Int32Array(memory.buffer, INPUT_OFFSET, 1);
+  const last = new Int32Array(memory.buffer, RESULT_OFFSET, BLOCK_BYTES / 4);
+  fillTables(new Uint8Array(memory.buffer, 0, RESULT_OFFSET));
   return (bytes, crc) => {
     input.set(bytes);
     first[0] = (first[0] as number) ^ crc;
-    fold(INPUT_AT, INPUT_AT + bytes.length - BLOCK_BYTES);
+    fold(INPUT_OFFSET, INPUT_OFFSET + bytes.length - BLOCK_BYTES);
     return last;
   };
 }
@@ -173,8 +180,11 @@ function fillTables(tables: Uint8Array): void {
     for (const half of HALVES) {
       for (let nibble = 0; nibble < 16; nibble++) {
         const bits = [0, 1, 2, 3].filter((bit) => (nibble >>> bit) & 1);
-        const column = bits.reduce((sum, bit) => sum ^ (MOVED[8 * row + 4 * half + bit] as number), 0);
-        for (const to of ROWS) tables[tableAt(row, half, to) + nibble] = column >>> (8 * to);
+        const column = bits.reduce(
+          (sum, bit) => sum ^ (FOLDED_COLUMNS[8 * row + 4 * half + bit] as number),
+          0,
+        );
+        for (const to of ROWS) tables[tableOffset(row, half, to) + nibble] = column >>> (8 * to);
       }
     }
   }

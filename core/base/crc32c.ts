@@ -11,19 +11,19 @@ import { BLOCK_BYTES, compileFold, FOLD_BYTES_MAX, type Fold } from './crc32c-fo
 const TABLES: Int32Array[] = [];
 
 function buildTables(): void {
-  const first = new Int32Array(256);
+  const firstTable = new Int32Array(256);
   for (let index = 0; index < 256; index++) {
     let value = index;
     for (let bit = 0; bit < 8; bit++) value = value & 1 ? (value >>> 1) ^ 0x82f63b78 : value >>> 1;
-    first[index] = value;
+    firstTable[index] = value;
   }
-  TABLES.push(first);
+  TABLES.push(firstTable);
   for (let table = 1; table < 8; table++) {
     const before = TABLES[table - 1] as Int32Array;
     const next = new Int32Array(256);
     for (let index = 0; index < 256; index++) {
       const value = before[index] as number;
-      next[index] = (value >>> 8) ^ (first[value & 0xff] as number);
+      next[index] = (value >>> 8) ^ (firstTable[value & 0xff] as number);
     }
     TABLES.push(next);
   }
@@ -42,8 +42,8 @@ const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES as [
 ];
 
 /** The smallest inputs for which reading 32-bit words, and folding (crc32c-fold.ts), are faster than reading bytes. */
-const WORDS_FROM_BYTES = 256;
-const FOLD_FROM_BYTES = 768;
+const WORDWISE_BYTES_MIN = 256;
+const FOLD_BYTES_MIN = 768;
 
 /** Compiled on the first long input, so that short-lived programs save the few milliseconds that it takes. */
 let fold: Fold | null | undefined;
@@ -52,26 +52,26 @@ let fold: Fold | null | undefined;
 export function crc32c(bytes: Uint8Array, seed = 0, low = 0, high = bytes.length): number {
   let crc = ~seed;
   let at = low;
-  while (high - at >= FOLD_FROM_BYTES) {
+  while (high - at >= FOLD_BYTES_MIN) {
     if (fold === undefined) fold = compileFold();
     if (fold === null) break;
     const size = Math.min(FOLD_BYTES_MAX, (high - at) & -BLOCK_BYTES);
-    crc = overWords(fold(bytes.subarray(at, at + size), crc), 0);
+    crc = updateWords(fold(bytes.subarray(at, at + size), crc), 0);
     at += size;
   }
-  return ~(high - at < WORDS_FROM_BYTES ? overBytes : overAligned)(bytes, crc, at, high) >>> 0;
+  return ~(high - at < WORDWISE_BYTES_MIN ? updateBytes : updateAligned)(bytes, crc, at, high) >>> 0;
 }
 
-function overAligned(bytes: Uint8Array, before: number, low: number, high: number): number {
+function updateAligned(bytes: Uint8Array, before: number, low: number, high: number): number {
   // Words must start at multiples of four. All machines that Node runs on are little-endian.
   const start = low + (-(bytes.byteOffset + low) & 3);
   const pairs = (high - start) >>> 3;
   const end = start + 8 * pairs;
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + start, 2 * pairs);
-  return overBytes(bytes, overWords(words, overBytes(bytes, before, low, start)), end, high);
+  return updateBytes(bytes, updateWords(words, updateBytes(bytes, before, low, start)), end, high);
 }
 
-function overWords(words: Int32Array, before: number): number {
+function updateWords(words: Int32Array, before: number): number {
   let crc = before;
   for (let at = 0; at < words.length; at += 2) {
     const low = (words[at] as number) ^ crc;
@@ -89,7 +89,7 @@ function overWords(words: Int32Array, before: number): number {
   return crc;
 }
 
-function overBytes(bytes: Uint8Array, before: number, low: number, high: number): number {
+function updateBytes(bytes: Uint8Array, before: number, low: number, high: number): number {
   let crc = before;
   let at = low;
   for (; at + 8 <= high; at += 8) {

@@ -101,7 +101,7 @@ export class LockLostError extends BrambleError {
    * - a SuppressedError that wraps a LockLostError
    */
   static override [Symbol.hasInstance](value: unknown): value is LockLostError {
-    return isLoss(value) || adoptLockLoss(value);
+    return isLockLoss(value) || adoptLockLoss(value);
   }
 }
 
@@ -110,7 +110,7 @@ function isInstance(type: abstract new (...args: never[]) => unknown, value: unk
   return Function.prototype[Symbol.hasInstance].call(type, value);
 }
 
-function isLoss(value: unknown): value is BrambleError {
+function isLockLoss(value: unknown): value is BrambleError {
   if (isInstance(LockLostError, value)) return true;
   return isInstance(RefusedError, value) && (value as RefusedError).isLockLost;
 }
@@ -127,13 +127,17 @@ function adoptLockLoss(value: unknown): boolean {
   const loss = suppressedLoss(value);
   if (loss === null) return false;
   const { name, message, code, reason, definite } = loss;
-  const fields = { name, message, code, reason, definite, cause: (value as Suppressing).suppressed };
-  for (const [field, own] of Object.entries(fields))
-    Reflect.defineProperty(value as Suppressing, field, { value: own, configurable: true, writable: true });
+  const fields = { name, message, code, reason, definite, cause: (value as SuppressedErrorLike).suppressed };
+  for (const [field, fieldValue] of Object.entries(fields))
+    Reflect.defineProperty(value as SuppressedErrorLike, field, {
+      value: fieldValue,
+      configurable: true,
+      writable: true,
+    });
   return true;
 }
 
-const WATCHED = ['name', 'code', 'reason', 'definite'] as const;
+const FORWARDED_FIELDS = ['name', 'code', 'reason', 'definite'] as const;
 
 /**
  * Makes a SuppressedError that wraps a lost lock expose the LockLostError's fields, even without a prior `instanceof`.
@@ -143,9 +147,9 @@ const WATCHED = ['name', 'code', 'reason', 'definite'] as const;
  */
 export function watchSuppressedErrors(): void {
   const { SuppressedError } = globalThis as { SuppressedError?: { readonly prototype: object } };
-  if (SuppressedError === undefined || isWatching) return;
-  isWatching = true;
-  for (const field of WATCHED) {
+  if (SuppressedError === undefined || isPrototypePatched) return;
+  isPrototypePatched = true;
+  for (const field of FORWARDED_FIELDS) {
     const original: unknown = Reflect.get(SuppressedError.prototype, field);
     Reflect.defineProperty(SuppressedError.prototype, field, {
       configurable: true,
@@ -160,9 +164,9 @@ export function watchSuppressedErrors(): void {
   }
 }
 
-let isWatching = false;
+let isPrototypePatched = false;
 
-interface Suppressing {
+interface SuppressedErrorLike {
   /** What the disposal threw. */
   readonly error: unknown;
   /** What the `await using` block threw before the disposal. */
@@ -173,7 +177,7 @@ interface Suppressing {
 function suppressedLoss(value: unknown): BrambleError | null {
   if (!(value instanceof Error) || !('error' in value && 'suppressed' in value)) return null;
   for (const part of [value.error, value.suppressed]) {
-    const loss = isLoss(part) ? part : suppressedLoss(part);
+    const loss = isLockLoss(part) ? part : suppressedLoss(part);
     if (loss !== null) return loss;
   }
   return null;

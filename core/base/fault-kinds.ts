@@ -39,7 +39,7 @@ export interface Amount {
 }
 
 /** The fault's entry in the console's menu: its name and a short description. */
-interface Offer {
+interface MenuEntry {
   readonly label: string;
   readonly hint: string;
 }
@@ -48,7 +48,7 @@ interface Offer {
  * The input for describing a fault in words. `link` is, for example, "n1 → n2"; `others` is the peer's name or "the
  * others".
  */
-interface Placed extends Partial<Values> {
+interface FaultDescription extends Partial<Values> {
   readonly node: string;
   readonly direction?: 'in' | 'out' | 'both';
   readonly link: string;
@@ -63,7 +63,7 @@ export interface Fate {
 }
 
 /** The shaper's context when it applies a fault to a datagram. */
-interface Passage {
+interface ShaperContext {
   /** True if the shaper has randomly selected this datagram, with the fault's `percent` as the probability. */
   readonly isPicked: boolean;
   /** Draws a random number from 0 to 1. */
@@ -99,7 +99,7 @@ export interface Conditions {
   readonly delayMs: number;
 }
 
-export interface KindRow extends Offer {
+export interface KindRow extends MenuEntry {
   /** What the fault acts on: the datagrams between servers, a server's disk, or its process. */
   readonly place: 'network' | 'disk' | 'process';
   /** The parameters that a request for this fault must have (`needs`), and those that are optional (`takes`). */
@@ -109,12 +109,12 @@ export interface KindRow extends Offer {
   readonly stopsAll?: true;
 
   /** An additional menu entry that targets the links to all other servers. */
-  readonly offerForServer?: Offer;
+  readonly offerForServer?: MenuEntry;
   readonly amount?: Amount;
   /** The longest duration in seconds, if the console offers less for this kind than for others. */
   readonly secondsMax?: number;
   /** Describes an active fault, such as "n1 → n2 delayed by 40 ms". */
-  readonly sentence: (fault: Placed) => string;
+  readonly sentence: (fault: FaultDescription) => string;
   /** A short label shown next to the target: "+40 ms". */
   readonly effect: (amount: string) => string;
   /** The button's label: "Delay n1 → n2 by 40 ms". */
@@ -123,7 +123,7 @@ export interface KindRow extends Offer {
   readonly measures: (strength: number) => Partial<Values>;
 
   /** What the server's shaper does to a datagram. Returns null to drop it, and `fate` itself to leave it alone. */
-  readonly shaper?: (values: Values, fate: Fate, passage: Passage) => Fate | null;
+  readonly shaper?: (values: Values, fate: Fate, passage: ShaperContext) => Fate | null;
   /** Absent if only the server can inject this kind. */
   readonly tc?: Tc;
   /** What nft does to all datagrams on the link. The agent tries nft before tc. */
@@ -147,10 +147,10 @@ const percentAmount = (preset: number): Amount => ({
   preset,
 });
 const percentForStrength = (strength: number) => ({ percent: Math.round(5 + 45 * strength) });
-const none = () => ({});
+const noParameters = () => ({});
 
 /** Returns a copy with one bit flipped. `fraction`, from 0 to 1, is the bit's relative position. */
-function flipped(datagram: Uint8Array, fraction: number): Uint8Array {
+function withFlippedBit(datagram: Uint8Array, fraction: number): Uint8Array {
   const copy = datagram.slice();
   const bit = Math.floor(fraction * copy.length * 8);
   const at = bit >> 3;
@@ -248,7 +248,7 @@ const TABLE = {
     order: (place, amount) => `Corrupt ${amount} on ${place}`,
     measures: percentForStrength,
     shaper: (_, fate, { isPicked, fraction }) =>
-      isPicked ? { ...fate, datagram: flipped(fate.datagram, fraction()) } : fate,
+      isPicked ? { ...fate, datagram: withFlippedBit(fate.datagram, fraction()) } : fate,
     // A datagram that netem corrupts fails the receiver's checksum, and never reaches the server.
     substitute: {
       kind: 'loss',
@@ -303,7 +303,7 @@ const TABLE = {
     },
     effect: () => 'cut',
     order: (place) => (/[↔→]/.test(place) ? `Cut ${place}` : `Cut ${place} off`),
-    measures: none,
+    measures: noParameters,
     shaper: () => null,
     tc: { netem: () => ({ loss: '100%' }), counter: 'drops' },
     nft: 'drop',
@@ -319,7 +319,7 @@ const TABLE = {
     sentence: ({ node }) => `${node} paused`,
     effect: () => 'paused',
     order: (place) => `Pause ${place}`,
-    measures: none,
+    measures: noParameters,
   },
   kill: {
     place: 'process',
@@ -331,7 +331,7 @@ const TABLE = {
     sentence: ({ node }) => `${node} killed`,
     effect: () => 'killed',
     order: (place) => `Kill ${place}`,
-    measures: none,
+    measures: noParameters,
   },
   'slow-disk': {
     place: 'disk',
@@ -354,7 +354,7 @@ const TABLE = {
     sentence: ({ node }) => `${node}’s disk full`,
     effect: () => 'disk full',
     order: (place) => `Fill ${place}’s disk`,
-    measures: none,
+    measures: noParameters,
   },
 } satisfies Record<string, KindRow>;
 

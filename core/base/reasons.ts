@@ -10,10 +10,14 @@ export interface ReasonRow {
 }
 
 const row = (meaning: string, advice: string): ReasonRow => ({ meaning, advice });
-const doubtful = (meaning: string, advice: string): ReasonRow => ({ meaning, advice, leavesDoubt: true });
+const indefiniteRow = (meaning: string, advice: string): ReasonRow => ({
+  meaning,
+  advice,
+  leavesDoubt: true,
+});
 
-const RETRY = 'Retry after a short pause. The library and the command line do so until their timeout.';
-const FIX = 'Correct the argument; the message names it.';
+const RETRY_ADVICE = 'Retry after a short pause. The library and the command line do so until their timeout.';
+const FIX_ARGUMENT_ADVICE = 'Correct the argument; the message names it.';
 
 export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
   none: row('The error has no specific reason.', 'Use its class, its code and `definite`.'),
@@ -81,7 +85,7 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'A compare-and-swap found another value, or no key.',
     'Read the key, and retry with its current value.',
   ),
-  'session-unknown': doubtful(
+  'session-unknown': indefiniteRow(
     'The client’s session has ended, usually because the client was unresponsive. Its locks are released.',
     'Acquire the locks again; the library opens a new session. Check whether writes in flight took effect.',
   ),
@@ -93,7 +97,7 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'The request’s sequence number is too far ahead of the oldest open request of its session.',
     'Report a bug: the library keeps within the window.',
   ),
-  'below-window': doubtful(
+  'below-window': indefiniteRow(
     'The request duplicates one whose response the client has confirmed. Servers drop it without a response.',
     'Nothing: this only appears in counters.',
   ),
@@ -117,7 +121,7 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'Too many requests are pending on the server.',
     'Retry later, with fewer requests in flight.',
   ),
-  'shutting-down': row('The server is stopping.', RETRY),
+  'shutting-down': row('The server is stopping.', RETRY_ADVICE),
   'not-allowed-for-this-key': row(
     'The role of the encryption key, such as observer or gateway, does not permit the request.',
     'Use a key of role client.',
@@ -126,8 +130,11 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'An argument is invalid, or the server runs an older release that does not know the request.',
     'Correct the call, or upgrade all servers and run `bramble cluster-version raise`.',
   ),
-  'bad-name': row('The name of a log, lock or server is too long or has an invalid character.', FIX),
-  'bad-key': row('The key is empty, too long or has an invalid character.', FIX),
+  'bad-name': row(
+    'The name of a log, lock or server is too long or has an invalid character.',
+    FIX_ARGUMENT_ADVICE,
+  ),
+  'bad-key': row('The key is empty, too long or has an invalid character.', FIX_ARGUMENT_ADVICE),
   'bad-value': row(
     'The value is too large, or is not valid Unicode.',
     'Encode binary data, and put large data in a log.',
@@ -136,8 +143,11 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'A record or a transaction is empty or too large.',
     'Split it, and do not send empty ones.',
   ),
-  'bad-range': row('A number is out of range, such as an offset beyond the end of the log.', FIX),
-  'bad-ttl': row('The TTL of a lock, key or fault is out of range.', FIX),
+  'bad-range': row(
+    'A number is out of range, such as an offset beyond the end of the log.',
+    FIX_ARGUMENT_ADVICE,
+  ),
+  'bad-ttl': row('The TTL of a lock, key or fault is out of range.', FIX_ARGUMENT_ADVICE),
   'trimmed-away': row(
     'A trim or the log’s retention has deleted the requested records.',
     'Read from the oldest record. Raise the retention if readers fall behind.',
@@ -188,7 +198,10 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'The feature needs a higher cluster version.',
     'Upgrade all servers, then run `bramble cluster-version raise`.',
   ),
-  'bad-idempotency-key': row('The idempotency key is not 1 to 255 printable ASCII characters.', FIX),
+  'bad-idempotency-key': row(
+    'The idempotency key is not 1 to 255 printable ASCII characters.',
+    FIX_ARGUMENT_ADVICE,
+  ),
   'key-of-another-request': row(
     'A different request has already used this idempotency key or sequence number.',
     'Use a new one for each write, and retry with identical arguments.',
@@ -221,15 +234,21 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'The total size of all values is at its limit.',
     'Delete keys, and put large data in logs.',
   ),
-  'bad-slots': row('The number of semaphore slots is out of range, or conflicts with the lock mode.', FIX),
-  'bad-keep': row('A retention limit is not a positive integer.', FIX),
+  'bad-slots': row(
+    'The number of semaphore slots is out of range, or conflicts with the lock mode.',
+    FIX_ARGUMENT_ADVICE,
+  ),
+  'bad-keep': row('A retention limit is not a positive integer.', FIX_ARGUMENT_ADVICE),
   'internal-error': row(
     'A bug in the server failed this request before anything was written.',
     'Report it, with the stack trace from the server’s log.',
   ),
-  'release-pending': row('A new leader has not yet written an earlier release by this client.', RETRY),
-  'session-ending': row('The leader is ending the client’s session.', RETRY),
-  'lease-expiring': row('The holder’s lease has expired, and the leader is about to free the lock.', RETRY),
+  'release-pending': row('A new leader has not yet written an earlier release by this client.', RETRY_ADVICE),
+  'session-ending': row('The leader is ending the client’s session.', RETRY_ADVICE),
+  'lease-expiring': row(
+    'The holder’s lease has expired, and the leader is about to free the lock.',
+    RETRY_ADVICE,
+  ),
   'too-many-faults': row('The server has the maximum number of active faults.', 'Run `bramble fault clear`.'),
   'too-many-leases': row(
     'The cluster has the maximum number of leases.',
@@ -243,11 +262,11 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'The lease was acquired with `once`, and has already held and lost a lock. It is the cause of a `lease-ended`.',
     'Treat the lock as lost, and acquire it with a new lease.',
   ),
-  'client-id-unknown': doubtful(
+  'client-id-unknown': indefiniteRow(
     'The client id has expired, or belongs to another sender.',
     'Get a new client id. If this was a retry, read the state before you write again.',
   ),
-  'sequence-too-old': doubtful(
+  'sequence-too-old': indefiniteRow(
     'The servers no longer keep the response for this sequence number.',
     'Read the state to learn the outcome. Keep fewer writes in flight for each client id.',
   ),

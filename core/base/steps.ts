@@ -20,8 +20,8 @@ export const BYTES_PER_WEIGHT = 128;
  * `runTurn` yields to the event loop after this time, or after this many steps. The step limit is needed in the
  * simulator, whose clock stands still during a computation.
  */
-const TURN_MS = 4;
-const TURN_STEPS = 32;
+const TURN_MS_MAX = 4;
+const TURN_STEPS_MAX = 32;
 
 const unitWeight = (): number => 1;
 
@@ -73,9 +73,9 @@ export function runTurn<T>(
   clock: Pick<Clock, 'now'>,
   isBlocked: () => boolean = () => false,
 ): IteratorResult<void, T> {
-  const until = clock.now() + TURN_MS;
+  const deadline = clock.now() + TURN_MS_MAX;
   for (let count = 1; ; count++) {
     const step = steps.next();
-    if (step.done === true || count === TURN_STEPS || isBlocked() || clock.now() >= until) return step;
+    if (step.done === true || count === TURN_STEPS_MAX || isBlocked() || clock.now() >= deadline) return step;
   }
 }

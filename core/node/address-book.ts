@@ -60,15 +60,20 @@ export class AddressBook {
     const { host, port } = parsed;
     const entry = this.#entry(name);
     entry.lookedUpAt = clock.now();
-    const found = await find(host).catch((error: NodeJS.ErrnoException) => error.code ?? error.message);
+    const lookupResult = await find(host).catch(
+      (error: NodeJS.ErrnoException) => error.code ?? error.message,
+    );
     const match =
-      typeof found === 'string' ? undefined : found.find(({ address }) => address.includes(':') === isIPv6);
+      typeof lookupResult === 'string'
+        ? undefined
+        : lookupResult.find(({ address }) => address.includes(':') === isIPv6);
     if (match !== undefined) {
       entry.address = formatAddress({ host: match.address, port });
       entry.isUnresolved = false;
     } else if (!entry.isUnresolved) {
       entry.isUnresolved = true;
-      const problem = typeof found === 'string' ? found : `it has no ${isIPv6 ? 'IPv6' : 'IPv4'} address`;
+      const problem =
+        typeof lookupResult === 'string' ? lookupResult : `it has no ${isIPv6 ? 'IPv6' : 'IPv4'} address`;
       logger.log('warn', `Cannot resolve "${host}": ${problem}`, {
         do: 'the lookup is retried until it succeeds',
       });

@@ -70,16 +70,16 @@ async function readKeys({
   if (typeof insecure !== 'boolean') {
     throw new UsageError(`Cannot connect: insecure is "${insecure}", neither true nor false`);
   }
-  const given = [keyFile, key, insecure || undefined].filter((option) => option !== undefined);
-  if (given.length !== 1) {
+  const credentials = [keyFile, key, insecure || undefined].filter((option) => option !== undefined);
+  if (credentials.length !== 1) {
     throw new UsageError('Cannot connect: give one of keyFile, key and insecure');
   }
   if (insecure) return null;
   const role: ClientRole = observer ? 'observer' : gateway ? 'gateway' : 'client';
   if (keyFile !== undefined) {
-    const read = await readKeyFile(keyFile, ['client', 'observer', 'gateway', 'cluster']);
-    for (const warning of read.warnings) logger.log('warn', warning);
-    return clientKeyRing(nodeCrypto, read.key, role);
+    const loaded = await readKeyFile(keyFile, ['client', 'observer', 'gateway', 'cluster']);
+    for (const warning of loaded.warnings) logger.log('warn', warning);
+    return clientKeyRing(nodeCrypto, loaded.key, role);
   }
   if (typeof key !== 'string') throw new UsageError('Cannot connect: key is not the contents of a key file');
   const parsed = parseKeyFile(key);

@@ -20,12 +20,12 @@ const DELAY_MAX_MS = 2 ** 31 - 1;
 
 /** A timer that is cheap to create and cancel: each request has several, and most are cancelled soon. */
 class NodeTimer implements Timer {
-  readonly #due: number;
+  readonly #dueAt: number;
   readonly #callback: () => void;
   #timeout: NodeJS.Timeout;
 
   constructor(delayMs: number, callback: () => void) {
-    this.#due = now() + delayMs;
+    this.#dueAt = now() + delayMs;
     this.#callback = callback;
     this.#timeout = this.#start(delayMs);
   }
@@ -36,7 +36,7 @@ class NodeTimer implements Timer {
 
   /** libuv rounds its loop time down, so it may call up to a millisecond early. The timer then waits for the rest. */
   static #fire(timer: NodeTimer): void {
-    const remainingMs = timer.#due - now();
+    const remainingMs = timer.#dueAt - now();
     if (remainingMs > 0) timer.#timeout = timer.#start(remainingMs);
     else timer.#callback();
   }
@@ -50,8 +50,8 @@ class NodeTimer implements Timer {
  * How long the uptime is cached. Reading it costs as much as many requests, and every long-held lock polls it each
  * second.
  */
-const UPTIME_EVERY_MS = 100;
-let slept = { at: Number.NEGATIVE_INFINITY, ms: 0 };
+const UPTIME_CACHE_MS = 100;
+let suspendedTime = { at: Number.NEGATIVE_INFINITY, ms: 0 };
 
 export const nodeClock: Clock = {
   now,
@@ -64,7 +64,7 @@ export const nodeClock: Clock = {
   // The uptime includes the time spent suspended (CLOCK_BOOTTIME). Its resolution is 0.01 s or 1 s.
   sleptMs() {
     const at = now();
-    if (at - slept.at >= UPTIME_EVERY_MS) slept = { at, ms: uptime() * 1e3 - at };
-    return slept.ms;
+    if (at - suspendedTime.at >= UPTIME_CACHE_MS) suspendedTime = { at, ms: uptime() * 1e3 - at };
+    return suspendedTime.ms;
   },
 };

@@ -82,8 +82,8 @@ class NodeAead implements Aead {
 
   seal(nonce: Uint8Array, associated: Uint8Array, plaintext: Uint8Array): Uint8Array {
     const tagAt = associated.length + plaintext.length;
-    const fast = sodiumFor(tagAt + TAG_BYTES);
-    if (fast !== null) return fast.seal(this.#key, nonce, associated, plaintext);
+    const library = sodiumFor(tagAt + TAG_BYTES);
+    if (library !== null) return library.seal(this.#key, nonce, associated, plaintext);
     const cipher = createCipheriv(ALGORITHM, this.#importedKey(), nonce, OPTIONS);
     cipher.setAAD(associated, { plaintextLength: plaintext.length });
     const datagram = new Uint8Array(tagAt + TAG_BYTES);
@@ -99,8 +99,8 @@ class NodeAead implements Aead {
   open(nonce: Uint8Array, associated: Uint8Array, sealed: Uint8Array): Uint8Array | null {
     const size = sealed.length - TAG_BYTES;
     if (size < 0) return null;
-    const fast = sodiumFor(associated.length + sealed.length);
-    if (fast !== null) return fast.open(this.#key, nonce, associated, sealed);
+    const library = sodiumFor(associated.length + sealed.length);
+    if (library !== null) return library.open(this.#key, nonce, associated, sealed);
     const decipher = createDecipheriv(ALGORITHM, this.#importedKey(), nonce, OPTIONS);
     decipher.setAAD(associated, { plaintextLength: size });
     decipher.setAuthTag(sealed.subarray(size));
@@ -122,18 +122,18 @@ export const nodeCrypto: Crypto = {
 };
 
 /** A pool of random numbers. Every request needs one, and a system call takes longer than encoding the request. */
-const fractions = new Uint32Array(4_096);
-let fractionsLeft = 0;
+const randomPool = new Uint32Array(4_096);
+let randomPoolRemaining = 0;
 
 export const nodeEntropy: Entropy = {
   // Copy the bytes: Node's small random buffers share a pool, and a key should not stay there beside other data.
   bytes: (size) => new Uint8Array(randomBytes(size)),
   fraction() {
-    if (fractionsLeft === 0) {
-      randomFillSync(fractions);
-      fractionsLeft = fractions.length;
+    if (randomPoolRemaining === 0) {
+      randomFillSync(randomPool);
+      randomPoolRemaining = randomPool.length;
     }
-    fractionsLeft -= 1;
-    return (fractions[fractionsLeft] as number) / 0x1_0000_0000;
+    randomPoolRemaining -= 1;
+    return (randomPool[randomPoolRemaining] as number) / 0x1_0000_0000;
   },
 };

@@ -10,7 +10,7 @@ import { openUdpSocket, type UdpSocket } from '../transport/udp.ts';
 import { NetworkErrors } from './network-errors.ts';
 
 export const isIPv6 = (address: Address): boolean => address.startsWith('[');
-const anyHost = (address: Address): string => (isIPv6(address) ? '::' : '0.0.0.0');
+const wildcardHost = (address: Address): string => (isIPv6(address) ? '::' : '0.0.0.0');
 
 export function cannotBind({ host, port }: HostPort): (error: NodeJS.ErrnoException) => never {
   return (error) => {
@@ -19,8 +19,8 @@ export function cannotBind({ host, port }: HostPort): (error: NodeJS.ErrnoExcept
 }
 
 export class DualStackSocket implements DatagramSocket {
-  readonly #sockets = new Map<string, Promise<UdpSocket>>();
-  readonly #opened = new Map<string, UdpSocket>();
+  readonly #openAttempts = new Map<string, Promise<UdpSocket>>();
+  readonly #openSockets = new Map<string, UdpSocket>();
   readonly #networkErrors = new NetworkErrors();
   #handler: Parameters<DatagramSocket['onDatagram']>[0] = () => {};
   #closed = false;
@@ -28,18 +28,18 @@ export class DualStackSocket implements DatagramSocket {
   /** Opens a socket for each family of these addresses. Rejects if none could be opened. */
   async open(towards: readonly Address[]): Promise<void> {
     const results = await Promise.allSettled(
-      [...new Set(towards.map(anyHost))].map((host) => this.#open(host)),
+      [...new Set(towards.map(wildcardHost))].map((host) => this.#open(host)),
     );
-    if (this.#opened.size === 0) throw (results[0] as PromiseRejectedResult).reason;
+    if (this.#openSockets.size === 0) throw (results[0] as PromiseRejectedResult).reason;
   }
 
   #open(host: string): Promise<UdpSocket> {
-    const existing = this.#sockets.get(host);
+    const existing = this.#openAttempts.get(host);
     if (existing !== undefined) return existing;
     const opening = openUdpSocket({ host, port: 0 }).catch(cannotBind({ host, port: 0 }));
-    this.#sockets.set(host, opening);
+    this.#openAttempts.set(host, opening);
     return opening.then((socket) => {
-      this.#opened.set(host, socket);
+      this.#openSockets.set(host, socket);
       socket.onDatagram((datagram, from) => {
         this.#networkErrors.onReceived(from);
         this.#handler(datagram, from);
@@ -49,16 +49,16 @@ export class DualStackSocket implements DatagramSocket {
   }
 
   get address(): Address {
-    return (this.#opened.values().next().value as UdpSocket).address;
+    return (this.#openSockets.values().next().value as UdpSocket).address;
   }
 
   get loopbackBytesMax(): number {
-    return Math.min(...Array.from(this.#opened.values(), ({ loopbackBytesMax }) => loopbackBytesMax));
+    return Math.min(...Array.from(this.#openSockets.values(), ({ loopbackBytesMax }) => loopbackBytesMax));
   }
 
   send(datagram: Uint8Array, to: Address): void {
-    const host = anyHost(to);
-    const socket = this.#opened.get(host);
+    const host = wildcardHost(to);
+    const socket = this.#openSockets.get(host);
     if (!this.#closed) this.#networkErrors.onSent(to);
     if (socket !== undefined) socket.send(datagram, to);
     // Datagrams are dropped until the socket is open, and always if the machine does not support this family.
@@ -66,7 +66,7 @@ export class DualStackSocket implements DatagramSocket {
   }
 
   diagnose(to: Address): string | null {
-    return this.#networkErrors.about(to);
+    return this.#networkErrors.describe(to);
   }
 
   onDatagram(handler: Parameters<DatagramSocket['onDatagram']>[0]): void {
@@ -76,6 +76,6 @@ export class DualStackSocket implements DatagramSocket {
   async close(): Promise<void> {
     this.#closed = true;
     this.#networkErrors.close();
-    await Promise.all(Array.from(this.#opened.values(), (socket) => socket.close()));
+    await Promise.all(Array.from(this.#openSockets.values(), (socket) => socket.close()));
   }
 }

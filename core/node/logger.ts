@@ -29,13 +29,13 @@ export function createLogger(options: {
   /** The source of the `time` field. The default is the wall clock, or none if `write` is given. */
   now?: () => Date;
 }): Logger {
-  const least = LEVELS.indexOf(options.levelMin ?? 'info');
+  const levelMinIndex = LEVELS.indexOf(options.levelMin ?? 'info');
   const write = options.write ?? ((line: string) => process.stderr.write(line));
   const journal = options.journal ?? (options.write === undefined && isJournal(2));
   const now = options.now ?? (options.write === undefined ? () => new Date() : null);
   return {
     log(level: LogLevel, message: string, fields: LogFields = {}) {
-      if (LEVELS.indexOf(level) < least) return;
+      if (LEVELS.indexOf(level) < levelMinIndex) return;
       const line = { level, message, node: options.node };
       const time = journal || now === null ? {} : { time: now().toISOString() };
       // `line` is spread twice: its fields come first, and no field of the same name replaces them.

@@ -52,18 +52,18 @@ interface Destination {
   /** When the oldest unanswered datagram was sent; null if there is none. */
   waitingSince: number | null;
   /** The number of datagrams sent since then. */
-  unanswered: number;
+  unansweredDatagrams: number;
   /** The last network error for this address. */
   code: string | null;
   /** Cancels the probe in flight. */
-  end: (() => void) | null;
+  cancelProbe: (() => void) | null;
 }
 
 export class NetworkErrors {
   readonly #destinations = new Map<Address, Destination>();
 
   /** Describes the last network error for an unresponsive address; null if there was none. */
-  about(to: Address): string | null {
+  describe(to: Address): string | null {
     const code = this.#destinations.get(to)?.code ?? null;
     return code === null ? null : describeSocketError(code);
   }
@@ -72,24 +72,25 @@ export class NetworkErrors {
     let destination = this.#destinations.get(to);
     if (destination === undefined) {
       if (this.#destinations.size >= 4 * SERVERS_MAX) return;
-      destination = { waitingSince: null, unanswered: 0, code: null, end: null };
+      destination = { waitingSince: null, unansweredDatagrams: 0, code: null, cancelProbe: null };
       this.#destinations.set(to, destination);
     }
     const now = performance.now();
     destination.waitingSince ??= now;
-    destination.unanswered += 1;
+    destination.unansweredDatagrams += 1;
     const isUnresponsive =
-      destination.unanswered >= UNRESPONSIVE_DATAGRAMS && now - destination.waitingSince >= UNRESPONSIVE_MS;
-    if (isUnresponsive && destination.end === null) this.#probe(to, destination);
+      destination.unansweredDatagrams >= UNRESPONSIVE_DATAGRAMS &&
+      now - destination.waitingSince >= UNRESPONSIVE_MS;
+    if (isUnresponsive && destination.cancelProbe === null) this.#probe(to, destination);
   }
 
   onReceived(from: Address): void {
     const destination = this.#destinations.get(from);
     if (destination === undefined) return;
     destination.waitingSince = null;
-    destination.unanswered = 0;
+    destination.unansweredDatagrams = 0;
     destination.code = null;
-    destination.end?.();
+    destination.cancelProbe?.();
   }
 
   #probe(to: Address, about: Destination): void {
@@ -98,15 +99,15 @@ export class NetworkErrors {
     const socket = createSocket(parsed.host.includes(':') ? 'udp6' : 'udp4');
     const probe = connect(parsed.port, parsed.host);
     const end = (): void => {
-      if (about.end !== end) return;
+      if (about.cancelProbe !== end) return;
       clearTimeout(timer);
-      about.end = null;
+      about.cancelProbe = null;
       socket.close();
       probe.destroy();
     };
     const onError = (error: Error | null | undefined): void => {
       const code = (error as NodeJS.ErrnoException | null | undefined)?.code;
-      if (code === undefined || about.end !== end) return;
+      if (code === undefined || about.cancelProbe !== end) return;
       about.code = code;
       end();
     };
@@ -115,7 +116,7 @@ export class NetworkErrors {
       end();
     }, PROBE_TIMEOUT_MS);
     timer.unref();
-    about.end = end;
+    about.cancelProbe = end;
     socket.on('error', onError);
     socket.unref();
     probe.unref();
@@ -125,12 +126,12 @@ export class NetworkErrors {
     probe.on('connect', () => probe.destroy());
     socket.connect(parsed.port, parsed.host, (error?: Error) => {
       if (error !== undefined && error !== null) onError(error);
-      else if (about.end === end) socket.send(new Uint8Array(0), onError);
+      else if (about.cancelProbe === end) socket.send(new Uint8Array(0), onError);
     });
   }
 
   close(): void {
-    for (const { end } of this.#destinations.values()) end?.();
+    for (const { cancelProbe: end } of this.#destinations.values()) end?.();
     this.#destinations.clear();
   }
 }

@@ -80,16 +80,17 @@ export async function resolveServers(
 
 /** Returns one address for each given host, IPv4 if it has both kinds. Each host in a list may name its own port. */
 export async function resolveHosts(
-  given: string | readonly string[],
+  hostOrHosts: string | readonly string[],
   port: number,
   warn: (problem: string) => void,
 ): Promise<Address[]> {
-  const hosts = typeof given === 'string' ? [given] : given;
+  const hosts = typeof hostOrHosts === 'string' ? [hostOrHosts] : hostOrHosts;
   if (!Array.isArray(hosts) || hosts.length === 0 || hosts.some((host) => typeof host !== 'string')) {
-    throw new UsageError(`Cannot connect: the server's host is ${given}, not a name or an address`);
+    throw new UsageError(`Cannot connect: the server's host is ${hostOrHosts}, not a name or an address`);
   }
   const addresses = hosts.map((host) => {
-    const parsed = typeof given === 'string' || isIP(host) !== 0 ? { host, port } : parseAddress(host, port);
+    const parsed =
+      typeof hostOrHosts === 'string' || isIP(host) !== 0 ? { host, port } : parseAddress(host, port);
     return parsed === null ? host : formatAddress(parsed);
   });
   const servers = await resolveServers(addresses, warn);

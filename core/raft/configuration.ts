@@ -48,8 +48,8 @@ export function decodeConfiguration(bytes: Uint8Array): Decoded<Configuration> {
   if (decoded.ok) return decoded;
   // The earliest releases wrote no version. Their encoding cannot be mistaken for the current one, whose decoder would
   // read the first letter of a node name as a length, and no name is that long.
-  const first = decodeAs(bytes, () => 1);
-  return first.ok ? first : decoded;
+  const unversioned = decodeAs(bytes, () => 1);
+  return unversioned.ok ? unversioned : decoded;
 }
 
 function decodeAs(bytes: Uint8Array, version: (reader: Reader) => number): Decoded<Configuration> {
@@ -92,13 +92,13 @@ export function votersOf(configuration: Configuration): readonly Member[] {
  */
 export function changedMembers(before: Configuration, after: Configuration): number {
   const nodes = new Set([...before.members, ...after.members].map((member) => member.node));
-  let changed = before.version === after.version ? 0 : 1;
+  let changeCount = before.version === after.version ? 0 : 1;
   for (const node of nodes) {
     const old = findMember(before, node);
     const next = findMember(after, node);
-    if (old === null || next === null) changed += 1;
-    else if (old.storageId !== next.storageId) changed += old.voter || next.voter ? 2 : 1;
-    else if (old.voter !== next.voter || old.address !== next.address) changed += 1;
+    if (old === null || next === null) changeCount += 1;
+    else if (old.storageId !== next.storageId) changeCount += old.voter || next.voter ? 2 : 1;
+    else if (old.voter !== next.voter || old.address !== next.address) changeCount += 1;
   }
-  return changed;
+  return changeCount;
 }

@@ -35,9 +35,9 @@ const LATE_ROUND_TRIPS = 3;
  * While replies are missing, the leader sends up to this many rounds per heartbeat interval. At 20% packet loss, a
  * third of the replies are missing.
  */
-const FAST_ROUNDS = 4;
+const FAST_ROUNDS_PER_HEARTBEAT = 4;
 /** A voter that is unresponsive for more than this many election timeouts counts as down rather than slow. */
-const DOWN_TIMEOUTS = 4;
+const DOWN_AFTER_TIMEOUTS = 4;
 /**
  * How many of its own pauses the leader remembers. They are at least a third of an election timeout apart, and the
  * longest timeout is only a few times the shortest, so ten cover the period that the quorum check examines.
@@ -69,7 +69,7 @@ export class Leadership {
   /** This process's recent pauses. Each lasts from when a heartbeat round was due until it was sent. */
   #pauses: readonly { readonly from: number; readonly until: number }[] = [];
   /** The index of the first entry of the leader's own term; Infinity while this server does not lead. */
-  #ownTermFrom = Number.POSITIVE_INFINITY;
+  #termStartIndex = Number.POSITIVE_INFINITY;
   #confirmed: Confirmation[] = [];
   #abandoned: Confirmation[] = [];
   #snapshots: string[] = [];
@@ -92,7 +92,7 @@ export class Leadership {
     const { log } = this.#ports;
     this.#followers.clear();
     this.#followers.sync(now);
-    this.#ownTermFrom = log.lastIndex + 1;
+    this.#termStartIndex = log.lastIndex + 1;
     // Entries of older terms are never committed by counting replicas, only together with an entry of the leader's own
     // term (Raft §5.4.2).
     this.#append('no-op', new Uint8Array());
@@ -104,14 +104,14 @@ export class Leadership {
     this.#followers.clear();
     this.#abandoned.push(...this.#reads.clear());
     this.#ports.transfers.end();
-    this.#ownTermFrom = Number.POSITIVE_INFINITY;
+    this.#termStartIndex = Number.POSITIVE_INFINITY;
   }
 
   // --- queries -------------------------------------------------------------------------------------------------------
 
   /** True once an entry of the leader's own term is committed. */
   get serving(): boolean {
-    return this.#ports.local.commitIndex >= this.#ownTermFrom;
+    return this.#ports.local.commitIndex >= this.#termStartIndex;
   }
 
   /**
@@ -145,21 +145,21 @@ export class Leadership {
   /** Returns the index up to which no responsive member needs the log, but at most `index`. */
   neededFrom(index: number, now: number): number {
     const { electionTimeoutMs } = this.#ports.timing();
-    let lowest = index;
+    let neededIndex = index;
     for (const { matchIndex, nextIndex, state, heardAt } of this.#followers.members()) {
-      if (state === 'snapshot') lowest = Math.min(lowest, nextIndex - 1);
-      else if (now - heardAt <= electionTimeoutMs) lowest = Math.min(lowest, matchIndex);
+      if (state === 'snapshot') neededIndex = Math.min(neededIndex, nextIndex - 1);
+      else if (now - heardAt <= electionTimeoutMs) neededIndex = Math.min(neededIndex, matchIndex);
     }
-    return lowest;
+    return neededIndex;
   }
 
   /** The round-trip time to a majority; 0 before the first measurement. */
   get roundTripMs(): number {
     const voters = votersOf(this.#configuration);
-    const trips = voters
+    const roundTripsMs = voters
       .map((voter) => this.#followers.get(voter.node)?.roundTripMs ?? 0)
       .sort((a, b) => a - b);
-    return trips.length === 0 ? 0 : (trips[majority(trips.length) - 1] as number);
+    return roundTripsMs.length === 0 ? 0 : (roundTripsMs[majority(roundTripsMs.length) - 1] as number);
   }
 
   // --- proposals and reads -------------------------------------------------------------------------------------------
@@ -202,8 +202,8 @@ export class Leadership {
     const { transfers, timing } = this.#ports;
     // If this server was paused, the round is overdue and followers had nothing to reply to. So their silence counts
     // only until the round was due.
-    const heardUntil = Math.min(now, this.#heartbeatAt);
-    if (!this.#hasQuorum(heardUntil)) return this.#resign(now);
+    const checkAt = Math.min(now, this.#heartbeatAt);
+    if (!this.#hasQuorum(checkAt)) return this.#resign(now);
     const { current } = transfers;
     if (current !== null && now - current.startedAt > timing().electionTimeoutMs) transfers.cancel();
     this.#promoteLearners(now);
@@ -220,8 +220,8 @@ export class Leadership {
    */
   #hasQuorum(now: number): boolean {
     // After the election timeout decreases, the latest rounds and their replies still follow the longer one.
-    const longest = this.#recentTimeouts.find(({ until }) => now < until)?.timeoutMs ?? 0;
-    const electionTimeoutMs = Math.max(this.#ports.timing().electionTimeoutMs, longest);
+    const longestTimeoutMs = this.#recentTimeouts.find(({ until }) => now < until)?.timeoutMs ?? 0;
+    const electionTimeoutMs = Math.max(this.#ports.timing().electionTimeoutMs, longestTimeoutMs);
     const silencesMs = votersOf(this.#configuration)
       .map(({ node }) => {
         const progress = this.#followers.get(node);
@@ -229,10 +229,10 @@ export class Leadership {
         return progress === null ? 0 : this.#silentMs(progress, now);
       })
       .sort((a, b) => a - b);
-    const needed = majority(silencesMs.length);
-    const nextMs = silencesMs[needed] ?? Number.POSITIVE_INFINITY;
-    const timeouts = nextMs > DOWN_TIMEOUTS * electionTimeoutMs ? 2 : 1;
-    return (silencesMs[needed - 1] as number) <= timeouts * electionTimeoutMs;
+    const quorumSize = majority(silencesMs.length);
+    const nextSilenceMs = silencesMs[quorumSize] ?? Number.POSITIVE_INFINITY;
+    const timeoutsAllowed = nextSilenceMs > DOWN_AFTER_TIMEOUTS * electionTimeoutMs ? 2 : 1;
+    return (silencesMs[quorumSize - 1] as number) <= timeoutsAllowed * electionTimeoutMs;
   }
 
   /** The time since a member's last reply, excluding this server's own pauses. */
@@ -248,8 +248,8 @@ export class Leadership {
    */
   #resign(now: number): void {
     const voters = [...this.#followers.members()].filter((progress) => progress.member.voter);
-    const [best] = voters.sort((a, b) => b.matchIndex - a.matchIndex);
-    if (best !== undefined) this.transferTo(best.member.node, now, { atOnce: true });
+    const [successor] = voters.sort((a, b) => b.matchIndex - a.matchIndex);
+    if (successor !== undefined) this.transferTo(successor.member.node, now, { atOnce: true });
     this.#ports.stepDown(now);
   }
 
@@ -261,12 +261,18 @@ export class Leadership {
       this.#pauses = [...this.#pauses, pause].slice(-PAUSES_KEPT);
     }
     this.#heartbeatAt = now + heartbeatMs;
-    const late = Math.max(LATE_ROUND_TRIPS * this.roundTripMs, heartbeatMs / FAST_ROUNDS);
-    this.#fastRoundAt = now + Math.min(late, heartbeatMs);
-    const longer = this.#recentTimeouts.filter(
+    const replyTimeoutMs = Math.max(
+      LATE_ROUND_TRIPS * this.roundTripMs,
+      heartbeatMs / FAST_ROUNDS_PER_HEARTBEAT,
+    );
+    this.#fastRoundAt = now + Math.min(replyTimeoutMs, heartbeatMs);
+    const longerTimeouts = this.#recentTimeouts.filter(
       (item) => now < item.until && item.timeoutMs > electionTimeoutMs,
     );
-    this.#recentTimeouts = [...longer, { timeoutMs: electionTimeoutMs, until: now + electionTimeoutMs }];
+    this.#recentTimeouts = [
+      ...longerTimeouts,
+      { timeoutMs: electionTimeoutMs, until: now + electionTimeoutMs },
+    ];
     const round = this.#reads.beginRound(now);
     const fields = {
       commitIndex: local.commitIndex,
@@ -296,9 +302,9 @@ export class Leadership {
       progress.caughtUp = now - progress.roundStartedAt <= electionTimeoutMs;
       progress.roundTarget = this.#ports.log.lastIndex;
       progress.roundStartedAt = now;
-      const heard = now - progress.heardAt <= electionTimeoutMs && progress.repliedRound > 0;
+      const isResponsive = now - progress.heardAt <= electionTimeoutMs && progress.repliedRound > 0;
       const isHealthy = progress.disk.roomy && progress.disk.stalledMs < electionTimeoutMs;
-      if (!progress.caughtUp || !heard || !isHealthy) continue;
+      if (!progress.caughtUp || !isResponsive || !isHealthy) continue;
       const members = this.#configuration.members.map(
         (member): Member => (member.node === progress.member.node ? { ...member, voter: true } : member),
       );
@@ -414,11 +420,11 @@ export class Leadership {
 
   /** Returns and clears the results since the last call, including those from a leadership that has ended. */
   take(): Pick<Ready, 'confirmed' | 'abandoned' | 'snapshots'> {
-    const taken = { confirmed: this.#confirmed, abandoned: this.#abandoned, snapshots: this.#snapshots };
+    const results = { confirmed: this.#confirmed, abandoned: this.#abandoned, snapshots: this.#snapshots };
     this.#confirmed = [];
     this.#abandoned = [];
     this.#snapshots = [];
-    return taken;
+    return results;
   }
 
   snapshotFinished(node: string, index: number | null): void {

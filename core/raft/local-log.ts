@@ -71,8 +71,8 @@ export class LocalLog {
   receive(append: Append): RaftBody {
     const { previousIndex, previousTerm } = append;
     // Committed entries always agree, even if a snapshot has replaced them and their terms are gone.
-    const agrees = previousIndex <= this.#commitIndex || this.#log.term(previousIndex) === previousTerm;
-    if (!agrees) return this.#refuse(append);
+    const isMatch = previousIndex <= this.#commitIndex || this.#log.term(previousIndex) === previousTerm;
+    if (!isMatch) return this.#refuse(append);
     this.#accept(append);
     for (let next = this.#stash.take(this.#log); next !== null; next = this.#stash.take(this.#log))
       this.#accept(next);
@@ -174,17 +174,17 @@ export class LocalLog {
       index >= this.#applyFrom,
       () => `cannot install a snapshot at ${index}: the applied index is ${this.#applyFrom - 1}`,
     );
-    const kept = this.#log.term(index) === term;
+    const hasLastEntry = this.#log.term(index) === term;
     assert(
-      kept || index > this.#commitIndex,
+      hasLastEntry || index > this.#commitIndex,
       () => `the snapshot at ${index} conflicts with a committed entry`,
     );
     this.#log.install(snapshot);
     this.#commitIndex = Math.max(this.#commitIndex, index);
     this.#applyFrom = index + 1;
     this.#receivedIndex = Math.max(this.#receivedIndex, index);
-    this.#durableIndex = kept ? Math.max(this.#durableIndex, index) : index;
-    this.#persistFrom = kept ? Math.max(this.#persistFrom, index + 1) : index + 1;
+    this.#durableIndex = hasLastEntry ? Math.max(this.#durableIndex, index) : index;
+    this.#persistFrom = hasLastEntry ? Math.max(this.#persistFrom, index + 1) : index + 1;
     this.#stash.clear();
   }
 

@@ -13,7 +13,7 @@ import { type Configuration, decodeConfiguration } from './configuration.ts';
 import type { LogEntry } from './types.ts';
 
 /** The memory that an entry takes in V8 in addition to its data. */
-const ENTRY_BYTES = 300;
+const ENTRY_OVERHEAD_BYTES = 300;
 
 export interface RaftLogStart {
   readonly snapshotIndex: number;
@@ -145,7 +145,7 @@ export class RaftLog {
     let from = index;
     let bytes = 0;
     while (from > this.#snapshotIndex) {
-      bytes += ENTRY_BYTES + (this.#entries[from - this.#snapshotIndex - 1] as LogEntry).data.length;
+      bytes += ENTRY_OVERHEAD_BYTES + (this.#entries[from - this.#snapshotIndex - 1] as LogEntry).data.length;
       if (bytes > bytesMax) break;
       from -= 1;
     }
@@ -161,8 +161,8 @@ export class RaftLog {
     this.#entries = this.#entries.slice(index - this.#snapshotIndex);
     this.#snapshotIndex = index;
     this.#snapshotTerm = term;
-    const later = this.#configurations.filter((item) => item.index > index);
-    this.#configurations = [{ index, configuration }, ...later];
+    const laterConfigurations = this.#configurations.filter((item) => item.index > index);
+    this.#configurations = [{ index, configuration }, ...laterConfigurations];
   }
 
   /**

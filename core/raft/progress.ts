@@ -46,7 +46,7 @@ export class Progress {
    * When the member first reported missing entries that it had acknowledged. Null if there was no such report since its
    * last acknowledgement.
    */
-  lossSince: number | null = null;
+  lossReportedAt: number | null = null;
   /** When the in-flight probe was sent; null if the leader may send one. */
   probeSentAt: number | null = null;
   /**
@@ -59,14 +59,14 @@ export class Progress {
   #inflight: Inflight[] = [];
   #inflightBytes = 0;
   /** The time from sending an entry to its acknowledgement, including the member's fsync. */
-  readonly #acknowledgements = new RoundTripEstimate(REPEAT_FLOOR_MS);
+  readonly #ackLatency = new RoundTripEstimate(REPEAT_FLOOR_MS);
   /** The timeout multiplier after a retransmission (Karn's algorithm). */
   #backoff = 1;
   /** When the retransmission timer last restarted, and the number of retransmissions since the last acknowledgement. */
-  #quietSince = 0;
+  #timerStartedAt = 0;
   #retransmits = 0;
   /** The last gap whose entries the leader resent: the gap's last index, and the time of the resend. */
-  #filled = { to: 0, at: Number.NEGATIVE_INFINITY };
+  #lastResentGap = { to: 0, at: Number.NEGATIVE_INFINITY };
 
   constructor(member: Member, at: { readonly nextIndex: number; readonly now: number }) {
     this.member = member;
@@ -91,7 +91,7 @@ export class Progress {
   }
 
   /** The unacknowledged message that contained an entry, or null. */
-  sentWith(index: number): Inflight | null {
+  inflightContaining(index: number): Inflight | null {
     return this.#inflight.find((message) => message.lastIndex >= index) ?? null;
   }
 
@@ -102,16 +102,16 @@ export class Progress {
   get retransmitAt(): number {
     if (this.state !== 'replicate' || this.#inflight.length === 0 || this.#retransmits >= RETRANSMITS_MAX)
       return Number.POSITIVE_INFINITY;
-    return this.#quietSince + this.#timeoutMs * 2 ** Math.max(0, this.#retransmits - 1);
+    return this.#timerStartedAt + this.#timeoutMs * 2 ** Math.max(0, this.#retransmits - 1);
   }
 
   get #timeoutMs(): number {
-    return Math.min(RESEND_CEILING_MS, this.#acknowledgements.timeoutMs * this.#backoff);
+    return Math.min(RESEND_CEILING_MS, this.#ackLatency.timeoutMs * this.#backoff);
   }
 
   retransmitted(now: number): void {
     this.#retransmits += 1;
-    this.#quietSince = now;
+    this.#timerStartedAt = now;
   }
 
   sent(message: Inflight): void {
@@ -123,7 +123,7 @@ export class Progress {
 
   /** Records that entries up to `index` are durable on the member. Returns whether matchIndex advanced. */
   acknowledged(index: number, now: number): boolean {
-    this.lossSince = null;
+    this.lossReportedAt = null;
     let newest: Inflight | null = null;
     while (this.#inflight.length > 0 && (this.#inflight[0] as Inflight).lastIndex <= index) {
       newest = this.#inflight.shift() as Inflight;
@@ -135,7 +135,7 @@ export class Progress {
       // timeout. Only entries that were sent once are sampled (RFC 6298, section 5.7).
       if (this.#retransmits > 0) this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX);
       else {
-        this.#acknowledgements.sample(now - newest.sentAt);
+        this.#ackLatency.sample(now - newest.sentAt);
         this.#backoff = 1;
       }
       this.#resetRetransmits(now);
@@ -163,7 +163,7 @@ export class Progress {
 
   /** Restarts probing, because the member has lost entries that it had acknowledged. */
   forget(): void {
-    this.lossSince = null;
+    this.lossReportedAt = null;
     this.matchIndex = 0;
     this.#become('probe');
   }
@@ -186,15 +186,15 @@ export class Progress {
    * Whether the leader may resend the entries of a gap now. The member keeps reporting the gap while they are in
    * flight.
    */
-  mayFillGap(gap: { readonly from: number; readonly to: number }, now: number): boolean {
+  mayResendGap(gap: { readonly from: number; readonly to: number }, now: number): boolean {
     const timeoutMs = this.#timeoutMs;
-    if (gap.from <= this.#filled.to && now - this.#filled.at < timeoutMs) return false;
-    this.#filled = { to: gap.to, at: now };
+    if (gap.from <= this.#lastResentGap.to && now - this.#lastResentGap.at < timeoutMs) return false;
+    this.#lastResentGap = { to: gap.to, at: now };
     return true;
   }
 
   #resetRetransmits(now: number): void {
-    this.#quietSince = now;
+    this.#timerStartedAt = now;
     this.#retransmits = 0;
   }
 

@@ -42,7 +42,7 @@ import { type HardState, type LogEntry, type ServerId, serverKey } from './types
  * How many bytes of entries may stay in memory after a snapshot, because a member still needs them: as much as the log
  * holds between two snapshots.
  */
-const KEPT_BYTES_MAX = SNAPSHOT_AFTER_BYTES;
+const RETAINED_BYTES_MAX = SNAPSHOT_AFTER_BYTES;
 
 export class Raft {
   readonly log: RaftLog;
@@ -350,7 +350,7 @@ export class Raft {
     if (message.to !== this.self.node || message.from.node === this.self.node) return;
     const { body, from } = message;
     if (message.term < this.#term) return this.#stepOlderTerm(message);
-    if (message.term > this.#term && !this.#raisesTerm(message, now)) return;
+    if (message.term > this.#term && !this.#stepHigherTerm(message, now)) return;
     switch (body.type) {
       case 'pre-vote':
         return this.#onPreVote(message, body, now);
@@ -371,7 +371,7 @@ export class Raft {
         // Set first, because `#onLeaderContact` uses it to reset the election timer.
         this.#leaderTimeoutMs = body.electionTimeoutMs;
         this.#onLeaderContact(from, now);
-        this.#transfers.heard(body.transfersOver);
+        this.#transfers.recordAborted(body.transfersOver);
         this.#local.commitReceived(body.commitIndex);
         this.#pendingRound = Math.max(this.#pendingRound, body.round);
         return this.#replyToHeartbeat();
@@ -425,7 +425,7 @@ export class Raft {
   }
 
   /** Handles a message with a higher term. Returns whether `step` should continue processing it. */
-  #raisesTerm(message: RaftMessage, now: number): boolean {
+  #stepHigherTerm(message: RaftMessage, now: number): boolean {
     const { body, from, term } = message;
     switch (body.type) {
       case 'pre-vote':
@@ -461,8 +461,8 @@ export class Raft {
 
   #onVote(from: ServerId, body: Extract<RaftBody, { type: 'vote' }>, now: number): void {
     const key = serverKey(from);
-    const free = this.#votedFor === null || this.#votedFor === key;
-    const granted = free && this.#leader === null && this.log.isUpToDate(body.lastIndex, body.lastTerm);
+    const canVote = this.#votedFor === null || this.#votedFor === key;
+    const granted = canVote && this.#leader === null && this.log.isUpToDate(body.lastIndex, body.lastTerm);
     if (granted) {
       if (this.#votedFor === null) {
         this.#votedFor = key;
@@ -529,7 +529,7 @@ export class Raft {
     this.#snapshotIndex = index;
     if (index <= this.log.snapshotIndex) return;
     const neededFrom = this.#leadership.neededFrom(index, now);
-    this.#local.compact(Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX)));
+    this.#local.compact(Math.max(neededFrom, this.log.fittingFrom(index, RETAINED_BYTES_MAX)));
   }
 
   /** Drops the stashed out-of-order appends if they exceed this size. The leader retransmits them. */
@@ -542,11 +542,14 @@ export class Raft {
    * that lacks them gets a snapshot of the applied state. Keeps the newest `retainedBytes` of entries and, like
    * `compact`, those that a responsive member still lacks.
    */
-  forget(index: number, keptBytes: number, now: number): void {
+  forget(index: number, retainedBytes: number, now: number): void {
     const last = Math.min(index, this.durableIndex);
     if (last <= this.log.snapshotIndex) return;
-    const unneeded = Math.min(this.#leadership.neededFrom(last, now), this.log.fittingFrom(last, keptBytes));
-    this.#local.compact(Math.max(unneeded, this.log.fittingFrom(last, KEPT_BYTES_MAX)));
+    const unneededUpTo = Math.min(
+      this.#leadership.neededFrom(last, now),
+      this.log.fittingFrom(last, retainedBytes),
+    );
+    this.#local.compact(Math.max(unneededUpTo, this.log.fittingFrom(last, RETAINED_BYTES_MAX)));
   }
 
   // --- Ready and completed writes ------------------------------------------------------------------------------------
@@ -561,8 +564,8 @@ export class Raft {
   }
 
   /** A new commit index alone causes no write. It is saved with the next entries, term or vote. */
-  #hardStateToWrite(writesAnyway: boolean): HardState | null {
-    const commitAdvanced = writesAnyway && this.commitIndex > this.#writtenCommitIndex;
+  #hardStateToWrite(hasEntries: boolean): HardState | null {
+    const commitAdvanced = hasEntries && this.commitIndex > this.#writtenCommitIndex;
     if (!this.#hardStateChanged && !commitAdvanced) return null;
     this.#writtenCommitIndex = this.commitIndex;
     return { term: this.#term, votedFor: this.#votedFor, commitIndex: this.commitIndex };

@@ -60,20 +60,20 @@ export class ReadIndex {
   /** Records that a majority acknowledged `round`. Removes and returns the requests that it confirms. */
   confirmed(round: number): Confirmation[] {
     this.#confirmedRound = Math.max(this.#confirmedRound, round);
-    const done: Confirmation[] = [];
+    const confirmations: Confirmation[] = [];
     while (this.#waiting.length > 0 && (this.#waiting[0] as { round: number }).round <= round) {
       const { id, index } = this.#waiting.shift() as Confirmation;
-      done.push({ id, index });
+      confirmations.push({ id, index });
     }
-    return done;
+    return confirmations;
   }
 
   /** Removes and returns all waiting requests, on loss of leadership. */
   clear(): Confirmation[] {
-    const left = this.#waiting.map(({ id, index }) => ({ id, index }));
+    const abandoned = this.#waiting.map(({ id, index }) => ({ id, index }));
     this.#waiting = [];
     this.#confirmedRound = this.#round;
     this.#sentAt.clear();
-    return left;
+    return abandoned;
   }
 }

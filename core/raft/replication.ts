@@ -140,7 +140,7 @@ export class Replication {
   ): void {
     const { previousIndex, hintIndex, hintTerm } = conflict;
     if (progress.state === 'snapshot') return;
-    if (previousIndex <= progress.matchIndex) this.#onLoss(progress, now);
+    if (previousIndex <= progress.matchIndex) this.#onLostEntries(progress, now);
     const probing = progress.state === 'probe';
     const stale = probing ? previousIndex !== progress.nextIndex - 1 : previousIndex <= progress.matchIndex;
     if (stale) return;
@@ -149,17 +149,17 @@ export class Replication {
   }
 
   onGap(progress: Progress, gap: Extract<RaftBody, { type: 'append-gap' }>, now: number): void {
-    if (gap.to <= progress.matchIndex && progress.state !== 'snapshot') this.#onLoss(progress, now);
+    if (gap.to <= progress.matchIndex && progress.state !== 'snapshot') this.#onLostEntries(progress, now);
     // The member's log ends before the probe. It agrees with the leader's up to its end.
     if (progress.state === 'probe' && gap.to === progress.nextIndex - 1) progress.probeFrom(gap.from);
     if (progress.state !== 'replicate' || gap.from > gap.to || gap.to > this.#ports.log.lastIndex) return;
     if (gap.from <= progress.matchIndex) return;
     // A large append travels in many fragments, and a smaller one may overtake it. So the gap does not mean that it is
     // lost.
-    const sent = progress.sentWith(gap.from);
+    const sent = progress.inflightContaining(gap.from);
     const isInFlight =
       sent !== null && sent.bytes > DATAGRAM_BYTES_MAX && now - sent.sentAt <= this.#lossTimeoutMs(progress);
-    if (isInFlight || !progress.mayFillGap(gap, now)) return;
+    if (isInFlight || !progress.mayResendGap(gap, now)) return;
     if (this.#ports.log.term(gap.from - 1) === null) return;
     const entries = this.#batch(gap.from, gap.to + 1);
     this.#sendAppend(progress, gap.from - 1, entries);
@@ -170,17 +170,17 @@ export class Replication {
    * a disk restored from an older image causes them continuously. After an election timeout without an
    * acknowledgement, the leader resets the member's progress and resends.
    */
-  #onLoss(progress: Progress, now: number): void {
-    progress.lossSince ??= now;
-    if (now - progress.lossSince > this.#ports.timing().electionTimeoutMs) progress.forget();
+  #onLostEntries(progress: Progress, now: number): void {
+    progress.lossReportedAt ??= now;
+    if (now - progress.lossReportedAt > this.#ports.timing().electionTimeoutMs) progress.forget();
   }
 
   /** Handles the received index of a heartbeat reply, and retransmits overdue entries. */
   onReceived(progress: Progress, receivedIndex: number, now: number): void {
     if (progress.state === 'probe') progress.probeSentAt = null;
     if (progress.state !== 'replicate') return;
-    const oldest = progress.oldestSentAt;
-    if (oldest === null) {
+    const oldestSentAt = progress.oldestSentAt;
+    if (oldestSentAt === null) {
       // After a restart, a member knows neither that its log matches the leader's nor the commit index. An empty append
       // gives it both.
       const { matchIndex } = progress;
@@ -188,7 +188,7 @@ export class Replication {
         this.#sendAppend(progress, matchIndex, []);
       return;
     }
-    if (now - oldest <= this.#lossTimeoutMs(progress)) return;
+    if (now - oldestSentAt <= this.#lossTimeoutMs(progress)) return;
     const last = progress.nextIndex - 1;
     if (receivedIndex < last) return progress.resendFrom(receivedIndex + 1);
     // The member has every entry, but its acknowledgement was lost. An empty append requests another.

@@ -17,9 +17,9 @@ interface Transfer {
 export class Transfers {
   /** The transfer in progress on this leader. */
   current: Transfer | null = null;
-  #number = 0;
+  #lastNumber = 0;
   #abortedUpTo = 0;
-  #requested = 0;
+  #requestedNumber = 0;
 
   /** The current leader's transfers up to this number were aborted. */
   get abortedUpTo(): number {
@@ -27,13 +27,13 @@ export class Transfers {
   }
 
   begin(transfer: Pick<Transfer, 'node' | 'startedAt' | 'atOnce'>): void {
-    this.#number += 1;
-    this.current = { ...transfer, number: this.#number, sent: false };
+    this.#lastNumber += 1;
+    this.current = { ...transfer, number: this.#lastNumber, sent: false };
   }
 
   cancel(): void {
     this.current = null;
-    this.#abortedUpTo = this.#number;
+    this.#abortedUpTo = this.#lastNumber;
   }
 
   /** Resets the leader's state when this server steps down. */
@@ -43,26 +43,26 @@ export class Transfers {
   }
 
   /** Records the aborted transfers from a heartbeat. Heartbeats may arrive out of order. */
-  heard(abortedUpTo: number): void {
+  recordAborted(abortedUpTo: number): void {
     this.#abortedUpTo = Math.max(this.#abortedUpTo, abortedUpTo);
   }
 
   /** Records the leader's TimeoutNow request. */
   request(number: number): void {
-    this.#requested = number;
+    this.#requestedNumber = number;
   }
 
   /** Returns and clears the leader's request; 0 if there is none or it was aborted. */
   take(): number {
-    const requested = this.#requested;
-    this.#requested = 0;
+    const requested = this.#requestedNumber;
+    this.#requestedNumber = 0;
     return this.isActive(requested) ? requested : 0;
   }
 
   /** Resets the state for a new term. */
   forget(): void {
     this.#abortedUpTo = 0;
-    this.#requested = 0;
+    this.#requestedNumber = 0;
   }
 
   /** Whether the request with this number may still be active. 0 means no request. */

@@ -90,7 +90,7 @@ class DiskStorage implements Storage {
   #closing: Promise<void> | null = null;
   #durableListener: (durable: Durable) => void = () => {};
   #fatalListener: ((error: Error) => void) | null = null;
-  #fatal: Error | null = null;
+  #fatalError: Error | null = null;
 
   constructor(parts: {
     readonly options: StorageOptions;
@@ -140,10 +140,10 @@ class DiskStorage implements Storage {
   }
 
   #fail(error: unknown): void {
-    if (this.#fatal !== null) return;
-    this.#fatal = asError(error);
+    if (this.#fatalError !== null) return;
+    this.#fatalError = asError(error);
     this.#wal.stop();
-    this.#fatalListener?.(this.#fatal);
+    this.#fatalListener?.(this.#fatalError);
   }
 
   write(change: { readonly hardState?: HardState; readonly entries?: readonly LogEntry[] }): WriteNumber {
@@ -157,7 +157,7 @@ class DiskStorage implements Storage {
 
   onFatal(listener: (error: Error) => void): void {
     this.#fatalListener = listener;
-    if (this.#fatal !== null) listener(this.#fatal);
+    if (this.#fatalError !== null) listener(this.#fatalError);
   }
 
   get unpersistedBytes(): number {
@@ -367,7 +367,7 @@ class DiskStorage implements Storage {
     await this.spool.clear().catch(() => {});
     await this.#records.close();
     try {
-      await this.#wal.close({ seal: this.#fatal === null });
+      await this.#wal.close({ seal: this.#fatalError === null });
     } catch (error) {
       this.#fail(error);
     }
@@ -424,10 +424,10 @@ async function recover(options: StorageOptions, context: OpenContext): Promise<S
     if ((await fileSystem.status(name)) === null) await fileSystem.makeDirectory(name);
   }
   const { storageId, fresh } = await openIdentity(fileSystem, entropy);
-  const verify = options.verifyBytesMax === undefined ? {} : { verifyBytesMax: options.verifyBytesMax };
+  const verifyLimit = options.verifyBytesMax === undefined ? {} : { verifyBytesMax: options.verifyBytesMax };
   const logsMax = options.logsCheckedMax ?? LOGS_CHECKED_AT_OPEN_MAX;
   const { streams = false } = options;
-  const contents = await readContents(fileSystem, { storageId, logger, logsMax, streams, ...verify });
+  const contents = await readContents(fileSystem, { storageId, logger, logsMax, streams, ...verifyLimit });
   const { snapshot, log, handles, leftovers } = contents;
   // Verification has passed. Only the steps below modify the directory.
   await repairWal(fileSystem, log);
@@ -455,6 +455,6 @@ async function recover(options: StorageOptions, context: OpenContext): Promise<S
     sealed: log.sealed,
     cutBytes: log.cutBytes,
   };
-  const found = { handles, recovered, log, records };
-  return new DiskStorage({ options, ...context, space, ...found });
+  const recoveredParts = { handles, recovered, log, records };
+  return new DiskStorage({ options, ...context, space, ...recoveredParts });
 }

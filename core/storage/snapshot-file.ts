@@ -33,8 +33,8 @@ export const SNAPSHOT_DIRECTORY = 'snapshots';
  * such a log corrupt and quarantine the whole data directory. They mistake this directory for the newest snapshot, and
  * refuse to start. The inner directory gives it a nonzero size on every file system, so that reading it fails.
  */
-const GUARD_NAME = '9999999999999999.snapshot';
-export const DOWNGRADE_GUARD = `${SNAPSHOT_DIRECTORY}/${GUARD_NAME}/needs-cluster-version-5`;
+const DOWNGRADE_GUARD_NAME = '9999999999999999.snapshot';
+export const DOWNGRADE_GUARD = `${SNAPSHOT_DIRECTORY}/${DOWNGRADE_GUARD_NAME}/needs-cluster-version-5`;
 const MAGIC = utf8('brmblsnp');
 const VERSION = 1;
 const PREFIX_BYTES = MAGIC.length + 4 + 8 + 4 + 4;
@@ -152,12 +152,12 @@ function decodePrefix(path: string, bytes: Uint8Array, fileBytes: number) {
   if (crc32c(bytes, 0, 0, PREFIX_BYTES - 4) !== reader.u32()) {
     throw new DamageError('the header does not match its checksum', path, 0);
   }
-  const expected = PREFIX_BYTES + manifestBytes + stateBytes;
-  if (fileBytes !== expected) {
+  const expectedBytes = PREFIX_BYTES + manifestBytes + stateBytes;
+  if (fileBytes !== expectedBytes) {
     throw new DamageError(
-      `it is ${fileBytes} bytes long instead of ${expected}`,
+      `it is ${fileBytes} bytes long instead of ${expectedBytes}`,
       path,
-      Math.min(fileBytes, expected),
+      Math.min(fileBytes, expectedBytes),
     );
   }
   return { manifestBytes, stateBytes, checksum };
@@ -208,14 +208,14 @@ async function loadSnapshot(
     const manifest = await readRange(file, PREFIX_BYTES, manifestBytes);
     const range = { start: end - stateBytes, end };
     const machine = streams ? new Uint8Array() : await readRange(file, range.start, stateBytes);
-    let found = crc32c(machine, crc32c(manifest));
+    let actualChecksum = crc32c(machine, crc32c(manifest));
     if (streams) {
       await readChunks(file, range, (chunk) => {
-        found = crc32c(chunk, found);
+        actualChecksum = crc32c(chunk, actualChecksum);
         discard(chunk);
       });
     }
-    if (found !== checksum)
+    if (actualChecksum !== checksum)
       throw new DamageError('the contents do not match their checksum', path, PREFIX_BYTES);
     const { snapshot, segment, generations } = decodeManifest(path, manifest, storageId);
     return {
@@ -223,7 +223,7 @@ async function loadSnapshot(
       segment,
       generations,
       stateBytes,
-      readState: (onData) => withFile(fileSystem, path, (again) => readChunks(again, range, onData)),
+      readState: (onData) => withFile(fileSystem, path, (reopened) => readChunks(reopened, range, onData)),
     };
   });
 }
@@ -257,7 +257,7 @@ export async function readSnapshot(
   const names: string[] = [];
   const leftovers: string[] = [];
   for (const name of await fileSystem.list(SNAPSHOT_DIRECTORY)) {
-    if (name === GUARD_NAME) continue;
+    if (name === DOWNGRADE_GUARD_NAME) continue;
     if (/^[0-9]{16}\.snapshot$/.test(name)) names.push(name);
     // Releases of cluster version 4 cached the start of trimmed logs in `.trimmed` files.
     else if (name.endsWith(TEMPORARY_SUFFIX) || /^[0-9]{16}\.trimmed$/.test(name)) {

@@ -43,13 +43,13 @@ export class Space {
   #extraBytes = 0;
   /** The size of the snapshot that is being written. */
   #claimedBytes = 0;
-  #neededBytes = 0;
+  #requestedBytes = 0;
   #totalBytes = 0;
-  #writtenAtCheck = 0;
+  #writtenBytesAtCheck = 0;
   #reserveFileBytes = 0;
   #freeBytes = 0;
   #checkedAt = 0;
-  #waiting = 0;
+  #waitingWrites = 0;
   #closed = false;
   #refilling = false;
   #timer: Timer | null = null;
@@ -57,9 +57,9 @@ export class Space {
   /** Serializes resizing the reserve file and querying the free space. */
   #queueTail: Promise<unknown> = Promise.resolve();
   #queuedOperations = 0;
-  #reported: SpaceState = 'ok';
+  #reportedState: SpaceState = 'ok';
   /** When a write last stopped waiting for free space. */
-  #waitedAt = Number.NEGATIVE_INFINITY;
+  #waitEndedAt = Number.NEGATIVE_INFINITY;
   #onError: (error: unknown) => void = () => {};
 
   constructor(options: {
@@ -82,7 +82,7 @@ export class Space {
     const { freeBytes, totalBytes } = await this.#fileSystem.space('.');
     const proportionalBytes = Math.min(RESERVE_BYTES_MAX, Math.floor(totalBytes * RESERVE_FRACTION));
     this.#totalBytes = totalBytes;
-    this.#writtenAtCheck = this.#writtenBytes();
+    this.#writtenBytesAtCheck = this.#writtenBytes();
     this.#reserveBytes = options.reserveBytes ?? Math.max(RESERVE_BYTES_MIN, proportionalBytes);
     this.#freeBytes = freeBytes;
     this.#checkedAt = this.#clock.now();
@@ -90,7 +90,7 @@ export class Space {
     // The reserve file keeps its size until the server reports the size of its state.
     this.#extraBytes = Math.max(0, this.#reserveFileBytes - this.#reserveBytes);
     await this.#serialize(() => this.#refill());
-    this.#report();
+    this.#reportState();
   }
 
   /** Sets the handler for failures in the background: the storage's fatal handler. */
@@ -113,12 +113,12 @@ export class Space {
   }
 
   get isShort(): boolean {
-    if (this.#spareBytes >= this.#neededBytes) this.#neededBytes = 0;
-    return this.state !== 'ok' || this.#neededBytes > 0;
+    if (this.#spareBytes >= this.#requestedBytes) this.#requestedBytes = 0;
+    return this.state !== 'ok' || this.#requestedBytes > 0;
   }
 
   requestSpace(bytes: number): void {
-    this.#neededBytes = bytes;
+    this.#requestedBytes = bytes;
   }
 
   /**
@@ -127,7 +127,7 @@ export class Space {
    */
   room(pendingBytes: number, walBytes: number): DiskSpace {
     const { isShort } = this;
-    const bytes = this.#spareBytes - (this.#writtenBytes() - this.#writtenAtCheck) - pendingBytes;
+    const bytes = this.#spareBytes - (this.#writtenBytes() - this.#writtenBytesAtCheck) - pendingBytes;
     return {
       bytes,
       walBytes,
@@ -144,11 +144,12 @@ export class Space {
   expectSnapshot(bytes: number): void {
     const step = this.#reserveBytes / 4;
     if (step === 0) return;
-    const needed = Math.ceil(Math.max(0, Math.ceil((bytes * SNAPSHOT_MARGIN) / step) - 1) * step);
+    const neededExtraBytes = Math.ceil(Math.max(0, Math.ceil((bytes * SNAPSHOT_MARGIN) / step) - 1) * step);
     // Resizing on every change of the state's size would wear the disk.
     const toleranceBytes =
       this.#currentState() === 'ok' ? Math.max(this.#reserveBytes, this.#extraBytes / 4) : step;
-    if (needed > this.#extraBytes || needed < this.#extraBytes - toleranceBytes) this.#extraBytes = needed;
+    if (neededExtraBytes > this.#extraBytes || neededExtraBytes < this.#extraBytes - toleranceBytes)
+      this.#extraBytes = neededExtraBytes;
   }
 
   get #reserveTargetBytes(): number {
@@ -162,7 +163,7 @@ export class Space {
   }
 
   #currentState(): SpaceState {
-    if (this.#waiting > 0) return 'full';
+    if (this.#waitingWrites > 0) return 'full';
     return this.#reserveFileBytes < this.#reserveBytes || this.#spareBytes < this.#reserveBytes
       ? 'low'
       : 'ok';
@@ -172,34 +173,35 @@ export class Space {
    * Queries the free space if the last sample is old or much was written since. Writes only to resize the reserve file.
    */
   refresh(): void {
-    const isOld =
+    const isSampleStale =
       this.#clock.now() - this.#checkedAt >= SPACE_CHECK_MS ||
-      this.#writtenBytes() - this.#writtenAtCheck > Math.max(RESERVE_STEP_BYTES, this.#reserveBytes / 4);
-    if (this.#closed || this.#queuedOperations > 0 || !isOld) return;
+      this.#writtenBytes() - this.#writtenBytesAtCheck > Math.max(RESERVE_STEP_BYTES, this.#reserveBytes / 4);
+    if (this.#closed || this.#queuedOperations > 0 || !isSampleStale) return;
     this.#serialize(async () => {
-      await this.#check();
+      await this.#sampleFreeSpace();
       if (this.#reserveFileBytes > this.#reserveTargetBytes)
-        await this.#resize(this.#reserveTargetBytes).then(() => this.#check());
-      if (this.#waiting === 0) await this.#refill();
-      this.#report();
+        await this.#resize(this.#reserveTargetBytes).then(() => this.#sampleFreeSpace());
+      if (this.#waitingWrites === 0) await this.#refill();
+      this.#reportState();
     }).catch((error) => this.#onError(error));
   }
 
-  async #check(): Promise<void> {
+  async #sampleFreeSpace(): Promise<void> {
     this.#checkedAt = this.#clock.now();
     const writtenBytes = this.#writtenBytes();
     this.#freeBytes = (await this.#fileSystem.space('.')).freeBytes;
-    this.#writtenAtCheck = writtenBytes;
+    this.#writtenBytesAtCheck = writtenBytes;
   }
 
   /** Logs a change of the state, and keeps checking while the state is not 'ok'. */
-  #report(): void {
+  #reportState(): void {
     const present = this.#currentState();
     // A write that has just stopped waiting may fail again. Keep reporting 'full' until it has had time to succeed.
-    const isTrying = this.#reported === 'full' && this.#clock.now() - this.#waitedAt < SPACE_CHECK_MS;
-    const state = isTrying ? 'full' : present;
-    if (state !== this.#reported) {
-      this.#reported = state;
+    const isRetrying =
+      this.#reportedState === 'full' && this.#clock.now() - this.#waitEndedAt < SPACE_CHECK_MS;
+    const state = isRetrying ? 'full' : present;
+    if (state !== this.#reportedState) {
+      this.#reportedState = state;
       const level = state === 'ok' ? 'info' : 'warn';
       this.#logger.log(level, `disk space is ${state}`, {
         freeBytes: this.#freeBytes,
@@ -210,7 +212,7 @@ export class Space {
     this.#timer = this.#clock.after(SPACE_CHECK_MS, () => {
       this.#timer = null;
       this.refresh();
-      this.#report();
+      this.#reportState();
     });
   }
 
@@ -224,8 +226,8 @@ export class Space {
       if (this.#reserveFileBytes === 0) return false;
       const steps = Math.max(1, Math.ceil(bytes / RESERVE_STEP_BYTES));
       await this.#resize(Math.max(0, this.#reserveFileBytes - steps * RESERVE_STEP_BYTES));
-      await this.#check();
-      this.#report();
+      await this.#sampleFreeSpace();
+      this.#reportState();
       return true;
     });
   }
@@ -236,14 +238,14 @@ export class Space {
    */
   claim(bytes: number): Promise<boolean> {
     return this.#serialize(async () => {
-      await this.#check();
-      const shortBytes = bytes - this.#freeBytes;
-      if (shortBytes > this.#reserveFileBytes) return false;
+      await this.#sampleFreeSpace();
+      const shortfallBytes = bytes - this.#freeBytes;
+      if (shortfallBytes > this.#reserveFileBytes) return false;
       this.#claimedBytes = bytes;
-      if (shortBytes <= 0) return true;
-      await this.#resize(Math.max(0, this.#reserveFileBytes - shortBytes - RESERVE_STEP_BYTES));
-      await this.#check();
-      this.#report();
+      if (shortfallBytes <= 0) return true;
+      await this.#resize(Math.max(0, this.#reserveFileBytes - shortfallBytes - RESERVE_STEP_BYTES));
+      await this.#sampleFreeSpace();
+      this.#reportState();
       return true;
     });
   }
@@ -251,7 +253,7 @@ export class Space {
   /** Called when the snapshot was aborted, or the files that it replaces were removed. */
   unclaim(): Promise<void> {
     return this.#serialize(async () => {
-      await this.#check().finally(() => {
+      await this.#sampleFreeSpace().finally(() => {
         this.#claimedBytes = 0;
       });
     });
@@ -259,19 +261,19 @@ export class Space {
 
   /** Waits until `bytes` appear to be free. Throws a ClosingError if the storage is closed meanwhile. */
   async waitForRoom(bytes: number): Promise<void> {
-    this.#waiting += 1;
-    this.#report();
+    this.#waitingWrites += 1;
+    this.#reportState();
     try {
       do {
         if (this.#closed) throw new ClosingError('the storage is being closed');
         await this.#pause();
         if (this.#closed) throw new ClosingError('the storage is being closed');
-        await this.#serialize(() => this.#check());
+        await this.#serialize(() => this.#sampleFreeSpace());
       } while (this.#freeBytes < bytes);
     } finally {
-      this.#waiting -= 1;
-      this.#waitedAt = this.#clock.now();
-      this.#report();
+      this.#waitingWrites -= 1;
+      this.#waitEndedAt = this.#clock.now();
+      this.#reportState();
     }
   }
 
@@ -302,12 +304,13 @@ export class Space {
   async #refill(): Promise<void> {
     const reserveBytes = this.#reserveBytes;
     // Other writes may need the reserve meanwhile, so one step adds at most the base size.
-    const target =
+    const targetBytes =
       this.#reserveFileBytes < reserveBytes
         ? reserveBytes
         : Math.min(this.#reserveTargetBytes, this.#reserveFileBytes + reserveBytes);
-    const missing = target - this.#reserveFileBytes;
-    if (missing <= 0 || this.#freeBytes < 2 * missing || this.#refilling || this.#claimedBytes > 0) return;
+    const missingBytes = targetBytes - this.#reserveFileBytes;
+    if (missingBytes <= 0 || this.#freeBytes < 2 * missingBytes || this.#refilling || this.#claimedBytes > 0)
+      return;
     this.#refilling = true;
     let size = this.#reserveFileBytes;
     try {
@@ -316,9 +319,9 @@ export class Space {
       try {
         // Random bytes are incompressible, so the file really occupies its size. File systems compress each part of a
         // file separately, so the same random chunk can be repeated.
-        const random = this.#entropy.bytes(Math.min(FILE_CHUNK_BYTES, missing));
-        while (size < target && !this.#closed && this.#waiting === 0) {
-          const chunk = random.subarray(0, target - size);
+        const random = this.#entropy.bytes(Math.min(FILE_CHUNK_BYTES, missingBytes));
+        while (size < targetBytes && !this.#closed && this.#waitingWrites === 0) {
+          const chunk = random.subarray(0, targetBytes - size);
           await file.write(chunk, size);
           size += chunk.length;
         }
@@ -335,7 +338,7 @@ export class Space {
     } finally {
       this.#refilling = false;
     }
-    await this.#check();
+    await this.#sampleFreeSpace();
   }
 
   #serialize<T>(work: () => Promise<T>): Promise<T> {

@@ -18,7 +18,7 @@ import type { PathFrame, PathReport } from '../wire/path-frames.ts';
 
 /** Fits a packet of 576 bytes, which every IP host accepts (RFC 791), with the headers of UDP and IPv4 or IPv6. */
 export const BASE_DATAGRAM_BYTES = 528;
-const SEARCHED_BYTES: readonly number[] = [DATAGRAM_BYTES_MAX, 1_152, 1_024, 768];
+const CANDIDATE_SIZES_BYTES: readonly number[] = [DATAGRAM_BYTES_MAX, 1_152, 1_024, 768];
 export const CHECK_EVERY_MS = 500;
 /** At 30 % packet loss, one search in 1,400 loses this many probes by chance, and then settles one size lower. */
 const SEARCH_TRIES = 6;
@@ -46,12 +46,12 @@ export class BlackHoleDetector {
   #checkAt = Number.NEGATIVE_INFINITY;
   #search: { readonly bytes: number; failures: number } | null = null;
   #searchAt = 0;
-  #unanswered = 0;
+  #unansweredChecks = 0;
 
   constructor(defaultBytes: number) {
     this.bytes = defaultBytes;
     this.#defaultBytes = defaultBytes;
-    this.#sizes = [defaultBytes, ...SEARCHED_BYTES.filter((bytes) => bytes < defaultBytes)];
+    this.#sizes = [defaultBytes, ...CANDIDATE_SIZES_BYTES.filter((bytes) => bytes < defaultBytes)];
   }
 
   get isReduced(): boolean {
@@ -64,7 +64,7 @@ export class BlackHoleDetector {
 
   /** When `due` must be called even without traffic, to continue a search; otherwise null. */
   get retryAt(): number | null {
-    return this.#search !== null && this.#unanswered < SEARCH_TRIES ? this.#checkAt : null;
+    return this.#search !== null && this.#unansweredChecks < SEARCH_TRIES ? this.#checkAt : null;
   }
 
   /** The smallest datagram size that the path is known to drop; 0 if the size is not reduced. */
@@ -84,7 +84,7 @@ export class BlackHoleDetector {
     const sentBytes = probeBytes ?? this.#sentBytes;
     if (sentBytes <= BASE_DATAGRAM_BYTES) return null;
     if (nowMs < this.#checkAt && sentBytes <= this.#checkedBytes) return null;
-    this.#unanswered++;
+    this.#unansweredChecks++;
     this.#checkAt = nowMs + (this.retryAt === null ? CHECK_EVERY_MS : SEARCH_RETRY_MS);
     this.#checkedBytes = Math.max(this.#checkedBytes, sentBytes);
     this.#sentBytes = 0;
@@ -94,7 +94,7 @@ export class BlackHoleDetector {
   /** Processes the receiver's report, which may change `bytes`. */
   reported({ sentBytes, receivedBytes }: PathReport, nowMs: number): void {
     const search = this.#search;
-    this.#unanswered = 0;
+    this.#unansweredChecks = 0;
     if (search === null) {
       if (receivedBytes >= Math.min(sentBytes, this.bytes)) return;
       this.#search = { bytes: this.bytes, failures: 0 };

@@ -58,12 +58,12 @@ export class ChannelKeys {
 }
 
 function deriveKeyPairs(options: ChannelKeysOptions): KeyPair[] {
-  const { crypto, keys, keyClass, localBoot: own, remoteBoot: other, clusterId } = options;
+  const { crypto, keys, keyClass, localBoot: local, remoteBoot: remote, clusterId } = options;
   if (keys === null || keyClass === 'insecure') return [{ sealer: () => null, opener: () => null }];
   return (keys.classKeys.get(keyClass as SealedClass) ?? []).map((classKey) => {
     const derive = (sender: Uint8Array, receiver: Uint8Array) =>
       lazy(() => crypto.aead(trafficKey({ crypto, classKey, keyClass, clusterId, sender, receiver })));
-    return { sealer: derive(own, other), opener: derive(other, own) };
+    return { sealer: derive(local, remote), opener: derive(remote, local) };
   });
 }
 

@@ -56,8 +56,8 @@ export class Channel {
   readonly #keys: ChannelKeys;
   readonly #route: Route;
   readonly #replay: ReplayWindow;
-  readonly #gaps = new LossDetector();
-  readonly #reporter = new SizeReporter();
+  readonly #lossDetector = new LossDetector();
+  readonly #sizeReporter = new SizeReporter();
   readonly #sender: FragmentSender;
   readonly #receiver: FragmentReceiver;
   readonly #sendBudget: Budget;
@@ -65,7 +65,7 @@ export class Channel {
   #smallMessages: { readonly message: Uint8Array; readonly to: Address | null }[] = [];
   #smallBytes = 0;
   #queuedBytes = 0;
-  #flushing = false;
+  #isFlushScheduled = false;
   #closed = false;
   #paceTimer: Timer | null = null;
   #resendTimer: Timer | null = null;
@@ -191,7 +191,7 @@ export class Channel {
     const isNewest = header.counter > this.#replay.highest;
     if (isNewest && from !== this.#route.address && !this.#isRoutePinned) this.#move(from);
     this.#route.onDatagram();
-    this.#reporter.received(datagram.length);
+    this.#sizeReporter.received(datagram.length);
     // An unvalidated address gets fragments only in response to its datagrams, and one has just arrived.
     if (!this.#route.isValidated && !this.#sender.idle) this.#flushSoon();
     this.#countArrival(header.counter, from, isNewest);
@@ -204,7 +204,7 @@ export class Channel {
     if (link === undefined) return;
     link.datagramsReceived++;
     if (!isNewest) link.datagramsReordered++;
-    link.datagramsLost += this.#gaps.countLost(counter, this.#replay);
+    link.datagramsLost += this.#lossDetector.countLost(counter, this.#replay);
   }
 
   receive(frames: readonly Frame[]): void {
@@ -231,7 +231,7 @@ export class Channel {
 
   #receivePathFrame(frame: PathFrame | null): void {
     if (frame === null) return;
-    if (frame.type === 'check') this.#reporter.checked(frame.sentBytes);
+    if (frame.type === 'check') this.#sizeReporter.checked(frame.sentBytes);
     else {
       // The queued messages may not fit the new size.
       this.#sendSmall();
@@ -315,14 +315,14 @@ export class Channel {
   }
 
   #flushSoon(): void {
-    if (this.#flushing || this.#closed) return;
-    this.#flushing = true;
+    if (this.#isFlushScheduled || this.#closed) return;
+    this.#isFlushScheduled = true;
     this.#host.flushSoon(this);
   }
 
   /** Sends what is queued, as far as the window allows. */
   flush(): void {
-    this.#flushing = false;
+    this.#isFlushScheduled = false;
     if (!this.#closed) this.#flush();
   }
 
@@ -368,8 +368,8 @@ export class Channel {
    */
   #checkPath(): void {
     const { clock } = this.#host;
-    const { blackHole, address, envelopeBytes, isValidated: isProven } = this.#route;
-    const report = this.#reporter.due();
+    const { blackHole, address, envelopeBytes, isValidated } = this.#route;
+    const report = this.#sizeReporter.due();
     if (report !== null) this.#transmit(encodePathFrame(report), address);
     const check = blackHole.due(clock.now());
     if (check === null) return;
@@ -378,7 +378,7 @@ export class Channel {
     this.#transmit(encodePathFrame(check.frame), address);
     this.#searchTimer?.cancel();
     const { retryAt } = blackHole;
-    if (retryAt === null || !isProven) return;
+    if (retryAt === null || !isValidated) return;
     // One millisecond more, so that rounding cannot make the timer early.
     this.#searchTimer = clock.after(retryAt - clock.now() + 1, () => this.#flushSoon());
   }
@@ -388,9 +388,9 @@ export class Channel {
     const nowMs = clock.now();
     const resentBefore = this.#sender.resent;
     const { burstMax } = this.#route;
-    packer.widen(this.#route.fragmentBytesMax);
-    let sent = 0;
-    for (; sent < burstMax; sent++) {
+    packer.setCapacity(this.#route.fragmentBytesMax);
+    let sentCount = 0;
+    for (; sentCount < burstMax; sentCount++) {
       const next = this.#sender.next(nowMs);
       if (next === null) break;
       const { fragment, to } = next;
@@ -400,12 +400,12 @@ export class Channel {
         to ?? this.#route.address,
       );
     }
-    if (sent > 0) this.#route.sentFragments();
+    if (sentCount > 0) this.#route.sentFragments();
     const resent = this.#sender.resent - resentBefore;
     counters.fragmentsResent += resent;
     const link = this.#host.links.get(this.#route.address);
     if (link !== undefined) link.fragmentsResent += resent;
-    if (sent < FRAGMENT_BURST_MAX) return;
+    if (sentCount < FRAGMENT_BURST_MAX) return;
     // The window is spread over a round trip, so the next burst waits for its share of that time.
     const pauseMs = ((this.#sender.roundTripMs ?? 0) * FRAGMENT_BURST_MAX) / this.#sender.window;
     // Timers are no finer than a millisecond.

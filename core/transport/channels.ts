@@ -45,7 +45,7 @@ export class Channels {
   readonly #others: Group;
   readonly #budgets: Readonly<Record<KeyClass, Budgets>>;
   readonly #clock: Clock;
-  readonly #awakeMax: number;
+  readonly #idleOpenMax: number;
   /** The highest counter received from each dormant boot, longest idle first. */
   readonly #dormant = new ChurnMap<string, { readonly seenUpTo: number; readonly ownBoot: Uint8Array }>();
   #counterFloor = 0;
@@ -59,7 +59,7 @@ export class Channels {
 
   constructor(clock: Clock, limits: BootsMax = {}) {
     this.#clock = clock;
-    this.#awakeMax = limits.awake ?? CLIENT_BOOTS_AWAKE;
+    this.#idleOpenMax = limits.awake ?? CLIENT_BOOTS_AWAKE;
     this.#peers = newGroup(limits.peers ?? PEER_BOOTS_MAX);
     this.#others = newGroup(limits.others ?? CLIENT_BOOTS_MAX);
     const budgets = (): Budgets => ({
@@ -145,16 +145,16 @@ export class Channels {
   #closeIdle(): void {
     const { channels, max } = this.#others;
     const before = this.#clock.now() - CLIENT_AWAKE_MS;
-    while (channels.size > this.#awakeMax) {
+    while (channels.size > this.#idleOpenMax) {
       const oldest = channels.values().next().value as Channel;
       if (oldest.usedAt > before) return;
       this.#evictOldest(this.#others);
       const { remote, seenUpTo, ownBoot } = oldest;
       this.#dormant.set(channelKey(remote.keyClass, remote.boot), { seenUpTo, ownBoot });
       if (this.#dormant.size <= max) continue;
-      const [[key, forgotten]] = this.#dormant as unknown as [[string, { readonly ownBoot: Uint8Array }]];
+      const [[key, evicted]] = this.#dormant as unknown as [[string, { readonly ownBoot: Uint8Array }]];
       this.#dormant.delete(key);
-      this.onEvict(forgotten.ownBoot);
+      this.onEvict(evicted.ownBoot);
     }
   }
 

@@ -36,7 +36,7 @@ interface Destination {
   readonly address: Address;
   channel: Channel | null;
   challenge: Uint8Array | null;
-  hellos: number;
+  hellosSent: number;
   lastHelloAt: number;
   /** Until this time the endpoint sends hellos even without queued messages, to detect a changed boot id. */
   suspectedUntil: number;
@@ -101,7 +101,7 @@ export class Destinations {
       address,
       channel: null,
       challenge: null,
-      hellos: 0,
+      hellosSent: 0,
       lastHelloAt: Number.NEGATIVE_INFINITY,
       suspectedUntil: Number.NEGATIVE_INFINITY,
       timer: null,
@@ -157,7 +157,7 @@ export class Destinations {
       destination.challenge = entropy.bytes(CHALLENGE_BYTES);
       this.#byChallenge.set(hex(destination.challenge), destination);
     }
-    destination.hellos = 0;
+    destination.hellosSent = 0;
     const waitMs = destination.lastHelloAt + HELLO_PAUSE_MIN_MS - clock.now();
     if (waitMs > 0) this.#scheduleHello(destination, waitMs);
     else this.#sendHello(destination);
@@ -180,9 +180,9 @@ export class Destinations {
     this.#host.sendHello(destination.challenge as Uint8Array, destination.address);
     const backoffMs = Math.min(
       HELLO_RESEND_MAX_MS,
-      HELLO_RESEND_START_MS * 2 ** Math.min(destination.hellos, 16),
+      HELLO_RESEND_START_MS * 2 ** Math.min(destination.hellosSent, 16),
     );
-    destination.hellos++;
+    destination.hellosSent++;
     // Jitter keeps the clients of a restarted server from sending their hellos at the same moment.
     this.#scheduleHello(destination, backoffMs * (1 + entropy.fraction() / 4));
   }

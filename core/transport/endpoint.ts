@@ -98,16 +98,16 @@ class DatagramEndpoint implements Endpoint {
   #host: ChannelHost;
   readonly #channels: Channels;
   readonly #destinations: Destinations;
-  readonly #derivations: FairBuckets;
-  readonly #hellos: FairBuckets;
+  readonly #derivationLimiter: FairBuckets;
+  readonly #helloLimiter: FairBuckets;
   /** The ciphers for hello datagrams: one for each key of each key class. */
-  readonly #helloSeals = new Map<KeyClass, readonly (Aead | null)[]>();
+  readonly #helloCiphers = new Map<KeyClass, readonly (Aead | null)[]>();
   #unflushed: Flushable[] = [];
   #handler: ((from: Remote, message: Uint8Array) => void) | null = null;
   #isWanted: IsWanted = () => true;
   #onFound: OnFound = () => {};
   #closed = false;
-  #hasWarned = false;
+  #hasWarnedOfOtherCluster = false;
 
   constructor(options: EndpointOptions) {
     const { socket, clock, entropy, crypto, keys, role } = options;
@@ -127,9 +127,9 @@ class DatagramEndpoint implements Endpoint {
     this.#boot = entropy.bytes(BOOT_BYTES);
     this.boot = hex(this.#boot);
     this.#sendKeyClass = keys?.sends ?? 'insecure';
-    if (keys === null) this.#helloSeals.set('insecure', [null]);
+    if (keys === null) this.#helloCiphers.set('insecure', [null]);
     for (const [keyClass, classKeys] of keys?.classKeys ?? []) {
-      this.#helloSeals.set(
+      this.#helloCiphers.set(
         keyClass,
         classKeys.map((key) => crypto.aead(helloKey(crypto, key))),
       );
@@ -138,8 +138,8 @@ class DatagramEndpoint implements Endpoint {
     this.#channels.onEvict = (ownBoot) => this.#renewBoot(ownBoot);
     const salt = Math.floor(entropy.fraction() * 2 ** 32);
     const rate = { perSecond: DERIVATIONS_PER_SECOND_MAX, nowMs: clock.now(), salt };
-    this.#derivations = new FairBuckets(rate);
-    this.#hellos = new FairBuckets(rate);
+    this.#derivationLimiter = new FairBuckets(rate);
+    this.#helloLimiter = new FairBuckets(rate);
     this.#host = {
       boot: this.#boot,
       clock,
@@ -150,7 +150,7 @@ class DatagramEndpoint implements Endpoint {
       packer: new Packer(),
       flushSoon: (channel) => this.#flushSoon(channel),
       transmit: (datagram, to) => this.#transmit(datagram, to),
-      isWanted: (...begun) => this.#isWanted(...begun),
+      isWanted: (...args) => this.#isWanted(...args),
       deliver: (from, message) => this.#handler?.(from, message),
       messageIds: new MessageIds(entropy),
       packetBytesMax: options.packetBytesMax ?? Number.POSITIVE_INFINITY,
@@ -260,7 +260,7 @@ class DatagramEndpoint implements Endpoint {
   #sendHello(challenge: Uint8Array, to: Address): void {
     const { entropy } = this.#options;
     // Send one hello under every key that this end holds: during a rotation the other end may know only one of them.
-    for (const aead of this.#helloSeals.get(this.#sendKeyClass) ?? []) {
+    for (const aead of this.#helloCiphers.get(this.#sendKeyClass) ?? []) {
       const hello = encodeHello({
         kind: 'hello-request',
         keyClass: this.#sendKeyClass,
@@ -287,7 +287,7 @@ class DatagramEndpoint implements Endpoint {
     if (datagram.length > DATAGRAM_BYTES_ACCEPTED) return 'large';
     const header = decodeHeader(datagram);
     if (typeof header === 'string') return header;
-    if (!this.#helloSeals.has(header.keyClass)) return 'class';
+    if (!this.#helloCiphers.has(header.keyClass)) return 'class';
     // This endpoint's own datagram, reflected. Accepting it as another server's reply would connect the endpoint to
     // itself.
     if (equalBytes(header.boot, this.#boot)) return 'handshake';
@@ -301,7 +301,7 @@ class DatagramEndpoint implements Endpoint {
     const existing = found !== null && isForBoot(header, found.ownBoot) ? found : null;
     if (existing === null && !isForBoot(header, this.#boot)) return 'wrong-boot';
     if (existing === null && this.#options.role === 'client') return 'unknown-boot';
-    if (existing === null && !this.#derivations.take(from, this.#options.clock.now())) return 'rate';
+    if (existing === null && !this.#derivationLimiter.take(from, this.#options.clock.now())) return 'rate';
     const channel = existing ?? this.#newChannel(header, from, this.#clusterId);
     const plaintext = channel.open(header, datagram, from);
     if (typeof plaintext === 'string') return plaintext;
@@ -316,8 +316,8 @@ class DatagramEndpoint implements Endpoint {
     return null;
   }
 
-  #renewBoot(before: Uint8Array): void {
-    if (before !== this.#boot || this.#options.role === 'client') return;
+  #renewBoot(evictedForBoot: Uint8Array): void {
+    if (evictedForBoot !== this.#boot || this.#options.role === 'client') return;
     this.#boot = this.#options.entropy.bytes(BOOT_BYTES);
     this.boot = hex(this.#boot);
     this.#host = { ...this.#host, boot: this.#boot };
@@ -354,8 +354,8 @@ class DatagramEndpoint implements Endpoint {
   #replyToHello(header: Header, datagram: Uint8Array, from: Address): Refusal | null {
     const { role, clock, entropy } = this.#options;
     if (role !== 'server') return 'handshake';
-    if (!this.#hellos.take(from, clock.now())) return 'rate';
-    for (const aead of this.#helloSeals.get(header.keyClass) ?? []) {
+    if (!this.#helloLimiter.take(from, clock.now())) return 'rate';
+    for (const aead of this.#helloCiphers.get(header.keyClass) ?? []) {
       const body = openHello(datagram, aead);
       if (body === null) continue;
       const reply = encodeHello({
@@ -379,16 +379,16 @@ class DatagramEndpoint implements Endpoint {
   #handleHelloReply(header: Header, datagram: Uint8Array): Refusal | null {
     const { logger } = this.#options;
     if (header.keyClass !== this.#sendKeyClass) return 'class';
-    const seals = this.#helloSeals.get(header.keyClass) ?? [];
-    for (let keyIndex = 0; keyIndex < seals.length; keyIndex++) {
-      const body = openHello(datagram, seals[keyIndex] as Aead | null);
+    const ciphers = this.#helloCiphers.get(header.keyClass) ?? [];
+    for (let keyIndex = 0; keyIndex < ciphers.length; keyIndex++) {
+      const body = openHello(datagram, ciphers[keyIndex] as Aead | null);
       if (body === null) continue;
       const address = this.#destinations.challengeAddress(body.challenge);
       if (address === null) return 'handshake-stale';
       if (this.#hasCluster && !equalBytes(body.clusterId, this.#clusterId)) {
         // Warn once about a server of another cluster. A server without a cluster is about to join one, so ignore it.
-        if (!this.#hasWarned && !equalBytes(body.clusterId, NO_CLUSTER_ID)) {
-          this.#hasWarned = true;
+        if (!this.#hasWarnedOfOtherCluster && !equalBytes(body.clusterId, NO_CLUSTER_ID)) {
+          this.#hasWarnedOfOtherCluster = true;
           logger.log('warn', 'ignoring a server of another cluster', {
             address,
             clusterId: hex(body.clusterId),

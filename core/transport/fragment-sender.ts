@@ -57,7 +57,7 @@ export interface Delivered extends Outgoing {
   readonly isNeverRetransmitted: boolean;
 }
 
-interface Waiting extends Outgoing {
+interface QueuedMessage extends Outgoing {
   readonly addedAt: number;
 }
 
@@ -72,21 +72,21 @@ interface SentFragment {
 
 const REORDERING_THRESHOLD = 3;
 /** With fewer fragments than this in the path's queues, a loss is not attributed to congestion. */
-const QUEUED_MIN = 3;
+const CONGESTED_QUEUE_FRAGMENTS_MIN = 3;
 /**
  * How many transfers are interleaved. With more, each would be idle for so long on a slow link that both ends time out.
  */
 const ACTIVE_TRANSFERS_MAX = 8;
 /** A message has stalled after this many RTOs without an acknowledgement, even if other messages make progress. */
-const STALLED_AFTER = 4;
+const STALLED_AFTER_RTOS = 4;
 
 export class FragmentSender {
   #partBytesMax: number;
   readonly #nextId: () => number;
-  #waiting: Waiting[] = [];
+  #waiting: QueuedMessage[] = [];
   #active: Transfer[] = [];
   #activeBytes = 0;
-  #turn = 0;
+  #roundRobinCursor = 0;
   #sentFragments: SentFragment[] = [];
   #nextOrder = 1;
   #recoveryOrder = 0;
@@ -136,9 +136,9 @@ export class FragmentSender {
   }
 
   get resendMs(): number {
-    const measured =
+    const timeoutMs =
       this.#roundTripMs === null ? RESEND_START_MS : this.#roundTripMs + Math.max(1, 4 * this.#variationMs);
-    return Math.min(RESEND_MAX_MS, Math.max(RESEND_MIN_MS, measured) * this.#backoff);
+    return Math.min(RESEND_MAX_MS, Math.max(RESEND_MIN_MS, timeoutMs) * this.#backoff);
   }
 
   /** When `expire` is due; null while nothing is in flight. */
@@ -230,7 +230,7 @@ export class FragmentSender {
 
   #take(nowMs: number): { readonly fragment: Fragment; readonly to: Address | null } | null {
     for (let tried = 0; tried < this.#active.length; tried++) {
-      const transfer = this.#active[this.#turn++ % this.#active.length] as Transfer;
+      const transfer = this.#active[this.#roundRobinCursor++ % this.#active.length] as Transfer;
       const index = takeIndex(transfer);
       if (index === null) continue;
       if (transfer.states[index] === LOST) {
@@ -254,7 +254,7 @@ export class FragmentSender {
     if (transfer === undefined) return [];
     const newlyAcked = markAcknowledged(transfer, ack);
     if (newlyAcked === 0) return [];
-    const arrived = Math.min(newlyAcked, transfer.transmissions);
+    const arrivedCount = Math.min(newlyAcked, transfer.transmissions);
     transfer.lastAckAt = nowMs;
     transfer.stalls = 0;
     this.#lastAckAt = nowMs;
@@ -263,7 +263,7 @@ export class FragmentSender {
     this.timeouts = 0;
     this.#removeAcknowledged(nowMs);
     this.#findLost();
-    const growth = this.#window < this.#slowStartThreshold ? arrived : arrived / this.#window;
+    const growth = this.#window < this.#slowStartThreshold ? arrivedCount : arrivedCount / this.#window;
     this.#window = Math.min(FRAGMENT_WINDOW_MAX, this.#window + growth);
     if (transfer.unacknowledged > 0) return [];
     this.#remove(transfer, nowMs);
@@ -294,25 +294,25 @@ export class FragmentSender {
   }
 
   #findLost(): void {
-    const queued =
+    const queuedFragments =
       this.#window * (1 - this.#minRoundTripMs / (this.#roundTripMs ?? Number.POSITIVE_INFINITY));
     this.#markLost(
       (sent) => sent.transmission + REORDERING_THRESHOLD <= sent.transfer.largestAcked,
-      queued < QUEUED_MIN ? 0.8 : 0.5,
+      queuedFragments < CONGESTED_QUEUE_FRAGMENTS_MIN ? 0.8 : 0.5,
     );
   }
 
   /** `decreaseFactor` is the fraction of the window that remains after a loss. */
   #markLost(isLost: (sent: SentFragment) => boolean, decreaseFactor: number): void {
-    let highestLost = 0;
+    let highestLostOrder = 0;
     this.#sentFragments = this.#sentFragments.filter((sent) => {
       if (!isLost(sent)) return true;
       sent.transfer.states[sent.index] = LOST;
       sent.transfer.lost.push(sent.index);
-      highestLost = Math.max(highestLost, sent.order);
+      highestLostOrder = Math.max(highestLostOrder, sent.order);
       return false;
     });
-    if (highestLost <= this.#recoveryOrder) return;
+    if (highestLostOrder <= this.#recoveryOrder) return;
     this.#window = Math.max(FRAGMENT_WINDOW_MIN, this.#window * decreaseFactor);
     this.#slowStartThreshold = this.#window;
     this.#recoveryOrder = this.#nextOrder - 1;
@@ -334,7 +334,7 @@ export class FragmentSender {
     // nothing expired.
     const hasTimedOut = (sinceMs: number) => sinceMs + TRANSFER_STALL_MS <= nowMs;
     // If the remote is unresponsive, a queued message times out as early as one in flight.
-    const isExpired = ({ addedAt }: Waiting) => hasTimedOut(addedAt) && hasTimedOut(this.#lastAckAt);
+    const isExpired = ({ addedAt }: QueuedMessage) => hasTimedOut(addedAt) && hasTimedOut(this.#lastAckAt);
     const unsent = this.#takeWaiting(isExpired);
     const timedOut = this.#active.filter(({ lastAckAt: heardAt }) => hasTimedOut(heardAt));
     for (const transfer of timedOut) this.#remove(transfer, nowMs);
@@ -346,7 +346,7 @@ export class FragmentSender {
    * large for the path.
    */
   #markStalledLost(nowMs: number): void {
-    const silentMs = STALLED_AFTER * this.resendMs;
+    const silentMs = STALLED_AFTER_RTOS * this.resendMs;
     const hasStalled = ({ transfer, sentAt }: SentFragment): boolean =>
       Math.max(transfer.lastAckAt, sentAt) + silentMs <= nowMs;
     const stalled = new Set(this.#sentFragments.filter(hasStalled).map(({ transfer }) => transfer));
@@ -374,7 +374,7 @@ export class FragmentSender {
     return [...active, ...unsent];
   }
 
-  #takeWaiting(predicate: (waiting: Waiting) => boolean): readonly Outgoing[] {
+  #takeWaiting(predicate: (waiting: QueuedMessage) => boolean): readonly Outgoing[] {
     const taken = this.#waiting.filter(predicate);
     this.#waiting = this.#waiting.filter((candidate) => !predicate(candidate));
     for (const { message } of taken) this.queuedBytes -= message.length;

@@ -47,14 +47,14 @@ export class LossDetector {
    */
   countLost(counter: number, seen: ReplayWindow): number {
     this.#classifiedUpTo ??= counter - 1;
-    const until = counter - LATE_DATAGRAMS;
-    if (until <= this.#classifiedUpTo) return 0;
+    const lostUpTo = counter - LATE_DATAGRAMS;
+    if (lostUpTo <= this.#classifiedUpTo) return 0;
     const { highest } = seen;
     // Nothing above the highest counter has arrived. Below it, the replay window records what has.
-    let lost = Math.max(0, until - Math.max(highest, this.#classifiedUpTo));
-    for (let candidate = this.#classifiedUpTo + 1; candidate <= Math.min(until, highest); candidate++)
+    let lost = Math.max(0, lostUpTo - Math.max(highest, this.#classifiedUpTo));
+    for (let candidate = this.#classifiedUpTo + 1; candidate <= Math.min(lostUpTo, highest); candidate++)
       if (seen.fresh(candidate)) lost++;
-    this.#classifiedUpTo = until;
+    this.#classifiedUpTo = lostUpTo;
     return lost;
   }
 }

@@ -4,14 +4,14 @@ import type { Entropy } from '../base/ports.ts';
 
 export class MessageIds {
   readonly #entropy: Entropy;
-  #last = 0;
+  #lastId = 0;
 
   constructor(entropy: Entropy) {
     this.#entropy = entropy;
   }
 
   next(): number {
-    return ++this.#last;
+    return ++this.#lastId;
   }
 
   /** Returns an id that cannot be guessed and that `next` never reaches. Only the message's receiver learns it. */

@@ -15,7 +15,7 @@ export class Packer {
   readonly #writer = new Writer();
   #capacity = 0;
   /** The capacity of the current datagram. */
-  #room = 0;
+  #currentCapacity = 0;
   #emit: Emit = () => {};
   #to: Address = '';
 
@@ -27,7 +27,7 @@ export class Packer {
   }
 
   /** Changes the capacity of the datagrams that begin after this call. */
-  widen(capacity: number): void {
+  setCapacity(capacity: number): void {
     this.#capacity = capacity;
   }
 
@@ -37,8 +37,8 @@ export class Packer {
       size <= this.#capacity,
       () => `a frame of ${size} bytes exceeds the datagram's capacity of ${this.#capacity}`,
     );
-    if (to !== this.#to || this.#writer.size + size > this.#room) this.finish();
-    if (this.#writer.size === 0) this.#room = this.#capacity;
+    if (to !== this.#to || this.#writer.size + size > this.#currentCapacity) this.finish();
+    if (this.#writer.size === 0) this.#currentCapacity = this.#capacity;
     this.#to = to;
     writeFrame(this.#writer, frame);
   }

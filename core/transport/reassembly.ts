@@ -21,30 +21,30 @@ import { Assembly, claimedGeometry, fullAcknowledgement } from '../wire/fragment
 import type { Fragment, FragmentAck } from '../wire/frame.ts';
 
 /** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */
-const REPLACED_AFTER_MS = 2 * RESEND_START_MS;
+const EVICTABLE_AFTER_MS = 2 * RESEND_START_MS;
 
 /** A memory budget in bytes that all senders of a group share. */
 export class Budget {
-  readonly #max: number;
-  #used = 0;
+  readonly #bytesMax: number;
+  #usedBytes = 0;
 
   constructor(max: number) {
-    this.#max = max;
+    this.#bytesMax = max;
   }
 
   get used(): number {
-    return this.#used;
+    return this.#usedBytes;
   }
 
   take(size: number): boolean {
-    if (this.#used + size > this.#max) return false;
-    this.#used += size;
+    if (this.#usedBytes + size > this.#bytesMax) return false;
+    this.#usedBytes += size;
     return true;
   }
 
   release(size: number): void {
-    this.#used -= size;
-    assert(this.#used >= 0, () => `the budget's used bytes are negative: ${this.#used}`);
+    this.#usedBytes -= size;
+    assert(this.#usedBytes >= 0, () => `the budget's used bytes are negative: ${this.#usedBytes}`);
   }
 }
 
@@ -117,7 +117,7 @@ export class Reassembly {
     const hasRoom = (): boolean =>
       this.#assemblies.size < REASSEMBLY_MESSAGES_PER_SENDER &&
       this.#bytes + size <= REASSEMBLY_BYTES_PER_SENDER;
-    while (!hasRoom()) if (!this.#replaceOldest(nowMs)) return false;
+    while (!hasRoom()) if (!this.#evictOldest(nowMs)) return false;
     if (!this.#budget.take(size)) return false;
     this.#bytes += size;
     return true;
@@ -128,9 +128,9 @@ export class Reassembly {
    * them it has abandoned a message, as when it restarts one under a new id after the MTU has shrunk. Returns false if
    * even that message may still be in flight.
    */
-  #replaceOldest(nowMs: number): boolean {
+  #evictOldest(nowMs: number): boolean {
     for (const [id, { assembly, lastFragmentAt }] of this.#assemblies) {
-      if (nowMs - lastFragmentAt < REPLACED_AFTER_MS) return false;
+      if (nowMs - lastFragmentAt < EVICTABLE_AFTER_MS) return false;
       this.#assemblies.delete(id);
       this.#release(assembly.size);
       return true;

@@ -22,7 +22,7 @@ export interface ShaperRule {
   hits: number;
 }
 
-interface Waiting {
+interface DelayedDatagram {
   readonly dueAt: number;
   readonly pass: () => void;
 }
@@ -34,7 +34,7 @@ export class Shaper implements DatagramSocket {
   #rules: readonly ShaperRule[] = [];
   #peerAt: (address: Address) => string | null = () => null;
   /** Sorted by dueAt. */
-  readonly #waiting: Waiting[] = [];
+  readonly #delayed: DelayedDatagram[] = [];
   /**
    * For each rule, when the link to or from each peer is free again. As in the kernel, each direction of each peer is a
    * separate link.
@@ -72,16 +72,16 @@ export class Shaper implements DatagramSocket {
   #pass(
     direction: 'in' | 'out',
     datagram: Uint8Array,
-    other: Address,
+    remoteAddress: Address,
     deliver: (datagram: Uint8Array) => void,
   ): void {
-    const peer = this.#rules.length === 0 ? null : this.#peerAt(other);
+    const peer = this.#rules.length === 0 ? null : this.#peerAt(remoteAddress);
     if (peer === null) return deliver(datagram);
     const fate = this.#fate(direction, datagram, peer);
     if (fate === null) return;
-    for (let left = fate.copies; left > 0; left--) {
+    for (let copiesLeft = fate.copies; copiesLeft > 0; copiesLeft--) {
       // Each receiver owns its datagram and may modify it, so all duplicates but the last need their own buffer.
-      const copy = left > 1 ? fate.datagram.slice() : fate.datagram;
+      const copy = copiesLeft > 1 ? fate.datagram.slice() : fate.datagram;
       if (fate.delayMs <= 0) deliver(copy);
       else this.#delay(fate.delayMs, () => deliver(copy));
     }
@@ -124,26 +124,26 @@ export class Shaper implements DatagramSocket {
 
   #delay(delayMs: number, pass: () => void): void {
     // If the queue is full, the newest datagram is lost, as in a router.
-    if (this.#closed || this.#waiting.length >= SHAPED_DATAGRAMS_MAX) return;
+    if (this.#closed || this.#delayed.length >= SHAPED_DATAGRAMS_MAX) return;
     const dueAt = this.#clock.now() + delayMs;
-    let at = this.#waiting.length;
-    while (at > 0 && (this.#waiting[at - 1] as Waiting).dueAt > dueAt) at--;
-    this.#waiting.splice(at, 0, { dueAt, pass });
-    if (at === 0) this.#wake();
+    let at = this.#delayed.length;
+    while (at > 0 && (this.#delayed[at - 1] as DelayedDatagram).dueAt > dueAt) at--;
+    this.#delayed.splice(at, 0, { dueAt, pass });
+    if (at === 0) this.#scheduleDelivery();
   }
 
-  #wake(): void {
+  #scheduleDelivery(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    const first = this.#waiting[0];
+    const first = this.#delayed[0];
     if (first === undefined) return;
     this.#timer = this.#clock.after(Math.max(0, first.dueAt - this.#clock.now()), () => {
       this.#timer = null;
       const now = this.#clock.now();
-      while (this.#waiting.length > 0 && (this.#waiting[0] as Waiting).dueAt <= now) {
-        this.#waiting.shift()?.pass();
+      while (this.#delayed.length > 0 && (this.#delayed[0] as DelayedDatagram).dueAt <= now) {
+        this.#delayed.shift()?.pass();
       }
-      if (this.#timer === null) this.#wake();
+      if (this.#timer === null) this.#scheduleDelivery();
     });
   }
 
@@ -151,7 +151,7 @@ export class Shaper implements DatagramSocket {
     this.#closed = true;
     this.#timer?.cancel();
     this.#timer = null;
-    this.#waiting.length = 0;
+    this.#delayed.length = 0;
     return this.#socket.close();
   }
 }

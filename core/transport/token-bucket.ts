@@ -21,8 +21,8 @@ export class TokenBucket {
 
   /** Returns true if the rate allows one more event. */
   has(nowMs: number): boolean {
-    const gained = ((nowMs - this.#filledAt) / 1_000) * this.#perSecond;
-    this.#tokens = Math.min(this.#perSecond, this.#tokens + gained);
+    const newTokens = ((nowMs - this.#filledAt) / 1_000) * this.#perSecond;
+    this.#tokens = Math.min(this.#perSecond, this.#tokens + newTokens);
     this.#filledAt = nowMs;
     return this.#tokens >= 1;
   }
@@ -66,10 +66,10 @@ export class FairBuckets {
     const host = source.slice(0, source.lastIndexOf(':'));
     const bucketFor = (buckets: readonly TokenBucket[], name: string): TokenBucket =>
       buckets[hash(name, this.#salt) % SOURCE_BUCKETS] as TokenBucket;
-    const all = [bucketFor(this.#hosts, host), bucketFor(this.#sources, source), this.#total];
+    const applicable = [bucketFor(this.#hosts, host), bucketFor(this.#sources, source), this.#total];
     // If one bucket refuses, take from none of them, so that the others keep their tokens.
-    if (!all.every((bucket) => bucket.has(nowMs))) return false;
-    for (const bucket of all) bucket.take(nowMs);
+    if (!applicable.every((bucket) => bucket.has(nowMs))) return false;
+    for (const bucket of applicable) bucket.take(nowMs);
     return true;
   }
 }

@@ -22,7 +22,7 @@ import { formatAddress, type HostPort, parseAddress } from './address.ts';
 import type { Address, DatagramSocket } from './interface.ts';
 
 /** The capacity of the cache of parsed addresses. It is cleared when full. */
-const PARSED_KEPT_MAX = 16_384;
+const ADDRESS_CACHE_ENTRIES_MAX = 16_384;
 
 export interface UdpSocket extends DatagramSocket {
   readonly loopbackBytesMax: number;
@@ -61,7 +61,7 @@ class BoundUdpSocket implements UdpSocket {
   readonly errors: Record<string, number> = {};
   readonly #socket: Socket;
   readonly #family: 4 | 6;
-  readonly #parsed = new Map<Address, HostPort | null>();
+  readonly #addressCache = new Map<Address, HostPort | null>();
   #closing: Promise<void> | null = null;
 
   constructor(socket: Socket, family: 4 | 6) {
@@ -69,13 +69,16 @@ class BoundUdpSocket implements UdpSocket {
     this.#family = family;
     const { address, port } = socket.address();
     this.address = formatAddress({ host: address, port });
-    socket.on('error', this.#count);
+    socket.on('error', this.#countError);
     this.#trySetOption(() => socket.setRecvBufferSize(SOCKET_BUFFER_BYTES));
     this.#trySetOption(() => socket.setSendBufferSize(SOCKET_BUFFER_BYTES));
     this.buffers = { receiveBytes: socket.getRecvBufferSize(), sendBytes: socket.getSendBufferSize() };
     // Other sockets on this machine probably have the same buffer. It must hold the bursts of four senders.
-    const share = Math.floor(this.buffers.receiveBytes / (4 * FRAGMENT_BURST_MAX));
-    this.loopbackBytesMax = Math.min(DATAGRAM_BYTES_ACCEPTED, Math.max(DATAGRAM_BYTES_LOOPBACK, share));
+    const bufferShareBytes = Math.floor(this.buffers.receiveBytes / (4 * FRAGMENT_BURST_MAX));
+    this.loopbackBytesMax = Math.min(
+      DATAGRAM_BYTES_ACCEPTED,
+      Math.max(DATAGRAM_BYTES_LOOPBACK, bufferShareBytes),
+    );
   }
 
   /** Linux clamps a size above its limit. Other systems reject it, and the buffer then keeps its size. */
@@ -83,43 +86,43 @@ class BoundUdpSocket implements UdpSocket {
     try {
       set();
     } catch (error) {
-      this.#count(error as NodeJS.ErrnoException);
+      this.#countError(error as NodeJS.ErrnoException);
     }
   }
 
-  readonly #count = (error: Error | null): void => {
+  readonly #countError = (error: Error | null): void => {
     if (error === null) return;
     const code = (error as NodeJS.ErrnoException).code ?? error.name;
     this.errors[code] = (this.errors[code] ?? 0) + 1;
   };
 
-  #countNamed(code: string): void {
+  #countErrorCode(code: string): void {
     this.errors[code] = (this.errors[code] ?? 0) + 1;
   }
 
   send(datagram: Uint8Array, to: Address): void {
     if (this.#closing !== null) return;
     const target = this.#target(to);
-    if (target === null) return this.#countNamed('bad-address');
+    if (target === null) return this.#countErrorCode('bad-address');
     if (this.#socket.getSendQueueSize() + datagram.length > SOCKET_BUFFER_BYTES) {
-      return this.#countNamed('queue-full');
+      return this.#countErrorCode('queue-full');
     }
     // Node reports an error only to a callback.
     this.#socket.send(datagram, 0, datagram.length, target.port, target.host, (error) => {
       discard(datagram);
-      this.#count(error);
+      this.#countError(error);
     });
   }
 
   #target(to: Address): HostPort | null {
-    const existing = this.#parsed.get(to);
+    const existing = this.#addressCache.get(to);
     if (existing !== undefined) return existing;
     const parsed = parseAddress(to);
-    const numeric = this.#family === 6 ? /:/ : /^\d+\.\d+\.\d+\.\d+$/;
-    const fits = parsed !== null && parsed.port > 0 && numeric.test(parsed.host);
-    if (this.#parsed.size >= PARSED_KEPT_MAX) this.#parsed.clear();
-    this.#parsed.set(to, fits ? parsed : null);
-    return fits ? parsed : null;
+    const hostPattern = this.#family === 6 ? /:/ : /^\d+\.\d+\.\d+\.\d+$/;
+    const isUsable = parsed !== null && parsed.port > 0 && hostPattern.test(parsed.host);
+    if (this.#addressCache.size >= ADDRESS_CACHE_ENTRIES_MAX) this.#addressCache.clear();
+    this.#addressCache.set(to, isUsable ? parsed : null);
+    return isUsable ? parsed : null;
   }
 
   onDatagram(handler: (datagram: Uint8Array, from: Address) => void): void {

@@ -52,7 +52,7 @@ export class Assembly {
   readonly #shape: Geometry;
   readonly #message: Uint8Array;
   readonly #received: Uint8Array;
-  #missing: number;
+  #missingCount: number;
   /** All fragments below this one have arrived. */
   #base = 0;
 
@@ -60,7 +60,7 @@ export class Assembly {
     this.#shape = shape;
     this.#message = new Uint8Array(shape.size);
     this.#received = new Uint8Array(shape.count);
-    this.#missing = shape.count;
+    this.#missingCount = shape.count;
   }
 
   get size(): number {
@@ -69,7 +69,7 @@ export class Assembly {
 
   /** The whole message, or null while a fragment is missing. */
   get message(): Uint8Array | null {
-    return this.#missing === 0 ? this.#message : null;
+    return this.#missingCount === 0 ? this.#message : null;
   }
 
   /** Returns false if `shape`, the geometry that the fragment claims, differs from the message's. */
@@ -78,7 +78,7 @@ export class Assembly {
     const { index, part } = fragment;
     if (this.#received[index] === 1) return true;
     this.#received[index] = 1;
-    this.#missing--;
+    this.#missingCount--;
     this.#message.set(part, index * shape.partBytes);
     while (this.#base < shape.count && this.#received[this.#base] === 1) this.#base++;
     return true;

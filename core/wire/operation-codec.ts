@@ -270,7 +270,7 @@ export function decodeOperation(reader: Reader, tag = reader.u8()): Operation {
         operation: decodeKeyOperation(reader, reader.u8()),
       };
     default:
-      return decodeNewer(reader, tag);
+      return decodeRemainingOperation(reader, tag);
   }
 }
 
@@ -287,7 +287,7 @@ function decodeAcquire(reader: Reader): Extract<Operation, { type: 'acquire' }> 
 }
 
 /** Decodes the operations that require cluster version 4 or 5, and key writes. */
-function decodeNewer(reader: Reader, tag: number): Operation {
+function decodeRemainingOperation(reader: Reader, tag: number): Operation {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
     case CREATE_WITH_RETENTION_TAG: {
@@ -318,12 +318,12 @@ function decodeNewer(reader: Reader, tag: number): Operation {
   }
 }
 
-const WRITES: readonly WriteOperation['type'][] = [
+const WRITE_TYPES: readonly WriteOperation['type'][] = [
   ...(['append', 'create-log', 'delete-log', 'trim-log', 'keep-log'] as const),
   ...(['kv-put', 'kv-delete', 'kv-cas', 'fenced', 'batch'] as const),
 ];
 const WRITE_TAGS: ReadonlySet<number> = new Set([
-  ...WRITES.map((type) => TAGS[type]),
+  ...WRITE_TYPES.map((type) => TAGS[type]),
   CREATE_WITH_RETENTION_TAG,
   KEEPS_AGES_TAG,
 ]);

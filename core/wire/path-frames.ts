@@ -19,22 +19,22 @@ export interface PathReport {
 
 export type PathFrame = { readonly type: 'check'; readonly sentBytes: number } | PathReport;
 
-const BASES = { check: 1, report: 2 } as const;
+const BASE_BY_TYPE = { check: 1, report: 2 } as const;
 
 /** Returns the plaintext of a datagram with only this frame. */
 export function encodePathFrame(frame: PathFrame): Uint8Array {
   const sizes = new Writer().u16(frame.sentBytes);
   if (frame.type === 'report') sizes.u16(frame.receivedBytes);
   const writer = new Writer();
-  writeFrame(writer, { type: 'fragment-ack', id: 0, base: BASES[frame.type], bitmap: sizes.finish() });
+  writeFrame(writer, { type: 'fragment-ack', id: 0, base: BASE_BY_TYPE[frame.type], bitmap: sizes.finish() });
   return writer.finish();
 }
 
 /** Interprets an acknowledgement of message 0. Returns null for padding. */
 export function decodePathFrame({ base, bitmap }: FragmentAck): PathFrame | null {
-  if (base === BASES.check && bitmap.length === 2)
+  if (base === BASE_BY_TYPE.check && bitmap.length === 2)
     return { type: 'check', sentBytes: new Reader(bitmap).u16() };
-  if (base !== BASES.report || bitmap.length !== 4) return null;
+  if (base !== BASE_BY_TYPE.report || bitmap.length !== 4) return null;
   const reader = new Reader(bitmap);
   return { type: 'report', sentBytes: reader.u16(), receivedBytes: reader.u16() };
 }

@@ -28,7 +28,7 @@ const TAGS = {
 } as const satisfies Record<PeerMessage['type'], number>;
 
 const PEERS_MAX = 64;
-const NAME_MAX = 64;
+const NAME_BYTES_MAX = 64;
 
 export function encodePeerMessage(message: PeerMessage): Uint8Array {
   const writer = new Writer();
@@ -90,7 +90,7 @@ export function decodePeerMessage(bytes: Uint8Array): Decoded<PeerMessage> {
     const family = reader.u8();
     if (family !== MESSAGE_FAMILIES.peer) reader.fail(`not a message between servers: family ${family}`);
     const tag = reader.u8();
-    const from = { node: reader.text(NAME_MAX), storageId: reader.text(NAME_MAX) };
+    const from = { node: reader.text(NAME_BYTES_MAX), storageId: reader.text(NAME_BYTES_MAX) };
     return readBody(reader, tag, from);
   });
 }
@@ -103,8 +103,8 @@ function readBody(reader: Reader, tag: number, from: ServerId): PeerMessage {
       return {
         type: 'am',
         from,
-        clusterName: reader.text(NAME_MAX),
-        clusterId: reader.text(NAME_MAX),
+        clusterName: reader.text(NAME_BYTES_MAX),
+        clusterId: reader.text(NAME_BYTES_MAX),
         peers: reader.list(PEERS_MAX, () => reader.text(ADDRESS_BYTES_MAX)),
       };
     case TAGS.probe:

@@ -60,7 +60,7 @@ export interface RaftNotes {
   readonly notes: readonly RaftNote[];
 }
 
-function keyNumber(body: RaftBody): number {
+function summaryNumber(body: RaftBody): number {
   switch (body.type) {
     case 'pre-vote':
     case 'vote':
@@ -87,11 +87,11 @@ export function summarizeMessage({ body, term }: RaftMessage): MessageSummary {
   if (body.type === 'append-gap') return { message, term, first: body.from, last: body.to };
   if (body.type === 'append')
     return { message, term, first: body.previousIndex + 1, last: body.previousIndex + body.entries.length };
-  const number = keyNumber(body);
+  const number = summaryNumber(body);
   return { message, term, first: number, last: number };
 }
 
-const TYPES = ['state', 'sent', 'received'] as const;
+const EVENT_TYPES = ['state', 'sent', 'received'] as const;
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
 /** A message type's index in this list is its tag. */
 export const TRACED_MESSAGES: readonly RaftBody['type'][] = [
@@ -114,7 +114,7 @@ export function encodeRaftTrace(writer: Writer, page: RaftNotes): void {
   writeFloat(writer, page.nowMs);
   writer.varint(page.next).bool(page.skipped).bool(page.more);
   writer.list(page.notes, (event) => {
-    writeFloat(writer.u8(TYPES.indexOf(event.type)), event.atMs);
+    writeFloat(writer.u8(EVENT_TYPES.indexOf(event.type)), event.atMs);
     writer.varint(event.term);
     if (event.type === 'state') writer.u8(ROLES.indexOf(event.role)).text(event.leader).text(event.votedFor);
     else
@@ -128,7 +128,7 @@ export function encodeRaftTrace(writer: Writer, page: RaftNotes): void {
 
 function decodeTraceEvent(reader: Reader): RaftNote {
   const name = (): string => reader.text(DECODED_NAME_BYTES_MAX);
-  const type = TYPES[reader.u8()] ?? reader.fail('unknown trace event');
+  const type = EVENT_TYPES[reader.u8()] ?? reader.fail('unknown trace event');
   const atMs = readFloat(reader);
   const term = reader.varint();
   if (type === 'state') {

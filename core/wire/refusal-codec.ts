@@ -53,12 +53,12 @@ export function decodeRefusal(reader: Reader): Refusal {
   if (!isCode(code)) return reader.fail(`unknown code ${code}`);
   const reason = decodeReason(reader);
   const leader = reader.text(DECODED_NAME_BYTES_MAX);
-  const real = REASONS[Number(REAL_REASON.exec(leader)?.[1])];
-  if (real !== undefined)
+  const realReason = REASONS[Number(REAL_REASON.exec(leader)?.[1])];
+  if (realReason !== undefined)
     return {
       type: 'refused',
-      code: real === 'internal-error' ? CODES.internalError : code,
-      reason: real,
+      code: realReason === 'internal-error' ? CODES.internalError : code,
+      reason: realReason,
       leader: '',
     };
   const retryAfter = RETRY_AFTER.exec(leader);

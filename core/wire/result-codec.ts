@@ -31,14 +31,14 @@ export function decodeReason(reader: Reader): Reason {
 }
 
 export function encodeResult(writer: Writer, answer: OperationResult): void {
-  const before = writer.size;
+  const sizeBefore = writer.size;
   const { results } = answer;
   writer.u8(results === undefined ? answer.code : answer.code | HAS_RESULTS);
   encodeReason(writer, answer.reason);
   writer.varint(answer.value).varint(answer.ttlMs);
   assert(
-    writer.size - before <= ANSWER_BYTES_MAX,
-    () => `a result of ${writer.size - before} bytes is too large`,
+    writer.size - sizeBefore <= ANSWER_BYTES_MAX,
+    () => `a result of ${writer.size - sizeBefore} bytes is too large`,
   );
   if (results !== undefined) writer.list(results, (result) => encodeSigned(writer, result));
 }
@@ -47,11 +47,11 @@ export function encodeResult(writer: Writer, answer: OperationResult): void {
 const HAS_RESULTS = 0x80;
 
 export function decodeResult(reader: Reader): OperationResult {
-  const first = reader.u8();
-  const code = first & ~HAS_RESULTS;
+  const codeByte = reader.u8();
+  const code = codeByte & ~HAS_RESULTS;
   if (!isCode(code)) return reader.fail(`unknown code ${code}`);
   const answer = { code, reason: decodeReason(reader), value: reader.varint(), ttlMs: reader.varint() };
-  if (first === code) return answer;
+  if (codeByte === code) return answer;
   return { ...answer, results: reader.list(DECODED_BATCH_WRITES_MAX, () => decodeSigned(reader)) };
 }
 

@@ -52,8 +52,8 @@ export function seal(options: {
     const datagram = new Uint8Array(header.length + plaintext.length + CHECKSUM_BYTES);
     datagram.set(header);
     datagram.set(plaintext, header.length);
-    const checked = header.length + plaintext.length;
-    new DataView(datagram.buffer).setUint32(checked, crc32c(datagram, 0, 0, checked), true);
+    const checksumOffset = header.length + plaintext.length;
+    new DataView(datagram.buffer).setUint32(checksumOffset, crc32c(datagram, 0, 0, checksumOffset), true);
     return datagram;
   }
   assert(nonce.length === NONCE_BYTES, () => `invalid nonce size: ${nonce.length} bytes`);
@@ -75,10 +75,10 @@ export function open(options: {
   const { aead, datagram, headerBytes, nonce } = options;
   if (datagram.length < headerBytes + sealBytes(aead !== null)) return null;
   if (aead === null) {
-    const checked = datagram.length - CHECKSUM_BYTES;
+    const checksumOffset = datagram.length - CHECKSUM_BYTES;
     const view = new DataView(datagram.buffer, datagram.byteOffset, datagram.byteLength);
-    if (view.getUint32(checked, true) !== crc32c(datagram, 0, 0, checked)) return null;
-    return datagram.subarray(headerBytes, checked);
+    if (view.getUint32(checksumOffset, true) !== crc32c(datagram, 0, 0, checksumOffset)) return null;
+    return datagram.subarray(headerBytes, checksumOffset);
   }
   return aead.open(nonce, datagram.subarray(0, headerBytes), datagram.subarray(headerBytes));
 }

@@ -205,15 +205,17 @@ function collectSlots({ grants, waiters }: LockImage, into: SemaphoreLimit[]): v
 }
 
 /** Attaches the semaphore limits to the grants and waiters of `locks`, in place. */
-function* addSlots(locks: LockImage[], all: readonly SemaphoreLimit[]): Steps {
-  const [held, awaited] = [new Map<number, number>(), new Map<number, number>()];
-  yield* each(all, ({ waits, number, slots }) => (waits ? awaited : held).set(number, slots));
+function* addSlots(locks: LockImage[], limits: readonly SemaphoreLimit[]): Steps {
+  const [slotsByToken, slotsByPosition] = [new Map<number, number>(), new Map<number, number>()];
+  yield* each(limits, ({ waits, number, slots }) =>
+    (waits ? slotsByPosition : slotsByToken).set(number, slots),
+  );
   const add = <T>(to: T, slots: number | undefined): T => (slots === undefined ? to : { ...to, slots });
   const replace = ([index, { lock, grants, waiters }]: [number, LockImage]): void => {
     locks[index] = {
       lock,
-      grants: grants.map((grant) => add(grant, held.get(grant.token))),
-      waiters: waiters.map((waiter) => add(waiter, awaited.get(waiter.place))),
+      grants: grants.map((grant) => add(grant, slotsByToken.get(grant.token))),
+      waiters: waiters.map((waiter) => add(waiter, slotsByPosition.get(waiter.place))),
     };
   };
   yield* each(locks.entries(), replace, ([, { grants, waiters }]) => grants.length + waiters.length);
@@ -237,12 +239,12 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
     clientIds: [],
     keyExpiries: [],
   };
-  let before: number = SECTIONS.end;
+  let previousTag: number = SECTIONS.end;
   while (hasSections) {
     const tag = yield* input.read((reader) => reader.u8());
     if (tag === SECTIONS.end) break;
-    if (tag <= before) input.fail(`section ${tag} comes after section ${before}`);
-    before = tag;
+    if (tag <= previousTag) input.fail(`section ${tag} comes after section ${previousTag}`);
+    previousTag = tag;
     switch (tag) {
       case SECTIONS.cachedResults:
         sections.cachedResults = yield* input.list(CACHED_RESULTS_MAX, readCachedResult);
@@ -277,7 +279,7 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
 }
 
 function writeRetention(writer: Writer, { log, keep, newest, marks }: RetentionImage): void {
-  const write = ({ before, timeMs }: AgeMark) => writer.varint(before).varint(timeMs);
+  const write = ({ before: previousTag, timeMs }: AgeMark) => writer.varint(previousTag).varint(timeMs);
   encodeRetention(writer.text(log), keep);
   write(newest);
   writer.list(marks, write);

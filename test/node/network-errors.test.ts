@@ -12,17 +12,17 @@ test('NetworkErrors: reports a port on which nothing listens, until a datagram c
   const networkErrors = new NetworkErrors();
   t.teardown(() => networkErrors.close());
   for (let count = 0; count < 100; count++) networkErrors.onSent(address);
-  t.is(networkErrors.about(address), null);
+  t.is(networkErrors.describe(address), null);
   await eventually(() => {
     networkErrors.onSent(address);
-    return networkErrors.about(address) !== null;
+    return networkErrors.describe(address) !== null;
   }, 'the network reports an error');
   t.regex(
-    networkErrors.about(address) ?? '',
+    networkErrors.describe(address) ?? '',
     /^no program listens there \(ECONNREFUSED\)\. Start the server/,
   );
   networkErrors.onReceived(address);
-  t.is(networkErrors.about(address), null);
+  t.is(networkErrors.describe(address), null);
 });
 
 test('describeSocketError: on a Mac, the message for an unreachable host points to the local network permission', (t) => {

@@ -26,7 +26,7 @@ import { errorCode, type FileSystem, isMissing, START_HIDDEN, START_UNKNOWN } fr
 
 const LOCK_NAME = 'lock';
 const KERNEL_LOCK_NAME = 'locked';
-const DATE_NAME = 'lock-0';
+const START_DATE_LINK_NAME = 'lock-0';
 /** Each attempt takes the lock, finds a live owner, or removes one stale link. */
 const ATTEMPTS_MAX = 8;
 
@@ -62,8 +62,8 @@ function hasStartDate({ start }: Owner): boolean {
 async function readOwner(fileSystem: FileSystem, name: string): Promise<Owner | null> {
   const owner = await readLink(fileSystem, name);
   if (owner?.start !== START_UNKNOWN) return owner;
-  const dated = await readLink(fileSystem, DATE_NAME);
-  return dated?.processId === owner.processId ? dated : owner;
+  const datedOwner = await readLink(fileSystem, START_DATE_LINK_NAME);
+  return datedOwner?.processId === owner.processId ? datedOwner : owner;
 }
 
 /** Throws EEXIST if the directory has an owner. */
@@ -73,8 +73,8 @@ async function writeOwner(fileSystem: FileSystem, owner: Owner): Promise<void> {
   if (!hasStartDate(owner)) return;
   // Best effort: without the start date, a later server cannot detect pid reuse, and an operator may have to remove the
   // lock.
-  await fileSystem.remove(DATE_NAME).catch(() => {});
-  await fileSystem.symbolicLink(`${processId} ${start}`, DATE_NAME).catch(() => {});
+  await fileSystem.remove(START_DATE_LINK_NAME).catch(() => {});
+  await fileSystem.symbolicLink(`${processId} ${start}`, START_DATE_LINK_NAME).catch(() => {});
 }
 
 async function readLink(fileSystem: FileSystem, name: string): Promise<Owner | null> {
@@ -119,24 +119,24 @@ export async function lockDirectory(context: LockContext): Promise<DirectoryLock
   await assertNoLiveOwner(context, owner);
   const { processId } = fileSystem;
   const self = { processId, start: (await fileSystem.processStart(processId)) ?? '' };
-  const kernel = await fileSystem.lock(KERNEL_LOCK_NAME);
-  if (kernel.type === 'taken') throw new DirectoryInUseError(directory, null);
-  const release = async (): Promise<void> => (kernel.type === 'held' ? kernel.release() : undefined);
+  const kernelLock = await fileSystem.lock(KERNEL_LOCK_NAME);
+  if (kernelLock.type === 'taken') throw new DirectoryInUseError(directory, null);
+  const release = async (): Promise<void> => (kernelLock.type === 'held' ? kernelLock.release() : undefined);
   try {
     await createLink(context, self);
   } catch (error) {
     await release();
     throw error;
   }
-  if (kernel.type === 'impossible') {
-    logger.log('warn', `the kernel cannot lock ${directory}: ${kernel.problem}`, {
+  if (kernelLock.type === 'impossible') {
+    logger.log('warn', `the kernel cannot lock ${directory}: ${kernelLock.problem}`, {
       do: 'make sure that no server in another container or on another machine uses this directory',
     });
   }
   return {
     release: async () => {
       await fileSystem.remove(LOCK_NAME).catch(() => {});
-      if (hasStartDate(self)) await fileSystem.remove(DATE_NAME).catch(() => {});
+      if (hasStartDate(self)) await fileSystem.remove(START_DATE_LINK_NAME).catch(() => {});
       await release();
     },
   };

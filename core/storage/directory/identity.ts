@@ -35,7 +35,7 @@ function decodeIdentity(bytes: Uint8Array): string {
 }
 
 /** Throws if a directory without an identity file holds more than an interrupted first start can leave. */
-async function assertUnfinished(fileSystem: FileSystem): Promise<void> {
+async function assertHoldsNoData(fileSystem: FileSystem): Promise<void> {
   const problem = 'it is missing, but the directory holds a log';
   for (const name of await fileSystem.list(WAL_DIRECTORY)) {
     if (name.endsWith(TEMPORARY_SUFFIX)) continue;
@@ -51,7 +51,7 @@ async function assertUnfinished(fileSystem: FileSystem): Promise<void> {
 }
 
 async function create(fileSystem: FileSystem, entropy: Entropy): Promise<string> {
-  await assertUnfinished(fileSystem);
+  await assertHoldsNoData(fileSystem);
   for (const name of await fileSystem.list(WAL_DIRECTORY))
     await fileSystem.remove(`${WAL_DIRECTORY}/${name}`);
   const storageId = hex(entropy.bytes(16));

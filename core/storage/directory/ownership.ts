@@ -21,7 +21,7 @@ const FILE_PATTERNS = [
   [SNAPSHOT_DIRECTORY, /^[0-9]{16}\.snapshot(\.new)?$/],
   [STORE_DIRECTORY, /^[0-9]+(-[0-9]+){1,2}\.(data|index)(\.link)?$/],
 ] as const;
-const FOLDERS: readonly string[] = [FILES_DIRECTORY, ...FILE_PATTERNS.map(([name]) => name)];
+const SUBDIRECTORIES: readonly string[] = [FILES_DIRECTORY, ...FILE_PATTERNS.map(([name]) => name)];
 /**
  * Files left by a server that stopped, quarantined corrupt data or never finished starting, and the directory that mkfs
  * creates at the root of a file system.
@@ -33,9 +33,9 @@ const LISTED_NAMES_MAX = 3;
 export class ForeignFilesError extends Error {
   override readonly name = 'OtherThingsError';
   constructor(directory: string, names: readonly string[]) {
-    const named = names.slice(0, LISTED_NAMES_MAX).join(', ');
+    const listedNames = names.slice(0, LISTED_NAMES_MAX).join(', ');
     const more = names.length > LISTED_NAMES_MAX ? ` and ${names.length - LISTED_NAMES_MAX} more` : '';
-    super(`${directory} contains unrelated files (${named}${more})`);
+    super(`${directory} contains unrelated files (${listedNames}${more})`);
   }
 }
 
@@ -44,7 +44,7 @@ export async function assertNoForeignFiles(fileSystem: FileSystem, directory: st
   if ((await fileSystem.status('.')) === null || (await isDataDirectory(fileSystem))) return;
   const foreignNames: string[] = [];
   for (const name of await fileSystem.list('.')) {
-    const isEmptyFolder = FOLDERS.includes(name) && (await namesIn(fileSystem, name))?.length === 0;
+    const isEmptyFolder = SUBDIRECTORIES.includes(name) && (await namesIn(fileSystem, name))?.length === 0;
     if (!isEmptyFolder && !LEFTOVERS.test(name)) foreignNames.push(name);
   }
   if (foreignNames.length > 0) throw new ForeignFilesError(directory, foreignNames);

@@ -15,12 +15,12 @@ import { WAL_DIRECTORY } from '../wal/format.ts';
 import { IDENTITY_NAME } from './identity.ts';
 
 const MOVE_ORDER = [IDENTITY_NAME, FILES_DIRECTORY, STORE_DIRECTORY, SNAPSHOT_DIRECTORY, WAL_DIRECTORY];
-const FOLDER_PATTERN = /^damaged-[1-9][0-9]*$/;
+const QUARANTINE_NAME_PATTERN = /^damaged-[1-9][0-9]*$/;
 /** The server removes these directories once it can vote again. A disk that accumulates this many is failing. */
-const FOLDERS_MAX = 5;
+const QUARANTINE_DIRECTORIES_MAX = 5;
 
 export function isQuarantineDirectory(name: string): boolean {
-  return FOLDER_PATTERN.test(name);
+  return QUARANTINE_NAME_PATTERN.test(name);
 }
 
 /**
@@ -29,7 +29,7 @@ export function isQuarantineDirectory(name: string): boolean {
  */
 export async function quarantine(fileSystem: FileSystem): Promise<string | null> {
   const existing = (await fileSystem.list('.')).filter(isQuarantineDirectory);
-  if (existing.length >= FOLDERS_MAX) return null;
+  if (existing.length >= QUARANTINE_DIRECTORIES_MAX) return null;
   const numbers = existing.map((name) => Number(name.slice('damaged-'.length)));
   const folder = `damaged-${Math.max(0, ...numbers) + 1}`;
   await fileSystem.makeDirectory(folder);

@@ -34,7 +34,7 @@ export async function lockFile(path: string): Promise<KernelLock> {
       if (LOCKS_AT_OPEN && errorCode(error) === 'EAGAIN') return { type: 'taken' };
       return { type: 'impossible', problem: asError(error).message };
     }
-    const refusal = LOCKS_AT_OPEN ? null : await lockOpen(descriptor);
+    const refusal = LOCKS_AT_OPEN ? null : await lockDescriptor(descriptor);
     if (refusal === null && (await isSameFile(descriptor, path))) {
       return { type: 'held', release: () => release(descriptor, path) };
     }
@@ -46,12 +46,12 @@ export async function lockFile(path: string): Promise<KernelLock> {
 
 /** Opens the file for writing, since NFS locks only such files. Falls back to reading if another user owns the file. */
 async function openLocking(path: string): Promise<number> {
-  const locking = LOCKS_AT_OPEN ? O_EXLOCK | O_NONBLOCK : 0;
+  const lockFlags = LOCKS_AT_OPEN ? O_EXLOCK | O_NONBLOCK : 0;
   try {
-    return await openDescriptor(path, O_RDWR | O_CREAT | locking, 0o644);
+    return await openDescriptor(path, O_RDWR | O_CREAT | lockFlags, 0o644);
   } catch (error) {
     if (errorCode(error) !== 'EACCES') throw error;
-    return openDescriptor(path, O_RDONLY | locking);
+    return openDescriptor(path, O_RDONLY | lockFlags);
   }
 }
 
@@ -59,7 +59,7 @@ async function openLocking(path: string): Promise<number> {
  * Returns null if the file is now locked. If another open file holds the lock, the `flock` of util-linux and of BusyBox
  * exits with 1 and prints nothing.
  */
-function lockOpen(descriptor: number): Promise<Exclude<KernelLock, { type: 'held' }> | null> {
+function lockDescriptor(descriptor: number): Promise<Exclude<KernelLock, { type: 'held' }> | null> {
   return new Promise((resolve) => {
     const stdio = ['ignore', 'ignore', 'pipe', descriptor] as const;
     const command = spawn('flock', ['-x', '-n', String(CHILD_DESCRIPTOR)], { stdio: [...stdio] });
@@ -81,10 +81,12 @@ function lockOpen(descriptor: number): Promise<Exclude<KernelLock, { type: 'held
 }
 
 async function isSameFile(descriptor: number, path: string): Promise<boolean> {
-  const opened = await fromCallback<fs.BigIntStats>((done) => fs.fstat(descriptor, { bigint: true }, done));
+  const statOfDescriptor = await fromCallback<fs.BigIntStats>((done) =>
+    fs.fstat(descriptor, { bigint: true }, done),
+  );
   try {
-    const named = await fs.promises.lstat(path, { bigint: true });
-    return opened.dev === named.dev && opened.ino === named.ino;
+    const statAtPath = await fs.promises.lstat(path, { bigint: true });
+    return statOfDescriptor.dev === statAtPath.dev && statOfDescriptor.ino === statAtPath.ino;
   } catch (error) {
     if (isMissing(error)) return false;
     throw error;

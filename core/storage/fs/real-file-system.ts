@@ -31,9 +31,9 @@ class RealFile implements OpenFile {
   readonly #path: string;
   readonly #descriptor: number;
   /** The same file, opened so that a write returns only when it is durable (O_DSYNC, open(2)). */
-  #durable: number | null = null;
+  #dsyncDescriptor: number | null = null;
   /** Undefined: not opened yet. Null: the disk or its file system does not support direct I/O. */
-  #sectors: SectorWriter | null | undefined;
+  #sectorWriter: SectorWriter | null | undefined;
 
   constructor(path: string, descriptor: number) {
     this.#path = path;
@@ -65,17 +65,17 @@ class RealFile implements OpenFile {
       return this.sync();
     }
     const { O_RDWR, O_DSYNC } = fs.constants;
-    this.#durable ??= await openDescriptor(this.#path, O_RDWR | O_DSYNC);
-    await writeAll(this.#durable, bytes, position);
+    this.#dsyncDescriptor ??= await openDescriptor(this.#path, O_RDWR | O_DSYNC);
+    await writeAll(this.#dsyncDescriptor, bytes, position);
   }
 
   async #writeSectors(
     bytes: Uint8Array,
     range: { readonly position: number; readonly zerosUntil: number },
   ): Promise<boolean> {
-    if (this.#sectors === undefined) this.#sectors = await SectorWriter.open(this.#path);
-    if (this.#sectors === null) return false;
-    return this.#sectors.write(bytes, range, (target, position) => this.read(target, position));
+    if (this.#sectorWriter === undefined) this.#sectorWriter = await SectorWriter.open(this.#path);
+    if (this.#sectorWriter === null) return false;
+    return this.#sectorWriter.write(bytes, range, (target, position) => this.read(target, position));
   }
 
   sync(): Promise<void> {
@@ -87,9 +87,9 @@ class RealFile implements OpenFile {
   }
 
   async close(): Promise<void> {
-    const durable = this.#durable;
+    const durable = this.#dsyncDescriptor;
     if (durable !== null) await closeDescriptor(durable);
-    await this.#sectors?.close();
+    await this.#sectorWriter?.close();
     await closeDescriptor(this.#descriptor);
   }
 }

@@ -21,18 +21,18 @@ export function isFileName(name: string): boolean {
 }
 
 function caseSafeName(log: string): string {
-  let capitals = 0n;
+  let capitalsMask = 0n;
   for (const [index, letter] of [...log].entries()) {
-    if (letter !== letter.toLowerCase()) capitals |= 1n << BigInt(index);
+    if (letter !== letter.toLowerCase()) capitalsMask |= 1n << BigInt(index);
   }
-  return capitals === 0n ? log : `${log}+${capitals.toString(16)}`;
+  return capitalsMask === 0n ? log : `${log}+${capitalsMask.toString(16)}`;
 }
 
 /** Detects whether the file system is case-insensitive. The directory files/ must exist. Read-only. */
 export async function fileNames(fileSystem: FileSystem): Promise<FileNames> {
-  const [folder, other] = [
+  const [folder, upperCaseFolder] = [
     await fileSystem.status(FILES_DIRECTORY),
     await fileSystem.status(FILES_DIRECTORY.toUpperCase()),
   ];
-  return other !== null && other.identity === folder?.identity ? caseSafeName : plainName;
+  return upperCaseFolder !== null && upperCaseFolder.identity === folder?.identity ? caseSafeName : plainName;
 }

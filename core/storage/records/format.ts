@@ -46,10 +46,10 @@ export const FILES_DIRECTORY = 'files';
 const MAGIC = utf8('brmblidx');
 const VERSION = 1;
 const HEADER_BYTES = 64;
-const HEADER_CHECKED_BYTES = 52;
+const HEADER_CHECKSUMMED_BYTES = 52;
 const INDEX_ENTRY_BYTES = 12;
 /** How many index entries are read at once. */
-const INDEX_CHUNK = 4_096;
+const INDEX_ENTRIES_PER_READ = 4_096;
 
 /**
  * A position in a log: the offset `ordinal`, with the total size and the running checksum (chain) of all records before
@@ -125,9 +125,9 @@ function indexOffset(base: Position, ordinal: number): number {
 
 function encodeHeader({ id, generation }: SegmentName, base: Position): Uint8Array {
   const writer = new Writer().raw(MAGIC).u32(VERSION).u32(0).u64(id).u64(generation);
-  const checked = writer.u64(base.ordinal).u64(base.bytes).u32(base.chain).finish();
-  const rest = new Uint8Array(HEADER_BYTES - HEADER_CHECKED_BYTES - 4);
-  return new Writer().raw(checked).u32(crc32c(checked)).raw(rest).finish();
+  const checksummed = writer.u64(base.ordinal).u64(base.bytes).u32(base.chain).finish();
+  const rest = new Uint8Array(HEADER_BYTES - HEADER_CHECKSUMMED_BYTES - 4);
+  return new Writer().raw(checksummed).u32(crc32c(checksummed)).raw(rest).finish();
 }
 
 /** Returns where the segment begins, as its header says. Throws a DamageError if the header is not valid. */
@@ -138,7 +138,7 @@ export async function readHeader(handles: HandleCache, segment: SegmentName): Pr
     if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) reader.fail('not an index of records');
     const [version, , id, generation] = [reader.u32(), reader.u32(), reader.u64(), reader.u64()];
     const base = { ordinal: reader.u64(), bytes: reader.u64(), chain: reader.u32() };
-    if (crc32c(bytes, 0, 0, HEADER_CHECKED_BYTES) !== reader.u32()) {
+    if (crc32c(bytes, 0, 0, HEADER_CHECKSUMMED_BYTES) !== reader.u32()) {
       reader.fail('the header does not match its checksum');
     }
     if (version !== VERSION) reader.fail(`format version ${version} is not supported by this release`);
@@ -250,16 +250,16 @@ export async function readSegment(
   ) {
     const [start, ...ends] = await readIndex(handles, segment, {
       from,
-      to: Math.min(range.to, from + INDEX_CHUNK),
+      to: Math.min(range.to, from + INDEX_ENTRIES_PER_READ),
     });
     if (records.length > 0 && (ends[0] as Position).bytes - start.bytes > remainingBytes) break;
     // Read in chunks, so that no single read or checksum pass blocks the event loop for long.
     const limit = start.bytes + Math.min(remainingBytes, FILE_CHUNK_BYTES);
-    const step = ends.filter(({ bytes }, at) => at === 0 || bytes <= limit);
-    const size = (step.at(-1) as Position).bytes - start.bytes;
+    const chunkEnds = ends.filter(({ bytes }, at) => at === 0 || bytes <= limit);
+    const size = (chunkEnds.at(-1) as Position).bytes - start.bytes;
     const bytes = await readExactly(handles, path, start.bytes - base.bytes, size);
     let previous = start;
-    for (const end of step) {
+    for (const end of chunkEnds) {
       const record = bytes.subarray(previous.bytes - start.bytes, end.bytes - start.bytes);
       if (crc32c(record, previous.chain) !== end.chain) {
         const problem = `record ${previous.ordinal} does not match its checksum`;
@@ -269,7 +269,7 @@ export async function readSegment(
       previous = end;
     }
     remainingBytes -= size;
-    from += step.length;
+    from += chunkEnds.length;
   }
   return records;
 }
@@ -323,7 +323,11 @@ async function compare(
   return { isEqual, hasMore: size > bytes.length };
 }
 
-async function sizesAt(handles: HandleCache, segment: Segment, end: Position): Promise<[string, number][]> {
+async function fileSizesAt(
+  handles: HandleCache,
+  segment: Segment,
+  end: Position,
+): Promise<[string, number][]> {
   const base = await loadBase(handles, segment);
   return [
     [dataPath(segment), end.bytes - base.bytes],
@@ -332,7 +336,7 @@ async function sizesAt(handles: HandleCache, segment: Segment, end: Position): P
 }
 
 async function truncate(handles: HandleCache, segment: Segment, end: Position): Promise<void> {
-  for (const [path, size] of await sizesAt(handles, segment, end)) {
+  for (const [path, size] of await fileSizesAt(handles, segment, end)) {
     await handles.use(path, (file) => file.truncate(size));
   }
   segment.isInherited = false;
@@ -344,12 +348,12 @@ export interface Files {
 }
 
 /** Truncates the segment's files at `end`. */
-export async function cutSegment(
+export async function truncateSegment(
   { fileSystem, handles }: Files,
   segment: Segment,
   end: Position,
 ): Promise<void> {
-  for (const [path, size] of await sizesAt(handles, segment, end)) {
+  for (const [path, size] of await fileSizesAt(handles, segment, end)) {
     const isLonger = ((await fileSystem.status(path))?.size ?? 0) > size;
     if (isLonger) await handles.use(path, (file) => file.truncate(size));
   }

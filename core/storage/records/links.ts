@@ -80,7 +80,7 @@ export async function replaceLink(
     existing === null ||
     (await isDataFile(existing.identity, name)) ||
     (await isCopy(fileSystem, { ...existing, path: target }, path));
-  if (!isReplaceable) await displace(fileSystem, name, logger);
+  if (!isReplaceable) await moveAside(fileSystem, name, logger);
   const temporary = `${path}.link`;
   if ((await fileSystem.status(temporary)) !== null) await fileSystem.remove(temporary);
   await fileSystem.link(path, temporary);
@@ -104,8 +104,8 @@ async function isCopy(
         const part = new Uint8Array(Math.min(FILE_CHUNK_BYTES, size - at));
         return part.subarray(0, await file.read(part, at));
       });
-      const [copied, own] = await Promise.all(parts);
-      if (!equalBytes(copied as Uint8Array, own as Uint8Array)) return false;
+      const [copyChunk, originalChunk] = await Promise.all(parts);
+      if (!equalBytes(copyChunk as Uint8Array, originalChunk as Uint8Array)) return false;
     }
     return true;
   } finally {
@@ -117,7 +117,7 @@ async function isCopy(
  * Renames a file that bramble did not create. Log names cannot start with a dot, so the new name never collides with
  * one.
  */
-async function displace(fileSystem: FileSystem, name: string, logger: Logger): Promise<void> {
+async function moveAside(fileSystem: FileSystem, name: string, logger: Logger): Promise<void> {
   for (let count = 1; ; count++) {
     const displacedPath = linkPath(`.displaced-${name}-${count}`);
     if ((await fileSystem.status(displacedPath)) !== null) continue;
@@ -165,9 +165,9 @@ export async function reconcileLinks(
     const status = await fileSystem.status(linkPath(name));
     if (status === null) return;
     const original = former.get(name);
-    const isOld =
+    const isFormerCopy =
       original !== undefined && (await isCopy(fileSystem, { ...status, path: linkPath(name) }, original));
-    if (isOld || (await isDataFile(status.identity, name))) await fileSystem.remove(linkPath(name));
+    if (isFormerCopy || (await isDataFile(status.identity, name))) await fileSystem.remove(linkPath(name));
     else if (!name.startsWith('.')) {
       logger.log('warn', 'kept a file in files/ that bramble did not create', { name });
     }

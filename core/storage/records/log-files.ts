@@ -53,14 +53,14 @@ export class LogFiles {
   /** The logs that were created, trimmed or deleted, or whose segments changed, since the worker's last round. */
   readonly changed = new Set<Log>();
   /** While a snapshot is being received, several logs may have one name. The newest gets the name in files/. */
-  readonly #byName = new Map<string, Set<Log>>();
+  readonly #logsByName = new Map<string, Set<Log>>();
   /** The data file that this process has linked each name to. */
-  readonly #linked = new Map<string, string>();
+  readonly #linkedPaths = new Map<string, string>();
   /** The segments that the links pointed to when files/ was last synced. */
   #durablyLinked = new Set<Segment>();
   #areDirectoriesSynced = false;
-  #durable: Pins = new Map();
-  #inFlight: Pins = new Map();
+  #durablePins: Pins = new Map();
+  #inFlightPins: Pins = new Map();
   /**
    * Segments that no log uses any more, each with its log's name. `#retired` are candidates for removal; `#pinned` must
    * stay because a manifest needs them.
@@ -70,45 +70,45 @@ export class LogFiles {
   /** Bytes of deleted and trimmed segments that the next snapshot frees. */
   replacedBytes = 0;
   /** The paths of the files found in store/ at startup, and the subset that no segment uses. */
-  readonly #found: readonly string[];
+  readonly #pathsAtStartup: readonly string[];
   readonly #leftovers: Set<string>;
-  #identities: Promise<ReadonlyMap<string, string>> | null = null;
+  #pathsByIdentity: Promise<ReadonlyMap<string, string>> | null = null;
   #hasDowngradeGuard = false;
   #generation: number;
 
   constructor(parts: RecordParts, { logs, found, leftovers, generationMax }: RecoveredRecords) {
     this.#parts = parts;
-    this.#found = found;
+    this.#pathsAtStartup = found;
     this.#generation = generationMax;
     this.#leftovers = new Set(leftovers);
     for (const log of logs) {
       this.add(log);
       this.#durablyLinked.add(lastSegment(log));
-      for (const segment of log.segments) this.#durable.set(segment, log.start);
+      for (const segment of log.segments) this.#durablePins.set(segment, log.start);
     }
   }
 
   add(log: Log): void {
-    this.#byName.set(log.name, (this.#byName.get(log.name) ?? new Set<Log>()).add(log));
+    this.#logsByName.set(log.name, (this.#logsByName.get(log.name) ?? new Set<Log>()).add(log));
   }
 
   /** Unregisters a deleted log. Returns the log that now has its name; if there is none, removes the link. */
   async delete(log: Log): Promise<Log | null> {
     const { fileSystem, fileName, logger } = this.#parts;
-    this.#byName.get(log.name)?.delete(log);
+    this.#logsByName.get(log.name)?.delete(log);
     const successor = this.#owner(log.name);
     if (successor !== null) return successor;
-    this.#byName.delete(log.name);
+    this.#logsByName.delete(log.name);
     const name = fileName(log.name);
     await removeLink(fileSystem, { name, isDataFile: this.#isDataFile, logger });
-    this.#linked.delete(name);
+    this.#linkedPaths.delete(name);
     this.#areDirectoriesSynced = false;
     return null;
   }
 
   #owner(name: string): Log | null {
     let newest: Log | null = null;
-    for (const log of this.#byName.get(name) ?? []) if (log.id >= (newest?.id ?? 0)) newest = log;
+    for (const log of this.#logsByName.get(name) ?? []) if (log.id >= (newest?.id ?? 0)) newest = log;
     return newest;
   }
 
@@ -145,28 +145,28 @@ export class LogFiles {
   async link(log: Log): Promise<void> {
     const { fileSystem, fileName, logger } = this.#parts;
     const [name, path] = [fileName(log.name), dataPath(lastSegment(log))];
-    if (this.#linked.get(name) === path || this.#owner(log.name) !== log) return;
-    const isNew = log.staged === null && !this.#linked.has(name);
+    if (this.#linkedPaths.get(name) === path || this.#owner(log.name) !== log) return;
+    const isNew = log.staged === null && !this.#linkedPaths.has(name);
     if (!isNew || !(await createLink(fileSystem, { name, path }))) {
       await replaceLink(fileSystem, { name, path, isDataFile: this.#isDataFile, logger });
     }
-    this.#linked.set(name, path);
+    this.#linkedPaths.set(name, path);
     this.#areDirectoriesSynced = false;
   }
 
   /** Whether the file of this identity, found under `name` in files/, is a data file and not an operator's own. */
   readonly #isDataFile: IsDataFile = async (identity, name) => {
-    const has = async (path: string | undefined): Promise<boolean> =>
+    const hasIdentity = async (path: string | undefined): Promise<boolean> =>
       path !== undefined && (await this.#parts.fileSystem.status(path))?.identity === identity;
-    if (await has(this.#linked.get(name))) return true;
-    this.#identities ??= this.#identify();
+    if (await hasIdentity(this.#linkedPaths.get(name))) return true;
+    this.#pathsByIdentity ??= this.#readIdentities();
     // The file may have been removed since, and its inode reused.
-    return has((await this.#identities).get(identity));
+    return hasIdentity((await this.#pathsByIdentity).get(identity));
   };
 
-  async #identify(): Promise<ReadonlyMap<string, string>> {
+  async #readIdentities(): Promise<ReadonlyMap<string, string>> {
     const paths = new Map<string, string>();
-    await forEachConcurrently(this.#found, FILES_AT_ONCE, async (path) => {
+    await forEachConcurrently(this.#pathsAtStartup, FILES_AT_ONCE, async (path) => {
       const status = path.endsWith('.index') ? null : await this.#parts.fileSystem.status(path);
       if (status !== null) paths.set(status.identity, path);
     });
@@ -189,7 +189,7 @@ export class LogFiles {
     const unneeded: Segment[] = [];
     await forEachConcurrently(retired, FILES_AT_ONCE, async ([segment, name]) => {
       const data = await fileSystem.status(dataPath(segment));
-      if (this.#durable.has(segment) || this.#inFlight.has(segment)) {
+      if (this.#durablePins.has(segment) || this.#inFlightPins.has(segment)) {
         const index = await fileSystem.status(indexPath(segment));
         this.#pinned.set(segment, name);
         this.replacedBytes += (data?.size ?? 0) + (index?.size ?? 0);
@@ -213,7 +213,7 @@ export class LogFiles {
    * Records a split: the durable segment `piece` now holds the last records of `source`. Updates the manifests' pins.
    */
   split(source: Segment, piece: Segment): void {
-    for (const pins of [this.#durable, this.#inFlight]) {
+    for (const pins of [this.#durablePins, this.#inFlightPins]) {
       const start = pins.get(source);
       if (start === undefined) continue;
       pins.set(piece, start);
@@ -229,14 +229,14 @@ export class LogFiles {
   async sweep(): Promise<void> {
     const { fileSystem, fileName, logger } = this.#parts;
     const logs = this.#owners().filter((log) => lastSegment(log).exists);
-    const named = logs.map((log) => ({ name: log.name, path: dataPath(lastSegment(log)) }));
+    const links = logs.map((log) => ({ name: log.name, path: dataPath(lastSegment(log)) }));
     await reconcileLinks(fileSystem, {
-      ...namedFiles(named, fileName),
+      ...namedFiles(links, fileName),
       isDataFile: this.#isDataFile,
       logger,
     });
-    this.#linked.clear();
-    for (const { name, path } of named) this.#linked.set(fileName(name), path);
+    this.#linkedPaths.clear();
+    for (const { name, path } of links) this.#linkedPaths.set(fileName(name), path);
     this.#areDirectoriesSynced = false;
     if (!this.hasLeftovers) return;
     await this.#syncDirectories();
@@ -246,7 +246,7 @@ export class LogFiles {
   }
 
   #owners(): Log[] {
-    return Array.from(this.#byName.keys(), (name) => this.#owner(name) as Log);
+    return Array.from(this.#logsByName.keys(), (name) => this.#owner(name) as Log);
   }
 
   async #syncDirectories(): Promise<void> {
@@ -269,7 +269,7 @@ export class LogFiles {
     });
     if (isClosing()) return false;
     await this.#syncDirectories();
-    this.#inFlight = pins;
+    this.#inFlightPins = pins;
     return true;
   }
 
@@ -278,8 +278,8 @@ export class LogFiles {
    * removal again.
    */
   endManifest(isDurable: boolean): void {
-    if (isDurable) this.#durable = this.#inFlight;
-    this.#inFlight = new Map();
+    if (isDurable) this.#durablePins = this.#inFlightPins;
+    this.#inFlightPins = new Map();
     for (const [segment, name] of this.#pinned) this.#retired.set(segment, name);
     this.#pinned.clear();
     this.replacedBytes = 0;

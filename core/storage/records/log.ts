@@ -56,9 +56,9 @@ export function newLog(
   segments: readonly Segment[],
   end: Position,
 ): Log {
-  const unheld = { heldFrom: Number.POSITIVE_INFINITY, syncFrom: Number.POSITIVE_INFINITY };
+  const noReaders = { heldFrom: Number.POSITIVE_INFINITY, syncFrom: Number.POSITIVE_INFINITY };
   const flags = { isDeleted: false, isChanged: false, staged: null };
-  return { id, name, segments, start, written: end, end, pending: [], ...unheld, ...flags };
+  return { id, name, segments, start, written: end, end, pending: [], ...noReaders, ...flags };
 }
 
 /** The offset of the first record that must stay on the disk, not counting what the durable snapshot needs. */
@@ -133,12 +133,13 @@ export async function readLog(handles: HandleCache, log: Log, range: Range): Pro
   };
   for (let { from } = range, at = segmentAt(log, from); from < Math.min(to, written); at++) {
     const end = Math.min(to, written, segments[at + 1]?.first ?? to);
-    const found = await readSegment(handles, segments[at] as Segment, {
+    const segmentRecords = await readSegment(handles, segments[at] as Segment, {
       from,
       to: end,
       bytesMax: remainingBytes,
     });
-    if (!found.every(take) || found.length < end - from || remainingBytes <= 0) return records;
+    if (!segmentRecords.every(take) || segmentRecords.length < end - from || remainingBytes <= 0)
+      return records;
     from = end;
   }
   unwritten.every(({ data }) => take(data));

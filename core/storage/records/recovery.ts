@@ -12,7 +12,6 @@ import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
 import { DamageError } from '../interface.ts';
 import {
-  cutSegment,
   dataPath,
   type Files,
   indexPath,
@@ -26,6 +25,7 @@ import {
   type Segment,
   type SegmentName,
   STORE_DIRECTORY,
+  truncateSegment,
 } from './format.ts';
 import { type Log, newLog, readLog, segmentAt, tailStart } from './log.ts';
 import { hasVerifyMarker } from './verify-marker.ts';
@@ -59,7 +59,7 @@ export async function recoverRecords(
   const names = await fileSystem.list(STORE_DIRECTORY);
   const isTrusted = !hasVerifyMarker(names);
   const found = names.map((name) => `${STORE_DIRECTORY}/${name}`);
-  const unused = new Set(found);
+  const unusedPaths = new Set(found);
   const indexes = new Map<number, SegmentName[]>();
   let generationMax = 1;
   for (const name of names.flatMap((name) => parseIndexName(name) ?? [])) {
@@ -75,7 +75,7 @@ export async function recoverRecords(
     const end = { ordinal: info.count, bytes: info.bytes, chain: info.chain };
     const segments = neededSegments(info, [firstSegment, ...candidates.filter(({ first }) => first > 0)]).map(
       (name) => {
-        const missing = [dataPath(name), indexPath(name)].filter((path) => !unused.delete(path));
+        const missing = [dataPath(name), indexPath(name)].filter((path) => !unusedPaths.delete(path));
         // An empty segment may be torn, but its header can be rebuilt from the manifest.
         if (name.first > 0 && name.first === info.count)
           return { ...newSegment(name, end), isInherited: isTrusted };
@@ -92,7 +92,7 @@ export async function recoverRecords(
   const unverified = isRepairDeferred
     ? logs.map((log) => ({ log, from: log.start, to: log.end.ordinal, end: log.end }))
     : await verify(handles, logs, limits.verifyBytesMax ?? VERIFY_AT_OPEN_BYTES);
-  return { logs, unverified, isRepairDeferred, found, leftovers: [...unused], generationMax };
+  return { logs, unverified, isRepairDeferred, found, leftovers: [...unusedPaths], generationMax };
 }
 
 function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]): SegmentName[] {
@@ -148,11 +148,15 @@ export async function checkSegments(handles: HandleCache, log: Log, end: Positio
 }
 
 /** Truncates whatever an earlier process wrote beyond the ends of a log's segments. */
-export async function cutInherited(files: Files, log: Log): Promise<void> {
+export async function truncateInherited(files: Files, log: Log): Promise<void> {
   for (const [at, segment] of log.segments.entries()) {
     const next = log.segments[at + 1];
     // If records are pending, the writer compares them with the existing contents.
     if (!segment.isInherited || (next === undefined && log.pending.length > 0)) continue;
-    await cutSegment(files, segment, next === undefined ? log.written : await loadBase(files.handles, next));
+    await truncateSegment(
+      files,
+      segment,
+      next === undefined ? log.written : await loadBase(files.handles, next),
+    );
   }
 }

@@ -29,17 +29,17 @@ export class Scrubber {
     this.#parts = parts;
     this.#listener = listener;
     this.#ranges = ranges.toReversed();
-    this.#next();
+    this.#scheduleStep();
   }
 
-  #next(): void {
+  #scheduleStep(): void {
     if (this.#isClosed || this.#ranges.length === 0) return;
     this.#timer = this.#parts.clock.after(SCRUB_PAUSE_MS, () => {
-      this.#step = this.#verifySome().then(() => this.#next());
+      this.#step = this.#verifyStep().then(() => this.#scheduleStep());
     });
   }
 
-  async #verifySome(): Promise<void> {
+  async #verifyStep(): Promise<void> {
     const { logger, reads } = this.#parts;
     let remainingBytes = FILE_CHUNK_BYTES;
     for (let count = 0; count < LOGS_SCRUBBED_AT_ONCE && remainingBytes > 0 && !this.#isClosed; count++) {

@@ -16,7 +16,6 @@ import { isNoSpace } from '../fs/file-system.ts';
 import { DamageError } from '../interface.ts';
 import {
   copySegment,
-  cutSegment,
   dataPath,
   diskBytes,
   loadBase,
@@ -25,6 +24,7 @@ import {
   removeFile,
   type Segment,
   syncSegment,
+  truncateSegment,
 } from './format.ts';
 import { type Log, neededFrom, positionAt, segmentAt, tailStart } from './log.ts';
 import type { LogFiles, RecordParts } from './log-files.ts';
@@ -35,7 +35,7 @@ export const PIECE_BYTES_MAX = 8 * 1_048_576;
 const REMAINDER_BYTES_MAX = 8 * PIECE_BYTES_MAX;
 
 /** The trimmed records at the beginning of a log's first segment. */
-interface Waste {
+interface TrimmedPrefix {
   readonly bytes: number;
   readonly end: Position;
 }
@@ -49,7 +49,7 @@ export class RecordSplitter {
    * The logs whose trimmed records are not worth a split now, but may be once the disk fills up or the cluster version
    * is raised.
    */
-  readonly waiting = new Map<Log, Waste>();
+  readonly waiting = new Map<Log, TrimmedPrefix>();
 
   constructor(parts: RecordParts, files: LogFiles) {
     this.#parts = parts;
@@ -57,31 +57,31 @@ export class RecordSplitter {
   }
 
   review(): void {
-    for (const [log, waste] of this.waiting) if (this.#isWorthwhile(log, waste)) this.due.add(log);
+    for (const [log, trimmed] of this.waiting) if (this.#isWorthwhile(log, trimmed)) this.due.add(log);
   }
 
   /**
    * With enough free space, a split must free at least the log's retained size, and hence at least as much as it
    * copies.
    */
-  #isWorthwhile(log: Log, waste: Waste): boolean {
+  #isWorthwhile(log: Log, trimmed: TrimmedPrefix): boolean {
     const { layout, space } = this.#parts;
     if (log.isDeleted) return false;
-    const retainedBytes = diskBytes(waste.end, log.end);
+    const retainedBytes = diskBytes(trimmed.end, log.end);
     const isSegmented = layout.isSegmented(log);
-    if (!space.isShort && waste.bytes < space.freeBytes) {
+    if (!space.isShort && trimmed.bytes < space.freeBytes) {
       const logBytes = retainedBytes === 0 ? 0 : layout.logBytes(log, retainedBytes);
-      return isSegmented && waste.bytes >= Math.max(layout.segmentBytesMin, logBytes);
+      return isSegmented && trimmed.bytes >= Math.max(layout.segmentBytesMin, logBytes);
     }
-    if (retainedBytes === 0) return waste.bytes >= layout.segmentBytesMin / 4;
-    if (isSegmented) return waste.bytes >= this.#pieceBytes(log, waste) / 4;
+    if (retainedBytes === 0) return trimmed.bytes >= layout.segmentBytesMin / 4;
+    if (isSegmented) return trimmed.bytes >= this.#pieceBytes(log, trimmed) / 4;
     const borrowedBytes = Math.min(FILE_CHUNK_BYTES, space.reserveFileBytes);
     const fits = retainedBytes <= Math.min(REMAINDER_BYTES_MAX, space.freeBytes + borrowedBytes);
-    return fits && waste.bytes >= Math.max(layout.segmentBytesMin, retainedBytes) / 4;
+    return fits && trimmed.bytes >= Math.max(layout.segmentBytesMin, retainedBytes) / 4;
   }
 
-  #pieceBytes(log: Log, waste: Waste): number {
-    return Math.min(PIECE_BYTES_MAX, this.#parts.layout.segmentBytes(log, diskBytes(waste.end, log.end)));
+  #pieceBytes(log: Log, trimmed: TrimmedPrefix): number {
+    return Math.min(PIECE_BYTES_MAX, this.#parts.layout.segmentBytes(log, diskBytes(trimmed.end, log.end)));
   }
 
   /** Takes one log from `due`, measures its trimmed records, and splits off one piece if that is worthwhile. */
@@ -98,11 +98,12 @@ export class RecordSplitter {
       const base = await loadBase(handles, source);
       if (diskBytes(base, log.end) < layout.segmentBytesMin / 4) return;
       const end = await positionAt(handles, log, from);
-      const waste = { bytes: diskBytes(base, end), end };
-      if (waste.bytes === 0) return;
+      const trimmed = { bytes: diskBytes(base, end), end };
+      if (trimmed.bytes === 0) return;
       const isWritten = source.exists && from <= log.written.ordinal;
-      const isSplit = isWritten && this.#isWorthwhile(log, waste) && (await this.#split(log, source, waste));
-      if (!isSplit) this.waiting.set(log, waste);
+      const isSplit =
+        isWritten && this.#isWorthwhile(log, trimmed) && (await this.#split(log, source, trimmed));
+      if (!isSplit) this.waiting.set(log, trimmed);
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       logger.log('warn', 'trimmed records stay on the disk', { log: log.name, problem: error.message });
@@ -110,12 +111,12 @@ export class RecordSplitter {
   }
 
   /** Returns false if the disk has no space for a piece. */
-  async #split(log: Log, source: Segment, waste: Waste): Promise<boolean> {
+  async #split(log: Log, source: Segment, trimmed: TrimmedPrefix): Promise<boolean> {
     const { handles, layout, reads, space } = this.#parts;
     const at = log.segments.indexOf(source) + 1;
     const next = log.segments[at];
     const end = next === undefined ? log.written : await loadBase(handles, next);
-    const from = layout.isSegmented(log) ? await this.#pieceStart(log, waste, end) : waste.end;
+    const from = layout.isSegmented(log) ? await this.#pieceStart(log, trimmed, end) : trimmed.end;
     // Verify the record at the split position, because the source is truncated according to its index entry.
     await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
     const bytes = diskBytes(from, end);
@@ -141,21 +142,21 @@ export class RecordSplitter {
     if (piece.generation !== source.generation) return true;
     this.#files.split(source, piece);
     await reads.drain();
-    await cutSegment(this.#parts, source, from);
+    await truncateSegment(this.#parts, source, from);
     // Journalling file systems release the blocks only after a commit.
     source.isSynced = false;
     await syncSegment(handles, source);
     return true;
   }
 
-  async #pieceStart(log: Log, waste: Waste, end: Position): Promise<Position> {
+  async #pieceStart(log: Log, trimmed: TrimmedPrefix, end: Position): Promise<Position> {
     const { handles, space } = this.#parts;
     // Each piece leaves two file system blocks partly empty, so pieces must be large. Borrow the space from the reserve
     // file.
-    const wanted = Math.min(this.#pieceBytes(log, waste), diskBytes(waste.end, end));
-    const missing = 0.75 * wanted - space.freeBytes;
-    if (missing > 0) await space.makeRoom(missing);
-    const bytesMax = Math.min(wanted, 0.875 * space.freeBytes);
-    return tailStart(handles, log, { from: waste.end.ordinal, end, bytesMax });
+    const wantedBytes = Math.min(this.#pieceBytes(log, trimmed), diskBytes(trimmed.end, end));
+    const missingBytes = 0.75 * wantedBytes - space.freeBytes;
+    if (missingBytes > 0) await space.makeRoom(missingBytes);
+    const bytesMax = Math.min(wantedBytes, 0.875 * space.freeBytes);
+    return tailStart(handles, log, { from: trimmed.end.ordinal, end, bytesMax });
   }
 }

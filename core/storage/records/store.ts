@@ -25,7 +25,7 @@ import {
   readLog,
 } from './log.ts';
 import type { RecordParts } from './log-files.ts';
-import { cutInherited, type RecoveredRecords } from './recovery.ts';
+import { type RecoveredRecords, truncateInherited } from './recovery.ts';
 import { Scrubber } from './scrubber.ts';
 import { markForVerification } from './verify-marker.ts';
 import { RecordWorker } from './worker.ts';
@@ -50,7 +50,7 @@ export class RecordStore {
   readonly #logs: Map<number, Log>;
   readonly #worker: RecordWorker;
   #scrubber: Scrubber | null = null;
-  #holds = 0;
+  #holdCount = 0;
 
   private constructor(options: RecordStoreOptions, recovered: RecoveredRecords) {
     this.#parts = { ...options, layout: new Layout(options.segmentBytes), reads: new Reads() };
@@ -69,7 +69,7 @@ export class RecordStore {
       await options.fileSystem.syncDirectory(STORE_DIRECTORY);
     }
     if (!recovered.isRepairDeferred) {
-      await forEachConcurrently(recovered.logs, FILES_AT_ONCE, (log) => cutInherited(options, log));
+      await forEachConcurrently(recovered.logs, FILES_AT_ONCE, (log) => truncateInherited(options, log));
       await store.#worker.files.sweep();
     }
     return store;
@@ -127,17 +127,17 @@ export class RecordStore {
    * low.
    */
   hold(): () => void {
-    this.#holds += 1;
+    this.#holdCount += 1;
     return () => {
-      this.#holds -= 1;
-      if (this.#holds > 0) return;
+      this.#holdCount -= 1;
+      if (this.#holdCount > 0) return;
       this.#worker.releaseHeld();
       this.#worker.startSoon();
     };
   }
 
   /** Returns the log of this id. Throws a RangeError unless it can be read from `ordinal` on. */
-  #readable(id: number, ordinal: number): Log {
+  #readableLog(id: number, ordinal: number): Log {
     const log = this.#logs.get(id) ?? this.#worker.held.get(id);
     if (log === undefined) throw new RangeError(`Cannot read log ${id}: no log has this id`);
     const first = Math.min(log.start, log.heldFrom);
@@ -148,13 +148,13 @@ export class RecordStore {
 
   async read(id: number, range: Range): Promise<Uint8Array[]> {
     const { handles, reads } = this.#parts;
-    return reads.track(readLog(handles, this.#readable(id, range.from), range));
+    return reads.track(readLog(handles, this.#readableLog(id, range.from), range));
   }
 
   /** The bytes of all records before `ordinal`, and the chain value there. Rejects if the log lacks that position. */
   async before(id: number, ordinal: number): Promise<Omit<Position, 'ordinal'>> {
     const { handles, reads } = this.#parts;
-    const log = this.#readable(id, ordinal);
+    const log = this.#readableLog(id, ordinal);
     if (ordinal > log.end.ordinal) {
       throw new RangeError(`Cannot seek to record ${ordinal} of log ${id}: it is beyond the end`);
     }
@@ -243,7 +243,7 @@ export class RecordStore {
 
   #beforeRemoval(log: Log): void {
     this.#worker.files.changed.add(log);
-    if (this.#holds === 0) return;
+    if (this.#holdCount === 0) return;
     log.heldFrom = Math.min(log.heldFrom, log.start);
     this.#worker.held.set(log.id, log);
   }

@@ -18,12 +18,12 @@ import { STORE_DIRECTORY } from './format.ts';
 const MARKER_NAME = 'doubted';
 
 /** The timeout for writing the marker. A disk that has just failed may hang forever, and the server must still exit. */
-const WAIT_MS = 1_000;
+const WRITE_TIMEOUT_MS = 1_000;
 
 /** Writes the marker, if the disk still accepts writes. */
 export async function markForVerification(fileSystem: FileSystem, clock: Clock): Promise<void> {
   await new Promise<void>((resolve) => {
-    const timer = clock.after(WAIT_MS, resolve);
+    const timer = clock.after(WRITE_TIMEOUT_MS, resolve);
     // Ignore errors: if the file cannot be created, the file system has become read-only, and the server can write
     // again only after a remount.
     void writeMarker(fileSystem)

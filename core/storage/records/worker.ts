@@ -16,7 +16,7 @@ import { DamageError } from '../interface.ts';
 import { ClosingError } from '../space.ts';
 import { type Log, lastSegment } from './log.ts';
 import { LogFiles, type RecordParts } from './log-files.ts';
-import { cutInherited, type RecoveredRecords } from './recovery.ts';
+import { type RecoveredRecords, truncateInherited } from './recovery.ts';
 import { RecordSplitter } from './splitter.ts';
 import { markForVerification } from './verify-marker.ts';
 import { RecordWriter } from './writer.ts';
@@ -47,7 +47,7 @@ export class RecordWorker {
   readonly #splitter: RecordSplitter;
   /** Recovered logs whose files are still to be repaired. */
   readonly #unrepaired = new Set<Log>();
-  #sync: SyncRequest | null = null;
+  #syncRequest: SyncRequest | null = null;
   readonly #manifestEnds: { readonly isDurable: boolean; readonly done: () => void }[] = [];
   #isWriteDue = false;
   #running: Promise<void> | null = null;
@@ -55,7 +55,7 @@ export class RecordWorker {
   #lingerTimer: Timer | null = null;
   #reviewTimer: Timer | null = null;
   #closingTimer: Timer | null = null;
-  #wroteAt = Number.NEGATIVE_INFINITY;
+  #lastWriteAt = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #isClosing = false;
 
@@ -80,7 +80,7 @@ export class RecordWorker {
     if (this.files.changed.size > 0 || this.writer.bufferedBytes >= LINGER_BYTES) return this.start();
     if (this.writer.dirty.size === 0 || this.writer.blockedBytes !== null) return;
     if (this.#lingerTimer !== null || this.#isStopped) return;
-    const waitMs = this.#wroteAt + LINGER_MS - clock.now();
+    const waitMs = this.#lastWriteAt + LINGER_MS - clock.now();
     if (waitMs <= 0) this.start();
     else this.#lingerTimer = clock.after(waitMs, () => this.start());
   }
@@ -93,14 +93,14 @@ export class RecordWorker {
 
   sync(request: SyncRequest): void {
     for (const log of request.logs.keys()) log.syncFrom = log.start;
-    this.#sync = request;
+    this.#syncRequest = request;
     if (this.#isStopped || this.#isClosing) this.#endSync(false);
     else this.start();
   }
 
   #endSync(isDurable: boolean): void {
-    const request = this.#sync;
-    this.#sync = null;
+    const request = this.#syncRequest;
+    this.#syncRequest = null;
     for (const log of request?.logs.keys() ?? []) {
       if (log.isDeleted || log.syncFrom < log.start) this.files.changed.add(log);
       log.syncFrom = Number.POSITIVE_INFINITY;
@@ -151,12 +151,12 @@ export class RecordWorker {
   async #round(): Promise<void> {
     const { writer } = this;
     // Requests that arrive later wait for the next round, which sees the changes that came before them.
-    const [sync, isWriteDue] = [this.#sync, this.#isWriteDue];
+    const [sync, isWriteDue] = [this.#syncRequest, this.#isWriteDue];
     this.#isWriteDue = false;
-    const mayHaveRoom = await this.#free();
+    const mayHaveRoom = await this.#freeSpace();
     if (mayHaveRoom) writer.blockedBytes = null;
     if ((isWriteDue || mayHaveRoom) && writer.dirty.size > 0) {
-      this.#wroteAt = this.#parts.clock.now();
+      this.#lastWriteAt = this.#parts.clock.now();
       if (await writer.writeRound(() => this.#isStopped)) this.#isWriteDue ||= writer.blockedBytes === null;
     }
     if (sync !== null && !this.#isStopped) await this.#continueSync(sync);
@@ -165,7 +165,7 @@ export class RecordWorker {
   }
 
   /** Removes what is no longer needed. Returns true if a write that failed on a full disk is worth retrying. */
-  async #free(): Promise<boolean> {
+  async #freeSpace(): Promise<boolean> {
     const { files, writer } = this;
     const ends = this.#manifestEnds.slice();
     for (const { isDurable } of ends) files.endManifest(isDurable);
@@ -183,7 +183,7 @@ export class RecordWorker {
     const logs = this.#isClosing ? [] : [...this.#unrepaired].filter((log) => !log.isDeleted);
     this.#unrepaired.clear();
     await forEachConcurrently(logs, FILES_AT_ONCE, async (log) => {
-      await cutInherited(this.#parts, log).catch((error) => {
+      await truncateInherited(this.#parts, log).catch((error) => {
         // The scrubber has already reported the corruption.
         if (!(error instanceof DamageError)) throw error;
       });

@@ -10,12 +10,12 @@ import { CONCURRENT_LOG_WRITES_MAX, FILE_CHUNK_BYTES, FILES_AT_ONCE } from '../.
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import {
-  cutSegment,
   diskBytes,
   loadBase,
   type PendingRecord,
   type Position,
   syncIfDue,
+  truncateSegment,
   writeRecords,
 } from './format.ts';
 import { type Log, lastSegment, neededFrom, positionAt } from './log.ts';
@@ -48,14 +48,14 @@ export class RecordWriter {
     let hasMore = false;
     const write = async (log: Log): Promise<void> => {
       if (isStopped() || this.blockedBytes !== null || !this.dirty.has(log)) return;
-      const wanted = log.end.ordinal;
+      const targetOrdinal = log.end.ordinal;
       await this.#write(log);
-      hasMore ||= log.written.ordinal < wanted;
+      hasMore ||= log.written.ordinal < targetOrdinal;
     };
-    const fresh = [...this.dirty].filter((log) => !lastSegment(log).exists);
-    const others = [...this.dirty].filter((log) => lastSegment(log).exists);
-    await forEachConcurrently(fresh, FILES_AT_ONCE, write);
-    await forEachConcurrently(others, CONCURRENT_LOG_WRITES_MAX, write);
+    const uncreatedLogs = [...this.dirty].filter((log) => !lastSegment(log).exists);
+    const existingLogs = [...this.dirty].filter((log) => lastSegment(log).exists);
+    await forEachConcurrently(uncreatedLogs, FILES_AT_ONCE, write);
+    await forEachConcurrently(existingLogs, CONCURRENT_LOG_WRITES_MAX, write);
     return hasMore;
   }
 
@@ -67,7 +67,7 @@ export class RecordWriter {
     const batch = nextBatch(log, Math.min(remainingBytes, FILE_CHUNK_BYTES));
     const end = batch.at(-1) ?? from;
     const writer = this.#buffers.pop() ?? new Writer();
-    const isWritten = await this.#attempt(diskBytes(from, end), async () => {
+    const isWritten = await this.#retryWhileFull(diskBytes(from, end), async () => {
       if (!segment.exists) await this.#files.create(segment);
       await this.#files.link(log);
       await writeRecords(handles, segment, { batch, from, writer });
@@ -75,7 +75,7 @@ export class RecordWriter {
     this.#buffers.push(writer);
     if (!isWritten) {
       // A partial write would hold the space that the write-ahead log needs for a deletion.
-      if (segment.exists) await cutSegment(this.#parts, segment, from);
+      if (segment.exists) await truncateSegment(this.#parts, segment, from);
       return;
     }
     this.#advance(log, end);
@@ -103,7 +103,7 @@ export class RecordWriter {
     const next = await positionAt(handles, log, Math.max(neededFrom(log), log.written.ordinal));
     const mustSkip = next !== log.written && space.isShort;
     if (diskBytes(base, next) < size && !mustSkip) return size - diskBytes(base, log.written);
-    if (last.isInherited) await cutSegment(this.#parts, last, log.written);
+    if (last.isInherited) await truncateSegment(this.#parts, last, log.written);
     log.segments = [...log.segments, this.#files.segmentFrom(log, next)];
     this.#advance(log, next);
     this.#files.changed.add(log);
@@ -111,7 +111,7 @@ export class RecordWriter {
   }
 
   /** Runs `work`, releasing space from the reserve file if necessary. Returns false if the disk stays full. */
-  async #attempt(bytes: number, work: () => Promise<void>): Promise<boolean> {
+  async #retryWhileFull(bytes: number, work: () => Promise<void>): Promise<boolean> {
     const { counters, space } = this.#parts;
     do {
       try {

@@ -69,10 +69,15 @@ export class WalIndex {
     this.#start = position;
     this.#bytes = 0;
     this.#runs = this.#runs.flatMap(({ first, term, sizes, count }) => {
-      const dropped = Math.max(0, position.index + 1 - first);
-      if (dropped >= count) return [];
-      for (let at = dropped; at < count; at++) this.#bytes += sizes[at] as number;
-      return { first: first + dropped, term, sizes: sizes.subarray(dropped), count: count - dropped };
+      const droppedCount = Math.max(0, position.index + 1 - first);
+      if (droppedCount >= count) return [];
+      for (let at = droppedCount; at < count; at++) this.#bytes += sizes[at] as number;
+      return {
+        first: first + droppedCount,
+        term,
+        sizes: sizes.subarray(droppedCount),
+        count: count - droppedCount,
+      };
     });
   }
 }

@@ -22,7 +22,7 @@ const BACKOFF_BATCHES_MAX = 64;
 export class GroupCommit {
   readonly #clock: Clock;
   /** The expected number of entries, and the deadline for waiting for them. */
-  #expected = 0;
+  #expectedEntries = 0;
   #deadline = 0;
   /** How many more batches start immediately, because waiting did not pay off. */
   #batchesToSkip = 0;
@@ -42,14 +42,14 @@ export class GroupCommit {
       this.#batchesToSkip--;
       return;
     }
-    this.#expected = written + waiting;
+    this.#expectedEntries = written + waiting;
     this.#deadline = this.#clock.now() + waitMs;
   }
 
   /** Returns true if a batch of the `waiting` entries should begin now. */
   isComplete(waiting: number): boolean {
     if (this.#deadline === 0) return true;
-    if (waiting < this.#expected && this.#clock.now() < this.#deadline) return false;
+    if (waiting < this.#expectedEntries && this.#clock.now() < this.#deadline) return false;
     this.#updateBackoff(waiting);
     this.#deadline = 0;
     return true;
@@ -57,7 +57,7 @@ export class GroupCommit {
 
   /** On a busy machine the requests arrive too late. The next batches then skip the wait, with exponential backoff. */
   #updateBackoff(waiting: number): void {
-    if (waiting >= this.#expected * USEFUL_FRACTION) this.#backoffBatches = 1;
+    if (waiting >= this.#expectedEntries * USEFUL_FRACTION) this.#backoffBatches = 1;
     else {
       this.#batchesToSkip = this.#backoffBatches;
       this.#backoffBatches = Math.min(BACKOFF_BATCHES_MAX, 2 * this.#backoffBatches);

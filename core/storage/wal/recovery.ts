@@ -42,8 +42,8 @@ export interface Skipped {
 }
 
 /** The memory budget for entries while a long WAL is read, and the overhead per entry. */
-const KEPT_BYTES_MAX = 8 * 1_048_576;
-const ENTRY_MEMORY_BYTES = 300;
+const RETAINED_BYTES_MAX = 8 * 1_048_576;
+const ENTRY_OVERHEAD_BYTES = 300;
 
 export interface RecoveredLog {
   readonly hardState: HardState;
@@ -111,12 +111,12 @@ class LogView {
     if (entry.index <= this.baseIndex || entry.index > this.lastIndex + 1) return false;
     this.entries.length = entry.index - this.baseIndex - 1;
     this.entries.push(entry);
-    this.#addedBytes += ENTRY_MEMORY_BYTES + entry.data.length;
+    this.#addedBytes += ENTRY_OVERHEAD_BYTES + entry.data.length;
     return true;
   }
 
-  get hasGrown(): boolean {
-    return this.#addedBytes > KEPT_BYTES_MAX / 16;
+  get isSkipDue(): boolean {
+    return this.#addedBytes > RETAINED_BYTES_MAX / 16;
   }
 
   /**
@@ -126,14 +126,14 @@ class LogView {
   skip(
     commitIndex: number,
     snapshot: { readonly index: number; readonly term: number },
-    keptBytes: number,
+    retainedBytes: number,
   ): LogEntry[] {
     this.#addedBytes = 0;
     if (this.skipped === null && this.term(snapshot.index) !== snapshot.term) return [];
     let count = this.entries.length;
     for (let bytes = 0; count > 0; count--) {
-      bytes += ENTRY_MEMORY_BYTES + (this.entries[count - 1] as LogEntry).data.length;
-      if (bytes > keptBytes) break;
+      bytes += ENTRY_OVERHEAD_BYTES + (this.entries[count - 1] as LogEntry).data.length;
+      if (bytes > retainedBytes) break;
     }
     count = Math.min(count, commitIndex - this.baseIndex);
     if (count <= 0 || this.baseIndex + count <= snapshot.index) return [];
@@ -300,11 +300,12 @@ interface RecoveryOptions {
  */
 export async function recoverLog(fileSystem: FileSystem, options: RecoveryOptions): Promise<RecoveredLog> {
   const { storageId, snapshot, onSkipped, skipsTo = Number.POSITIVE_INFINITY } = options;
-  const keptBytes = options.skipsTo === undefined ? KEPT_BYTES_MAX : 0;
+  const retainedBytes = options.skipsTo === undefined ? RETAINED_BYTES_MAX : 0;
   const { numbers, leftovers } = await listSegments(fileSystem);
-  const covered = snapshot ?? { index: 0, term: 0 };
-  const needed = snapshot?.segment ?? 1;
-  if ((numbers.at(-1) ?? 0) < needed) throw new DamageError('the segment is missing', segmentPath(needed), 0);
+  const snapshotEnd = snapshot ?? { index: 0, term: 0 };
+  const requiredSegment = snapshot?.segment ?? 1;
+  if ((numbers.at(-1) ?? 0) < requiredSegment)
+    throw new DamageError('the segment is missing', segmentPath(requiredSegment), 0);
 
   let view: LogView | null = null;
   let hardState: HardState = { term: 0, votedFor: null, commitIndex: 0 };
@@ -334,8 +335,8 @@ export async function recoverLog(fileSystem: FileSystem, options: RecoveryOption
       putEntries(view, record.entries, { path, offset: last.offset, snapshot });
       const first = record.entries[0];
       if (first !== undefined) for (const before of segments) capLastIndex(before, first.index - 1);
-      if (onSkipped !== undefined && view.hasGrown)
-        await onSkipped(view.skip(Math.min(hardState.commitIndex, skipsTo), covered, keptBytes));
+      if (onSkipped !== undefined && view.isSkipDue)
+        await onSkipped(view.skip(Math.min(hardState.commitIndex, skipsTo), snapshotEnd, retainedBytes));
     }
     segments.push({ number, size: end, lastIndex: view.lastIndex });
     previous = { header, last, end, tornEnd: findTornEnd(bytes, end), size: bytes.length };

@@ -66,7 +66,7 @@ export async function createSegment(
 }
 
 export class WalSegments {
-  readonly #recentSyncs: number[] = [];
+  readonly #recentSyncsMs: number[] = [];
   #syncCount = 0;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
@@ -84,7 +84,7 @@ export class WalSegments {
   #preallocates = true;
   #durableUpTo: WalPosition;
   #sealed: boolean;
-  #operationSince: number | null = null;
+  #operationStartedAt: number | null = null;
   /** How long the last record took to become durable. */
   lastSyncMs = 0;
 
@@ -141,12 +141,12 @@ export class WalSegments {
   }
 
   get syncP99Ms(): number {
-    const sorted = [...this.#recentSyncs].sort((a, b) => a - b);
+    const sorted = [...this.#recentSyncsMs].sort((a, b) => a - b);
     return sorted[Math.ceil(sorted.length * 0.99) - 1] ?? 0;
   }
 
   get stalledMs(): number {
-    return this.#operationSince === null ? 0 : Math.max(0, this.#clock.now() - this.#operationSince);
+    return this.#operationStartedAt === null ? 0 : Math.max(0, this.#clock.now() - this.#operationStartedAt);
   }
 
   /**
@@ -201,20 +201,20 @@ export class WalSegments {
     counters.syncs += 1;
     counters.syncMsMax = Math.max(counters.syncMsMax, milliseconds);
     counters.syncMsSum += milliseconds;
-    this.#recentSyncs[this.#syncCount++ % RECENT_SYNCS] = milliseconds;
+    this.#recentSyncsMs[this.#syncCount++ % RECENT_SYNCS] = milliseconds;
     const bucket = SYNC_BUCKETS_MS.findIndex((bound) => milliseconds <= bound);
     counters.syncBuckets[bucket] = (counters.syncBuckets[bucket] ?? 0) + 1;
   }
 
   async #timed(work: () => Promise<void>): Promise<number> {
-    const since = this.#clock.now();
-    this.#operationSince = since;
+    const startedAt = this.#clock.now();
+    this.#operationStartedAt = startedAt;
     try {
       await work();
     } finally {
-      this.#operationSince = null;
+      this.#operationStartedAt = null;
     }
-    return this.#clock.now() - since;
+    return this.#clock.now() - startedAt;
   }
 
   /** Truncates a partial write after the disk turned out to be full. */
@@ -238,13 +238,13 @@ export class WalSegments {
   /** Creates the next segment, after the entry `last`. If it throws "no space", nothing has changed. */
   async begin(last: Position, hardState: HardState): Promise<void> {
     const number = this.number + 1;
-    const shape = { storageId: this.#header.storageId, number, previousSize: this.size, hardState };
+    const headerFields = { storageId: this.#header.storageId, number, previousSize: this.size, hardState };
     let size = 0;
     let header = this.#header;
     await this.#timed(async () => {
       await this.trim();
       ({ header, size } = await createSegment(this.#fileSystem, this.#entropy, {
-        ...shape,
+        ...headerFields,
         lastIndex: last.index,
         lastTerm: last.term,
       }));
@@ -274,15 +274,15 @@ export class WalSegments {
 
   /** Removes the segments that hold nothing above `index`, except the current one. */
   async removeCovered(index: number): Promise<void> {
-    let removed = 0;
+    let removedCount = 0;
     while (this.#segments.length > 1) {
       const oldest = this.#segments[0] as SegmentState;
       if (oldest.lastIndex > index) break;
       await this.#fileSystem.remove(`${WAL_DIRECTORY}/${segmentName(oldest.number)}`);
       this.#segments.shift();
-      removed += 1;
+      removedCount += 1;
     }
-    if (removed > 0) await this.#fileSystem.syncDirectory(WAL_DIRECTORY);
+    if (removedCount > 0) await this.#fileSystem.syncDirectory(WAL_DIRECTORY);
   }
 
   async close(): Promise<void> {

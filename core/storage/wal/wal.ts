@@ -53,14 +53,14 @@ export class Wal {
   #queue: (QueuedWrite | QueuedTask)[] = [];
   #running: Promise<void> | null = null;
   #writeNumber: WriteNumber = 0;
-  #unpersisted = 0;
+  #unpersistedBytes = 0;
   /** The WAL's last entry including queued writes, and its last durable entry. */
-  #last: Position;
-  #durableLast: Position;
+  #lastEntry: Position;
+  #lastDurableEntry: Position;
   /** The terms and sizes of the entries after the snapshot, including queued ones. */
   #index: WalIndex;
   /** True if the next write must create a new segment, because the WAL restarts after a snapshot. */
-  #restart: boolean;
+  #mustRestart: boolean;
   /**
    * Writes that wait for a snapshot to become durable: the first one with entries, and all after it. Null if no write
    * has to wait for a snapshot.
@@ -89,17 +89,17 @@ export class Wal {
     this.#onFatal = options.onFatal;
     const { log, snapshot } = options;
     this.#hardState = log.hardState;
-    this.#restart = log.restart;
+    this.#mustRestart = log.restart;
     const start = log.skipped?.last ?? snapshot;
     this.#index = new WalIndex(start, log.skipped?.bytes);
     for (const entry of log.entries) this.#indexEntry(entry);
     const last = log.entries.at(-1);
-    this.#last = last === undefined ? start : { index: last.index, term: last.term };
-    this.#durableLast = this.#last;
+    this.#lastEntry = last === undefined ? start : { index: last.index, term: last.term };
+    this.#lastDurableEntry = this.#lastEntry;
   }
 
   get unpersistedBytes(): number {
-    return this.#unpersisted;
+    return this.#unpersistedBytes;
   }
 
   get logBytes(): number {
@@ -126,7 +126,7 @@ export class Wal {
 
   #indexEntry(entry: LogEntry): void {
     this.#index.put(entry, entryBytes(entry));
-    this.#last = { index: entry.index, term: entry.term };
+    this.#lastEntry = { index: entry.index, term: entry.term };
   }
 
   /** The term of an entry, including queued ones. Null if the log does not have the entry. */
@@ -141,8 +141,8 @@ export class Wal {
       bytes += entryBytes(entry);
     }
     this.#writeNumber += 1;
-    this.#unpersisted += bytes;
-    const durable = { write: this.#writeNumber, index: this.#last.index, term: this.#last.term };
+    this.#unpersistedBytes += bytes;
+    const durable = { write: this.#writeNumber, index: this.#lastEntry.index, term: this.#lastEntry.term };
     const item = { type: 'write', change, bytes, durable } as const;
     const isBlocked =
       this.#blockedWrites !== null && (this.#blockedWrites.length > 0 || (change.entries ?? []).length > 0);
@@ -224,8 +224,8 @@ export class Wal {
     const { lastSyncMs } = this.#segments;
     const waiting = countEntries(this.#queue);
     this.#groupCommit.synced({ written: countEntries(written), waiting, syncMs: lastSyncMs });
-    this.#unpersisted -= bytes;
-    this.#onDurable({ write: first.durable.write + count - 1, ...this.#durableLast });
+    this.#unpersistedBytes -= bytes;
+    this.#onDurable({ write: first.durable.write + count - 1, ...this.#lastDurableEntry });
   }
 
   /**
@@ -249,16 +249,16 @@ export class Wal {
     await this.#retryWhileFull(bytes, async () => {
       // Check on every attempt: an earlier one may have created the new segment and then failed on a full disk.
       const isFull = !this.#segments.isEmpty && this.#segments.size + bytes > this.#segmentBytes;
-      if (this.#restart || isFull) await this.#nextSegment();
+      if (this.#mustRestart || isFull) await this.#nextSegment();
       await this.#segments.append({ type: 'batch', hardState, entries });
     });
     if (hardState !== null) this.#hardState = hardState;
     const last = batch.at(-1)?.durable;
     assert(last !== undefined, 'a batch holds at least one write');
-    this.#durableLast = { index: last.index, term: last.term };
-    let lowest = Infinity;
-    for (const entry of entries) lowest = Math.min(lowest, entry.index);
-    if (entries.length > 0) this.#segments.recordEntries(lowest, last.index);
+    this.#lastDurableEntry = { index: last.index, term: last.term };
+    let lowestIndex = Infinity;
+    for (const entry of entries) lowestIndex = Math.min(lowestIndex, entry.index);
+    if (entries.length > 0) this.#segments.recordEntries(lowestIndex, last.index);
     this.#space.refresh();
   }
 
@@ -279,8 +279,8 @@ export class Wal {
   }
 
   async #nextSegment(): Promise<void> {
-    await this.#segments.begin(this.#durableLast, this.#hardState);
-    this.#restart = false;
+    await this.#segments.begin(this.#lastDurableEntry, this.#hardState);
+    this.#mustRestart = false;
   }
 
   /**
@@ -324,9 +324,9 @@ export class Wal {
       this.stop();
       throw error;
     }
-    if (blockedWrites.length === 0) this.#last = position;
+    if (blockedWrites.length === 0) this.#lastEntry = position;
     const restarted = this.#task(async () => {
-      this.#durableLast = position;
+      this.#lastDurableEntry = position;
       await this.#retryWhileFull(0, () => this.#nextSegment());
       this.#segments.capLastIndex(position.index);
     });
@@ -363,7 +363,7 @@ export class Wal {
   async #seal(): Promise<void> {
     for (;;) {
       try {
-        if (this.#restart) await this.#nextSegment();
+        if (this.#mustRestart) await this.#nextSegment();
         await this.#segments.append({ type: 'seal' });
         return await this.#segments.trim();
       } catch (error) {
