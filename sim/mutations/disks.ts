@@ -161,7 +161,7 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'the reserve file is not refilled, so the disk counts as full forever',
     file: 'core/storage/space.ts',
-    from: 'if (this.#waiting === 0) await this.#refill();',
+    from: 'if (this.#waitingWrites === 0) await this.#refill();',
     to: '',
     within: 1_000,
     kinds: ['full-disk'],

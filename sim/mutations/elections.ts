@@ -7,8 +7,8 @@ export const ELECTIONS: readonly Mutation[] = [
   {
     title: 'two votes in a term',
     file: 'core/raft/raft.ts',
-    from: 'const free = this.#votedFor === null || this.#votedFor === key;',
-    to: 'const free = true;',
+    from: 'const canVote = this.#votedFor === null || this.#votedFor === key;',
+    to: 'const canVote = true;',
     within: 1_000,
     first: 17,
     kinds: ['partition', 'delay'],
@@ -16,8 +16,8 @@ export const ELECTIONS: readonly Mutation[] = [
   {
     title: 'a vote is granted to a candidate with an outdated log',
     file: 'core/raft/raft.ts',
-    from: 'const granted = free && this.#leader === null && this.log.isUpToDate(body.lastIndex, body.lastTerm);',
-    to: 'const granted = free && this.#leader === null;',
+    from: 'const granted = canVote && this.#leader === null && this.log.isUpToDate(body.lastIndex, body.lastTerm);',
+    to: 'const granted = canVote && this.#leader === null;',
     within: 1_000,
   },
   {
@@ -54,14 +54,14 @@ export const ELECTIONS: readonly Mutation[] = [
   {
     title: 'a leader without a quorum does not step down',
     file: 'core/raft/leadership.ts',
-    from: 'if (!this.#hasQuorum(heardUntil)) return this.#resign(now);',
+    from: 'if (!this.#hasQuorum(checkAt)) return this.#resign(now);',
     to: '',
     within: 100,
   },
   {
     title: 'an aborted leadership transfer still deposes the leader',
     file: 'core/raft/transfer.ts',
-    from: '    this.current = null;\n    this.#abortedUpTo = this.#number;',
+    from: '    this.current = null;\n    this.#abortedUpTo = this.#lastNumber;',
     to: '    this.current = null;',
     within: 1_000,
     kinds: ['transfer'],

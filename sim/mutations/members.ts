@@ -40,8 +40,8 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a learner is promoted although its disk is full or stalled',
     file: 'core/raft/leadership.ts',
-    from: 'if (!progress.caughtUp || !heard || !isHealthy) continue;',
-    to: 'if (!progress.caughtUp || !heard) continue;',
+    from: 'if (!progress.caughtUp || !isResponsive || !isHealthy) continue;',
+    to: 'if (!progress.caughtUp || !isResponsive) continue;',
     within: 1_000,
     kinds: ['wiped-disk', 'full-disk', 'stalled-disk'],
   },

@@ -68,7 +68,7 @@ export const REPLICATION: readonly Mutation[] = [
   {
     title: 'the log is compacted past a member that has just installed a snapshot',
     file: 'core/raft/raft.ts',
-    from: 'Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX))',
+    from: 'Math.max(neededFrom, this.log.fittingFrom(index, RETAINED_BYTES_MAX))',
     to: 'Math.max(neededFrom, index)',
     within: 100,
     ...RARE_OPERATIONS,
