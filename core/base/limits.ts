@@ -32,7 +32,7 @@ export const CLUSTER_NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
 export const KEY_CHARACTERS_MAX = 128;
 /** The size of a key in UTF-8. */
 export const KEY_BYTES_MAX = 4 * KEY_CHARACTERS_MAX;
-/** One value: enough for a TLS key with its certificate chain. Larger data belongs in a log. */
+/** The maximum size of a value: enough for a TLS key with its certificate chain. Larger data belongs in a log. */
 export const VALUE_BYTES_MAX = 65_536;
 /** A record cannot be empty. */
 export const RECORD_BYTES_MIN = 1;
@@ -43,30 +43,30 @@ export const RECORD_BYTES_MAX = 1_048_576;
 
 /** The lock that guards the files of the coursework API (core/rpc.ts). */
 export const FILES_LOCK = 'files';
-/** Logs in a cluster. */
+/** The maximum number of logs in a cluster. */
 export const LOGS_MAX = 10_000;
 /**
- * A log with an age limit records its end offset this many times per retention period. An interval may have two marks
- * if an idle period ends in it.
+ * A log with an age limit records a mark (its end offset and the time) this many times per retention period. An
+ * interval may have two marks if an idle period ends in it.
  */
 export const LOG_MARKS_PER_AGE = 4;
 export const LOG_MARKS_MAX = 2 * LOG_MARKS_PER_AGE + 3;
 /**
- * While such a log has records, the leader commits the cluster time this often, or once per mark interval. A leader
- * change adds at most that much to a record's lifetime.
+ * While a log with an age limit has records, the leader commits the cluster time this often, or once per mark interval.
+ * A leader change adds at most that much to a record's lifetime.
  */
 export const TIME_ENTRY_INTERVAL_MS = 3_600_000;
-/** Keys in a cluster. */
+/** The maximum number of keys in a cluster. */
 export const KEYS_MAX = 100_000;
 /** The total size of all values. A Raspberry Pi with 2 GB can still write that into a snapshot. */
 export const VALUES_BYTES_MAX = 205_000_000;
-/** Client sessions in a cluster. */
+/** The maximum number of client sessions in a cluster. */
 export const SESSIONS_MAX = 10_000;
-/** Named leases. From cluster version 5 they do not count as sessions. */
+/** The maximum number of named leases. From cluster version 5 they do not count as sessions. */
 export const LEASES_MAX = 10_000;
 /** Below version 5 a lease is a session, and the leader keeps this many sessions free of leases. */
 export const SESSIONS_RESERVED = 500;
-/** Locks that one session holds or awaits. A lock exists only while it is held or awaited. */
+/** How many locks one session may hold or await. A lock exists only while it is held or awaited. */
 export const GRANTS_PER_SESSION_MAX = 10_000;
 /** The length of the queue of one lock. */
 export const WAITERS_PER_LOCK_MAX = 10_000;
@@ -93,16 +93,19 @@ export const DEFERRED_RELEASE_RESEND_MS = 500;
 export const CLIENT_NAMES_MAX = 20_000;
 /** The maximum number of client names in one message. */
 export const NAMES_PER_MESSAGE_MAX = 1_000;
-/** How many requests of one session with a window may be unanswered at once. */
+/** How many requests a session may have in flight if it uses a sliding window, as all do below cluster version 3. */
 export const SESSION_WINDOW = 32;
 /**
- * The request slots of one session with a table. For each lock, the session may need one slot for the acquire and one
+ * The size of a session's table of open requests. For each lock, the session may need one slot for the acquire and one
  * to cancel it. The other half is for all other requests.
  */
 export const SESSION_SLOTS_MAX = 4 * GRANTS_PER_SESSION_MAX;
 /** The maximum number of writes in a transaction. Their total size is limited to that of one record. */
 export const BATCH_WRITES_MAX = 128;
-/** The decoder's limit. It is higher, so that the server can refuse an oversized transaction with a reason. */
+/**
+ * The most writes that the decoder accepts in a transaction. It exceeds BATCH_WRITES_MAX, so that the server can refuse
+ * an oversized transaction with a reason.
+ */
 export const DECODED_BATCH_WRITES_MAX = 1_024;
 /** An idempotency key: printable ASCII, so that it fits an HTTP header. */
 export const IDEMPOTENCY_KEY_PATTERN = /^[\x20-\x7e]{1,255}$/;
@@ -118,13 +121,16 @@ export const FIRST_ANSWER_KEPT_MS = 600_000;
 export const FIRST_ANSWERS_BYTES_MAX = 64 * 1_048_576;
 export const FIRST_ANSWER_BYTES = 200;
 export const FIRST_RESULT_BYTES = 8;
-/** Client ids that number their writes. One expires when it was not used for CLIENT_ID_KEPT_MS. */
+/**
+ * The maximum number of client ids, which deduplicate writes by sequence number. An id expires after CLIENT_ID_KEPT_MS
+ * without use.
+ */
 export const CLIENT_IDS_MAX = 20_000;
 /** How long a client id lasts without a write. */
 export const CLIENT_ID_KEPT_MS = 600_000;
 /**
- * A client id ends in this many random digits, which must match like its sender. A cluster that was wiped counts from 1
- * again, and would otherwise give one client the stored responses of another.
+ * A client id ends in this many random digits, which the server checks on every write. A wiped cluster issues ids from
+ * 1 again, and would otherwise give one client the stored responses of another.
  */
 export const CLIENT_ID_SALT_DIGITS = 6;
 /** A client id keeps the responses to this many sequence numbers, up to the highest that it has used. */
@@ -137,7 +143,10 @@ export const KEYS_EXPIRED_AT_ONCE = 512;
 export const ANSWER_BYTES_MAX = 64;
 /** Changes kept in memory for `kv watch`. A watcher that is further behind must list the keys again. */
 export const KV_CHANGES_KEPT = 4_096;
-/** The total size of their values. That is twice what they take with values of OLD_VALUE_BYTES_MAX. */
+/**
+ * The total size of the values in the changes kept for `kv watch`. That is twice what they take with values of
+ * OLD_VALUE_BYTES_MAX.
+ */
 export const KV_CHANGES_BYTES_MAX = 16 * 1_048_576;
 /**
  * The maximum number of unresponsive waiters, and of expired leases, in one command. With both lists full it still fits
@@ -159,19 +168,21 @@ export const TTL_MAX_MS = 3_600_000;
  */
 export const FAILOVER_BOUND_MS = 1_000;
 /**
- * The bounds of the election timeout T. With a smaller T, a busy loop alone would depose leaders. With a larger T,
- * failover would take too long.
+ * The bounds of the election timeout. With a shorter one, a busy event loop alone would depose leaders. With a longer
+ * one, failover would take too long.
  */
 export const ELECTION_TIMEOUT_FLOOR_MS = 150;
 export const ELECTION_TIMEOUT_CEILING_MS = 500;
 /** A candidate waits at most this long for votes to be written, however slow the disks are. */
 export const VOTE_WRITE_MS_MAX = 1_000;
-/** Holders renew every ttl / 4, and waiting acquires are resent as often. The wrapper needs ttl / 8 to kill its job. */
+/**
+ * Holders renew every ttl / 4, and waiting acquires are resent as often. `bramble lock` needs ttl / 8 to kill its job.
+ */
 export const RENEW_FRACTION = 1 / 4;
 export const KILL_GRACE_FRACTION = 1 / 8;
 /**
- * The wrapper's watchdog kills the job this fraction of the ttl before the deadline, because timers fire that late on a
- * busy machine.
+ * The watchdog of `bramble lock` kills the job this fraction of the ttl before the lease ends, because timers fire that
+ * late on a busy machine.
  */
 export const KILL_MARGIN_FRACTION = 1 / 40;
 export const KILL_MARGIN_MS_MAX = 1_000;
@@ -213,13 +224,13 @@ export const PORT_DEFAULT = 7_700;
  */
 export const DATAGRAM_BYTES_MAX = 1_232;
 /**
- * The sizes that are tried on a path, largest first: Ethernet's, and WireGuard's over Ethernet. The sender's own
- * system would fragment larger datagrams, and a probe could not notice that.
+ * The datagram sizes that path MTU discovery tries, largest first: those for Ethernet and for WireGuard over Ethernet.
+ * The sender's own kernel would fragment larger datagrams, and a probe could not detect that.
  */
 export const PATH_BYTES_PROBED: readonly number[] = [1_452, 1_372];
 /**
- * A probe that is not acknowledged within this time is lost. After this many lost probes the size is given up (RFC 8899
- * section 5.1.2).
+ * An MTU probe that is not acknowledged within this time counts as lost. After PROBE_TRIES lost probes, the next
+ * smaller size is tried (RFC 8899 section 5.1.2).
  */
 export const PROBE_LOST_MS = 1_000;
 export const PROBE_TRIES = 3;
@@ -229,7 +240,7 @@ export const PROBE_PAUSE_MS = 600_000;
 export const SHRINK_AFTER_TIMEOUTS = 3;
 /** The largest datagram that a receiver accepts. It is UDP's own limit: on loopback, senders use larger datagrams. */
 export const DATAGRAM_BYTES_ACCEPTED = 65_507;
-/** A record plus its headers. */
+/** The largest message: a record plus its headers. */
 export const MESSAGE_BYTES_MAX = RECORD_BYTES_MAX + 65_536;
 /**
  * What a decoder accepts as a name or key, and as a value. Both exceed what the server allows, so that it can refuse an
@@ -250,7 +261,7 @@ export const DATAGRAM_BYTES_LOOPBACK = 8_192;
  * too many.
  */
 export const DATAGRAM_BYTES_MIN = 576;
-/** The smallest part in a fragment, except for the last one. This limits the number of fragments of a message. */
+/** The smallest payload of a fragment, except for the last one. This limits the number of fragments of a message. */
 export const FRAGMENT_BYTES_MIN = 256;
 /**
  * Memory for incomplete messages, for one sender and in total. Peers and clients each have a total of their own, so
@@ -271,9 +282,9 @@ export const FRAGMENT_WINDOW_MAX = 256;
 /** Fragments in one burst: as many as a small socket buffer holds. The rest is spread over the round trip. */
 export const FRAGMENT_BURST_MAX = 16;
 /**
- * The resend timer (RFC 6298) before the first measurement, and its bounds. Receivers do not delay acknowledgements,
- * but their loop may be busy. The timer matters only for the last fragments: an earlier loss shows sooner, by the
- * fragments after it.
+ * The retransmission timeout for fragments (RFC 6298) before the first measurement, and its bounds. Receivers do not
+ * delay acknowledgements, but their event loop may be busy. The timeout matters only for a message's last fragments:
+ * the acknowledgements of later fragments reveal any earlier loss sooner.
  */
 export const RESEND_START_MS = 200;
 export const RESEND_MIN_MS = 60;
@@ -305,9 +316,9 @@ export const REPLAY_WINDOW = 1_024;
 export const CLIENT_BOOTS_MAX = 16_384;
 export const PEER_BOOTS_MAX = 64;
 /**
- * A server keeps only the last counter of a client that was idle for CLIENT_AWAKE_MS, and full state only for the
- * newest CLIENT_BOOTS_AWAKE clients. Each short-lived command is a new boot, and would otherwise leave some kilobytes
- * behind. A live client sends something every KEEP_ALIVE_MS.
+ * With more than CLIENT_BOOTS_AWAKE clients, a server reduces the transport state of those idle for CLIENT_AWAKE_MS to
+ * their last datagram counter. Each short-lived command is a new boot, and would otherwise leave some kilobytes behind.
+ * A live client sends something every KEEP_ALIVE_MS.
  */
 export const CLIENT_BOOTS_AWAKE = 256;
 export const CLIENT_AWAKE_MS = 120_000;
@@ -354,8 +365,8 @@ export const SEGMENT_BYTES = 16 * 1_048_576;
 export const PREALLOCATE_BYTES = 65_536;
 export const PREALLOCATE_RECORD_BYTES_MAX = 4_096;
 /**
- * A snapshot is due after this many bytes or entries of log. It is also due when as many bytes of deleted and trimmed
- * records can only be removed after it.
+ * A snapshot is due after this many bytes or entries of Raft log. It is also due when it would free that many bytes of
+ * deleted and trimmed records.
  */
 export const SNAPSHOT_AFTER_BYTES = 64 * 1_048_576;
 export const SNAPSHOT_AFTER_ENTRIES = 100_000;
@@ -381,9 +392,9 @@ export const REPEAT_FLOOR_MS = 10;
 /** The longest retransmission timer. Waiting longer only delays the caller. RFC 6298 allows a maximum (rule 2.5). */
 export const RESEND_CEILING_MS = 2_000;
 /**
- * After the first number of consecutive timeouts, the client checks whether the server has restarted. After the second
- * it rotates to another server: the backoff doubles, so a further attempt would cost more than getting a leader hint
- * from a follower.
+ * After SUSPECT_AFTER_TIMEOUTS consecutive timeouts, the client checks whether the server has restarted. After
+ * ROTATE_AFTER_TIMEOUTS it tries another server: the backoff doubles, so a further attempt would cost more than getting
+ * a leader hint from a follower.
  */
 export const SUSPECT_AFTER_TIMEOUTS = 2;
 export const ROTATE_AFTER_TIMEOUTS = 3;
@@ -419,13 +430,13 @@ export const SESSIONS_PER_CLIENT_MAX = 64;
 /** How many sessions a client may open just because one window limits its throughput. */
 export const BUSY_SESSIONS_MAX = 8;
 /**
- * Larger records do not open additional sessions. Up to this size, full windows still use only a part of a server's
- * budget for unpersisted data.
+ * A client opens no additional session for records above this size. Up to this size, full windows still use only a part
+ * of a server's budget for unpersisted data.
  */
 export const BUSY_RECORD_BYTES_MAX = 16_384;
 /**
- * Larger records share a budget of SESSION_WINDOW units of this size. So a client fills at most about half of the send
- * queue to one server.
+ * Records above BUSY_RECORD_BYTES_MAX share a budget of SESSION_WINDOW units of this size. So a client fills at most
+ * about half of the send queue to one server.
  */
 export const LARGE_SHARE_BYTES = SEND_QUEUE_BYTES_PER_REMOTE / 2 / SESSION_WINDOW;
 /** After the first response to a status or ping, the client waits this long for the other servers. */
@@ -463,7 +474,7 @@ export const CLOSE_FILES_MS = 1_000;
  * log. With more logs the server checks all of them while it serves.
  */
 export const LOGS_CHECKED_AT_OPEN_MAX = 250;
-/** How many logs one step of the slow scrub compares at most. */
+/** The maximum number of logs that one step of the background scrubber verifies. */
 export const LOGS_SCRUBBED_AT_ONCE = 64;
 /**
  * For how many logs the server creates, checks or removes files at the same time. The calls are short, so each thread
@@ -484,11 +495,11 @@ export const FILE_CHUNK_BYTES = 1_048_576;
  */
 export const RECORDS_SYNC_BYTES = 1_048_576;
 /**
- * Records that are applied and not yet in their files. What exceeds this counts as unpersisted, so it holds up new
- * records.
+ * How many bytes of applied records may wait to be written to their files. Any excess counts as unpersisted, and so
+ * delays new records.
  *
- * It is as much as the log holds between two snapshots, and the server has those records in memory anyway. While the
- * files are synced for a snapshot, nothing is written to them.
+ * The Raft log holds as much between two snapshots, so the server has those records in memory anyway. While the files
+ * are synced for a snapshot, nothing is written to them.
  */
 export const FILE_BUFFER_BYTES_MAX = SNAPSHOT_AFTER_BYTES;
 /**
@@ -496,7 +507,9 @@ export const FILE_BUFFER_BYTES_MAX = SNAPSHOT_AFTER_BYTES;
  * each log is compared at once, and the rest later.
  */
 export const VERIFY_AT_OPEN_BYTES = 256 * 1_048_576;
-/** The pause between two steps of the slow scrub. So it reads 10 MB/s, a tenth of what an SD card can. */
+/**
+ * The pause between two steps of the background scrubber. It then reads 10 MB/s, a tenth of an SD card's throughput.
+ */
 export const SCRUB_PAUSE_MS = 100;
 
 // --- the checker -----------------------------------------------------------------------------------------------------
