@@ -13,7 +13,7 @@
  * be dropped.
  */
 
-import { CHECK_FILLINGS_MAX } from '../core/base/limits.ts';
+import { CHECK_GAP_ASSIGNMENTS_MAX } from '../core/base/limits.ts';
 import { capitalize, describeOperation, quote } from './describe.ts';
 import { type Finding, finding, smallest } from './findings.ts';
 import type { Operation } from './history.ts';
@@ -235,7 +235,7 @@ class AssignmentSearch {
 
   *run(): Generator<void, LockVerdict> {
     const choices = this.#gaps.filter(({ candidates }) => candidates.length > 1);
-    if (choices.length > CHECK_FILLINGS_MAX) return { type: 'too-many-fillings' };
+    if (choices.length > CHECK_GAP_ASSIGNMENTS_MAX) return { type: 'too-many-fillings' };
     const found = yield* this.#fill(0);
     if (found) return { type: 'linearizable' };
     const violation =
@@ -245,7 +245,7 @@ class AssignmentSearch {
   }
 
   #isExhausted(): boolean {
-    return this.#tried >= CHECK_FILLINGS_MAX || this.#steps >= CHECK_FILLINGS_MAX * 100;
+    return this.#tried >= CHECK_GAP_ASSIGNMENTS_MAX || this.#steps >= CHECK_GAP_ASSIGNMENTS_MAX * 100;
   }
 
   *#fill(at: number): Generator<void, boolean> {

@@ -113,14 +113,14 @@ export const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 /** The stored prefix of a request's SHA-256, which detects an idempotency key reused for different content. */
 export const DIGEST_BYTES = 16;
 /** How long the idempotency table keeps a result, in cluster time (the time during which the cluster had a leader). */
-export const FIRST_ANSWER_KEPT_MS = 600_000;
+export const CACHED_RESULT_TTL_MS = 600_000;
 /**
  * The memory of the idempotency table. Each cached result takes a fixed size plus its key, and a transaction a few
  * bytes more for each write. With 36-character keys it holds 280,000 results: 470 requests per second for ten minutes.
  */
-export const FIRST_ANSWERS_BYTES_MAX = 64 * 1_048_576;
-export const FIRST_ANSWER_BYTES = 200;
-export const FIRST_RESULT_BYTES = 8;
+export const IDEMPOTENCY_TABLE_BYTES_MAX = 64 * 1_048_576;
+export const CACHED_RESULT_BYTES = 200;
+export const CACHED_RESULT_BYTES_PER_WRITE = 8;
 /**
  * The maximum number of client ids, which deduplicate writes by sequence number. An id expires after CLIENT_ID_KEPT_MS
  * without use.
@@ -140,7 +140,7 @@ export const KEY_TTL_MAX_MS = 365 * 86_400_000;
 /** How many expired keys one entry deletes, so that no entry blocks the loop for long. */
 export const KEYS_EXPIRED_AT_ONCE = 512;
 /** The encoded size of a cached result. */
-export const ANSWER_BYTES_MAX = 64;
+export const RESULT_BYTES_MAX = 64;
 /** Changes kept in memory for `kv watch`. A watcher that is further behind must list the keys again. */
 export const KV_CHANGES_KEPT = 4_096;
 /**
@@ -204,7 +204,7 @@ export const MEMBER_DISCOVERY_DELAY_MS = 1_000;
 /** A waiter that misses this many retransmission intervals is skipped when the lock is granted. */
 export const WAITER_SILENT_INTERVALS = 3;
 /** The maximum duration of a long poll (tail, watch). The server then responds even without changes. */
-export const PARK_MS_MAX = 20_000;
+export const LONG_POLL_MS_MAX = 20_000;
 
 // The fixed timing of the coursework API (core/rpc.ts).
 export const COURSEWORK_TTL_MS = 2_000;
@@ -232,10 +232,10 @@ export const PATH_BYTES_PROBED: readonly number[] = [1_452, 1_372];
  * An MTU probe that is not acknowledged within this time counts as lost. After PROBE_TRIES lost probes, the next
  * smaller size is tried (RFC 8899 section 5.1.2).
  */
-export const PROBE_LOST_MS = 1_000;
+export const MTU_PROBE_TIMEOUT_MS = 1_000;
 export const PROBE_TRIES = 3;
 /** After this time larger sizes are tried again, since the path may have changed (RFC 8899's PMTU_RAISE_TIMER). */
-export const PROBE_PAUSE_MS = 600_000;
+export const MTU_REPROBE_INTERVAL_MS = 600_000;
 /** After this many retransmission timeouts without progress, a path falls back to small datagrams. */
 export const SHRINK_AFTER_TIMEOUTS = 3;
 /** The largest datagram that a receiver accepts. It is UDP's own limit: on loopback, senders use larger datagrams. */
@@ -303,9 +303,9 @@ export const SEND_QUEUE_MESSAGES_PER_REMOTE = 8_192;
  */
 export const HELLO_RESEND_START_MS = 100;
 export const HELLO_RESEND_MAX_MS = 1_000;
-export const HELLO_PAUSE_MIN_MS = 100;
+export const HELLO_INTERVAL_MIN_MS = 100;
 /** Messages are dropped after this time if the handshake does not complete. */
-export const HELLO_GIVE_UP_MS = 10_000;
+export const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** How many addresses an endpoint initiates traffic to (`send`). Nearly all of them are servers. */
 export const DESTINATIONS_MAX = 256;
 /** An incomplete message is dropped if no fragment arrived for this time. */
@@ -316,12 +316,12 @@ export const REPLAY_WINDOW = 1_024;
 export const CLIENT_BOOTS_MAX = 16_384;
 export const PEER_BOOTS_MAX = 64;
 /**
- * With more than CLIENT_BOOTS_AWAKE clients, a server reduces the transport state of those idle for CLIENT_AWAKE_MS to
+ * With more than IDLE_CLIENT_CHANNELS_MAX clients, a server reduces the transport state of those idle for CLIENT_DORMANT_AFTER_MS to
  * their last datagram counter. Each short-lived command is a new boot, and would otherwise leave some kilobytes behind.
  * A live client sends something every KEEP_ALIVE_MS.
  */
-export const CLIENT_BOOTS_AWAKE = 256;
-export const CLIENT_AWAKE_MS = 120_000;
+export const IDLE_CLIENT_CHANNELS_MAX = 256;
+export const CLIENT_DORMANT_AFTER_MS = 120_000;
 /**
  * How many keys a server derives for new boots each second, and how many handshakes it accepts. This limits what a
  * flood of forged boots can cost.
@@ -337,7 +337,7 @@ export const INBOX_MESSAGES_MAX = 16_384;
 export const INBOX_BYTES_MAX = 64 * 1_048_576;
 /** Bytes that are proposed and not yet durable. If a stalled disk holds up more than this, clients get code 5. */
 export const UNPERSISTED_BYTES_MAX = 32 * 1_048_576;
-export const PARKED_READS_MAX = 20_000;
+export const LONG_POLLS_MAX = 20_000;
 /** How many datagrams an injected fault holds back at once. Further ones are lost, as in a router's queue. */
 export const SHAPED_DATAGRAMS_MAX = 10_000;
 export const SOCKET_BUFFER_BYTES = 4 * 1_048_576;
@@ -388,7 +388,7 @@ export const RESEND_FLOOR_MS = 20;
 /**
  * The shortest retransmission timer between servers. A retransmission there costs one datagram and delays no client.
  */
-export const REPEAT_FLOOR_MS = 10;
+export const PEER_RESEND_FLOOR_MS = 10;
 /** The longest retransmission timer. Waiting longer only delays the caller. RFC 6298 allows a maximum (rule 2.5). */
 export const RESEND_CEILING_MS = 2_000;
 /**
@@ -410,9 +410,9 @@ export const TRANSFER_BYTES_PER_MS_MIN = 256;
 /** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */
 export const RESPONSE_STALL_MS = 1_500;
 /** A client retransmits a long poll this often, so one lost datagram delays an update by at most this time. */
-export const PARKED_RESEND_MS = 1_000;
-/** The duration of a client's long poll. It is well below PARK_MS_MAX and the session timeout. */
-export const PARK_MS_DEFAULT = 10_000;
+export const LONG_POLL_RESEND_MS = 1_000;
+/** The duration of a client's long poll. It is well below LONG_POLL_MS_MAX and the session timeout. */
+export const LONG_POLL_MS_DEFAULT = 10_000;
 /**
  * How many send times are kept for one request. If a grant confirms an older attempt, the holder renews its lease
  * before relying on it.
@@ -438,7 +438,7 @@ export const BUSY_RECORD_BYTES_MAX = 16_384;
  * Records above BUSY_RECORD_BYTES_MAX share a budget of SESSION_WINDOW units of this size. So a client fills at most
  * about half of the send queue to one server.
  */
-export const LARGE_SHARE_BYTES = SEND_QUEUE_BYTES_PER_REMOTE / 2 / SESSION_WINDOW;
+export const LARGE_RECORD_UNIT_BYTES = SEND_QUEUE_BYTES_PER_REMOTE / 2 / SESSION_WINDOW;
 /** After the first response to a status or ping, the client waits this long for the other servers. */
 export const STATUS_GRACE_MS = 1_000;
 /** The timeout of the request that closes a session. */
@@ -480,7 +480,7 @@ export const LOGS_SCRUBBED_AT_ONCE = 64;
  * For how many logs the server creates, checks or removes files at the same time. The calls are short, so each thread
  * then finds the next one waiting.
  */
-export const FILES_AT_ONCE = 16;
+export const CONCURRENT_FILE_OPERATIONS_MAX = 16;
 /** Logs that are written and synced at once. Node's thread pool has four threads, and the write-ahead log needs one. */
 export const CONCURRENT_LOG_WRITES_MAX = 3;
 /**
@@ -524,5 +524,5 @@ export const CHECK_STATES_MAX = 100_000;
 /**
  * How many assignments of indefinite appends to a log's gaps the checker tries. Beyond it, the verdict is undecided.
  */
-export const CHECK_FILLINGS_MAX = 2_000;
+export const CHECK_GAP_ASSIGNMENTS_MAX = 2_000;
 export const CHECK_TIMEOUT_MS = 60_000;

@@ -7,7 +7,7 @@
  * - snapshot: the entries that the member needs are compacted. The server sends it a snapshot.
  */
 
-import { REPEAT_FLOOR_MS, RESEND_CEILING_MS } from '../base/limits.ts';
+import { PEER_RESEND_FLOOR_MS, RESEND_CEILING_MS } from '../base/limits.ts';
 import { RoundTripEstimate } from '../base/round-trip.ts';
 import type { Member } from './configuration.ts';
 import type { DiskReport } from './messages.ts';
@@ -59,7 +59,7 @@ export class Progress {
   #inflight: Inflight[] = [];
   #inflightBytes = 0;
   /** The time from sending an entry to its acknowledgement, including the member's fsync. */
-  readonly #ackLatency = new RoundTripEstimate(REPEAT_FLOOR_MS);
+  readonly #ackLatency = new RoundTripEstimate(PEER_RESEND_FLOOR_MS);
   /** The timeout multiplier after a retransmission (Karn's algorithm). */
   #backoff = 1;
   /** When the retransmission timer last restarted, and the number of retransmissions since the last acknowledgement. */

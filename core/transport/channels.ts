@@ -13,9 +13,9 @@
 
 import { ChurnMap } from '../base/churn.ts';
 import {
-  CLIENT_AWAKE_MS,
-  CLIENT_BOOTS_AWAKE,
   CLIENT_BOOTS_MAX,
+  CLIENT_DORMANT_AFTER_MS,
+  IDLE_CLIENT_CHANNELS_MAX,
   PEER_BOOTS_MAX,
   REASSEMBLY_BYTES_PER_SENDER,
   REASSEMBLY_BYTES_TOTAL,
@@ -59,7 +59,7 @@ export class Channels {
 
   constructor(clock: Clock, limits: BootsMax = {}) {
     this.#clock = clock;
-    this.#idleOpenMax = limits.awake ?? CLIENT_BOOTS_AWAKE;
+    this.#idleOpenMax = limits.awake ?? IDLE_CLIENT_CHANNELS_MAX;
     this.#peers = newGroup(limits.peers ?? PEER_BOOTS_MAX);
     this.#others = newGroup(limits.others ?? CLIENT_BOOTS_MAX);
     const budgets = (): Budgets => ({
@@ -144,7 +144,7 @@ export class Channels {
 
   #closeIdle(): void {
     const { channels, max } = this.#others;
-    const before = this.#clock.now() - CLIENT_AWAKE_MS;
+    const before = this.#clock.now() - CLIENT_DORMANT_AFTER_MS;
     while (channels.size > this.#idleOpenMax) {
       const oldest = channels.values().next().value as Channel;
       if (oldest.usedAt > before) return;

@@ -3,8 +3,8 @@
  *
  *   unknown ──send──▶ probing ──reply──▶ known ──suspect──▶ known, probing ──reply──▶ known (perhaps another boot)
  *
- * While the boot id is unknown, messages wait in a bounded queue for at most HELLO_GIVE_UP_MS. A suspected boot still
- * gets messages, because only a response may have been lost. Hellos to one address are at least HELLO_PAUSE_MIN_MS
+ * While the boot id is unknown, messages wait in a bounded queue for at most HANDSHAKE_TIMEOUT_MS. A suspected boot still
+ * gets messages, because only a response may have been lost. Hellos to one address are at least HELLO_INTERVAL_MIN_MS
  * apart.
  *
  * Invariants:
@@ -17,8 +17,8 @@ import { hex } from '../base/bytes.ts';
 import { ChurnMap } from '../base/churn.ts';
 import {
   DESTINATIONS_MAX,
-  HELLO_GIVE_UP_MS,
-  HELLO_PAUSE_MIN_MS,
+  HANDSHAKE_TIMEOUT_MS,
+  HELLO_INTERVAL_MIN_MS,
   HELLO_RESEND_MAX_MS,
   HELLO_RESEND_START_MS,
   SEND_QUEUE_BYTES_PER_REMOTE,
@@ -146,7 +146,7 @@ export class Destinations {
     if (destination === undefined) return;
     if (lastSeenBoot !== undefined && destination.channel?.remote.boot === lastSeenBoot) return;
     if (destination.channel === null && destination.queue.length === 0) return;
-    destination.suspectedUntil = this.#host.clock.now() + HELLO_GIVE_UP_MS;
+    destination.suspectedUntil = this.#host.clock.now() + HANDSHAKE_TIMEOUT_MS;
     this.#startHandshake(destination);
   }
 
@@ -158,7 +158,7 @@ export class Destinations {
       this.#byChallenge.set(hex(destination.challenge), destination);
     }
     destination.hellosSent = 0;
-    const waitMs = destination.lastHelloAt + HELLO_PAUSE_MIN_MS - clock.now();
+    const waitMs = destination.lastHelloAt + HELLO_INTERVAL_MIN_MS - clock.now();
     if (waitMs > 0) this.#scheduleHello(destination, waitMs);
     else this.#sendHello(destination);
   }
@@ -188,7 +188,7 @@ export class Destinations {
   }
 
   #dropExpired(destination: Destination): void {
-    const before = this.#host.clock.now() - HELLO_GIVE_UP_MS;
+    const before = this.#host.clock.now() - HANDSHAKE_TIMEOUT_MS;
     for (;;) {
       const first = destination.queue[0];
       if (first === undefined || first.queuedAt > before) return;

@@ -20,9 +20,9 @@
 import { Writer } from '../base/bytes.ts';
 import {
   DATAGRAM_BYTES_MAX,
+  MTU_PROBE_TIMEOUT_MS,
+  MTU_REPROBE_INTERVAL_MS,
   PATH_BYTES_PROBED,
-  PROBE_LOST_MS,
-  PROBE_PAUSE_MS,
   PROBE_TRIES,
 } from '../base/limits.ts';
 import { type Fragment, type FragmentAck, writeFrame, writePadding } from '../wire/frame.ts';
@@ -63,13 +63,13 @@ export class PathSize {
   due(nowMs: number): number | null {
     if (this.isFixed || nowMs < this.#pausedUntil) return null;
     if (this.#probe !== null) {
-      if (nowMs < this.#probe.sentAt + PROBE_LOST_MS) return null;
+      if (nowMs < this.#probe.sentAt + MTU_PROBE_TIMEOUT_MS) return null;
       this.#probe = null;
       if (this.#tries >= PROBE_TRIES) this.#reject();
     }
     const size = this.#candidates[this.#candidate];
     if (size !== undefined && size > this.bytes) return size;
-    this.#pausedUntil = nowMs + PROBE_PAUSE_MS;
+    this.#pausedUntil = nowMs + MTU_REPROBE_INTERVAL_MS;
     this.#candidate = 0;
     return null;
   }

@@ -7,14 +7,14 @@
  *
  * Invariants:
  * - A result has exactly one encoding, so a retried request gets identical bytes.
- * - A result has at most ANSWER_BYTES_MAX bytes, excluding a transaction's `results`.
+ * - A result has at most RESULT_BYTES_MAX bytes, excluding a transaction's `results`.
  * - REASONS is append-only.
  */
 
 import { assert } from '../base/assert.ts';
 import type { Reader, Writer } from '../base/bytes.ts';
 import { isCode, REASONS, type Reason } from '../base/codes.ts';
-import { ANSWER_BYTES_MAX, DECODED_BATCH_WRITES_MAX } from '../base/limits.ts';
+import { DECODED_BATCH_WRITES_MAX, RESULT_BYTES_MAX } from '../base/limits.ts';
 import type { OperationResult } from '../state-machine/commands.ts';
 
 const REASON_INDEX: ReadonlyMap<Reason, number> = new Map(REASONS.map((reason, index) => [reason, index]));
@@ -37,7 +37,7 @@ export function encodeResult(writer: Writer, answer: OperationResult): void {
   encodeReason(writer, answer.reason);
   writer.varint(answer.value).varint(answer.ttlMs);
   assert(
-    writer.size - sizeBefore <= ANSWER_BYTES_MAX,
+    writer.size - sizeBefore <= RESULT_BYTES_MAX,
     () => `a result of ${writer.size - sizeBefore} bytes is too large`,
   );
   if (results !== undefined) writer.list(results, (result) => encodeSigned(writer, result));

@@ -1,7 +1,7 @@
 // The leader's retransmissions: their content, timing and number.
 
 import test from 'ava';
-import { REPEAT_FLOOR_MS } from '#core/base/limits.ts';
+import { PEER_RESEND_FLOOR_MS } from '#core/base/limits.ts';
 import { Stage, T } from './stage.ts';
 
 /** `a` is the leader, and has measured the acknowledgement latency. */
@@ -30,7 +30,7 @@ test('Raft: the leader resends an entry that both followers missed once the ackn
   t.is(stage.raft('a').retransmitAt, Number.POSITIVE_INFINITY, 'everything is acknowledged');
   const index = stage.propose('a', 'y') as number;
   t.is(stage.take('a>* append').length, 2);
-  t.is(wait(stage), REPEAT_FLOOR_MS);
+  t.is(wait(stage), PEER_RESEND_FLOOR_MS);
   stage.settle();
   t.is(stage.raft('a').commitIndex, index);
   t.is(stage.raft('a').retransmitAt, Number.POSITIVE_INFINITY);
@@ -55,7 +55,7 @@ test('Raft: the leader resends four times to an unresponsive member, at growing 
   while (stage.raft('a').retransmitAt < Number.POSITIVE_INFINITY) waits.push(wait(stage));
   t.deepEqual(
     waits,
-    [1, 1, 2, 4].map((times) => times * REPEAT_FLOOR_MS),
+    [1, 1, 2, 4].map((times) => times * PEER_RESEND_FLOOR_MS),
   );
   t.is(stage.take('a>c append').length, 5);
   t.is(stage.take('a>b append').length, 0);

@@ -4,11 +4,11 @@
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
 import {
-  CLIENT_AWAKE_MS,
+  CLIENT_DORMANT_AFTER_MS,
   DERIVATIONS_PER_SECOND_MAX,
   DESTINATIONS_MAX,
-  HELLO_GIVE_UP_MS,
-  HELLO_PAUSE_MIN_MS,
+  HANDSHAKE_TIMEOUT_MS,
+  HELLO_INTERVAL_MIN_MS,
   MESSAGE_BYTES_MAX,
   REASSEMBLY_BYTES_TOTAL,
   SEND_QUEUE_BYTES_PER_REMOTE,
@@ -26,7 +26,7 @@ test('Endpoint.send: while a remote is unresponsive, messages queue up to a limi
   const { clock, client } = pair({ seed: 13 });
   const nowhere = '10.9.9.9:1';
   t.true(client.endpoint.send(nowhere, utf8('x')));
-  clock.advance(HELLO_GIVE_UP_MS + 2_000);
+  clock.advance(HANDSHAKE_TIMEOUT_MS + 2_000);
   t.is(client.endpoint.counters.dropped.unreachable, 1);
   t.is(clock.timers, 0);
   let accepted = 0;
@@ -36,7 +36,7 @@ test('Endpoint.send: while a remote is unresponsive, messages queue up to a limi
   for (const other of ['10.9.9.9:2', '10.9.9.9:3', '10.9.9.9:4', '10.9.9.9:5'])
     while (client.endpoint.send(other, new Uint8Array(1_000_000))) accepted++;
   t.is(accepted, Math.floor(SEND_QUEUE_BYTES_TOTAL / 1_000_000), 'the total is limited too');
-  clock.advance(HELLO_GIVE_UP_MS + 2_000);
+  clock.advance(HANDSHAKE_TIMEOUT_MS + 2_000);
   while (client.endpoint.send(nowhere, new Uint8Array(1_000_000))) accepted--;
   for (const other of ['10.9.9.9:2', '10.9.9.9:3', '10.9.9.9:4', '10.9.9.9:5'])
     while (client.endpoint.send(other, new Uint8Array(1_000_000))) accepted--;
@@ -167,13 +167,13 @@ test('Endpoint: a server drops the channel of a long-idle client, accepts the cl
   const passed = record(network);
   for (const text of ['a', 'b']) {
     first!.endpoint.send(server.address, utf8(text));
-    clock.advance(0.6 * CLIENT_AWAKE_MS);
+    clock.advance(0.6 * CLIENT_DORMANT_AFTER_MS);
   }
   const { from } = server.received[0]!;
   third!.endpoint.send(server.address, utf8('others come'));
   clock.advance(50);
   t.true(server.endpoint.reply(from, utf8('awake')), 'the client was active recently');
-  clock.advance(CLIENT_AWAKE_MS);
+  clock.advance(CLIENT_DORMANT_AFTER_MS);
   second!.endpoint.send(server.address, utf8('c'));
   clock.advance(50);
   t.false(server.endpoint.reply(from, utf8('asleep')));
@@ -195,7 +195,7 @@ test('Channels: the limit on the number of clients also bounds how many dormant 
   const channels = new Channels(clock, { others: 2, awake: 0 });
   const boots = ['1', '2', '3', '4', '5'];
   for (const boot of boots) {
-    clock.advance(CLIENT_AWAKE_MS);
+    clock.advance(CLIENT_DORMANT_AFTER_MS);
     const remote = { keyClass: 'client', boot };
     channels.add({ remote, counter: 1, seenUpTo: 7, close: () => {} } as unknown as Channel);
   }
@@ -251,7 +251,7 @@ test('Endpoint: a server that evicted a client never reuses a counter for it', (
   for (let count = 0; count < 100; count++) {
     const { endpoint } = entropy.pick(clients);
     endpoint.suspect(server.address);
-    clock.advance(2 * HELLO_PAUSE_MIN_MS);
+    clock.advance(2 * HELLO_INTERVAL_MIN_MS);
     endpoint.send(server.address, utf8('a'));
     clock.advance(5);
   }
@@ -291,7 +291,7 @@ test('Endpoint.send: the number of destinations is bounded, and one in use is ne
     t.true(client.endpoint.send(`10.1.0.${count}:1`, utf8('x')));
   t.false(client.endpoint.send('10.2.0.1:1', utf8('x')));
   t.is(client.endpoint.counters.dropped['too-many-destinations'], 1);
-  clock.advance(HELLO_GIVE_UP_MS + 2_000);
+  clock.advance(HANDSHAKE_TIMEOUT_MS + 2_000);
   t.true(client.endpoint.send('10.2.0.1:1', utf8('x')));
 });
 

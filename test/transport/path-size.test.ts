@@ -1,7 +1,12 @@
 // Paths that silently drop large datagrams, as tunnels do when ICMP is filtered.
 
 import test from 'ava';
-import { DATAGRAM_BYTES_MAX, PATH_BYTES_PROBED, PROBE_LOST_MS, PROBE_PAUSE_MS } from '#core/base/limits.ts';
+import {
+  DATAGRAM_BYTES_MAX,
+  MTU_PROBE_TIMEOUT_MS,
+  MTU_REPROBE_INTERVAL_MS,
+  PATH_BYTES_PROBED,
+} from '#core/base/limits.ts';
 import { pair } from '../support/endpoints.ts';
 
 const LARGEST = PATH_BYTES_PROBED[0] as number;
@@ -32,7 +37,7 @@ test('Endpoint.send: messages of every size cross a path that drops packets abov
   for (const size of sizes) {
     const before = path.lost;
     send(size);
-    clock.advance(PROBE_LOST_MS);
+    clock.advance(MTU_PROBE_TIMEOUT_MS);
     t.true(path.lost - before <= 1, 'only a probe is lost, and nothing with it');
   }
   t.deepEqual(
@@ -45,10 +50,10 @@ test('Endpoint.send: messages of every size cross a path that drops packets abov
   const { lost } = path;
   for (let round = 0; round < 10; round++) send(5_000);
   t.is(path.lost, lost, 'the failed size is not retried');
-  clock.advance(PROBE_PAUSE_MS);
+  clock.advance(MTU_REPROBE_INTERVAL_MS);
   path.carriesBytes = LARGEST;
   send(5_000);
-  clock.advance(PROBE_LOST_MS);
+  clock.advance(MTU_PROBE_TIMEOUT_MS);
   send(5_000);
   t.is(path.largest, LARGEST);
   t.is(way()?.lostBytes, 0);
@@ -86,7 +91,7 @@ test("Endpoint.send: finds the datagram size of a WireGuard path, between Ethern
   const { clock, way, send } = narrow({ seed: 4, carriesBytes: 1_380 });
   for (let round = 0; round < 10; round++) {
     send(5_000);
-    clock.advance(PROBE_LOST_MS);
+    clock.advance(MTU_PROBE_TIMEOUT_MS);
   }
   t.is(way()?.datagramBytes, 1_372);
   t.is(way()?.lostBytes, LARGEST);

@@ -4,11 +4,11 @@ import test from 'ava';
 import { decode, Writer } from '#core/base/bytes.ts';
 import { CODE_TABLE, REASONS } from '#core/base/codes.ts';
 import {
-  ANSWER_BYTES_MAX,
   COUNTER_MAX,
   DECODED_NAME_BYTES_MAX,
   DECODED_VALUE_BYTES_MAX,
   RECORD_BYTES_MAX,
+  RESULT_BYTES_MAX,
 } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Operation, OperationResult } from '#core/state-machine/commands.ts';
@@ -100,7 +100,7 @@ test('decodeResult: every code and reason round-trips with a canonical encoding'
     for (const reason of REASONS) {
       const one: OperationResult = { code, reason, value: COUNTER_MAX, ttlMs: COUNTER_MAX };
       const bytes = bytesOfAnswer(one);
-      t.true(bytes.length <= ANSWER_BYTES_MAX);
+      t.true(bytes.length <= RESULT_BYTES_MAX);
       same(t, decode(bytes, decodeResult), { ok: true, value: one });
     }
   }

@@ -5,8 +5,8 @@ import { RefusedError, UnreachableError, UsageError } from '../../base/errors.ts
 import {
   COUNTER_MAX,
   LOGS_MAX,
+  LONG_POLL_MS_DEFAULT,
   PAGE_RECORDS_MAX,
-  PARK_MS_DEFAULT,
   READ_RECORDS_DEFAULT,
 } from '../../base/limits.ts';
 import type { LogInfo, Retention } from '../../state-machine/commands.ts';
@@ -137,7 +137,7 @@ export class AppendLogs {
     for (;;) {
       // With `onOutage` the iteration survives outages. But the first request is not a long poll, so that a wrong
       // address or encryption key fails quickly.
-      const waitMs = follow && (hasResponded || onOutage === undefined) ? PARK_MS_DEFAULT : 0;
+      const waitMs = follow && (hasResponded || onOutage === undefined) ? LONG_POLL_MS_DEFAULT : 0;
       let records: LogRecord[];
       try {
         records = await pages.page({ limit: PAGE_RECORDS_MAX, stale, waitMs, signal });

@@ -9,7 +9,7 @@
  */
 
 import { UnreachableError } from '../../base/errors.ts';
-import { KV_CHANGES_KEPT, PARK_MS_DEFAULT } from '../../base/limits.ts';
+import { KV_CHANGES_KEPT, LONG_POLL_MS_DEFAULT } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { WatchOptions } from '../options/types.ts';
 import type { RequestContext } from '../request/outcome.ts';
@@ -55,7 +55,7 @@ export class KeyWatch {
       if (initial) yield* this.#untilAborted([...first.entries].sort((a, b) => a.revision - b.revision));
     }
     // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.
-    let waitMs = options.since === undefined ? PARK_MS_DEFAULT : 0;
+    let waitMs = options.since === undefined ? LONG_POLL_MS_DEFAULT : 0;
     let isInOutage = false;
     for (let isTrimmed = false; ; ) {
       if (clusters !== this.#reader.clusters) {
@@ -79,7 +79,7 @@ export class KeyWatch {
           continue;
         }
         const response = await this.#changesSince(this.#since, waitMs);
-        waitMs = PARK_MS_DEFAULT;
+        waitMs = LONG_POLL_MS_DEFAULT;
         isInOutage = false;
         if (response.revision < this.#since) {
           // Revisions only grow within a cluster, so the caller's belong to another one.

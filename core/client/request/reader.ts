@@ -2,7 +2,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { RefusedError } from '../../base/errors.ts';
-import { PARKED_RESEND_MS } from '../../base/limits.ts';
+import { LONG_POLL_RESEND_MS } from '../../base/limits.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { adaptiveBackoff } from './backoff.ts';
 import type { Channel } from './channel.ts';
@@ -52,7 +52,7 @@ export class Reader {
     const timeoutMs = this.#timeoutMs + waitMs;
     const exchange = this.#channel.start({
       body,
-      backoff: adaptiveBackoff(this.#channel.entropy, waitMs > 0 ? PARKED_RESEND_MS : null),
+      backoff: adaptiveBackoff(this.#channel.entropy, waitMs > 0 ? LONG_POLL_RESEND_MS : null),
       timeoutMs,
     });
     const onAbort = (): void => exchange.withdraw();

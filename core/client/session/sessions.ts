@@ -19,7 +19,7 @@ import {
   BUSY_RECORD_BYTES_MAX,
   CLIENT_QUEUE_MAX,
   CLOSE_TIMEOUT_MS,
-  LARGE_SHARE_BYTES,
+  LARGE_RECORD_UNIT_BYTES,
   SESSION_WINDOW,
 } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
@@ -54,7 +54,7 @@ export interface SessionsOptions {
 export interface Admission {
   readonly kind: RequestKind;
   /**
-   * The request's share of the budget for large records and values, in units of LARGE_SHARE_BYTES; 0 if it is small.
+   * The request's share of the budget for large records and values, in units of LARGE_RECORD_UNIT_BYTES; 0 if it is small.
    */
   readonly largeUnits: number;
   readonly session: Session | null;
@@ -193,7 +193,7 @@ export class Sessions {
   ): Promise<Outcome> {
     const { kind = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
     // Limit the large requests in flight: more would only wait for the servers' disks.
-    const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
+    const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_RECORD_UNIT_BYTES) : 0;
     const job: Admission = { kind, session, about, largeUnits };
     const start = (target: Session): StartedRequest => {
       onStart?.();

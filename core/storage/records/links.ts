@@ -5,7 +5,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
-import { FILE_CHUNK_BYTES, FILES_AT_ONCE } from '../../base/limits.ts';
+import { CONCURRENT_FILE_OPERATIONS_MAX, FILE_CHUNK_BYTES } from '../../base/limits.ts';
 import type { Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import { errorCode, type FileStatus, type FileSystem } from '../fs/file-system.ts';
@@ -161,7 +161,7 @@ export async function reconcileLinks(
 ): Promise<void> {
   const { wanted, former, isDataFile, logger } = options;
   const names = (await fileSystem.list(FILES_DIRECTORY)).filter((name) => !wanted.has(name));
-  await forEachConcurrently(names, FILES_AT_ONCE, async (name) => {
+  await forEachConcurrently(names, CONCURRENT_FILE_OPERATIONS_MAX, async (name) => {
     const status = await fileSystem.status(linkPath(name));
     if (status === null) return;
     const original = former.get(name);
@@ -172,7 +172,7 @@ export async function reconcileLinks(
       logger.log('warn', 'kept a file in files/ that bramble did not create', { name });
     }
   });
-  await forEachConcurrently(wanted, FILES_AT_ONCE, ([name, path]) =>
+  await forEachConcurrently(wanted, CONCURRENT_FILE_OPERATIONS_MAX, ([name, path]) =>
     replaceLink(fileSystem, { name, path, isDataFile, logger }),
   );
 }

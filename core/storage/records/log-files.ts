@@ -9,7 +9,7 @@
  * - No leftover of an earlier process survives the sync for a manifest: recovery might mistake it for a segment.
  */
 
-import { CONCURRENT_LOG_WRITES_MAX, FILES_AT_ONCE } from '../../base/limits.ts';
+import { CONCURRENT_FILE_OPERATIONS_MAX, CONCURRENT_LOG_WRITES_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { StorageCounters } from '../interface.ts';
@@ -166,7 +166,7 @@ export class LogFiles {
 
   async #readIdentities(): Promise<ReadonlyMap<string, string>> {
     const paths = new Map<string, string>();
-    await forEachConcurrently(this.#pathsAtStartup, FILES_AT_ONCE, async (path) => {
+    await forEachConcurrently(this.#pathsAtStartup, CONCURRENT_FILE_OPERATIONS_MAX, async (path) => {
       const status = path.endsWith('.index') ? null : await this.#parts.fileSystem.status(path);
       if (status !== null) paths.set(status.identity, path);
     });
@@ -187,7 +187,7 @@ export class LogFiles {
     const retired = [...this.#retired];
     this.#retired.clear();
     const unneeded: Segment[] = [];
-    await forEachConcurrently(retired, FILES_AT_ONCE, async ([segment, name]) => {
+    await forEachConcurrently(retired, CONCURRENT_FILE_OPERATIONS_MAX, async ([segment, name]) => {
       const data = await fileSystem.status(dataPath(segment));
       if (this.#durablePins.has(segment) || this.#inFlightPins.has(segment)) {
         const index = await fileSystem.status(indexPath(segment));
@@ -205,7 +205,7 @@ export class LogFiles {
     if (unneeded.some((segment) => this.#durablyLinked.has(segment))) await this.#syncDirectories();
     await reads.drain();
     const paths = unneeded.flatMap((segment) => [indexPath(segment), dataPath(segment)]);
-    await forEachConcurrently(paths, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
+    await forEachConcurrently(paths, CONCURRENT_FILE_OPERATIONS_MAX, (path) => removeFile(this.#parts, path));
     return true;
   }
 
@@ -240,7 +240,9 @@ export class LogFiles {
     this.#areDirectoriesSynced = false;
     if (!this.hasLeftovers) return;
     await this.#syncDirectories();
-    await forEachConcurrently(this.#leftovers, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
+    await forEachConcurrently(this.#leftovers, CONCURRENT_FILE_OPERATIONS_MAX, (path) =>
+      removeFile(this.#parts, path),
+    );
     this.#leftovers.clear();
     this.#areDirectoriesSynced = false;
   }

@@ -6,7 +6,7 @@
  * the WAL replay reuses leftover files instead of rewriting them.
  */
 
-import { FILE_CHUNK_BYTES, FILES_AT_ONCE, VERIFY_AT_OPEN_BYTES } from '../../base/limits.ts';
+import { CONCURRENT_FILE_OPERATIONS_MAX, FILE_CHUNK_BYTES, VERIFY_AT_OPEN_BYTES } from '../../base/limits.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
@@ -106,7 +106,7 @@ function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]
 async function verify(handles: HandleCache, logs: readonly Log[], bytesMax: number): Promise<Unverified[]> {
   const unverified: Unverified[] = [];
   let remainingBytes = bytesMax;
-  await forEachConcurrently(logs, FILES_AT_ONCE, async (log) => {
+  await forEachConcurrently(logs, CONCURRENT_FILE_OPERATIONS_MAX, async (log) => {
     const { start, end } = log;
     await checkSegments(handles, log, end);
     const bytes = end.bytes - ((log.segments[0] as Segment).base as Position).bytes;

@@ -8,7 +8,7 @@
 
 import { assert, unreachable } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import { FILES_AT_ONCE } from '../../base/limits.ts';
+import { CONCURRENT_FILE_OPERATIONS_MAX } from '../../base/limits.ts';
 import type { FileEffect, LogInfo } from '../../state-machine/commands.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { RecordsState, RetentionSource, Storage } from '../interface.ts';
@@ -69,7 +69,9 @@ export class RecordStore {
       await options.fileSystem.syncDirectory(STORE_DIRECTORY);
     }
     if (!recovered.isRepairDeferred) {
-      await forEachConcurrently(recovered.logs, FILES_AT_ONCE, (log) => truncateInherited(options, log));
+      await forEachConcurrently(recovered.logs, CONCURRENT_FILE_OPERATIONS_MAX, (log) =>
+        truncateInherited(options, log),
+      );
       await store.#worker.files.sweep();
     }
     return store;

@@ -8,7 +8,12 @@
  * - A snapshot's sync covers every record that was applied before the snapshot was requested.
  */
 
-import { CLOSE_FILES_MS, FILE_CHUNK_BYTES, FILES_AT_ONCE, SPACE_CHECK_MS } from '../../base/limits.ts';
+import {
+  CLOSE_FILES_MS,
+  CONCURRENT_FILE_OPERATIONS_MAX,
+  FILE_CHUNK_BYTES,
+  SPACE_CHECK_MS,
+} from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
@@ -182,7 +187,7 @@ export class RecordWorker {
   async #repairAll(): Promise<void> {
     const logs = this.#isClosing ? [] : [...this.#unrepaired].filter((log) => !log.isDeleted);
     this.#unrepaired.clear();
-    await forEachConcurrently(logs, FILES_AT_ONCE, async (log) => {
+    await forEachConcurrently(logs, CONCURRENT_FILE_OPERATIONS_MAX, async (log) => {
       await truncateInherited(this.#parts, log).catch((error) => {
         // The scrubber has already reported the corruption.
         if (!(error instanceof DamageError)) throw error;

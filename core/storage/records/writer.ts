@@ -6,7 +6,11 @@
  */
 
 import { Writer } from '../../base/bytes.ts';
-import { CONCURRENT_LOG_WRITES_MAX, FILE_CHUNK_BYTES, FILES_AT_ONCE } from '../../base/limits.ts';
+import {
+  CONCURRENT_FILE_OPERATIONS_MAX,
+  CONCURRENT_LOG_WRITES_MAX,
+  FILE_CHUNK_BYTES,
+} from '../../base/limits.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import {
@@ -54,7 +58,7 @@ export class RecordWriter {
     };
     const uncreatedLogs = [...this.dirty].filter((log) => !lastSegment(log).exists);
     const existingLogs = [...this.dirty].filter((log) => lastSegment(log).exists);
-    await forEachConcurrently(uncreatedLogs, FILES_AT_ONCE, write);
+    await forEachConcurrently(uncreatedLogs, CONCURRENT_FILE_OPERATIONS_MAX, write);
     await forEachConcurrently(existingLogs, CONCURRENT_LOG_WRITES_MAX, write);
     return hasMore;
   }

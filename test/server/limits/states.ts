@@ -1,10 +1,10 @@
 // States at the stated limits. They are written as snapshots, since requests would need minutes to build them.
 
 import {
-  FIRST_ANSWER_BYTES,
-  FIRST_ANSWERS_BYTES_MAX,
+  CACHED_RESULT_BYTES,
   GRANTS_PER_SESSION_MAX,
   HOLDERS_MAX,
+  IDEMPOTENCY_TABLE_BYTES_MAX,
   KEYS_MAX,
   LOGS_MAX,
   SESSIONS_MAX,
@@ -70,7 +70,7 @@ function logs(): Pick<MachineImage, 'logs'> {
 }
 
 function cachedResults(): Pick<MachineImage, 'cachedResults'> {
-  const count = Math.floor(FIRST_ANSWERS_BYTES_MAX / (FIRST_ANSWER_BYTES + 36)) - SPARE;
+  const count = Math.floor(IDEMPOTENCY_TABLE_BYTES_MAX / (CACHED_RESULT_BYTES + 36)) - SPARE;
   return {
     cachedResults: times(count, (at) => ({
       key: idOf(at, 36),

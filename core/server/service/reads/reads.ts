@@ -10,10 +10,10 @@ import { critical, unreachable } from '../../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import { DamageError } from '../../../base/errors.ts';
 import {
+  LONG_POLL_MS_MAX,
+  LONG_POLLS_MAX,
   PAGE_BYTES_MAX,
   PAGE_RECORDS_MAX,
-  PARK_MS_MAX,
-  PARKED_READS_MAX,
   SEND_QUEUE_BYTES_PER_REMOTE,
 } from '../../../base/limits.ts';
 import type { Clock, Logger, Timer } from '../../../base/ports.ts';
@@ -262,11 +262,11 @@ export class Reads {
     timeoutResponse: ResponseBody,
   ): void {
     const key = keyOf(caller);
-    if (this.#parked.size >= PARKED_READS_MAX) {
+    if (this.#parked.size >= LONG_POLLS_MAX) {
       return read.respond(QUEUE_FULL);
     }
     const { clock } = this.#options;
-    const waitMs = Math.min(read.body.waitMs, PARK_MS_MAX);
+    const waitMs = Math.min(read.body.waitMs, LONG_POLL_MS_MAX);
     const timer = clock.after(waitMs, () => this.#unpark(key)?.respond(timeoutResponse));
     this.#parked.set(key, { ...read, caller, timer, dueAt: clock.now() + waitMs });
     const keys = this.#topics.get(read.topic);
