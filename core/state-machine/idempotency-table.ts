@@ -7,7 +7,7 @@
  *
  * Invariants:
  * - The time never decreases.
- * - A result is cached for CACHED_RESULT_TTL_MS after its entry's time. If the table is full, new keys are rejected.
+ * - A result is cached for FIRST_ANSWER_KEPT_MS after its entry's time. If the table is full, new keys are rejected.
  */
 
 import { ChurnMap } from '../base/churn.ts';
@@ -15,8 +15,8 @@ import { CODES, type Reason } from '../base/codes.ts';
 import {
   CACHED_RESULT_BYTES,
   CACHED_RESULT_BYTES_PER_WRITE,
-  CACHED_RESULT_TTL_MS,
-  IDEMPOTENCY_TABLE_BYTES_MAX,
+  FIRST_ANSWER_KEPT_MS,
+  FIRST_ANSWERS_BYTES_MAX,
 } from '../base/limits.ts';
 import type { OperationResult, WriteOperation } from './commands.ts';
 import type { CachedResultImage } from './image.ts';
@@ -68,7 +68,7 @@ export class IdempotencyTable {
 
   /** When the next key expires; Infinity if there is none. */
   get dueAtMs(): number {
-    return (this.#byTime[this.#oldest]?.timeMs ?? Number.POSITIVE_INFINITY) + CACHED_RESULT_TTL_MS;
+    return (this.#byTime[this.#oldest]?.timeMs ?? Number.POSITIVE_INFINITY) + FIRST_ANSWER_KEPT_MS;
   }
 
   /** The digest of the request that has used this key, or null. */
@@ -82,7 +82,7 @@ export class IdempotencyTable {
     this.#timeMs = timeMs;
     for (;;) {
       const cached = this.#byTime[this.#oldest] ?? null;
-      if (cached === null || timeMs - cached.timeMs < CACHED_RESULT_TTL_MS) break;
+      if (cached === null || timeMs - cached.timeMs < FIRST_ANSWER_KEPT_MS) break;
       this.#byKey.delete(cached.key);
       this.#bytes -= cachedResultBytes(cached);
       this.#byTime[this.#oldest++] = null;
@@ -97,7 +97,7 @@ export class IdempotencyTable {
     const cached = this.#byKey.get(key);
     if (cached !== undefined)
       return cached.digest === digest ? cached.answer : refused(CODES.badRequest, 'key-of-another-request');
-    if (this.#bytes + estimateResultBytes(key, operation) > IDEMPOTENCY_TABLE_BYTES_MAX)
+    if (this.#bytes + estimateResultBytes(key, operation) > FIRST_ANSWERS_BYTES_MAX)
       return refused(CODES.unavailable, 'too-many-idempotency-keys');
     const answer = execute();
     if (isCacheable(answer)) this.#insert({ key, digest, answer, timeMs: this.#timeMs });

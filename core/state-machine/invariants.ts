@@ -6,10 +6,10 @@
 import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import {
-  CACHED_RESULT_TTL_MS,
   CLIENT_IDS_MAX,
+  FIRST_ANSWER_KEPT_MS,
+  FIRST_ANSWERS_BYTES_MAX,
   GRANTS_PER_SESSION_MAX,
-  IDEMPOTENCY_TABLE_BYTES_MAX,
   KEYS_MAX,
   KV_CHANGES_BYTES_MAX,
   KV_CHANGES_KEPT,
@@ -310,7 +310,7 @@ function* checkKeyExpiries({ keyExpiries, entries }: MachineImage): Steps {
 function* checkIdempotencyTable({ timeMs, cachedResults }: MachineImage): Steps {
   const keys = new Set<string>();
   let bytes = 0;
-  let previous = Math.max(0, timeMs - CACHED_RESULT_TTL_MS + 1);
+  let previous = Math.max(0, timeMs - FIRST_ANSWER_KEPT_MS + 1);
   yield* each(cachedResults, (answer) => {
     assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two cached results`);
     assert(answer.timeMs >= previous, () => `the result for idempotency key ${answer.key} is out of order`);
@@ -319,5 +319,5 @@ function* checkIdempotencyTable({ timeMs, cachedResults }: MachineImage): Steps 
     bytes += cachedResultBytes(answer);
     previous = answer.timeMs;
   });
-  assert(bytes <= IDEMPOTENCY_TABLE_BYTES_MAX, 'the idempotency table exceeds its size limit');
+  assert(bytes <= FIRST_ANSWERS_BYTES_MAX, 'the idempotency table exceeds its size limit');
 }

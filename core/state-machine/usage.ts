@@ -2,8 +2,8 @@
 
 import {
   CLIENT_IDS_MAX,
+  FIRST_ANSWERS_BYTES_MAX,
   HOLDERS_MAX,
-  IDEMPOTENCY_TABLE_BYTES_MAX,
   KEYS_MAX,
   LEASES_MAX,
   LOGS_MAX,
@@ -19,7 +19,7 @@ const LIMITS = {
   keys: KEYS_MAX,
   values: VALUES_BYTES_MAX,
   logs: LOGS_MAX,
-  'idempotency-keys': IDEMPOTENCY_TABLE_BYTES_MAX,
+  'idempotency-keys': FIRST_ANSWERS_BYTES_MAX,
   'client-ids': CLIENT_IDS_MAX,
 } as const;
 

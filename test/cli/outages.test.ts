@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
-import { CACHED_RESULT_TTL_MS } from '#core/base/limits.ts';
+import { FIRST_ANSWER_KEPT_MS } from '#core/base/limits.ts';
 import { retryThroughOutages } from '#core/cli/outages.ts';
 import { exitForError } from '#core/cli/process/exit.ts';
 
@@ -36,7 +36,7 @@ test('outages: an unknown outcome is retried only with an idempotency key', asyn
 });
 
 test('outages: a success reports a possible duplicate if an indefinite attempt has outlived its idempotency key', async (t) => {
-  const attemptMs = CACHED_RESULT_TTL_MS / 2;
+  const attemptMs = FIRST_ANSWER_KEPT_MS / 2;
   t.like(await retry([UNKNOWN, UNREACHABLE], { attemptMs }), { mayBeDuplicate: true });
   t.like(await retry([UNREACHABLE, UNREACHABLE], { attemptMs }), { mayBeDuplicate: false });
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { CACHED_RESULT_TTL_MS, IDEMPOTENCY_TABLE_BYTES_MAX } from '#core/base/limits.ts';
+import { FIRST_ANSWER_KEPT_MS, FIRST_ANSWERS_BYTES_MAX } from '#core/base/limits.ts';
 import type { Cluster } from '../../sim/cluster.ts';
 import { inCluster, reasonOf } from '../../support/simulated.ts';
 
@@ -7,7 +7,7 @@ import { inCluster, reasonOf } from '../../support/simulated.ts';
 function crowd(cluster: Cluster): void {
   const table = cluster.leader?.server?.inside.machine.cachedResults ?? {};
   const real = () => Reflect.get(Object.getPrototypeOf(table), 'bytes', table);
-  Object.defineProperty(table, 'bytes', { get: () => real() + IDEMPOTENCY_TABLE_BYTES_MAX - 10_000 });
+  Object.defineProperty(table, 'bytes', { get: () => real() + FIRST_ANSWERS_BYTES_MAX - 10_000 });
 }
 
 for (const version of [4, 5]) {
@@ -25,7 +25,7 @@ for (const version of [4, 5]) {
         await put('through the same client', 'sensor'),
         await reasonOf(b.kv.put('a', 'b', { idempotencyKey: 'another client' })),
       ];
-      await pause(1.2 * CACHED_RESULT_TTL_MS);
+      await pause(1.2 * FIRST_ANSWER_KEPT_MS);
       const left = cluster.leader?.server?.inside.machine.counts.cachedResults;
       return { during, left, later: await put('one more', 'importer') };
     }, version);

@@ -6,7 +6,7 @@
  * each quarter of the remaining TTL, which bounds how much a failover extends it.
  */
 
-import { CLIENT_IDS_MAX, IDEMPOTENCY_TABLE_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
+import { CLIENT_IDS_MAX, FIRST_ANSWERS_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
@@ -50,7 +50,7 @@ export class Timekeeper {
     const keyMs = keyExpiries.dueAtMs;
     const progressMs =
       keyMs === NEVER ? NEVER : timeMs + Math.min((keyMs - timeMs) / 4, TIME_ENTRY_INTERVAL_MS);
-    const answersMs = cachedResults.bytes > IDEMPOTENCY_TABLE_BYTES_MAX / 2 ? cachedResults.dueAtMs : NEVER;
+    const answersMs = cachedResults.bytes > FIRST_ANSWERS_BYTES_MAX / 2 ? cachedResults.dueAtMs : NEVER;
     const idsMs = clientIds.size > CLIENT_IDS_MAX / 2 ? clientIds.dueAtMs : NEVER;
     return Math.min(keyMs, Math.max(timeMs + INTERVAL_MS_MIN, Math.min(progressMs, answersMs, idsMs)));
   }
