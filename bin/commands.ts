@@ -13,10 +13,14 @@ import { GATEWAY_COMMANDS } from '../gateway/command.ts';
 import { CHAOS } from '../lab/chaos/chaos.ts';
 import { LAB } from '../lab/interactive/lab.ts';
 
-const LINKS: Readonly<Record<string, string>> = { brambled: 'server', 'bramble-agent': 'agent' };
+const COMMANDS_BY_LINK_NAME: Readonly<Record<string, string>> = {
+  brambled: 'server',
+  'bramble-agent': 'agent',
+};
 
 const entry = isSea() ? null : fileURLToPath(new URL('./main.js', import.meta.url));
-const calledAs = LINKS[basename(process.argv0)] ?? LINKS[basename(process.argv[1] ?? '')];
+const impliedCommand =
+  COMMANDS_BY_LINK_NAME[basename(process.argv0)] ?? COMMANDS_BY_LINK_NAME[basename(process.argv[1] ?? '')];
 const args = process.argv.slice(2);
 
 export interface Build {
@@ -27,7 +31,7 @@ export interface Build {
 /** Adds the commands that live outside core to core's table: after `server`, except for `check`, which comes last. */
 function allCommands(commands: readonly Command[]): Command[] {
   const [server, ...others] = commands as [Command, ...Command[]];
-  const faults = [FAULT_LIST, FAULT_ADD, FAULT_CLEAR];
+  const faultCommands = [FAULT_LIST, FAULT_ADD, FAULT_CLEAR];
   return [
     server,
     AGENT,
@@ -36,7 +40,7 @@ function allCommands(commands: readonly Command[]): Command[] {
     ...GATEWAY_COMMANDS,
     LAB,
     CHAOS,
-    ...faults,
+    ...faultCommands,
     ...others,
     CHECK,
   ];
@@ -47,7 +51,7 @@ export const ALL_COMMANDS: readonly Command[] = allCommands(COMMANDS);
 /** `build` identifies the sources of a single binary or a package. It is null in a checkout. */
 export function start(build: Build | null = null): Promise<never> {
   return runProgram({
-    argv: calledAs === undefined ? args : [calledAs, ...args],
+    argv: impliedCommand === undefined ? args : [impliedCommand, ...args],
     commands: ALL_COMMANDS,
     entry,
     version: build?.version ?? manifest.version,

@@ -22,9 +22,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 
 const folder = import.meta.dirname;
-const packages = join(folder, '..', 'node_modules');
-const final = join(folder, 'lib');
-const staging = join(folder, `lib.${process.pid}`);
+const nodeModules = join(folder, '..', 'node_modules');
+const outputFolder = join(folder, 'lib');
+const stagingFolder = join(folder, `lib.${process.pid}`);
 
 /** The package's entry points; `files` in tsconfig.pack.json names the same. */
 const ENTRIES = ['index', 'rpc'];
@@ -34,30 +34,30 @@ function main(): void {
     // Left by a run that was killed.
     if (/^lib\.\d+$/.test(name)) rmSync(join(folder, name), { recursive: true });
   }
-  declare();
-  for (const name of readdirSync(staging, { recursive: true, encoding: 'utf8' })) {
-    const path = join(staging, name);
+  emitDeclarations();
+  for (const name of readdirSync(stagingFolder, { recursive: true, encoding: 'utf8' })) {
+    const path = join(stagingFolder, name);
     if (!name.endsWith('.d.ts')) continue;
     const fixed = fixDeclaration(readFileSync(path, 'utf8'));
-    refuseStraySpecifiers(name, fixed);
+    rejectCheckoutOnlyImports(name, fixed);
     writeFileSync(path, fixed);
   }
   bundle();
-  writeFileSync(join(staging, 'package.json'), '{ "type": "commonjs" }\n');
-  copyFileSync(join(folder, '..', 'LICENSE'), join(staging, 'LICENSE'));
-  copyFileSync(join(packages, 'libsodium', 'LICENSE'), join(staging, 'LICENSE.libsodium'));
-  rmSync(final, { recursive: true, force: true });
-  renameSync(staging, final);
+  writeFileSync(join(stagingFolder, 'package.json'), '{ "type": "commonjs" }\n');
+  copyFileSync(join(folder, '..', 'LICENSE'), join(stagingFolder, 'LICENSE'));
+  copyFileSync(join(nodeModules, 'libsodium', 'LICENSE'), join(stagingFolder, 'LICENSE.libsodium'));
+  rmSync(outputFolder, { recursive: true, force: true });
+  renameSync(stagingFolder, outputFolder);
 }
 
-function declare(): void {
-  const compiler = join(packages, 'typescript', 'bin', 'tsc');
+function emitDeclarations(): void {
+  const compiler = join(nodeModules, 'typescript', 'bin', 'tsc');
   if (!existsSync(compiler)) {
     fail(`Cannot build the package: no compiler at ${compiler}. Run npm ci in the checkout.`);
   }
   const { status, stdout } = spawnSync(
     process.execPath,
-    [compiler, '-p', 'tsconfig.pack.json', '--outDir', staging],
+    [compiler, '-p', 'tsconfig.pack.json', '--outDir', stagingFolder],
     { cwd: folder, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
   );
   // Print the compiler's output on stderr, because `npm pack --json` uses stdout for its result.
@@ -77,8 +77,8 @@ function bundle(): void {
     // libsodium reads this only in a browser.
     '--define:import.meta.url=undefined',
   ];
-  const outfile = `--outfile=${join(staging, 'library.js')}`;
-  execFileSync(join(packages, 'esbuild', 'bin', 'esbuild'), [...options, '--log-level=warning', outfile], {
+  const outfile = `--outfile=${join(stagingFolder, 'library.js')}`;
+  execFileSync(join(nodeModules, 'esbuild', 'bin', 'esbuild'), [...options, '--log-level=warning', outfile], {
     cwd: folder,
     input: library,
     stdio: ['pipe', 'ignore', 'inherit'],
@@ -89,21 +89,21 @@ function bundle(): void {
 function fixDeclaration(text: string): string {
   const fixed = text.replace(/((?:\bfrom|\bimport)\s*\(?\s*)(['"])(\.[^'"]*)\.ts\2/g, '$1$2$3.js$2');
   // The default libs lack the disposal types, so a project with default settings needs this reference.
-  const disposes = /\b(?:Async)?Disposable\b|\bSymbol\.(?:asyncD|d)ispose\b/.test(fixed);
-  return disposes ? `/// <reference lib="esnext.disposable" />\n${fixed}` : fixed;
+  const usesDisposal = /\b(?:Async)?Disposable\b|\bSymbol\.(?:asyncD|d)ispose\b/.test(fixed);
+  return usesDisposal ? `/// <reference lib="esnext.disposable" />\n${fixed}` : fixed;
 }
 
 /** Rejects import specifiers that resolve only in a checkout. */
-function refuseStraySpecifiers(name: string, text: string): void {
-  const stray = /(?:\bfrom|\bimport)\s*\(?\s*['"](#[^'"]*|\.[^'"]*(?<!\.d)\.ts)['"]/.exec(text);
-  if (stray !== null) {
-    fail(`Cannot pack lib/${name}: it imports "${stray[1]}". Import by a relative path that ends in .ts.`);
+function rejectCheckoutOnlyImports(name: string, text: string): void {
+  const match = /(?:\bfrom|\bimport)\s*\(?\s*['"](#[^'"]*|\.[^'"]*(?<!\.d)\.ts)['"]/.exec(text);
+  if (match !== null) {
+    fail(`Cannot pack lib/${name}: it imports "${match[1]}". Import by a relative path that ends in .ts.`);
   }
 }
 
 function fail(message: string): never {
   process.stderr.write(`${message}\n`);
-  rmSync(staging, { recursive: true, force: true });
+  rmSync(stagingFolder, { recursive: true, force: true });
   process.exit(1);
 }
 

@@ -31,8 +31,8 @@ export async function withClient(
   options: { readonly endless?: boolean; readonly handlesSignals?: boolean; readonly name?: string } = {},
 ): Promise<number> {
   const client = await openClient(context, options.name ?? '');
-  const unregisterCleanup = context.onEnd(() => close(client));
-  const interruptible = options.handlesSignals === true ? null : onInterrupt(() => close(client));
+  const unregisterCleanup = context.onEnd(() => closeClient(client));
+  const interruptible = options.handlesSignals === true ? null : onInterrupt(() => closeClient(client));
   const progressTimer = setTimeout(() => {
     if (options.endless === true) return;
     context.output.progress(`Waiting for a response from ${readServers(context).join(', ')}`);
@@ -47,7 +47,7 @@ export async function withClient(
     interruptible?.stop();
     context.output.progress('');
     unregisterCleanup();
-    await close(client);
+    await closeClient(client);
   }
 }
 
@@ -56,7 +56,7 @@ export function retryNotice({ message }: Error): string {
   return message.endsWith('?') ? `${message} Retrying` : `${message}; retrying`;
 }
 
-async function close(client: Client): Promise<void> {
+async function closeClient(client: Client): Promise<void> {
   await Promise.race([client.close(), new Promise((resolve) => setTimeout(resolve, CLOSE_MS_MAX).unref())]);
 }
 

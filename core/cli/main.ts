@@ -33,7 +33,7 @@ export async function main(argv: readonly string[], surroundings: Surroundings):
     isJson: requestsJson(argv, surroundings),
   };
   // A reader that closes stdout (`| head`) is not an error. The command closes its session and exits successfully.
-  const closed = new Promise<number>((resolve) => {
+  const stdoutClosed = new Promise<number>((resolve) => {
     output.onClosed((failed) => {
       if (state.onStdoutClosed !== null) return state.onStdoutClosed();
       state.failed = failed;
@@ -41,7 +41,7 @@ export async function main(argv: readonly string[], surroundings: Surroundings):
     });
   });
   try {
-    const exit = await Promise.race([run(argv, surroundings, cleanups, state), closed]);
+    const exit = await Promise.race([run(argv, surroundings, cleanups, state), stdoutClosed]);
     // If the result could not be written (a full disk), the outcome is unknown to the caller.
     return exit === EXIT.fine && state.failed ? EXIT.unknown : exit;
   } catch (error) {

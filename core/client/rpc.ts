@@ -199,14 +199,14 @@ class CourseworkEngine implements Engine {
     return this.#sessions.open({ action: 'Cannot connect' });
   }
 
-  async #perform(about: RequestContext, operation: Operation): Promise<number> {
-    const result = await this.#sessions.perform(about, operation);
+  async #perform(errorContext: RequestContext, operation: Operation): Promise<number> {
+    const result = await this.#sessions.perform(errorContext, operation);
     if (result.code === CODES.done) return result.value;
-    throw refusal({ ...about, currentToken: result.value }, result.code, result.reason);
+    throw refusal({ ...errorContext, currentToken: result.value }, result.code, result.reason);
   }
 
   async acquire(): Promise<void> {
-    const about: RequestContext = { action: `Cannot acquire lock "${FILES_LOCK}"`, lock: FILES_LOCK };
+    const errorContext: RequestContext = { action: `Cannot acquire lock "${FILES_LOCK}"`, lock: FILES_LOCK };
     const operation = {
       type: 'acquire',
       lock: FILES_LOCK,
@@ -216,11 +216,11 @@ class CourseworkEngine implements Engine {
       resendMs: COURSEWORK_RESEND_MS,
       wait: true,
     } as const;
-    const admission: Admission = { kind: 'ordinary', largeUnits: 0, session: null, about };
+    const admission: Admission = { kind: 'ordinary', largeUnits: 0, session: null, errorContext };
     this.#sessions.admitNow(admission, ({ id }) => this.#announcer.onAcquire(id, OWNER, undefined));
     for (;;) {
       try {
-        const token = await this.#perform(about, operation);
+        const token = await this.#perform(errorContext, operation);
         this.#depth = token === this.#token ? this.#depth + 1 : 1;
         this.#token = token;
         return;
@@ -228,7 +228,7 @@ class CourseworkEngine implements Engine {
         const reason = error instanceof BrambleError ? error.reason : null;
         // An earlier call stopped waiting, but is still in the lock's queue on the servers. Cancel it and queue again.
         if (reason === 'already-waiting')
-          await this.#sessions.perform(about, { type: 'cancel', lock: FILES_LOCK, owner: OWNER });
+          await this.#sessions.perform(errorContext, { type: 'cancel', lock: FILES_LOCK, owner: OWNER });
         // This client was paused and was removed from the queue. Queue again.
         else if (reason !== 'waiter-not-heard') throw error;
       }
@@ -237,20 +237,28 @@ class CourseworkEngine implements Engine {
 
   async append(name: string, data: Uint8Array): Promise<void> {
     const fence = this.#token === null ? null : { lock: FILES_LOCK, token: this.#token };
-    const about: RequestContext = { action: `Cannot append to "${name}"`, log: name, ...(fence ?? {}) };
-    await this.#perform(about, { type: 'append', log: name, data, fence });
+    const errorContext: RequestContext = {
+      action: `Cannot append to "${name}"`,
+      log: name,
+      ...(fence ?? {}),
+    };
+    await this.#perform(errorContext, { type: 'append', log: name, data, fence });
   }
 
   async release(): Promise<void> {
     const token = this.#token ?? 0;
-    const about: RequestContext = { action: `Cannot release lock "${FILES_LOCK}"`, lock: FILES_LOCK, token };
+    const errorContext: RequestContext = {
+      action: `Cannot release lock "${FILES_LOCK}"`,
+      lock: FILES_LOCK,
+      token,
+    };
     const operation = { type: 'release', lock: FILES_LOCK, owner: OWNER, token } as const;
     try {
-      let depth = await this.#perform(about, operation);
+      let depth = await this.#perform(errorContext, operation);
       this.#depth--;
       // The server also counts an acquire whose response was lost. Release that as well, or other clients would have to
       // wait for the lease to expire.
-      while (this.#depth <= 0 && depth > 0) depth = await this.#perform(about, operation);
+      while (this.#depth <= 0 && depth > 0) depth = await this.#perform(errorContext, operation);
       if (depth === 0) this.#token = null;
     } catch (error) {
       if (error instanceof BrambleError && error.code === CODES.notHolder) this.#token = null;

@@ -8,7 +8,7 @@
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
 import { parseCursor, parsePosition } from '../../core/client/recipes/consumer-position.ts';
 import type { ElectionState } from '../../core/client/recipes/elections.ts';
-import { CONSUMERS } from '../../core/client/recipes/layout.ts';
+import { CONSUMERS_PREFIX } from '../../core/client/recipes/layout.ts';
 import type { Machine } from '../../core/state-machine/machine.ts';
 import type { Events, Life } from '../world/events.ts';
 
@@ -97,7 +97,7 @@ export class RecipeGuarantees {
 
   /** Checks the final state, after every process has consumed the log to its end. */
   checkFinalState({ kv }: Machine): void {
-    const entry = kv.get(`${CONSUMERS}${LOG}@${CONSUMER}`);
+    const entry = kv.get(`${CONSUMERS_PREFIX}${LOG}@${CONSUMER}`);
     const position = parseCursor((entry && parsePosition(entry))?.cursor ?? '').offset;
     if (position < this.#appended)
       this.#fail(`the consumer stopped at ${position} of ${this.#appended} records`);

@@ -92,8 +92,8 @@ export const CLIENTS: readonly Mutation[] = [
   {
     title: 'a client does not renew immediately after a suspension',
     file: 'core/client/session/suspend-aware-timers.ts',
-    from: '- before > SLEPT_MS_MIN;',
-    to: '- before > Number.POSITIVE_INFINITY;',
+    from: '- sleptMsBefore > SLEPT_MS_MIN;',
+    to: '- sleptMsBefore > Number.POSITIVE_INFINITY;',
     within: 20,
     ...SUSPENDED_CLIENT,
   },

@@ -22,8 +22,8 @@ export const RECIPES: readonly Mutation[] = [
     ...SEEDS,
     title: 'an observer that is cut off keeps reporting its last leader',
     file: `${FOLDER}/observer.ts`,
-    from: 'if (json === reported) continue;',
-    to: 'if (json === reported || state === UNKNOWN) continue;',
+    from: 'if (json === lastReportedJson) continue;',
+    to: 'if (json === lastReportedJson || state === UNKNOWN) continue;',
     kinds: ['client-cut', 'partition'],
   },
   {

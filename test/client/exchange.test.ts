@@ -247,7 +247,7 @@ test('Exchange: the outcome stays unknown when a refusal arrives for an attempt 
 test('Exchange: remembers the send times of its newest attempts only', (t) => {
   const clock = new ManualClock();
   const endpoint = new FakeServers(clock);
-  const ports = { clock, endpoint, tracker: new LeaderTracker([A]), servedAt: 0 };
+  const ports = { clock, endpoint, tracker: new LeaderTracker([A]), lastSuccessAt: 0 };
   const pace = adaptiveBackoff(new Prng(1));
   const options: ExchangeOptions = {
     body: { type: 'ping' },
@@ -500,7 +500,7 @@ test('Exchange: the backoff of a pinned request grows, even after all servers ha
     backoff: adaptiveBackoff(new Prng(1)),
     timeoutMs: 1_000,
   } as const;
-  new Exchange(1, { clock, endpoint, tracker, servedAt: 0 }, options, () => {});
+  new Exchange(1, { clock, endpoint, tracker, lastSuccessAt: 0 }, options, () => {});
   await pass(clock, 1_000);
   t.is(endpoint.sent.length, 7);
 });

@@ -27,7 +27,7 @@ import { decodeCommand } from '../../wire/command-codec.ts';
 import type { SnapshotPayload } from '../../wire/peer-codec.ts';
 import { encodeMachine } from '../../wire/snapshot-codec.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
-import { VERSION_MAX } from '../server/data-directory.ts';
+import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
 
 /** Discards crash-recovery messages, which are irrelevant to a backup. */
 const NULL_LOGGER: Logger = { log: () => {} };
@@ -44,13 +44,13 @@ export interface StoppedServer {
 export async function openStoppedServer(directory: string): Promise<StoppedServer> {
   const release = await lockDataDirectory(directory);
   try {
-    const contents = await read(directory);
+    const contents = await readDataDirectory(directory);
     const close = async (): Promise<void> => {
       await contents.handles.close();
       await release();
     };
     try {
-      return { ...replay(contents), close };
+      return { ...replayLog(contents), close };
     } catch (error) {
       await contents.handles.close();
       throw error;
@@ -86,7 +86,7 @@ function noClusterDataError(directory: string): CommandError {
   return badConfiguration(`${directory} contains no cluster data; set --data to a server’s data directory`);
 }
 
-async function read(directory: string): Promise<Contents & { readonly storageId: string }> {
+async function readDataDirectory(directory: string): Promise<Contents & { readonly storageId: string }> {
   const fileSystem = rootedFileSystem(readOnlyFileSystem(realFileSystem), directory, () => {});
   const storageId = await readIdentity(fileSystem);
   if (storageId === null) throw noClusterDataError(directory);
@@ -96,14 +96,14 @@ async function read(directory: string): Promise<Contents & { readonly storageId:
   throw noClusterDataError(directory);
 }
 
-function replay(contents: Contents & { readonly storageId: string }): Omit<StoppedServer, 'close'> {
+function replayLog(contents: Contents & { readonly storageId: string }): Omit<StoppedServer, 'close'> {
   const { storageId, snapshot, log } = contents;
   const { hardState, entries, sealed, cutBytes } = log;
   const recovered = { storageId, fresh: false, hardState, snapshot, entries, sealed, cutBytes };
   const configuration = storedConfiguration(recovered);
   if (configuration === null) throw new CommandError('The Raft log contains no membership', EXIT.refused);
-  if (configuration.version > VERSION_MAX) {
-    const problem = `cluster version ${configuration.version}, but this release supports up to ${VERSION_MAX}`;
+  if (configuration.version > SUPPORTED_VERSION_MAX) {
+    const problem = `cluster version ${configuration.version}, but this release supports up to ${SUPPORTED_VERSION_MAX}`;
     throw badConfiguration(`The directory has ${problem}; use the release that wrote it`);
   }
   const machine = snapshotMachine(recovered);
@@ -153,11 +153,11 @@ async function* readAllRecords(
   contents: Contents,
   unsnapshotted: UnsnapshottedRecords,
 ): AsyncGenerator<Uint8Array> {
-  const stored = new Map(contents.records.logs.map((log) => [log.id, log]));
+  const storedLogs = new Map(contents.records.logs.map((log) => [log.id, log]));
   for (const { id, start, count } of machine.logsAfter('', LOGS_MAX).logs) {
     const tail = unsnapshotted.forLog(id);
     const storedCount = count - tail.length;
-    const log = stored.get(id);
+    const log = storedLogs.get(id);
     for (let from = start; log !== undefined && from < storedCount; ) {
       const range = { from, to: storedCount, bytesMax: FILE_CHUNK_BYTES };
       const records = await readLog(contents.handles, log, range);

@@ -25,7 +25,7 @@ import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
 const MAGIC = utf8('bramble backup 1\n');
 const CHUNK_BYTES = 1_048_576;
-const FRAME_BYTES = 8;
+const BLOCK_OVERHEAD_BYTES = 8;
 /** Large enough for a state machine in which every table (keys, locks, sessions and so on) is at its size limit. */
 const BLOCK_BYTES_MAX = 1_073_741_824;
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -50,12 +50,12 @@ async function checkReplaceable(file: string, path: string): Promise<void> {
 }
 
 /**
- * Writes a backup to `path`. `fill` receives two functions: `block` writes one block, and `restart` discards all blocks
+ * Writes a backup to `path`. `writeBlocks` gets two functions: `block` writes one block, and `restart` discards all blocks
  * written so far.
  */
 export async function writeBackup(
   path: string,
-  fill: (
+  writeBlocks: (
     block: (bytes: Uint8Array | SnapshotBytes) => Promise<void>,
     restart: () => Promise<void>,
   ) => Promise<void>,
@@ -68,18 +68,18 @@ export async function writeBackup(
   await checkReplaceable(path, path);
   await checkReplaceable(temporary, path);
   // The temporary name may belong to a backup that was killed, or to one that is still running.
-  const opened = rm(temporary, { force: true }).then(() => open(temporary, 'ax', 0o600));
-  const isOurs = ({ fd }: FileHandle): boolean =>
+  const opening = rm(temporary, { force: true }).then(() => open(temporary, 'ax', 0o600));
+  const ownsTemporaryName = ({ fd }: FileHandle): boolean =>
     statSync(temporary, { throwIfNoEntry: false })?.ino === fstatSync(fd).ino;
-  const remove = (file: FileHandle): void => {
-    if (isOurs(file)) rmSync(temporary, { force: true });
+  const removeTemporary = (file: FileHandle): void => {
+    if (ownsTemporaryName(file)) rmSync(temporary, { force: true });
   };
-  const stop = async (signal: NodeJS.Signals): Promise<void> => {
-    await opened.then(remove).catch(() => {});
+  const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
+    await opening.then(removeTemporary).catch(() => {});
     process.kill(process.pid, signal);
   };
-  for (const signal of TERMINATION_SIGNALS) process.once(signal, stop);
-  const file = await opened.catch((error: Error) => {
+  for (const signal of TERMINATION_SIGNALS) process.once(signal, onSignal);
+  const file = await opening.catch((error: Error) => {
     throw wrongUsage(`Cannot write ${path}: ${error.message}`);
   });
   try {
@@ -104,22 +104,22 @@ export async function writeBackup(
       buffer.clear(() => {});
       await file.truncate(MAGIC.length);
     };
-    await fill(block, restart);
+    await writeBlocks(block, restart);
     await block(new Uint8Array());
     await flush();
     await file.sync();
-    if (!isOurs(file)) {
+    if (!ownsTemporaryName(file)) {
       const problem = 'another backup to this file has started';
       throw new CommandError(`Cannot write ${path}: ${problem}; run one at a time`, EXIT.refused);
     }
     await rename(temporary, path);
   } catch (error) {
-    remove(file);
+    removeTemporary(file);
     // Wrap only file system errors, such as a full disk. Other errors already have a clear message.
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
     throw new CommandError(`Cannot write ${path}: ${(error as Error).message}`, EXIT.refused);
   } finally {
-    for (const signal of TERMINATION_SIGNALS) process.off(signal, stop);
+    for (const signal of TERMINATION_SIGNALS) process.off(signal, onSignal);
     await file.close();
   }
 }
@@ -179,10 +179,10 @@ export class BackupReader {
 
   /** Returns the next block. An empty block marks the end of the file. */
   async block(): Promise<Uint8Array> {
-    const size = new Reader(await this.#readExactly(FRAME_BYTES / 2)).u32();
+    const size = new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32();
     if (size > BLOCK_BYTES_MAX) throw this.#corruptionError('a block length is corrupt');
     const bytes = await this.#readExactly(size);
-    if (new Reader(await this.#readExactly(FRAME_BYTES / 2)).u32() !== crc32c(bytes)) {
+    if (new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32() !== crc32c(bytes)) {
       throw this.#corruptionError('it does not match its checksum');
     }
     return bytes;

@@ -43,26 +43,26 @@ export async function backUp(context: Context): Promise<number> {
   if (context.settings.source('data') === 'flag') return backUpStopped(context, path);
   return withClient(context, async (client) => {
     const { output } = context;
-    let copied = { index: 0, logs: 0, records: 0 };
+    let summary = { index: 0, logs: 0, records: 0 };
     await writeBackup(path, async (write, restart) => {
       const copy = async (): Promise<void> => {
         const countBytes = progressCounter(output, 'Copied');
-        const block = (bytes: Uint8Array): Promise<void> => {
+        const writeBlock = (bytes: Uint8Array): Promise<void> => {
           countBytes(bytes);
           return write(bytes);
         };
         const state = await client.state();
         const payload = readPayload(state);
-        await block(state);
-        const records = await copyLogs(client, payload, block);
-        copied = { index: payload.index, logs: payload.logs.length, records };
+        await writeBlock(state);
+        const records = await copyLogs(client, payload, writeBlock);
+        summary = { index: payload.index, logs: payload.logs.length, records };
       };
       await retryUntilComplete(copy, async (problem) => {
         output.message(`${problem}. Restarting the backup.`);
         await restart();
       });
     });
-    const { index, logs, records } = copied;
+    const { index, logs, records } = summary;
     if (context.settings.switch('json')) await output.json({ file: path, index, logs, records });
     else if (!context.settings.switch('quiet'))
       await output.line(`${path}: ${logs} logs with ${records} records, as of entry ${index}`);
@@ -75,12 +75,12 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
   const { index, term, logs } = server.payload;
   let records = 0;
   try {
-    await writeBackup(path, async (block) => {
+    await writeBackup(path, async (writeBlock) => {
       const countBytes = progressCounter(output, 'Copied');
-      await block(new SnapshotBytes(server.payload));
+      await writeBlock(new SnapshotBytes(server.payload));
       for await (const record of server.records()) {
         countBytes(record);
-        await block(record);
+        await writeBlock(record);
         records += 1;
       }
     });
@@ -148,7 +148,7 @@ export async function retryUntilComplete(
 export async function copyLogs(
   client: Pick<Client, 'read' | 'recordsOf' | 'logs'>,
   { index, logs }: Pick<SnapshotPayload, 'index' | 'logs'>,
-  block: (bytes: Uint8Array) => Promise<void>,
+  writeBlock: (bytes: Uint8Array) => Promise<void>,
 ): Promise<number> {
   let isPinned = true;
   const read: ReadPage = async ({ id, name, count }, from) => {
@@ -166,12 +166,12 @@ export async function copyLogs(
     return records.map(({ data }) => data);
   };
   let records = 0;
-  for (const log of logs) records += await copyLog(read, log, block);
+  for (const log of logs) records += await copyLog(read, log, writeBlock);
   if (isPinned) return records;
-  const trimmed = logs.filter(({ start, count }) => start > 0 && start < count);
-  if (trimmed.length === 0) return records;
+  const trimmedLogs = logs.filter(({ start, count }) => start > 0 && start < count);
+  if (trimmedLogs.length === 0) return records;
   const ids = new Set((await client.logs.list()).map(({ id }) => id));
-  for (const { id, name } of trimmed) if (!ids.has(id)) throw logReplacedError(name);
+  for (const { id, name } of trimmedLogs) if (!ids.has(id)) throw logReplacedError(name);
   return records;
 }
 
@@ -181,20 +181,20 @@ type ReadPage = (log: LogInfo, from: number) => Promise<readonly Uint8Array[]>;
 async function copyLog(
   read: ReadPage,
   log: LogInfo,
-  block: (bytes: Uint8Array) => Promise<void>,
+  writeBlock: (bytes: Uint8Array) => Promise<void>,
 ): Promise<number> {
   const { name, start, count } = log;
-  let chain = 0;
+  let chainChecksum = 0;
   for (let from = start; from < count; ) {
     const records = await read(log, from);
     if (records.length === 0) throw logReplacedError(name);
     for (const data of records) {
-      chain = crc32c(data, chain);
-      await block(data);
+      chainChecksum = crc32c(data, chainChecksum);
+      await writeBlock(data);
     }
     from += records.length;
   }
-  if (start === 0 && chain !== log.chain) throw logReplacedError(name);
+  if (start === 0 && chainChecksum !== log.chain) throw logReplacedError(name);
   return count - start;
 }
 

@@ -17,7 +17,7 @@ const FILE_TIME_SLACK_MS = 26 * 3_600_000;
 
 export interface FloorInput {
   /** The value of --floor, or null. */
-  readonly given: number | null;
+  readonly requestedFloor: number | null;
   /** The highest fencing token, revision or id that the backup's cluster had issued. */
   readonly highest: number;
   /** The wall-clock time and the backup file's modification time, in milliseconds since 1970. */
@@ -27,11 +27,11 @@ export interface FloorInput {
 
 /** Throws a CommandError if the given floor is out of range, or if none is given and the clock is implausible. */
 export function chooseFloor(input: FloorInput): number {
-  const { given, highest, nowMs } = input;
-  if (given !== null) {
-    if (given > highest && given <= RESTORE_FLOOR_MAX) return given;
+  const { requestedFloor, highest, nowMs } = input;
+  if (requestedFloor !== null) {
+    if (requestedFloor > highest && requestedFloor <= RESTORE_FLOOR_MAX) return requestedFloor;
     throw wrongUsage(
-      `bramble restore: --floor is ${given}; it must be above ${highest}, the highest number in the backup, and at most ${RESTORE_FLOOR_MAX}`,
+      `bramble restore: --floor is ${requestedFloor}; it must be above ${highest}, the highest number in the backup, and at most ${RESTORE_FLOOR_MAX}`,
     );
   }
   const problem = clockProblem(input);

@@ -41,7 +41,7 @@ export async function restore(context: Context): Promise<number> {
   const { positionals, folder, settings, output } = context;
   const directory = fromFolder(folder, settings.text('data') as string);
   const { node, cluster, address } = readIdentity(settings);
-  const given = readFloorFlag(context);
+  const requestedFloor = readFloorFlag(context);
   const path = fromFolder(folder, positionals[0] as string);
   const file = await BackupReader.open(path);
   const { mtimeMs: modifiedMs } = await stat(path);
@@ -50,7 +50,7 @@ export async function restore(context: Context): Promise<number> {
   const existingNames = await listDirectory(directory);
   const storage = await openForRestore({ directory, ...ports });
   let isComplete = false;
-  const work = async (): Promise<number> => {
+  const restoreAll = async (): Promise<number> => {
     if (!storage.recovered.fresh) {
       throw badConfiguration(`${directory} already contains data; set --data to an empty directory`);
     }
@@ -59,13 +59,13 @@ export async function restore(context: Context): Promise<number> {
     await realFileSystem.syncDirectory(directory);
     const self = { node, storageId: storage.recovered.storageId, address, voter: true };
     const payload = readPayload(await file.block());
-    checkNames(payload);
-    const { image, floor } = restoredState(payload, { given, nowMs: Date.now(), modifiedMs });
+    checkLogNames(payload);
+    const { image, floor } = restoredState(payload, { requestedFloor, nowMs: Date.now(), modifiedMs });
     const oldConfiguration = decodeConfiguration(payload.configuration);
     const version = oldConfiguration.ok ? oldConfiguration.value.version : 1;
     // With the retention policies, storage can restore a trimmed log as segments, so that the next trim frees space.
-    const keeps = new Map(image.keeps.map(({ log, keep }) => [log, keep]));
-    storage.setRetentionSource({ version: () => version, keep: (log) => keeps.get(log) ?? {} });
+    const retentionByLog = new Map(image.keeps.map(({ log, keep }) => [log, keep]));
+    storage.setRetentionSource({ version: () => version, keep: (log) => retentionByLog.get(log) ?? {} });
     // The encoded state can take hundreds of megabytes, and only its decoded form is needed from here on.
     discard(payload.machine);
     const configuration = encodeConfiguration({
@@ -76,12 +76,12 @@ export async function restore(context: Context): Promise<number> {
     });
     const logs: LogInfo[] = [];
     const countBytes = progressCounter(output, 'Restored');
-    const next = async (): Promise<Uint8Array> => {
+    const readRecord = async (): Promise<Uint8Array> => {
       const data = await file.block();
       countBytes(data);
       return data;
     };
-    for (const log of image.logs) logs.push(await restoreLog(storage, log, next));
+    for (const log of image.logs) logs.push(await restoreLog(storage, log, readRecord));
     if ((await file.block()).length > 0)
       throw new CommandError('The backup file has more records than its manifest lists', EXIT.refused);
     const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
@@ -93,7 +93,7 @@ export async function restore(context: Context): Promise<number> {
   };
   const diskFull = watchForFullDisk(storage, directory);
   try {
-    return await Promise.race([work(), diskFull.failure]);
+    return await Promise.race([restoreAll(), diskFull.failure]);
   } finally {
     diskFull.cancel();
     await storage.close();
@@ -144,7 +144,7 @@ async function openForRestore(options: Parameters<typeof openStorage>[0]): Promi
 }
 
 /** Log names become file names, so a forged backup could otherwise write to any path. */
-function checkNames({ logs }: SnapshotPayload): void {
+function checkLogNames({ logs }: SnapshotPayload): void {
   const invalidLog = logs.find(({ name }) => !isName(name));
   if (invalidLog === undefined) return;
   const problem = `${JSON.stringify(invalidLog.name)} is not a valid log name`;
@@ -158,7 +158,11 @@ function checkNames({ logs }: SnapshotPayload): void {
  * Writes the records of one log, and returns its updated metadata. For records trimmed before the backup, only the
  * count is known.
  */
-async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Uint8Array>): Promise<LogInfo> {
+async function restoreLog(
+  storage: Storage,
+  log: LogInfo,
+  readRecord: () => Promise<Uint8Array>,
+): Promise<LogInfo> {
   const { id, name, start, count } = log;
   // A trimmed log's checksum chain restarts, because the trimmed records are unavailable. Their sizes are also unknown,
   // so each counts as one byte, the minimum record size.
@@ -166,7 +170,7 @@ async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Ui
   let bytes = start;
   storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
   for (let ordinal = start; ordinal < count; ordinal++) {
-    const data = await next();
+    const data = await readRecord();
     chain = crc32c(data, chain);
     bytes += data.length;
     storage.stage([{ type: 'record', id, data }]);

@@ -7,7 +7,7 @@ import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 
-async function show({ output, settings }: Context, versions: Versions): Promise<number> {
+async function printVersions({ output, settings }: Context, versions: Versions): Promise<number> {
   if (settings.switch('json')) {
     await output.json(versions);
     return EXIT.fine;
@@ -30,7 +30,7 @@ export const CLUSTER_VERSION_SHOW: Command = {
   examples: ['bramble cluster-version'],
   run: (context) =>
     withClient(context, async (client) =>
-      show(context, clusterVersions(await client.status({ everyMember: true }))),
+      printVersions(context, clusterVersions(await client.status({ everyMember: true }))),
     ),
 };
 
@@ -56,6 +56,6 @@ export const CLUSTER_VERSION_RAISE: Command = {
           EXIT.unknown,
         );
       });
-      return show(context, clusterVersions(status));
+      return printVersions(context, clusterVersions(status));
     }),
 };

@@ -2,7 +2,7 @@
 
 import type { ClusterStatus } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import { describeSize, pathSizes } from '../io/path-sizes.ts';
+import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
 import { columns } from '../io/record-text.ts';
 import { tableRows, tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
@@ -72,7 +72,7 @@ export const STATUS: Command = {
           await output.line(`${server.status.node}: ${output.colour('yellow', server.status.health)}`);
         }
       }
-      for (const size of pathSizes(status)) await output.line(describeSize(size));
+      for (const size of pathSizes(status)) await output.line(describeDatagramSize(size));
       const raiseNotice = describeAvailableRaise(status);
       if (raiseNotice !== null) await output.line(`\`bramble cluster-version raise\` is due: ${raiseNotice}`);
       if (status.servers.some((server) => server.status?.insecure === true)) {

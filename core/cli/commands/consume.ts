@@ -2,15 +2,15 @@
 
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm, printList } from '../io/report.ts';
-import { GRACE, JOB_TTL, readGrace, readTtl } from '../lock/hold-flags.ts';
-import { CLIENT_NAME } from '../lock/holder-name.ts';
-import { name as commandName } from '../parsing/arguments.ts';
+import { GRACE_FLAG, JOB_TTL_FLAG, readGrace, readTtl } from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
+import { commandName } from '../parsing/arguments.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { CMD_EXITS } from './lock.ts';
+import { CMD_EXIT_NOTES } from './lock.ts';
 
-const NAME: Flag = {
+const NAME_FLAG: Flag = {
   name: 'name',
   type: 'text',
   placeholder: 'NAME',
@@ -37,7 +37,7 @@ export const CONSUME: Command = {
   positionals: [{ name: 'LOG' }],
   child: 'required',
   flags: [
-    NAME,
+    NAME_FLAG,
     {
       name: 'from',
       type: 'text',
@@ -51,13 +51,13 @@ export const CONSUME: Command = {
       type: 'switch',
       help: 'continue with a warning if unconsumed records were trimmed, or the log was recreated',
     },
-    JOB_TTL,
-    GRACE,
-    CLIENT_NAME,
+    JOB_TTL_FLAG,
+    GRACE_FLAG,
+    CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
-  exitNotes: CMD_EXITS,
+  exitNotes: CMD_EXIT_NOTES,
   examples: [
     'bramble consume orders --name mailer -- ./send-receipt',
     'bramble consume orders --name archive --no-follow -- sh -c "cat >> orders.txt"',
@@ -98,13 +98,13 @@ export const CONSUME_LIST: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble consume list orders'],
   async run(context) {
-    const [only] = context.positionals;
+    const [logFilter] = context.positionals;
     return withClient(context, async (client) => {
-      await printList(context, await client.consumers.list(only), {
+      await printList(context, await client.consumers.list(logFilter), {
         header: ['LOG', 'CONSUMER', 'NEXT', 'LAG', 'STATE'],
         row: ({ log, name, offset, lag, state }) => [log, name, String(offset), String(lag), state],
         json: ({ log, name, ...rest }) => ({ log, consumer: name, ...rest }),
-        empty: only === undefined ? 'No log has consumers.' : `Log "${only}" has no consumers.`,
+        empty: logFilter === undefined ? 'No log has consumers.' : `Log "${logFilter}" has no consumers.`,
       });
       return EXIT.fine;
     });
@@ -117,7 +117,7 @@ export const CONSUME_SEEK: Command = {
   summary: 'Set a stopped consumer’s position to an offset, start or end',
   details: ['POSITION is the next record to consume. The consumer is created if it does not exist.'],
   positionals: [{ name: 'LOG' }, { name: 'POSITION' }],
-  flags: [NAME, ...CLIENT_FLAGS],
+  flags: [NAME_FLAG, ...CLIENT_FLAGS],
   exits: CONNECTION_EXITS,
   examples: ['bramble consume seek orders 42 --name mailer', 'bramble consume seek orders end --name mailer'],
   async run(context) {
@@ -147,7 +147,7 @@ export const CONSUME_DELETE: Command = {
   family: 'client',
   summary: 'Delete a stopped consumer’s position',
   positionals: [{ name: 'LOG' }],
-  flags: [NAME, ...CLIENT_FLAGS],
+  flags: [NAME_FLAG, ...CLIENT_FLAGS],
   exits: CONNECTION_EXITS,
   examples: ['bramble consume delete orders --name mailer'],
   async run(context) {

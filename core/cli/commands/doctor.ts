@@ -20,7 +20,7 @@ interface InstalledPaths {
 }
 
 /** The configuration file and data directory that the Debian package's systemd unit uses. */
-const INSTALLED: InstalledPaths = { config: '/etc/bramble/server.json', data: '/var/lib/bramble' };
+const INSTALLED_PATHS: InstalledPaths = { config: '/etc/bramble/server.json', data: '/var/lib/bramble' };
 
 const COLOURS = { ok: 'green', warning: 'yellow', wrong: 'red' } as const;
 
@@ -29,7 +29,7 @@ export const DOCTOR: Command = {
   family: 'local',
   summary: 'Diagnose this node and suggest fixes',
   details: [
-    `CONFIG is the server’s configuration file; the default is ${INSTALLED.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
+    `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
     'On a machine without a server, doctor checks the cluster in BRAMBLE_SERVERS. Like any client, it then needs BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
     'Checks the configuration, the encryption keys, the disk (with a few small writes), the clock, system limits, the server and the other members. With --json, each line is {"about","state","text","remedy"}.',
   ],
@@ -41,11 +41,11 @@ export const DOCTOR: Command = {
   run: (context) => runDoctor(context),
 };
 
-/** `installed`: the default paths of a server installed on this machine. */
-export async function runDoctor(context: Context, installed = INSTALLED): Promise<number> {
+/** `installedPaths`: the default paths of a server installed on this machine. */
+export async function runDoctor(context: Context, installedPaths = INSTALLED_PATHS): Promise<number> {
   const { output, settings } = context;
   let hasFailure = false;
-  for await (const finding of runChecks(context, installed)) {
+  for await (const finding of runChecks(context, installedPaths)) {
     hasFailure ||= finding.state === 'wrong';
     if (settings.switch('json')) {
       await output.json(finding);
@@ -59,20 +59,20 @@ export async function runDoctor(context: Context, installed = INSTALLED): Promis
 }
 
 /** Yields each finding as soon as it is available, so that output appears while slow checks run. */
-async function* runChecks(context: Context, installed: InstalledPaths): AsyncGenerator<Finding> {
+async function* runChecks(context: Context, installedPaths: InstalledPaths): AsyncGenerator<Finding> {
   yield ok('program', `bramble ${context.version}, Node ${process.version}`);
   const [{ checkDisk }, { checkMachine }, { checkCluster, checkServers }] = await Promise.all([
     import('../doctor/disk.ts'),
     import('../doctor/machine.ts'),
     import('../doctor/cluster.ts'),
   ]);
-  const servers = serversFromEnvironment(context, installed);
+  const servers = serversFromEnvironment(context, installedPaths);
   if (servers !== null) {
     yield* await checkMachine();
     yield* await checkServers(servers, context.version);
     return;
   }
-  const config = readConfig(context, installed);
+  const config = readConfig(context, installedPaths);
   if ('about' in config) yield config;
   else {
     yield ok('configuration', `server ${config.node} of cluster ${config.cluster}`);
@@ -89,12 +89,12 @@ const SERVER_VARIABLES = ['BRAMBLE_CONFIG', 'BRAMBLE_DATA', 'BRAMBLE_LISTEN', 'B
 /** Returns the cluster in BRAMBLE_SERVERS, or null if this machine has its own server or the variable is unset. */
 function serversFromEnvironment(
   context: Context,
-  installed: InstalledPaths,
+  installedPaths: InstalledPaths,
 ): { servers: string[]; keyFile: string | null } | null {
   const { positionals, commands, environment, folder } = context;
   const isSet = (variable: string): boolean => (environment[variable] ?? '') !== '';
   const hasLocalServer =
-    positionals.length > 0 || existsSync(installed.config) || SERVER_VARIABLES.some(isSet);
+    positionals.length > 0 || existsSync(installedPaths.config) || SERVER_VARIABLES.some(isSet);
   if (hasLocalServer || !isSet('BRAMBLE_SERVERS')) return null;
   const readFile = (path: string): string => readTextFile(folder, path);
   const settings = readSettings({ command: STATUS, commands, flags: new Map(), environment, readFile });
@@ -105,12 +105,12 @@ function serversFromEnvironment(
 /** Returns the configuration that the server would read, or a finding that explains why it would not start. */
 function readConfig(
   { positionals, commands, environment, folder }: Context,
-  installed: InstalledPaths,
+  installedPaths: InstalledPaths,
 ): ServerConfig | Finding {
-  const file = positionals[0] ?? (existsSync(installed.config) ? installed.config : null);
+  const file = positionals[0] ?? (existsSync(installedPaths.config) ? installedPaths.config : null);
   const flags = new Map<string, string>();
   if (file !== null) flags.set('config', file);
-  if (file === installed.config) flags.set('data', installed.data);
+  if (file === installedPaths.config) flags.set('data', installedPaths.data);
   try {
     const readFile = (path: string): string => readTextFile(folder, path);
     return readServerConfig(

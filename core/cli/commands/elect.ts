@@ -4,12 +4,12 @@ import { VALUE_BYTES_MAX } from '../../base/limits.ts';
 import type { Client, ElectionState } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { notice } from '../io/report.ts';
-import { GRACE, readGrace, readTtl, TTL, WAIT } from '../lock/hold-flags.ts';
-import { CLIENT_NAME } from '../lock/holder-name.ts';
+import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { CMD_EXITS, hold } from './lock.ts';
+import { CMD_EXIT_NOTES, holdLock } from './lock.ts';
 
 const CANDIDATE_FLAGS: readonly string[] = ['value', 'ttl', 'grace', 'wait', 'client-name'];
 
@@ -35,15 +35,15 @@ export const ELECT: Command = {
     },
     { name: 'leader', type: 'switch', help: 'print the current leader’s value', isFlagOnly: true },
     { name: 'observe', type: 'switch', help: 'print each leader change, until Ctrl-C', isFlagOnly: true },
-    TTL,
-    GRACE,
+    TTL_FLAG,
+    GRACE_FLAG,
     // A BRAMBLE_WAIT that is meant for `lock` must not end a campaign.
-    { ...WAIT, isFlagOnly: true },
-    CLIENT_NAME,
+    { ...WAIT_FLAG, isFlagOnly: true },
+    CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
-  exitNotes: CMD_EXITS,
+  exitNotes: CMD_EXIT_NOTES,
   examples: [
     'bramble elect scheduler --value 10.0.0.11:8080 -- ./scheduler',
     'bramble elect scheduler --leader',
@@ -55,11 +55,11 @@ export const ELECT: Command = {
     const mode = ['leader', 'observe'].find((flag) => settings.switch(flag));
     if (mode === undefined) return campaign(context, name);
     if (child !== null) throw wrongUsage(`bramble elect: --${mode} takes no CMD`);
-    const other = ['observe', ...CANDIDATE_FLAGS].find(
+    const conflictingFlag = ['observe', ...CANDIDATE_FLAGS].find(
       (flag) => flag !== mode && settings.source(flag) === 'flag',
     );
-    if (other !== undefined)
-      throw wrongUsage(`bramble elect: --${mode} and --${other} are mutually exclusive`);
+    if (conflictingFlag !== undefined)
+      throw wrongUsage(`bramble elect: --${mode} and --${conflictingFlag} are mutually exclusive`);
     const read = mode === 'leader' ? printLeader : observe;
     return withClient(context, (client) => read(context, client, name), { endless: mode === 'observe' });
   },
@@ -75,7 +75,7 @@ function campaign(context: Context, name: string): Promise<number> {
   if (Buffer.byteLength(value ?? '') > VALUE_BYTES_MAX)
     throw wrongUsage(`bramble elect: --value must have at most ${VALUE_BYTES_MAX} bytes`);
   const ttlMs = readTtl(context);
-  return hold(context, {
+  return holdLock(context, {
     name,
     shared: false,
     slots: null,

@@ -22,7 +22,7 @@ export const KEY_NEW: Command = {
   async run(context) {
     const { positionals, folder } = context;
     const path = fromFolder(folder, positionals[0] as string);
-    await write(path, newClusterKey(nodeEntropy));
+    await createKeyFile(path, newClusterKey(nodeEntropy));
     await confirm(
       context,
       { file: path, role: 'cluster' },
@@ -33,7 +33,7 @@ export const KEY_NEW: Command = {
 };
 
 /** A file that already exists or cannot be created is a usage error. */
-async function write(path: string, key: Key): Promise<void> {
+async function createKeyFile(path: string, key: Key): Promise<void> {
   try {
     await writeKeyFile(path, key);
   } catch (error) {
@@ -71,14 +71,14 @@ export const KEY_DERIVE: Command = {
         `bramble key derive: --role must be client, observer or gateway${requestedRole === null ? '' : `, not "${requestedRole}"`}`,
       );
     }
-    const from = fromFolder(folder, positionals[0] as string);
-    const to = fromFolder(folder, positionals[1] as string);
-    const source = await readKeyFile(from, ['cluster']);
+    const clusterKeyPath = fromFolder(folder, positionals[0] as string);
+    const outputPath = fromFolder(folder, positionals[1] as string);
+    const source = await readKeyFile(clusterKeyPath, ['cluster']);
     for (const warning of source.warnings) output.message(warning);
     const key = deriveKey({ crypto: nodeCrypto, key: source.key, role });
-    if (typeof key === 'string') throw wrongUsage(`Cannot derive from ${from}: ${key}`);
-    await write(to, key);
-    await confirm(context, { file: to, role }, `Created ${role} key ${to}.`);
+    if (typeof key === 'string') throw wrongUsage(`Cannot derive from ${clusterKeyPath}: ${key}`);
+    await createKeyFile(outputPath, key);
+    await confirm(context, { file: outputPath, role }, `Created ${role} key ${outputPath}.`);
     return EXIT.fine;
   },
 };

@@ -6,7 +6,7 @@ import { KEY_TTL_MAX_MS, VALUE_BYTES_MAX } from '../../base/limits.ts';
 import type { PutOptions, RevisionOptions } from '../../index.ts';
 import { CONNECTION_EXITS, retryNotice, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
-import { acknowledge, notice } from '../io/report.ts';
+import { notice, printPosition } from '../io/report.ts';
 import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { parseLongDuration } from '../parsing/durations.ts';
@@ -25,7 +25,7 @@ export function readKey({ positionals: [key = ''] }: Context): string {
   throw wrongUsage(`The key ${JSON.stringify(key)} is not UTF-8`);
 }
 
-async function print(
+async function printEntry(
   context: Context,
   entry: { readonly key: string; readonly value: string | null; readonly revision: number },
   text: string,
@@ -57,13 +57,13 @@ export const KV_GET: Command = {
       const entry = await client.kv.get(key, { stale: context.settings.switch('stale') });
       if (entry === null) throw new CommandError(`Key "${key}" not found`, EXIT.no);
       if (isRaw) await context.output.write(entry.value);
-      else await print(context, entry, entry.value);
+      else await printEntry(context, entry, entry.value);
       return EXIT.fine;
     });
   },
 };
 
-const IF_REVISION: Flag = {
+const IF_REVISION_FLAG: Flag = {
   name: 'if-revision',
   type: 'integer',
   placeholder: 'N',
@@ -75,14 +75,14 @@ function ifRevision({ settings }: Context): RevisionOptions {
   return revision === null ? {} : { ifRevision: revision };
 }
 
-const BOUND: Flag = {
+const BOUND_FLAG: Flag = {
   name: 'bound',
   type: 'switch',
   help: 'make the key ephemeral: delete it when this write’s lock is released or lost',
 };
 
 /** BRAMBLE_TTL and "ttl" in a configuration file are for locks, and must not make keys expire. */
-export const KEY_TTL: Flag = {
+export const KEY_TTL_FLAG: Flag = {
   name: 'ttl',
   type: 'text',
   placeholder: 'TIME',
@@ -106,7 +106,7 @@ export const KV_PUT: Command = {
   summary: 'Set the value of a key and print its revision',
   details: [KEY_HELP, 'Without VALUE, the value is read from stdin.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'VALUE', optional: true }],
-  flags: [IF_REVISION, BOUND, KEY_TTL, ...WRITE_FLAGS],
+  flags: [IF_REVISION_FLAG, BOUND_FLAG, KEY_TTL_FLAG, ...WRITE_FLAGS],
   exits: [...EXITS, EXIT.lockLost],
   examples: [
     'bramble kv put colour green',
@@ -134,7 +134,7 @@ export const KV_PUT: Command = {
           ),
         [CODES.comparisonFailed],
       );
-      await acknowledge(context, { key, value, revision }, revision);
+      await printPosition(context, { key, value, revision }, revision);
       return EXIT.fine;
     });
   },
@@ -174,7 +174,7 @@ export const KV_DELETE: Command = {
       help: 'allow an empty prefix, which deletes every key',
       isFlagOnly: true,
     },
-    IF_REVISION,
+    IF_REVISION_FLAG,
     ...WRITE_FLAGS,
   ],
   exits: [...EXITS, EXIT.lockLost],
@@ -192,7 +192,7 @@ export const KV_DELETE: Command = {
           ),
         [CODES.notFound, CODES.comparisonFailed],
       );
-      await acknowledge(context, { key, value: null, revision: deleted.revision }, deleted.revision);
+      await printPosition(context, { key, value: null, revision: deleted.revision }, deleted.revision);
       return EXIT.fine;
     });
   },
@@ -206,7 +206,7 @@ export const KV_CAS: Command = {
   positionals: [{ name: 'KEY' }, { name: 'EXPECT' }, { name: 'NEW', optional: true }],
   flags: [
     { name: 'absent', type: 'switch', help: 'set the key only if it does not exist; omit EXPECT' },
-    KEY_TTL,
+    KEY_TTL_FLAG,
     ...WRITE_FLAGS,
   ],
   exits: [...EXITS, EXIT.lockLost],
@@ -234,7 +234,7 @@ export const KV_CAS: Command = {
           ),
         [CODES.comparisonFailed],
       );
-      await acknowledge(context, { key, value, revision }, revision);
+      await printPosition(context, { key, value, revision }, revision);
       return EXIT.fine;
     });
   },
@@ -267,7 +267,7 @@ export const KV_LIST: Command = {
     return withClient(context, async (client) => {
       let isEmpty = true;
       for await (const entry of client.kv.list(prefix)) {
-        await print(context, entry, `${entry.key}\t${entry.value}`);
+        await printEntry(context, entry, `${entry.key}\t${entry.value}`);
         isEmpty = false;
       }
       if (isEmpty && !context.settings.switch('json')) {
@@ -326,7 +326,7 @@ export const KV_WATCH: Command = {
         for await (const change of changes) {
           if (child !== null) await runForChange(context, child, change);
           else
-            await print(
+            await printEntry(
               context,
               change,
               change.value === null ? change.key : `${change.key}\t${change.value}`,

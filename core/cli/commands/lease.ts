@@ -2,14 +2,17 @@
 
 import type { Lease } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import { TTL } from '../lock/hold-flags.ts';
-import { CLIENT_NAME, holderName } from '../lock/holder-name.ts';
+import { TTL_FLAG } from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG, holderName } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
-import { readSlots, SLOTS } from './lock.ts';
+import { readSlots, SLOTS_FLAG } from './lock.ts';
 
-async function print(context: Context, { lease, lock, token, ttlMs, remainingMs }: Lease): Promise<number> {
+async function printLease(
+  context: Context,
+  { lease, lock, token, ttlMs, remainingMs }: Lease,
+): Promise<number> {
   const { output, settings } = context;
   if (settings.switch('json')) await output.json({ lease, lock, token, ttlMs, remainingMs });
   else await output.line(token === null ? lease : `${lease} ${token}`);
@@ -30,12 +33,12 @@ export const LEASE_ACQUIRE: Command = {
   ],
   positionals: [{ name: 'LOCK' }],
   flags: [
-    { ...TTL, default: '1m', help: 'how long the lease lasts without renewal' },
+    { ...TTL_FLAG, default: '1m', help: 'how long the lease lasts without renewal' },
     { name: 'shared', type: 'switch', help: 'acquire in shared mode (a read lock)' },
-    SLOTS,
+    SLOTS_FLAG,
     { name: 'wait', type: 'duration', placeholder: 'TIME', help: 'how long to wait', default: '10s' },
     { name: 'lease', type: 'text', placeholder: 'LEASE', help: 'resume waiting with this lease' },
-    CLIENT_NAME,
+    CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: [EXIT.no, ...CONNECTION_EXITS],
@@ -45,14 +48,14 @@ export const LEASE_ACQUIRE: Command = {
     const lease = settings.text('lease');
     const slots = readSlots(context);
     return withClient(context, async (client) => {
-      const held = await client.leases.acquire(positionals[0] as string, {
+      const result = await client.leases.acquire(positionals[0] as string, {
         ttlMs: settings.number('ttl') as number,
         waitMs: settings.number('wait') as number,
         ...(slots === null ? { shared: settings.switch('shared') } : { slots }),
         ...(lease === null ? {} : { lease }),
         holder: holderName(context),
       });
-      return print(context, held);
+      return printLease(context, result);
     });
   },
 };
@@ -63,7 +66,7 @@ export const LEASE_RENEW: Command = {
   summary: 'Renew a lease for its full TTL',
   positionals: [{ name: 'LEASE' }],
   flags: [
-    { ...CLIENT_NAME, help: 'the holder name shown to other clients (default: unchanged)' },
+    { ...CLIENT_NAME_FLAG, help: 'the holder name shown to other clients (default: unchanged)' },
     ...CLIENT_FLAGS,
   ],
   exits: [EXIT.no, ...CONNECTION_EXITS],
@@ -71,7 +74,7 @@ export const LEASE_RENEW: Command = {
   async run(context) {
     const holder = context.settings.text('client-name') ?? undefined;
     return withClient(context, async (client) =>
-      print(context, await client.leases.renew(context.positionals[0] as string, { holder })),
+      printLease(context, await client.leases.renew(context.positionals[0] as string, { holder })),
     );
   },
 };

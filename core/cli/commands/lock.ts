@@ -4,15 +4,15 @@ import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
 import { confirm, notice } from '../io/report.ts';
 import type { HoldOptions } from '../lock/acquire.ts';
-import { GRACE, readGrace, readTtl, TTL, WAIT } from '../lock/hold-flags.ts';
-import { CLIENT_NAME } from '../lock/holder-name.ts';
+import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import { lockRows } from '../lock/lock-rows.ts';
 import { closestMatch } from '../parsing/arguments.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 
-export const SLOTS: Flag = {
+export const SLOTS_FLAG: Flag = {
   name: 'slots',
   type: 'integer',
   placeholder: 'N',
@@ -27,7 +27,7 @@ export function readSlots({ command, settings }: Context): number | null {
   return slots;
 }
 
-export const CMD_EXITS: readonly string[] = [
+export const CMD_EXIT_NOTES: readonly string[] = [
   'With CMD: its own code; 128+n: signal n; 127: not found; 126: cannot be run.',
 ];
 
@@ -43,10 +43,10 @@ export const LOCK: Command = {
   child: 'optional',
   flags: [
     { name: 'shared', type: 'switch', help: 'acquire in shared mode (a read lock)' },
-    SLOTS,
-    TTL,
-    GRACE,
-    WAIT,
+    SLOTS_FLAG,
+    TTL_FLAG,
+    GRACE_FLAG,
+    WAIT_FLAG,
     { name: 'try', type: 'switch', help: 'do not wait' },
     {
       name: 'conflict-exit-code',
@@ -55,11 +55,11 @@ export const LOCK: Command = {
       help: 'the exit code if the lock is not acquired',
       default: '1',
     },
-    CLIENT_NAME,
+    CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
-  exitNotes: CMD_EXITS,
+  exitNotes: CMD_EXIT_NOTES,
   examples: [
     'bramble lock files -- sh -c "date | bramble append file_7"',
     'bramble lock nightly --try --conflict-exit-code 0 -- ./backup.sh',
@@ -77,7 +77,7 @@ export const LOCK: Command = {
     }
     const ttlMs = readTtl(context);
     if (context.child === null) warnIfMistyped(context, name);
-    return hold(context, {
+    return holdLock(context, {
       name,
       shared: settings.switch('shared'),
       slots: readSlots(context),
@@ -94,14 +94,14 @@ export const LOCK: Command = {
 /** `bramble lock lsit` acquires a lock and blocks, which looks like a hang to a user who meant `lock list`. */
 function warnIfMistyped(context: Context, name: string): void {
   const subcommands = [LOCK_LIST, LOCK_RELEASE].map(({ words }) => words[1] as string);
-  const meant = name === 'ls' ? 'list' : closestMatch(name.toLowerCase(), subcommands);
+  const suggestion = name === 'ls' ? 'list' : closestMatch(name.toLowerCase(), subcommands);
   // A typo rarely changes the first letter, and `test` or `dist` is a likely lock name.
-  if (meant === null || meant[0] !== name[0]?.toLowerCase()) return;
-  notice(context, `Warning: "${name}" is used as a lock name. Did you mean bramble lock ${meant}?`);
+  if (suggestion === null || suggestion[0] !== name[0]?.toLowerCase()) return;
+  notice(context, `Warning: "${name}" is used as a lock name. Did you mean bramble lock ${suggestion}?`);
 }
 
 /** Holds the lock. With CMD, this process is the watcher, and its parent is the wrapper that runs CMD. */
-export async function hold(context: Context, options: HoldOptions): Promise<number> {
+export async function holdLock(context: Context, options: HoldOptions): Promise<number> {
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
   const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');
   return context.child === null ? holdUntilSignal(context, options) : holdForCommand(context, options);

@@ -96,8 +96,8 @@ const DAY_MS = 86_400_000;
 
 /** Formats a retention policy in the units of the flags, such as `20M, 30 days`. */
 function formatRetention({ bytes, ageMs }: KeepOptions = {}): string {
-  const fits = ([, unit]: [string, number]): boolean => (bytes ?? 0) % unit === 0;
-  const [letter, unit] = Object.entries(SIZE_UNITS).findLast(fits) as [string, number];
+  const dividesSize = ([, unit]: [string, number]): boolean => (bytes ?? 0) % unit === 0;
+  const [letter, unit] = Object.entries(SIZE_UNITS).findLast(dividesSize) as [string, number];
   const size = bytes === undefined ? [] : [`${bytes / unit}${letter || ' bytes'}`];
   const days = Math.round((ageMs ?? 0) / (DAY_MS / 100)) / 100;
   const age = ageMs === undefined ? [] : [days === 1 ? '1 day' : `${days} days`];

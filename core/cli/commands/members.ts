@@ -49,17 +49,17 @@ export const MEMBERS_ADD: Command = {
   async run(context) {
     const { node, address } = readMember(context.positionals[0] as string);
     return withClient(context, async (client) => {
-      const before = await findMember(client, node);
+      const existingMember = await findMember(client, node);
       await client.members.add(node, address);
       const addressNote =
-        before === undefined || before.address === address
+        existingMember === undefined || existingMember.address === address
           ? ''
-          : `; its address changed from ${before.address} to ${address}`;
+          : `; its address changed from ${existingMember.address} to ${address}`;
       const notice =
-        before === undefined
+        existingMember === undefined
           ? `Added ${node}. It becomes a voter once it has caught up.`
           : `${node} is already a member${addressNote}.`;
-      return reportResult(context, notice, { member: node, added: before === undefined });
+      return reportResult(context, notice, { member: node, added: existingMember === undefined });
     });
   },
 };
@@ -76,10 +76,10 @@ export const MEMBERS_REMOVE: Command = {
   async run(context) {
     const node = readNode(context.positionals[0] as string);
     return withClient(context, async (client) => {
-      const before = await findMember(client, node);
+      const existingMember = await findMember(client, node);
       await client.members.remove(node);
-      const notice = before === undefined ? `${node} is not a member.` : `Removed ${node}.`;
-      return reportResult(context, notice, { member: node, removed: before !== undefined });
+      const notice = existingMember === undefined ? `${node} is not a member.` : `Removed ${node}.`;
+      return reportResult(context, notice, { member: node, removed: existingMember !== undefined });
     });
   },
 };

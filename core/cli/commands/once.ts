@@ -3,15 +3,15 @@
 import type { JobInfo } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm, printList } from '../io/report.ts';
-import { GRACE, JOB_TTL, readGrace, readTtl, WAIT } from '../lock/hold-flags.ts';
-import { CLIENT_NAME } from '../lock/holder-name.ts';
+import { GRACE_FLAG, JOB_TTL_FLAG, readGrace, readTtl, WAIT_FLAG } from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { compactDuration, parseLongDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { CMD_EXITS } from './lock.ts';
+import { CMD_EXIT_NOTES } from './lock.ts';
 
-const EVERY_MS_MAX = 366 * 86_400_000;
+const PERIOD_MS_MAX = 366 * 86_400_000;
 
 export const ONCE: Command = {
   words: ['once'],
@@ -60,29 +60,29 @@ export const ONCE: Command = {
       placeholder: 'NAME',
       help: 'the node name in once list (default: host name)',
     },
-    { ...WAIT, help: 'skip if another node’s run has not ended after this time' },
-    JOB_TTL,
-    GRACE,
-    CLIENT_NAME,
+    { ...WAIT_FLAG, help: 'skip if another node’s run has not ended after this time' },
+    JOB_TTL_FLAG,
+    GRACE_FLAG,
+    CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
-  exitNotes: CMD_EXITS,
+  exitNotes: CMD_EXIT_NOTES,
   examples: [
     'bramble once backup --every 1d --time-zone Europe/Berlin -- ./backup.sh',
     'bramble once invoices --every 7d --at-most-once -- ./send-invoices',
   ],
   async run(context) {
     const { settings } = context;
-    const everyMs = readSeconds(context, 'every');
+    const everyMs = readDurationMs(context, 'every');
     if (everyMs === undefined) throw wrongUsage('bramble once: --every TIME is required, such as --every 1d');
-    if (everyMs > EVERY_MS_MAX) throw wrongUsage('bramble once: --every must be at most 366d');
+    if (everyMs > PERIOD_MS_MAX) throw wrongUsage('bramble once: --every must be at most 366d');
     const ttlMs = readTtl(context);
     const options = {
       everyMs,
       timeZone: settings.text('time-zone') as string,
       attempts: readAttempts(context),
-      overdueAfterMs: readSeconds(context, 'overdue-after'),
+      overdueAfterMs: readDurationMs(context, 'overdue-after'),
       node: settings.text('node') ?? undefined,
       waitMs: settings.number('wait') ?? undefined,
       ttlMs,
@@ -95,7 +95,7 @@ export const ONCE: Command = {
 };
 
 /** Reads a duration flag, such as `30s` or `7d`, in milliseconds. The duration must be a whole number of seconds. */
-function readSeconds({ settings }: Context, flag: string): number | undefined {
+function readDurationMs({ settings }: Context, flag: string): number | undefined {
   const text = settings.text(flag);
   if (text === null) return undefined;
   const durationMs = parseLongDuration(text) ?? 0;
@@ -126,14 +126,16 @@ export const ONCE_LIST: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble once list', 'bramble once list backup --json'],
   async run(context) {
-    const [only] = context.positionals;
+    const [nameFilter] = context.positionals;
     return withClient(context, async (client) => {
-      const jobs = (await client.jobs.list()).filter(({ name }) => only === undefined || name === only);
+      const jobs = (await client.jobs.list()).filter(
+        ({ name }) => nameFilter === undefined || name === nameFilter,
+      );
       await printList(context, jobs, {
         header: ['JOB', 'EVERY', 'NODE', 'STARTED', 'ATTEMPT', 'EXIT', 'STATUS'],
         row: jobRow,
         json: ({ name, ...job }) => ({ job: name, ...job }),
-        empty: only === undefined ? 'No job has run.' : `Job "${only}" has not run.`,
+        empty: nameFilter === undefined ? 'No job has run.' : `Job "${nameFilter}" has not run.`,
       });
       return EXIT.fine;
     });

@@ -6,7 +6,7 @@ import { interactiveStdin, readInput } from '../io/input.ts';
 import type { Line } from '../io/json-lines.ts';
 import { splitLines } from '../io/lines.ts';
 import { recordJson, recordLine } from '../io/record-text.ts';
-import { acknowledge } from '../io/report.ts';
+import { printPosition } from '../io/report.ts';
 import {
   FENCE_FLAGS,
   FENCE_HELP,
@@ -80,7 +80,7 @@ export const APPEND: Command = {
     }
     return withClient(context, async (client) => {
       const result = await withFence(context, client, fence, (options) => client.append(log, data, options));
-      await acknowledge(context, { log, offset: result.offset }, result.offset);
+      await printPosition(context, { log, offset: result.offset }, result.offset);
       return EXIT.fine;
     });
   },
@@ -93,8 +93,8 @@ async function* textRecords({ stdin }: Context): AsyncGenerator<Line<Uint8Array>
 
 async function* jsonRecords(context: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
   const { readJsonLines } = await import('../io/json-lines.ts');
-  const { RECORD_LINES } = await import('../transfer/formats.ts');
-  for await (const lines of readJsonLines(interactiveStdin(context), RECORD_LINES)) yield* lines;
+  const { RECORD_LINE_FORMAT } = await import('../transfer/formats.ts');
+  for await (const lines of readJsonLines(interactiveStdin(context), RECORD_LINE_FORMAT)) yield* lines;
 }
 
 /** Appends one record per line of stdin, sequentially, so that the log preserves their order. */
@@ -124,7 +124,7 @@ function appendLines(
           hasIdempotencyKey: idempotencyKey !== undefined,
           onOutage: (error) => output.message(retryNotice(error)),
         });
-        await acknowledge(context, { log, offset: result.offset }, result.offset);
+        await printPosition(context, { log, offset: result.offset }, result.offset);
         if (!mayBeDuplicate) continue;
         output.message(
           `Line ${lineNumber} may be in the log twice: the outage outlasted its idempotency key.`,
@@ -137,21 +137,26 @@ function appendLines(
   );
 }
 
-const FROM: Flag = {
+const FROM_FLAG: Flag = {
   name: 'from',
   type: 'integer',
   placeholder: 'N',
   help: 'the offset to start at (default: the oldest record)',
 };
-const LAST: Flag = {
+const LAST_FLAG: Flag = {
   name: 'last',
   short: 'n',
   type: 'integer',
   placeholder: 'N',
   help: 'start with the last N records',
 };
-const LIMIT: Flag = { name: 'limit', type: 'integer', placeholder: 'N', help: 'print at most N records' };
-const STALE: Flag = {
+const LIMIT_FLAG: Flag = {
+  name: 'limit',
+  type: 'integer',
+  placeholder: 'N',
+  help: 'print at most N records',
+};
+const STALE_FLAG: Flag = {
   name: 'stale',
   type: 'switch',
   help: 'read from any server; the result may be stale',
@@ -166,7 +171,7 @@ export const READ: Command = {
   summary: 'Print the records of a log in order',
   details: [RECORD_HELP],
   positionals: [{ name: 'LOG' }],
-  flags: [FROM, LAST, LIMIT, STALE, RAW_FLAG, ...CLIENT_FLAGS],
+  flags: [FROM_FLAG, LAST_FLAG, LIMIT_FLAG, STALE_FLAG, RAW_FLAG, ...CLIENT_FLAGS],
   exits: CONNECTION_EXITS,
   examples: [
     'bramble read file_7 --from 10 --limit 5',
@@ -182,16 +187,20 @@ export const READ: Command = {
     const isRaw = readRaw(context);
     return withClient(context, async (client) => {
       let position: { readonly from?: number | string; readonly last?: number } = start;
-      let next = start.from ?? 0;
-      let remaining = Math.min(limit, start.last ?? Number.POSITIVE_INFINITY);
-      let end: number | null = null;
+      let nextOffset = start.from ?? 0;
+      let remainingRecords = Math.min(limit, start.last ?? Number.POSITIVE_INFINITY);
+      let endOffset: number | null = null;
       // Read in pages to bound memory use. The first page fixes the end of the log, so records appended later are not
       // read.
-      let pageRecords = PAGE_RECORDS_FIRST;
-      while (remaining > 0 && (end === null || next < end)) {
-        const pageLimit = Math.min(remaining, pageRecords, (end ?? Number.POSITIVE_INFINITY) - next);
+      let pageRecords = FIRST_PAGE_RECORDS;
+      while (remainingRecords > 0 && (endOffset === null || nextOffset < endOffset)) {
+        const pageLimit = Math.min(
+          remainingRecords,
+          pageRecords,
+          (endOffset ?? Number.POSITIVE_INFINITY) - nextOffset,
+        );
         const page = await client.read(log, { ...position, limit: pageLimit, stale });
-        end ??= page.count;
+        endOffset ??= page.count;
         let bytes = 0;
         for (const record of page.records) {
           bytes += record.data.length;
@@ -199,10 +208,10 @@ export const READ: Command = {
         }
         if (page.records.length === 0) break;
         position = { from: page.cursor };
-        next = page.next;
-        remaining -= page.records.length;
+        nextOffset = page.next;
+        remainingRecords -= page.records.length;
         pageRecords =
-          bytes < PAGE_BYTES_MAX ? Math.min(2 * pageRecords, PAGE_RECORDS_MAX) : PAGE_RECORDS_FIRST;
+          bytes < PAGE_BYTES_MAX ? Math.min(2 * pageRecords, PAGE_RECORDS_MAX) : FIRST_PAGE_RECORDS;
       }
       return EXIT.fine;
     });
@@ -229,8 +238,8 @@ export const TAIL: Command = {
   ],
   positionals: [{ name: 'LOG' }],
   flags: [
-    FROM,
-    LAST,
+    FROM_FLAG,
+    LAST_FLAG,
     { name: 'follow', short: 'f', type: 'switch', help: 'wait for new records, until Ctrl-C' },
     RAW_FLAG,
     ...CLIENT_FLAGS,
@@ -258,7 +267,7 @@ export const TAIL: Command = {
 };
 
 /** The first page is small, because each record may be 1 MiB. Pages grow if the records are small. */
-const PAGE_RECORDS_FIRST = 16;
+const FIRST_PAGE_RECORDS = 16;
 
 async function printRecord(
   context: Context,

@@ -3,12 +3,12 @@
 import type { ServiceState } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { printList } from '../io/report.ts';
-import { JOB_TTL, readTtl } from '../lock/hold-flags.ts';
-import { CLIENT_NAME } from '../lock/holder-name.ts';
+import { JOB_TTL_FLAG, readTtl } from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
-import { CMD_EXITS } from './lock.ts';
+import { CMD_EXIT_NOTES } from './lock.ts';
 
 export const SERVICE_REGISTER: Command = {
   words: ['service', 'register'],
@@ -21,12 +21,12 @@ export const SERVICE_REGISTER: Command = {
   positionals: [{ name: 'NAME' }, { name: 'ADDRESS' }],
   child: 'optional',
   flags: [
-    { ...JOB_TTL, help: 'how long an unresponsive instance stays listed' },
-    CLIENT_NAME,
+    { ...JOB_TTL_FLAG, help: 'how long an unresponsive instance stays listed' },
+    CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: CONNECTION_EXITS,
-  exitNotes: CMD_EXITS,
+  exitNotes: CMD_EXIT_NOTES,
   examples: ['bramble service register api 10.0.0.11:8080 -- ./api --port 8080'],
   async run(context) {
     const ttlMs = readTtl(context);
@@ -48,13 +48,16 @@ export const SERVICE_LIST: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble service list', 'bramble service list api'],
   async run(context) {
-    const [only] = context.positionals;
+    const [nameFilter] = context.positionals;
     return withClient(context, async (client) => {
-      await printList(context, await client.services.list(only), {
-        header: only === undefined ? ['SERVICE', 'ADDRESS'] : null,
-        row: ({ name, address }) => (only === undefined ? [name, address] : [address]),
+      await printList(context, await client.services.list(nameFilter), {
+        header: nameFilter === undefined ? ['SERVICE', 'ADDRESS'] : null,
+        row: ({ name, address }) => (nameFilter === undefined ? [name, address] : [address]),
         json: ({ name, ...instance }) => ({ service: name, ...instance }),
-        empty: only === undefined ? 'No services are registered.' : `Service "${only}" has no instances.`,
+        empty:
+          nameFilter === undefined
+            ? 'No services are registered.'
+            : `Service "${nameFilter}" has no instances.`,
       });
       return EXIT.fine;
     });

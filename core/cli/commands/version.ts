@@ -44,12 +44,12 @@ function commitAt(folder: string): string | null {
   if (head === null) return null;
   if (!head.startsWith('ref: ')) return /^[0-9a-f]{40,64}$/.test(head) ? head : null;
   const reference = head.slice('ref: '.length);
-  const common = resolve(gitFolder, readText(join(gitFolder, 'commondir')) ?? '.');
-  const loose = readText(join(common, reference));
-  if (loose !== null) return loose;
-  for (const line of (readText(join(common, 'packed-refs')) ?? '').split('\n')) {
-    const [commit, packed] = line.split(' ');
-    if (packed === reference) return commit as string;
+  const commonFolder = resolve(gitFolder, readText(join(gitFolder, 'commondir')) ?? '.');
+  const looseCommit = readText(join(commonFolder, reference));
+  if (looseCommit !== null) return looseCommit;
+  for (const line of (readText(join(commonFolder, 'packed-refs')) ?? '').split('\n')) {
+    const [commit, packedReference] = line.split(' ');
+    if (packedReference === reference) return commit as string;
   }
   return null;
 }

@@ -7,7 +7,7 @@ import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } f
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { KEY_TTL, keyTtl, readKey } from './kv.ts';
+import { KEY_TTL_FLAG, keyTtl, readKey } from './kv.ts';
 
 const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
 
@@ -17,7 +17,7 @@ export const KV_ADD: Command = {
   summary: 'Atomically add N to a counter and print the new value',
   details: ['N is 1 by default, and may be negative. A key that does not exist counts as 0.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'N', optional: true }],
-  flags: [KEY_TTL, ...WRITE_FLAGS],
+  flags: [KEY_TTL_FLAG, ...WRITE_FLAGS],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: ['bramble kv add visits', 'bramble kv add stock/screws -20'],
   async run(context) {

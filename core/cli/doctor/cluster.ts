@@ -2,16 +2,16 @@
 
 import { UnreachableError } from '../../base/errors.ts';
 import type { ClusterStatus } from '../../index.ts';
-import { describeSize, pathSizes } from '../io/path-sizes.ts';
+import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
-import { checkableAddress } from '../server/self-check.ts';
+import { connectableAddress } from '../server/self-check.ts';
 import type { ServerConfig } from '../server/server-config.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 
 const TIMEOUT_MS = 3_000;
 
 export async function checkCluster(config: ServerConfig, version: string): Promise<readonly Finding[]> {
-  const localAddress = checkableAddress(config.listen);
+  const localAddress = connectableAddress(config.listen);
   const query = (servers: readonly string[]): Promise<ClusterStatus | null> =>
     queryStatus(servers, config.keyFile);
   const localStatus = await query([localAddress]);
@@ -19,11 +19,11 @@ export async function checkCluster(config: ServerConfig, version: string): Promi
     const remedy = 'check that it is running and uses this key; see journalctl -u bramble, or its output';
     return [wrong('server', `does not respond at ${localAddress}`, remedy)];
   }
-  const others = localStatus.members
+  const otherAddresses = localStatus.members
     .filter((member) => member.id !== config.node)
     .map((member) => member.address);
-  const all = await query([localAddress, ...others]);
-  return assessCluster(all ?? localStatus, config.node, version);
+  const fullStatus = await query([localAddress, ...otherAddresses]);
+  return assessCluster(fullStatus ?? localStatus, config.node, version);
 }
 
 /**
@@ -39,8 +39,11 @@ export async function checkServers(
     const remedy = 'check BRAMBLE_SERVERS, and that the servers are running and use this key';
     return [wrong('servers', `none responds at ${servers.join(', ')}`, remedy)];
   }
-  const all = await queryStatus([...servers, ...seedStatus.members.map(({ address }) => address)], keyFile);
-  return assessCluster(all ?? seedStatus, null, version);
+  const fullStatus = await queryStatus(
+    [...servers, ...seedStatus.members.map(({ address }) => address)],
+    keyFile,
+  );
+  return assessCluster(fullStatus ?? seedStatus, null, version);
 }
 
 /** Returns null if no server responds. */
@@ -77,8 +80,8 @@ export function assessCluster(
   node: string | null,
   version: string,
 ): readonly Finding[] {
-  const views = status.servers.flatMap((server) => (server.status === null ? [] : [server.status]));
-  const findings = views
+  const statuses = status.servers.flatMap((server) => (server.status === null ? [] : [server.status]));
+  const findings = statuses
     .filter((view) => node === null || view.node === node)
     .map((view) =>
       view.health === 'ok'
@@ -103,16 +106,17 @@ export function assessCluster(
   for (const size of pathSizes(status)) {
     const explanation =
       size.lostBytes === 0 ? '' : ' (a tunnel or DSL link lowers the path MTU; the servers adapt)';
-    findings.push(ok('paths', `${describeSize(size)}${explanation}`));
+    findings.push(ok('paths', `${describeDatagramSize(size)}${explanation}`));
   }
-  const mismatched = views.filter((view) => view.version !== version);
-  for (const view of mismatched) {
+  const mismatchedServers = statuses.filter((view) => view.version !== version);
+  for (const view of mismatchedServers) {
     const remedy = 'finish the upgrade, or restart the server that runs the old release';
     findings.push(
       warning('version', `${view.node} runs ${view.version}, this program is ${version}`, remedy),
     );
   }
-  if (mismatched.length === 0) findings.push(ok('version', `${version} on every server that responds`));
+  if (mismatchedServers.length === 0)
+    findings.push(ok('version', `${version} on every server that responds`));
   const raiseNotice = describeAvailableRaise(status);
   if (raiseNotice !== null) {
     const remedy = 'run bramble cluster-version raise once you no longer need to roll back';

@@ -11,7 +11,7 @@ import { type Finding, ok, warning, wrong } from './finding.ts';
 import { detectMedium, type Medium } from './medium.ts';
 
 const FREE_BYTES_MIN = 1e9;
-const PROBES = 20;
+const PROBE_WRITES = 20;
 const PROBE_BYTES = 4_096;
 /** A higher median fsync latency is noticeable in appends. */
 const SYNC_MEDIAN_MS_MAX = 50;
@@ -33,16 +33,16 @@ export async function checkDisk(dataDir: string): Promise<readonly Finding[]> {
   }
   const { bavail, bsize, blocks } = await statfs(dataDir);
   return [
-    ...(await checkOwner(dataDir)),
+    ...(await checkForeignFiles(dataDir)),
     assessSpace(dataDir, bavail * bsize, blocks * bsize),
     assessMedium(await detectMedium(dataDir)),
-    await probe(dataDir),
+    await probeSyncLatency(dataDir),
     ...(await checkLocking(dataDir)),
   ];
 }
 
 /** Reports a data directory that contains another program's files, in which a server would refuse to start. */
-async function checkOwner(dataDir: string): Promise<readonly Finding[]> {
+async function checkForeignFiles(dataDir: string): Promise<readonly Finding[]> {
   const fileSystem = rootedFileSystem(realFileSystem, dataDir, () => {});
   try {
     await assertNoForeignFiles(fileSystem, dataDir);
@@ -108,13 +108,13 @@ export function assessMedium(medium: Medium): Finding {
   }
 }
 
-async function probe(dataDir: string): Promise<Finding> {
+async function probeSyncLatency(dataDir: string): Promise<Finding> {
   const path = temporaryPath(dataDir);
   try {
     const file = await open(path, 'wx');
     try {
       const timesMs: number[] = [];
-      for (let round = 0; round < PROBES; round += 1) {
+      for (let round = 0; round < PROBE_WRITES; round += 1) {
         const startedAt = nodeClock.now();
         await file.write(Buffer.alloc(PROBE_BYTES, round), 0, PROBE_BYTES, round * PROBE_BYTES);
         await file.datasync();

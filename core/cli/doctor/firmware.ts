@@ -9,7 +9,7 @@ import { programPath } from '../../node/programs.ts';
  * The firmware's file is below this folder: in `soc` up to the Pi 4, and in `soc@107c000000` on later ones. Kernels
  * since March 2025 do not have the file.
  */
-const PLATFORM = 'sys/devices/platform';
+const PLATFORM_DEVICES_PATH = 'sys/devices/platform';
 
 /**
  * Returns the bits of `vcgencmd get_throttled`. Bits 0 to 3 are the current state; bits 16 to 19 record what has
@@ -34,8 +34,10 @@ function runVcgencmd(): Promise<string | null> {
 }
 
 async function readFirmwareFile(root: string): Promise<string | null> {
-  const devices = await readdir(join(root, PLATFORM)).catch(() => []);
+  const devices = await readdir(join(root, PLATFORM_DEVICES_PATH)).catch(() => []);
   const soc = devices.find((name) => /^soc(@|$)/.test(name));
   if (soc === undefined) return null;
-  return readFile(join(root, PLATFORM, soc, `${soc}:firmware`, 'get_throttled'), 'utf8').catch(() => null);
+  return readFile(join(root, PLATFORM_DEVICES_PATH, soc, `${soc}:firmware`, 'get_throttled'), 'utf8').catch(
+    () => null,
+  );
 }

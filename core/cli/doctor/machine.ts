@@ -7,9 +7,9 @@ import { programPath } from '../../node/programs.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { readThrottled } from './firmware.ts';
 
-const BUFFER_LIMIT = '/proc/sys/net/core/rmem_max';
+const BUFFER_LIMIT_PATH = '/proc/sys/net/core/rmem_max';
 /** The firmware's undervoltage bits: bit 0 for now, bit 16 for any time since boot. */
-const UNDER_VOLTAGE = 0x1_0001;
+const UNDERVOLTAGE_BITS = 0x1_0001;
 
 export async function checkMachine(): Promise<readonly Finding[]> {
   const synchronized = await new Promise<string | null>((resolve) => {
@@ -20,7 +20,7 @@ export async function checkMachine(): Promise<readonly Finding[]> {
   });
   return [
     assessClock(synchronized),
-    ...assessBuffers(await readFile(BUFFER_LIMIT, 'utf8').catch(() => null)),
+    ...assessBuffers(await readFile(BUFFER_LIMIT_PATH, 'utf8').catch(() => null)),
     ...assessPower(await readThrottled()),
   ];
 }
@@ -52,7 +52,8 @@ export function assessBuffers(text: string | null): readonly Finding[] {
 /** `throttled` has the firmware's bits (firmware.ts); null if this machine is not a Raspberry Pi. */
 export function assessPower(throttled: number | null): readonly Finding[] {
   if (throttled === null) return [];
-  if ((throttled & UNDER_VOLTAGE) === 0) return [ok('power', 'supply has had no undervoltage since boot')];
+  if ((throttled & UNDERVOLTAGE_BITS) === 0)
+    return [ok('power', 'supply has had no undervoltage since boot')];
   return [
     warning(
       'power',

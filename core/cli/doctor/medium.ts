@@ -6,18 +6,18 @@ import { join } from 'node:path';
 export type Medium = 'SD card' | 'eMMC' | 'SSD' | 'hard disk' | 'memory' | 'unknown';
 
 /** The statfs(2) types of in-memory file systems: tmpfs and ramfs. */
-const IN_MEMORY = [0x0102_1994, 0x8584_58f6];
-const OVERLAY = 0x794c_7630;
+const IN_MEMORY_FS_TYPES = [0x0102_1994, 0x8584_58f6];
+const OVERLAY_FS_TYPE = 0x794c_7630;
 
 export async function detectMedium(path: string): Promise<Medium> {
   const [{ dev }, { type }] = await Promise.all([stat(path), statfs(path)]);
-  if (IN_MEMORY.includes(type)) return 'memory';
+  if (IN_MEMORY_FS_TYPES.includes(type)) return 'memory';
   // An overlay writes to its upper directory, which is on a disk in a container, and in memory on a machine with a
   // read-only root.
-  if (type === OVERLAY) {
+  if (type === OVERLAY_FS_TYPE) {
     const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
-    const upper = upperDirectory(mounts, dev);
-    return upper === null ? 'unknown' : detectMedium(upper).catch(() => 'unknown' as const);
+    const upperPath = upperDirectory(mounts, dev);
+    return upperPath === null ? 'unknown' : detectMedium(upperPath).catch(() => 'unknown' as const);
   }
   return deviceMedium(dev);
 }
@@ -43,16 +43,16 @@ async function deviceMedium(device: number): Promise<Medium> {
   if (major === 0) return 'unknown';
   const folder = await realpath(`/sys/dev/block/${major}:${minor}`).catch(() => null);
   if (folder === null) return 'unknown';
-  const read = async (name: string): Promise<string | null> => {
+  const readAttribute = async (name: string): Promise<string | null> => {
     for (const directory of [folder, join(folder, '..')]) {
       const text = await readFile(join(directory, name), 'utf8').catch(() => null);
       if (text !== null) return text.trim();
     }
     return null;
   };
-  const card = await read('device/type');
-  if (card === 'SD') return 'SD card';
-  if (card === 'MMC') return 'eMMC';
-  const rotational = await read('queue/rotational');
+  const cardType = await readAttribute('device/type');
+  if (cardType === 'SD') return 'SD card';
+  if (cardType === 'MMC') return 'eMMC';
+  const rotational = await readAttribute('queue/rotational');
   return rotational === '1' ? 'hard disk' : rotational === '0' ? 'SSD' : 'unknown';
 }

@@ -25,13 +25,13 @@ export function interactiveStdin({
 }
 
 /**
- * Reads stdin, stopping at the first chunk that exceeds `sizeMax` bytes so that the caller can detect oversized input.
+ * Reads stdin, stopping at the first chunk that exceeds `bytesMax` bytes so that the caller can detect oversized input.
  *
  * @throws CommandError (usage error) if stdin cannot be read to the end
  */
 export async function readInput(
   context: Pick<Context, 'stdin' | 'output'>,
-  sizeMax: number,
+  bytesMax: number,
 ): Promise<Uint8Array> {
   const stream = interactiveStdin(context);
   const parts: Buffer[] = [];
@@ -40,7 +40,7 @@ export async function readInput(
     for await (const part of stream) {
       parts.push(part as Buffer);
       size += (part as Buffer).length;
-      if (size > sizeMax) break;
+      if (size > bytesMax) break;
     }
   } catch (error) {
     throw wrongUsage(`Cannot read stdin: ${(error as Error).message}`);

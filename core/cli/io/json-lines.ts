@@ -7,7 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { parseJson } from '../../base/json.ts';
 import { RECORD_BYTES_MAX } from '../../base/limits.ts';
 import { wrongUsage } from '../process/exit.ts';
-import { readable } from './lines.ts';
+import { readChunks } from './lines.ts';
 
 /** Allows for JSON escapes, which take up to six bytes per character. */
 export const JSON_LINE_BYTES_MAX = 8 * RECORD_BYTES_MAX;
@@ -36,7 +36,7 @@ export async function* readJsonLines<T>(
   format: JsonLines<T>,
 ): AsyncGenerator<Line<T>[], void, undefined> {
   let number = 0;
-  for await (const rawLines of splitRawLines(asUtf8(readable(stream, format.source), format.source))) {
+  for await (const rawLines of splitRawLines(asUtf8(readChunks(stream, format.source), format.source))) {
     const lines: Line<T>[] = [];
     try {
       for (const rawLine of rawLines) {
@@ -63,9 +63,9 @@ export function parseObjectLine(line: string): Record<string, unknown> {
 
 function parseFields(line: string, fields: readonly string[]): Record<string, unknown> {
   const object = parseObjectLine(line);
-  const unknown = Object.keys(object).find((name) => !fields.includes(name));
-  if (unknown === undefined) return object;
-  throw new Error(`unknown field ${JSON.stringify(unknown)}; valid fields are ${fields.join(', ')}`);
+  const unknownField = Object.keys(object).find((name) => !fields.includes(name));
+  if (unknownField === undefined) return object;
+  throw new Error(`unknown field ${JSON.stringify(unknownField)}; valid fields are ${fields.join(', ')}`);
 }
 
 function decodeLine(rawLine: string): string {
@@ -78,18 +78,20 @@ function decodeLine(rawLine: string): string {
 
 /** Yields the lines that each chunk completes, with one character per byte. Stops after an overlong line. */
 async function* splitRawLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<string[], void, undefined> {
-  let pending = '';
-  let followsReturn = false;
+  let partialLine = '';
+  let followsCarriageReturn = false;
   for await (const chunk of chunks) {
     if (chunk.length === 0) continue;
-    const lines = chunk.toString('latin1', followsReturn && chunk[0] === 0x0a ? 1 : 0).split(/\r\n?|\n/);
-    followsReturn = chunk.at(-1) === 0x0d;
-    lines[0] = pending + lines[0];
-    pending = lines.pop() as string;
+    const lines = chunk
+      .toString('latin1', followsCarriageReturn && chunk[0] === 0x0a ? 1 : 0)
+      .split(/\r\n?|\n/);
+    followsCarriageReturn = chunk.at(-1) === 0x0d;
+    lines[0] = partialLine + lines[0];
+    partialLine = lines.pop() as string;
     yield lines;
-    if (pending.length > JSON_LINE_BYTES_MAX) break;
+    if (partialLine.length > JSON_LINE_BYTES_MAX) break;
   }
-  yield [pending];
+  yield [partialLine];
 }
 
 /** Transcodes UTF-16 that begins with a byte order mark, and passes any other input through. */
@@ -112,9 +114,9 @@ async function* asUtf8(
   yield transcode === null ? head : transcode(Buffer.alloc(0), false);
 }
 
-function transcoder(mark: number, source: string): (chunk: Buffer, stream: boolean) => Buffer {
-  if (mark !== 0xfffe && mark !== 0xfeff) return (chunk) => chunk;
-  const decoder = new TextDecoder(mark === 0xfffe ? 'utf-16le' : 'utf-16be', { fatal: true });
+function transcoder(byteOrderMark: number, source: string): (chunk: Buffer, stream: boolean) => Buffer {
+  if (byteOrderMark !== 0xfffe && byteOrderMark !== 0xfeff) return (chunk) => chunk;
+  const decoder = new TextDecoder(byteOrderMark === 0xfffe ? 'utf-16le' : 'utf-16be', { fatal: true });
   return (chunk, stream) => {
     try {
       return Buffer.from(decoder.decode(chunk, { stream }));

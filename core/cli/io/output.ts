@@ -39,13 +39,13 @@ const COLOUR_CODES: Readonly<Record<Colour, string>> = {
 };
 
 /** Sequences that are not escaped: tabs, line endings and, once a command uses them, colour codes. */
-const LAYOUT = /(\r?\n|\t)/;
+const LAYOUT_PATTERN = /(\r?\n|\t)/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a colour code begins with ESC
-const LAYOUT_AND_COLOURS = /(\r?\n|\t|\x1b\[(?:0|1|2|31|32|33)m)/;
+const LAYOUT_AND_COLOURS_PATTERN = /(\r?\n|\t|\x1b\[(?:0|1|2|31|32|33)m)/;
 
-function escapeForTerminal(text: string, unescaped = LAYOUT): string {
+function escapeForTerminal(text: string, verbatimPattern = LAYOUT_PATTERN): string {
   return text
-    .split(unescaped)
+    .split(verbatimPattern)
     .map((part, index) => (index % 2 === 0 ? escapeControls(part) : part))
     .join('');
 }
@@ -69,7 +69,7 @@ export function streamOutput(
   let closed = false;
   let failed = false;
   let progressShown = false;
-  let unescaped = LAYOUT;
+  let verbatimPattern = LAYOUT_PATTERN;
   let closedListener: (failed: boolean) => void = () => {};
   const onError = (error: Error): void => {
     if (closed) return;
@@ -94,7 +94,7 @@ export function streamOutput(
     });
   }
   const line = (text: string): Promise<void> =>
-    write(`${isTerminal ? escapeForTerminal(text, unescaped) : text}\n`);
+    write(`${isTerminal ? escapeForTerminal(text, verbatimPattern) : text}\n`);
   function clearProgress(): void {
     if (progressShown) stderr.write('\r\x1b[K', () => {});
     progressShown = false;
@@ -107,7 +107,7 @@ export function streamOutput(
     json: (value) => line(escapeControls(JSON.stringify(value))),
     message(text) {
       clearProgress();
-      stderr.write(`${escapeForTerminal(text, unescaped)}\n`, () => {});
+      stderr.write(`${escapeForTerminal(text, verbatimPattern)}\n`, () => {});
     },
     progress(text) {
       if (!errorIsTerminal) return;
@@ -118,7 +118,7 @@ export function streamOutput(
     },
     colour(colour, text) {
       if (!isTerminal || noColour) return text;
-      unescaped = LAYOUT_AND_COLOURS;
+      verbatimPattern = LAYOUT_AND_COLOURS_PATTERN;
       return `\x1b[${COLOUR_CODES[colour]}m${text}\x1b[0m`;
     },
     onClosed(listener) {

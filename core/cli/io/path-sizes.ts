@@ -2,7 +2,7 @@
 
 import type { ClusterStatus } from '../../index.ts';
 
-interface PathSize {
+interface DatagramSizeGroup {
   readonly bytes: number;
   /** The smallest datagram size that was repeatedly lost; 0 if none was. */
   readonly lostBytes: number;
@@ -14,8 +14,8 @@ interface PathSize {
  * Groups the paths by datagram size, smallest first. Omits servers that do not report sizes, and paths to members that
  * the leader cannot reach, whose measurements are stale.
  */
-export function pathSizes(status: ClusterStatus): readonly PathSize[] {
-  const sizes = new Map<string, PathSize>();
+export function pathSizes(status: ClusterStatus): readonly DatagramSizeGroup[] {
+  const sizes = new Map<string, DatagramSizeGroup>();
   for (const { status: view } of status.servers) {
     const metrics = new Map(view?.metrics.map(({ name, value }) => [name, value]));
     for (const { id, reachable } of status.members) {
@@ -33,7 +33,7 @@ export function pathSizes(status: ClusterStatus): readonly PathSize[] {
 }
 
 /** Formats one group, such as `datagrams of 1232 bytes arrive, those of 1452 bytes are lost: n1 → n2`. */
-export function describeSize({ bytes, lostBytes, paths }: PathSize): string {
+export function describeDatagramSize({ bytes, lostBytes, paths }: DatagramSizeGroup): string {
   const lost = lostBytes === 0 ? '' : `, those of ${lostBytes} bytes are lost`;
   return `datagrams of ${bytes} bytes arrive${lost}: ${paths.join(', ')}`;
 }

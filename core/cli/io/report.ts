@@ -17,7 +17,7 @@ export async function confirm(context: Reporting, json: object, text: string): P
 }
 
 /** Prints the revision or offset of a write on stdout. --quiet omits it, unless --json is also set. */
-export async function acknowledge(
+export async function printPosition(
   { output, settings }: Reporting,
   json: object,
   position: number,

@@ -6,13 +6,13 @@
  * @throws Error if the bytes are neither, instead of replacing them
  */
 export function decodeText(bytes: Uint8Array): string {
-  const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
-  const encoding = mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : 'utf-8';
+  const byteOrderMark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
+  const encoding = byteOrderMark === 0xfffe ? 'utf-16le' : byteOrderMark === 0xfeff ? 'utf-16be' : 'utf-8';
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    const lossy = new TextDecoder(encoding).decode(bytes);
-    const line = lossy.slice(0, lossy.indexOf('\ufffd')).split('\n').length;
+    const lossyText = new TextDecoder(encoding).decode(bytes);
+    const line = lossyText.slice(0, lossyText.indexOf('\ufffd')).split('\n').length;
     throw new Error(`line ${line} is not valid ${encoding.toUpperCase()}; save it as UTF-8`);
   }
 }

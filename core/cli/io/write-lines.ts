@@ -39,9 +39,11 @@ function parseWrite(line: string): Write {
       `an operation needs exactly one of ${VERBS.join(', ')}, but this has ${JSON.stringify(names)}`,
     );
   const validFields = Object.keys(WRITE_FIELDS[verb]).filter((name) => name !== verb);
-  const unknown = names.find((name) => name !== verb && !validFields.includes(name));
-  if (unknown !== undefined)
-    throw new Error(`unknown field ${JSON.stringify(unknown)}; "${verb}" takes ${validFields.join(', ')}`);
+  const unknownField = names.find((name) => name !== verb && !validFields.includes(name));
+  if (unknownField !== undefined)
+    throw new Error(
+      `unknown field ${JSON.stringify(unknownField)}; "${verb}" takes ${validFields.join(', ')}`,
+    );
   if ('bound' in write && typeof write.bound !== 'boolean') throw new Error('"bound" must be true or false');
   return write as Write;
 }

@@ -10,7 +10,7 @@ import process from 'node:process';
 /** At startup, Node sets close-on-exec on the first 16 descriptors, and on those that follow without a gap. */
 const CLOEXEC_DESCRIPTORS_MIN = 16;
 /** The resolution of the kernel's timestamps on pipes. */
-const CLOCK_STEP_MS = 4;
+const TIMESTAMP_RESOLUTION_MS = 4;
 
 /**
  * Returns the descriptors from 3 up that this process inherited. Call this before opening any file.
@@ -20,27 +20,29 @@ const CLOCK_STEP_MS = 4;
  * predates the process or is listed in MAKEFLAGS.
  */
 export function inheritedDescriptors(environment: Readonly<Record<string, string | undefined>>): number[] {
-  const open = new Map<number, Stats>();
+  const openDescriptors = new Map<number, Stats>();
   for (let descriptor = 3; ; descriptor++) {
     const stats = tryFstat(descriptor);
-    if (stats !== null) open.set(descriptor, stats);
+    if (stats !== null) openDescriptors.set(descriptor, stats);
     else if (descriptor >= CLOEXEC_DESCRIPTORS_MIN) break;
   }
   const jobServer = /--jobserver-(?:auth|fds)=(\d+),(\d+)/.exec(environment.MAKEFLAGS ?? '') ?? [];
   const jobServerDescriptors = jobServer.slice(1).map(Number);
-  const inodes = [...open.values()].map((stats) => stats.ino);
-  const lastQueue = Math.max(...[...open].filter(([, stats]) => !hasFileType(stats)).map(([fd]) => fd));
-  const reserve = statSync('/dev/null').rdev;
-  const isOwn = (descriptor: number, stats: Stats): boolean => {
+  const inodes = [...openDescriptors.values()].map((stats) => stats.ino);
+  const lastEventQueueFd = Math.max(
+    ...[...openDescriptors].filter(([, stats]) => !hasFileType(stats)).map(([fd]) => fd),
+  );
+  const devNullDevice = statSync('/dev/null').rdev;
+  const isOpenedByNode = (descriptor: number, stats: Stats): boolean => {
     if (stats.isFIFO()) {
-      const since = performance.timeOrigin - CLOCK_STEP_MS;
-      const isNew = Math.min(stats.atimeMs, stats.mtimeMs, stats.ctimeMs) >= since;
+      const startedAtMs = performance.timeOrigin - TIMESTAMP_RESOLUTION_MS;
+      const isNew = Math.min(stats.atimeMs, stats.mtimeMs, stats.ctimeMs) >= startedAtMs;
       return isNew && inodes.filter((inode) => inode === stats.ino).length > 1;
     }
-    return !hasFileType(stats) || (stats.rdev === reserve && descriptor > lastQueue);
+    return !hasFileType(stats) || (stats.rdev === devNullDevice && descriptor > lastEventQueueFd);
   };
-  return [...open]
-    .filter(([fd, stats]) => jobServerDescriptors.includes(fd) || !isOwn(fd, stats))
+  return [...openDescriptors]
+    .filter(([fd, stats]) => jobServerDescriptors.includes(fd) || !isOpenedByNode(fd, stats))
     .map(([fd]) => fd);
 }
 

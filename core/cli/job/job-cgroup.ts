@@ -19,9 +19,9 @@ import {
 import { join } from 'node:path';
 import process from 'node:process';
 
-const PREFIX = 'bramble-';
+const CGROUP_NAME_PREFIX = 'bramble-';
 
-export interface JobGroup {
+export interface JobCgroup {
   readonly directory: string;
   /** Moves this process, and therefore its future children, out of the cgroup. */
   leave(): void;
@@ -30,15 +30,15 @@ export interface JobGroup {
 }
 
 /** Moves this process, and therefore its future children, into a new cgroup. Null if none can be created. */
-export function enterJobGroup(mark: string): JobGroup | null {
+export function enterJobCgroup(jobId: string): JobCgroup | null {
   try {
-    const parentGroup = ownGroup();
-    if (parentGroup === null) return null;
-    accessSync(join(parentGroup, 'cgroup.procs'), constants.W_OK);
-    const directory = join(parentGroup, PREFIX + mark);
+    const parentCgroup = ownCgroup();
+    if (parentCgroup === null) return null;
+    accessSync(join(parentCgroup, 'cgroup.procs'), constants.W_OK);
+    const directory = join(parentCgroup, CGROUP_NAME_PREFIX + jobId);
     mkdirSync(directory);
     try {
-      move(process.pid, directory);
+      moveProcess(process.pid, directory);
     } catch {
       rmdirSync(directory);
       return null;
@@ -46,43 +46,43 @@ export function enterJobGroup(mark: string): JobGroup | null {
     let current = directory;
     const moveTo = (target: string): void => {
       try {
-        if (target !== current) move(process.pid, target);
+        if (target !== current) moveProcess(process.pid, target);
         current = target;
       } catch {
         // A failed move is harmless. If this process stays in the cgroup, listJobProcesses() excludes it by pid. If it
         // stays outside, that function finds CMD by the job id in its environment.
       }
     };
-    return { directory, leave: () => moveTo(parentGroup), enter: () => moveTo(directory) };
+    return { directory, leave: () => moveTo(parentCgroup), enter: () => moveTo(directory) };
   } catch {
     return null;
   }
 }
 
 /** Removes the cgroup, after moving surviving processes (daemons) to its parent. */
-export function removeJobGroup(directory: string): void {
+export function removeJobCgroup(directory: string): void {
   try {
     // First remove the cgroups of any nested `bramble lock` commands, which have also exited.
-    const nested = readdirSync(directory).filter((name) => name.startsWith(PREFIX));
-    for (const name of nested) removeJobGroup(join(directory, name));
+    const nested = readdirSync(directory).filter((name) => name.startsWith(CGROUP_NAME_PREFIX));
+    for (const name of nested) removeJobCgroup(join(directory, name));
     const pids = readFileSync(join(directory, 'cgroup.procs'), 'utf8').trim().split('\n');
-    for (const pid of pids.map(Number)) if (pid > 0) move(pid, join(directory, '..'));
+    for (const pid of pids.map(Number)) if (pid > 0) moveProcess(pid, join(directory, '..'));
     rmdirSync(directory);
   } catch {
     // Removal fails if the job created its own cgroups. The leftover is harmless, and is removed with its parent.
   }
 }
 
-function move(pid: number, directory: string): void {
+function moveProcess(pid: number, directory: string): void {
   writeFileSync(join(directory, 'cgroup.procs'), String(pid));
 }
 
 /** Returns this process's directory in the cgroup v2 hierarchy, which may be mounted alongside v1. */
-function ownGroup(): string | null {
+function ownCgroup(): string | null {
   const path = /^0::(\/.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
   const mount = /^(?:\S+ ){3}(\S+) (\S+) .* - cgroup2 /m.exec(readFileSync('/proc/self/mountinfo', 'utf8'));
   if (path === undefined || mount === null || path.startsWith('/..')) return null;
-  const [, root = '/', point = ''] = mount;
+  const [, root = '/', mountPoint = ''] = mount;
   if (root !== '/' && !path.startsWith(root)) return null;
-  return join(point, root === '/' ? path : path.slice(root.length));
+  return join(mountPoint, root === '/' ? path : path.slice(root.length));
 }

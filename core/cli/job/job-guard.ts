@@ -19,7 +19,7 @@ import { type JobLease, type StopState, stopTimes } from './watch-protocol.ts';
 /** How often to poll for remaining processes while a job is terminating. */
 const POLL_MS = 20;
 /** A process that survives KILL for this long is blocked on a device, possibly forever. */
-const KILLED_MS_MAX = 1_000;
+const EXIT_AFTER_KILL_MS_MAX = 1_000;
 
 export interface GuardOptions {
   readonly job: JobIdentity;
@@ -39,8 +39,8 @@ export class JobGuard {
   #state: StopState;
   #timer: NodeJS.Timeout | null = null;
   /** True if the whole job must be terminated, not only the processes left in CMD's session. */
-  #isWholeJob = false;
-  #terminated = false;
+  #mustStopWholeJob = false;
+  #isTermSent = false;
   #stopped = false;
   #isStuck = false;
   #isDone = false;
@@ -73,18 +73,18 @@ export class JobGuard {
     return listJobProcesses(this.#job);
   }
 
-  deadline(deadlineMs: number): void {
+  setDeadline(deadlineMs: number): void {
     this.#state = { ...this.#state, deadlineMs };
     this.#checkSoon();
   }
 
-  started(pid: number): void {
+  onStarted(pid: number): void {
     this.#job = { ...this.#job, pid };
   }
 
   /** Terminates the whole job, because the lock is lost or the wrapper has exited. */
   stop(): void {
-    this.#isWholeJob ||= this.#job.pid !== null;
+    this.#mustStopWholeJob ||= this.#job.pid !== null;
     this.#requestStop();
   }
 
@@ -110,23 +110,23 @@ export class JobGuard {
     const now = nodeClock.now();
     const { terminateAtMs, killAtMs } = stopTimes(this.#state);
     if (now < terminateAtMs) return this.#scheduleCheck(terminateAtMs - now);
-    this.#isWholeJob ||= this.#job.pid !== null;
+    this.#mustStopWholeJob ||= this.#job.pid !== null;
     const remaining = this.processes().filter(
-      (jobProcess) => this.#isWholeJob || jobProcess.scope !== 'detached',
+      (jobProcess) => this.#mustStopWholeJob || jobProcess.scope !== 'detached',
     );
     if (remaining.length === 0 || (this.#isStuck && this.#job.pid === null)) return this.#finish();
     this.#stopped ||= this.#job.pid !== null;
     if (now >= killAtMs) {
-      this.#kill(remaining, now >= killAtMs + KILLED_MS_MAX);
-    } else if (!this.#terminated) {
+      this.#kill(remaining, now >= killAtMs + EXIT_AFTER_KILL_MS_MAX);
+    } else if (!this.#isTermSent) {
       for (const { pid } of remaining) {
         signalProcess(pid, 'SIGTERM');
         // A stopped process handles its TERM only when it continues.
         signalProcess(pid, 'SIGCONT');
       }
     }
-    this.#terminated = true;
-    this.#scheduleCheck(this.#isStuck ? KILLED_MS_MAX : POLL_MS);
+    this.#isTermSent = true;
+    this.#scheduleCheck(this.#isStuck ? EXIT_AFTER_KILL_MS_MAX : POLL_MS);
   }
 
   #scheduleCheck(waitMs: number): void {
@@ -134,21 +134,21 @@ export class JobGuard {
     this.#timer = setTimeout(() => this.#checkSoon(), delayMs);
   }
 
-  #kill(remaining: readonly JobProcess[], isLate: boolean): void {
+  #kill(remaining: readonly JobProcess[], isExitOverdue: boolean): void {
     // Do not KILL sudo: its child would keep running, and could then be neither found nor terminated.
     const otherUserProcesses = remaining.filter((jobProcess) => runsAsOtherUser(jobProcess.pid));
     for (const jobProcess of remaining)
       if (!otherUserProcesses.includes(jobProcess)) signalProcess(jobProcess.pid, 'SIGKILL');
-    const stuck = isLate ? remaining : otherUserProcesses;
+    const stuck = isExitOverdue ? remaining : otherUserProcesses;
     if (stuck.length === 0 || this.#isStuck) return;
     // cgroup.kill kills processes regardless of their user.
-    if (!isLate && this.#isWholeJob && killGroup(this.#options.cgroup)) return;
+    if (!isExitOverdue && this.#mustStopWholeJob && killCgroup(this.#options.cgroup)) return;
     this.#isStuck = true;
     this.#options.onStuck(stuck);
   }
 }
 
-function killGroup(cgroup: string | null): boolean {
+function killCgroup(cgroup: string | null): boolean {
   if (cgroup === null) return false;
   try {
     writeFileSync(join(cgroup, 'cgroup.kill'), '1');

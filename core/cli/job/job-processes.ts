@@ -25,11 +25,11 @@ export interface JobProcess {
 
 interface ProcessInfo extends JobProcess {
   readonly parent: number;
-  readonly isMarked: boolean;
+  readonly hasJobId: boolean;
 }
 
 export interface JobIdentity {
-  readonly mark: string;
+  readonly jobId: string;
   /** CMD's pid. 0 if not yet known; null once CMD has exited, since the pid may be reused. */
   readonly pid: number | null;
   /** The wrapper's process id. A process that is older than the wrapper cannot belong to the job. */
@@ -53,7 +53,7 @@ export function listJobProcesses(job: JobIdentity): JobProcess[] {
     found.set(info.pid, info);
     for (const child of children.get(info.pid) ?? []) add(child);
   };
-  for (const info of candidates) if (info.isMarked || info.pid === job.pid) add(info);
+  for (const info of candidates) if (info.hasJobId || info.pid === job.pid) add(info);
   return [...found.values()];
 }
 
@@ -66,7 +66,7 @@ function isAlive(pid: number | null): pid is number {
 }
 
 /** Whether a process is stopped (SIGSTOP, Ctrl-Z). */
-export function isStopped(pid: number): boolean {
+export function isProcessSuspended(pid: number): boolean {
   if (process.platform === 'linux') return readStat(pid)?.state === 'T';
   const { stdout } = spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' });
   return (stdout ?? '').trim().startsWith('T');
@@ -84,8 +84,8 @@ export function runsAsOtherUser(pid: number): boolean {
     return (stdout ?? '').trim() !== '' && Number(stdout) !== ownUid;
   }
   try {
-    const effective = /^Uid:\t\d+\t(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-    return Number(effective) !== ownUid;
+    const effectiveUid = /^Uid:\t\d+\t(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+    return Number(effectiveUid) !== ownUid;
   } catch {
     return false;
   }
@@ -100,10 +100,10 @@ interface Stat {
   readonly startedAtTicks: number;
 }
 
-function scanProc({ mark, wrapper }: JobIdentity): ProcessInfo[] {
+function scanProc({ jobId, wrapper }: JobIdentity): ProcessInfo[] {
   const wrapperStat = readStat(wrapper);
   // If the wrapper has exited, the caller is the watcher, which is also older than CMD.
-  const since = (wrapperStat ?? readStat(process.pid))?.startedAtTicks ?? 0;
+  const earliestStartTicks = (wrapperStat ?? readStat(process.pid))?.startedAtTicks ?? 0;
   const classify = ({ group, session }: Stat): JobProcess['scope'] => {
     if (group === wrapperStat?.group) return 'group';
     return session === wrapperStat?.session ? 'session' : 'detached';
@@ -113,16 +113,17 @@ function scanProc({ mark, wrapper }: JobIdentity): ProcessInfo[] {
     const pid = Number(name);
     if (!(pid > 0)) continue;
     const stat = readStat(pid);
-    if (stat === null || stat.startedAtTicks < since) continue;
-    const isMarked = fileContains(`/proc/${pid}/environ`, mark) || fileContains(`/proc/${pid}/cgroup`, mark);
-    candidates.push({ pid, name: stat.name, parent: stat.parent, scope: classify(stat), isMarked });
+    if (stat === null || stat.startedAtTicks < earliestStartTicks) continue;
+    const hasJobId =
+      fileContains(`/proc/${pid}/environ`, jobId) || fileContains(`/proc/${pid}/cgroup`, jobId);
+    candidates.push({ pid, name: stat.name, parent: stat.parent, scope: classify(stat), hasJobId });
   }
   return candidates;
 }
 
-function fileContains(path: string, mark: string): boolean {
+function fileContains(path: string, jobId: string): boolean {
   try {
-    return readFileSync(path).includes(mark);
+    return readFileSync(path).includes(jobId);
   } catch {
     // The process has exited, or belongs to another user.
     return false;
@@ -152,9 +153,9 @@ function readStat(pid: number): Stat | null {
 }
 
 /** Uses POSIX's columns, and BSD's -E, which shows the environment after the command. */
-function scanWithPs({ mark, wrapper }: JobIdentity): ProcessInfo[] {
+function scanWithPs({ jobId, wrapper }: JobIdentity): ProcessInfo[] {
   // Match the variable, not the bare job id: the watcher has the id in its arguments, but is not part of the job.
-  const marked = new RegExp(`\\bBRAMBLE_JOB=[\\w,]*${mark}`);
+  const jobIdPattern = new RegExp(`\\bBRAMBLE_JOB=[\\w,]*${jobId}`);
   const columns = ['-o', 'pid=', '-o', 'ppid=', '-o', 'pgid=', '-o', 'stat=', '-o', 'command='];
   const args = ['-A', '-E', '-ww', ...columns];
   const { stdout, pid: ps } = spawnSync('ps', args, { encoding: 'utf8', maxBuffer: 1 << 28 });
@@ -172,6 +173,6 @@ function scanWithPs({ mark, wrapper }: JobIdentity): ProcessInfo[] {
     parent,
     name: basename(command.split(' ')[0] as string),
     scope: group === wrapperGroup ? 'group' : 'detached',
-    isMarked: marked.test(command),
+    isMarked: jobIdPattern.test(command),
   }));
 }

@@ -43,47 +43,47 @@ export class JobReporter {
     const names = [
       ...new Set(processes.map((jobProcess) => `${jobProcess.name} (process ${jobProcess.pid})`)),
     ].join(', ');
-    const verb = `${processes.length === 1 ? 'is' : 'are'} still running and cannot be killed`;
+    const predicate = `${processes.length === 1 ? 'is' : 'are'} still running and cannot be killed`;
     if (this.lock?.signal.aborted === true) {
       this.#isLossReported = true;
-      this.#output.message(`${lostError(this.#name, this.lock).message}; ${names} ${verb}`);
+      this.#output.message(`${lockLostError(this.#name, this.lock).message}; ${names} ${predicate}`);
     } else {
-      this.#output.message(`Lock "${this.#name}" is being released, but ${names} ${verb}`);
+      this.#output.message(`Lock "${this.#name}" is being released, but ${names} ${predicate}`);
     }
   }
 
   exitCode(end: JobEnd, isLost: boolean): number {
-    if (end.type === 'failed') return this.#failed(end);
-    if (end.type === 'too-late') return this.#lost('was not started');
-    if (end.stopped && end.isOrphan) {
+    if (end.type === 'failed') return this.#reportStartFailure(end);
+    if (end.type === 'too-late') return this.#reportLost('was not started');
+    if (end.stopped && end.hasWrapperDied) {
       this.#output.message(
         `The bramble process that ran ${this.#program} died, so ${this.#program} was stopped`,
       );
       return EXIT.lockLost;
     }
-    if (end.stopped || isLost) return this.#lost(end.stopped ? 'was stopped' : 'had already exited');
+    if (end.stopped || isLost) return this.#reportLost(end.stopped ? 'was stopped' : 'had already exited');
     if (end.signal !== null) return EXIT.signalBase + (constants.signals[end.signal] ?? 0);
     return end.exit ?? EXIT.lockLost;
   }
 
-  #lost(outcome: string): number {
+  #reportLost(outcome: string): number {
     if (!this.#isLossReported && this.lock !== null) {
-      this.#output.message(`${lostError(this.#name, this.lock).message}; ${this.#program} ${outcome}`);
+      this.#output.message(`${lockLostError(this.#name, this.lock).message}; ${this.#program} ${outcome}`);
     }
     return EXIT.lockLost;
   }
 
-  #failed({ code, message }: Extract<JobEnd, { type: 'failed' }>): number {
+  #reportStartFailure({ code, message }: Extract<JobEnd, { type: 'failed' }>): number {
     const isMissing = code === 'ENOENT';
-    const missing = /\s/.test(this.#program)
+    const notFoundMessage = /\s/.test(this.#program)
       ? 'no such program; to run a shell command line, use sh -c'
       : 'the program or its #! interpreter was not found';
-    this.#output.message(`Cannot run ${this.#program}: ${isMissing ? missing : message}`);
+    this.#output.message(`Cannot run ${this.#program}: ${isMissing ? notFoundMessage : message}`);
     return isMissing ? EXIT.notFound : EXIT.notExecutable;
   }
 }
 
-export function lostError(name: string, lock: LockHandle): LockLostError {
+export function lockLostError(name: string, lock: LockHandle): LockLostError {
   const reason: unknown = lock.signal.reason;
   if (reason instanceof LockLostError) return reason;
   return new LockLostError(

@@ -15,14 +15,14 @@ import { unreachable } from '../../base/assert.ts';
 import type { LockUser } from '../lock/acquire.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import type { Signals } from '../process/signals.ts';
-import { removeJobGroup } from './job-cgroup.ts';
+import { removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
-import { isStopped, type JobProcess } from './job-processes.ts';
+import { isProcessSuspended, type JobProcess } from './job-processes.ts';
 import { changesUser, watchForOtherUsers } from './job-users.ts';
 import { trimHeapPeriodically } from './trim-heap.ts';
 import {
-  eachLine,
   type FromWrapper,
+  forEachLine,
   type JobLease,
   type ToWrapper,
   type WrapperLink,
@@ -39,7 +39,7 @@ export type JobEnd =
       /** CMD was terminated because of the lock, instead of exiting on its own. */
       readonly stopped: boolean;
       /** The job was terminated because the wrapper died. */
-      readonly isOrphan: boolean;
+      readonly hasWrapperDied: boolean;
     };
 
 export interface JobOptions {
@@ -79,7 +79,7 @@ export class Job implements LockUser {
     // The event loop reads a socket directly on every iteration. A file stream would use the thread pool, which could
     // delay messages.
     this.#socket = new Socket({ fd: options.link.descriptor });
-    eachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as FromWrapper));
+    forEachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as FromWrapper));
     const onDisconnect = (): void => this.#onWrapperExit();
     this.#socket.on('end', onDisconnect).on('error', onDisconnect).on('close', onDisconnect);
   }
@@ -108,13 +108,13 @@ export class Job implements LockUser {
     return this.#idle;
   }
 
-  deadline(deadlineMs: number): void {
-    this.#guard?.deadline(deadlineMs);
+  setDeadline(deadlineMs: number): void {
+    this.#guard?.setDeadline(deadlineMs);
     this.#send({ type: 'deadline', deadlineMs });
   }
 
   /** Terminates the job, because the lock was lost or yielded. */
-  lost(): void {
+  onLockLost(): void {
     if (!this.#isStarted) this.#send({ type: 'cancel' });
     this.#guard?.stop();
   }
@@ -124,19 +124,19 @@ export class Job implements LockUser {
   }
 
   /** Whether the wrapper is suspended (Ctrl-Z), which usually means that the job is too. */
-  get isStopped(): boolean {
-    return !this.#isWrapperGone && isStopped(this.#wrapper);
+  get isSuspended(): boolean {
+    return !this.#isWrapperGone && isProcessSuspended(this.#wrapper);
   }
 
   async whenResumed(): Promise<void> {
-    while (this.isStopped) await new Promise((resolve) => setTimeout(resolve, RESUME_POLL_MS));
+    while (this.isSuspended) await new Promise((resolve) => setTimeout(resolve, RESUME_POLL_MS));
     if (!this.#isWrapperGone) return;
     throw new CommandError('The bramble process that was waiting for the lock died', EXIT.lockLost);
   }
 
   /** Closes the socket to the wrapper; call this last. If the wrapper has died, also removes the job's cgroup. */
   close(): void {
-    if (this.#isWrapperGone && this.#cgroup !== null) removeJobGroup(this.#cgroup);
+    if (this.#isWrapperGone && this.#cgroup !== null) removeJobCgroup(this.#cgroup);
     this.#socket.destroy();
   }
 
@@ -156,7 +156,7 @@ export class Job implements LockUser {
         return this.#options.signals.dispatch(message.signal);
       case 'started':
         this.#isStarted = true;
-        return this.#guard?.started(message.pid);
+        return this.#guard?.onStarted(message.pid);
       case 'ended':
         this.#onIdle();
         this.#commandEnd = message;
@@ -175,7 +175,7 @@ export class Job implements LockUser {
   #watch(lease: JobLease): void {
     const { link, onStuck } = this.#options;
     const cgroup = this.#cgroup;
-    const job = { mark: link.mark, pid: 0, wrapper: this.#wrapper };
+    const job = { jobId: link.jobId, pid: 0, wrapper: this.#wrapper };
     const guard = new JobGuard({ job, cgroup, lease, onStuck });
     this.#guard = guard;
     const onOtherUser = (name: string): void => this.#reportOtherUser(name);
@@ -195,11 +195,11 @@ export class Job implements LockUser {
   #settleEnd(): void {
     if (!this.#allExited) return;
     const stopped = this.#guard?.stopped === true;
-    const isOrphan = this.#isWrapperGone;
+    const hasWrapperDied = this.#isWrapperGone;
     const { exit, signal } = this.#commandEnd ?? { exit: null, signal: null };
-    if (this.#commandEnd !== null || stopped || isOrphan) {
-      this.#settle({ type: 'ended', exit, signal, stopped, isOrphan });
-    } else if (this.isStopped) {
+    if (this.#commandEnd !== null || stopped || hasWrapperDied) {
+      this.#settle({ type: 'ended', exit, signal, stopped, hasWrapperDied });
+    } else if (this.isSuspended) {
       this.#settle({ type: 'too-late' });
     }
   }

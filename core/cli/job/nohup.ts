@@ -7,14 +7,14 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 
-const ACCESS_MODES = 0o3;
+const ACCESS_MODE_MASK = 0o3;
 const WRITE_ONLY = 0o1;
 
 export function isUnderNohup(environment: Readonly<Record<string, string | undefined>>): boolean {
   if (basename(environment._ ?? '') === 'nohup') return true;
   try {
     const flags = /^flags:\s*([0-7]+)/m.exec(readFileSync('/proc/self/fdinfo/0', 'utf8'))?.[1] ?? '0';
-    return (Number.parseInt(flags, 8) & ACCESS_MODES) === WRITE_ONLY;
+    return (Number.parseInt(flags, 8) & ACCESS_MODE_MASK) === WRITE_ONLY;
   } catch {
     return false;
   }

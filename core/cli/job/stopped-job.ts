@@ -11,17 +11,17 @@ import { nodeClock } from '../../node/clock.ts';
 export function createYieldCheck(options: {
   readonly client: Client;
   readonly lock: LockHandle;
-  readonly isStopped: () => boolean;
+  readonly isSuspended: () => boolean;
 }): () => Promise<boolean> {
-  const { client, lock, isStopped } = options;
-  let sinceMs: number | null = null;
+  const { client, lock, isSuspended } = options;
+  let suspendedSinceMs: number | null = null;
   return async () => {
-    if (!isStopped()) sinceMs = null;
-    else sinceMs ??= nodeClock.now();
-    if (sinceMs === null || nodeClock.now() - sinceMs < lock.ttlMs) return false;
+    if (!isSuspended()) suspendedSinceMs = null;
+    else suspendedSinceMs ??= nodeClock.now();
+    if (suspendedSinceMs === null || nodeClock.now() - suspendedSinceMs < lock.ttlMs) return false;
     // If no server responds, the next call retries.
     const locks = await client.locks.list().catch(() => []);
     const hasWaiters = locks.some((info) => info.lock === lock.name && info.waiters.length > 0);
-    return hasWaiters && isStopped();
+    return hasWaiters && isSuspended();
   };
 }

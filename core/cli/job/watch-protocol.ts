@@ -23,7 +23,7 @@ export const WATCHER_ARGUMENT = '__watch';
 export interface WrapperLink {
   readonly descriptor: number;
   /** A random id that CMD and its descendants carry in their environment and in their cgroup's name. */
-  readonly mark: string;
+  readonly jobId: string;
 }
 
 /** The times that decide when a job is terminated. */
@@ -113,12 +113,12 @@ export function ttlForGraceMs(graceMs: number): number {
 }
 
 /** Calls `onLine` for each line of a text stream. */
-export function eachLine(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {
-  let rest = '';
+export function forEachLine(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {
+  let partialLine = '';
   stream.setEncoding('utf8');
   stream.on('data', (text: string) => {
-    const lines = (rest + text).split('\n');
-    rest = lines.pop() as string;
+    const lines = (partialLine + text).split('\n');
+    partialLine = lines.pop() as string;
     for (const line of lines) onLine(line);
   });
 }

@@ -27,6 +27,6 @@ export function commandToWrap(
 }
 
 export function linkToWrapper(argv: readonly string[]): WrapperLink | undefined {
-  const [word, descriptor, mark] = argv;
-  return word === WATCHER_ARGUMENT ? { descriptor: Number(descriptor), mark: mark as string } : undefined;
+  const [word, descriptor, jobId] = argv;
+  return word === WATCHER_ARGUMENT ? { descriptor: Number(descriptor), jobId: jobId as string } : undefined;
 }

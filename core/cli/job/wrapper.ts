@@ -24,16 +24,16 @@ import { spawnSelf } from '../process/self.ts';
 import { Signals } from '../process/signals.ts';
 import { GroupProbe } from './group-probe.ts';
 import { inheritedStdio, setVariables, spawnWithEnvironment } from './inherited.ts';
-import { enterJobGroup, type JobGroup, removeJobGroup } from './job-cgroup.ts';
+import { enterJobCgroup, type JobCgroup, removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard, signalProcess } from './job-guard.ts';
 import { listJobProcesses } from './job-processes.ts';
 import { isUnderNohup } from './nohup.ts';
 import { restoreOpenFileLimit } from './open-files.ts';
-import { FRUGAL_MALLOC, trimHeapPeriodically } from './trim-heap.ts';
+import { MALLOC_TRIM_VARIABLES, trimHeapPeriodically } from './trim-heap.ts';
 import {
-  eachLine,
   type FromWrapper,
   fallbackKillTime,
+  forEachLine,
   type JobLease,
   stopTimes,
   type ToWrapper,
@@ -63,21 +63,21 @@ export interface WrapperOptions {
 /**
  * Returns 24 hex digits. A job id must be unique but is not a secret, so loading node:crypto is not worth the memory.
  */
-function randomMark(): string {
+function randomJobId(): string {
   return Array.from({ length: 24 }, () => Math.floor(Math.random() * 16).toString(16)).join('');
 }
 
 export class Wrapper {
   readonly #options: WrapperOptions;
   readonly #program: string;
-  readonly #mark = randomMark();
+  readonly #jobId = randomJobId();
   readonly #watcher: ChildProcess;
   readonly #probe: GroupProbe;
   readonly #fileLimitRestored: Promise<void>;
   readonly #socket: Socket;
-  readonly #group: JobGroup | null;
+  readonly #group: JobCgroup | null;
   #lease: JobLease | null = null;
-  readonly #outerMarks = process.env.BRAMBLE_JOB;
+  readonly #outerJobIds = process.env.BRAMBLE_JOB;
   #isCancelled = false;
   /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
   #isWatcherStalled = false;
@@ -92,11 +92,11 @@ export class Wrapper {
     this.#options = options;
     this.#program = options.command[0] as string;
     const stdio: ('inherit' | 'ignore' | 'pipe' | number)[] = inheritedStdio(options.descriptors);
-    const free = stdio.indexOf('ignore');
-    const descriptor = free < 0 ? stdio.length : free;
+    const freeDescriptor = stdio.indexOf('ignore');
+    const descriptor = freeDescriptor < 0 ? stdio.length : freeDescriptor;
     stdio[descriptor] = 'pipe';
-    const args = [WATCHER_ARGUMENT, String(descriptor), this.#mark, ...options.argv];
-    const env = { ...process.env, ...FRUGAL_MALLOC };
+    const args = [WATCHER_ARGUMENT, String(descriptor), this.#jobId, ...options.argv];
+    const env = { ...process.env, ...MALLOC_TRIM_VARIABLES };
     this.#watcher = spawnSelf(options.entry, args, { stdio, env, detached: true });
     this.#socket = this.#watcher.stdio[descriptor] as Socket;
     // The watcher's `exit` event reports its death.
@@ -104,7 +104,7 @@ export class Wrapper {
     this.#probe = new GroupProbe(process.env);
     this.#fileLimitRestored = restoreOpenFileLimit();
     // Everything that this process starts from now on belongs to the job.
-    this.#group = enterJobGroup(this.#mark);
+    this.#group = enterJobCgroup(this.#jobId);
   }
 
   /** Resolves to the exit code. */
@@ -116,7 +116,7 @@ export class Wrapper {
     signals.listen();
     signals.setHandler((signal) => void this.#signal(signal));
     this.#send({ type: 'cgroup', directory: this.#group?.directory ?? null });
-    eachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as ToWrapper));
+    forEachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as ToWrapper));
     this.#watcher.on('error', (error) => {
       this.#report(`Cannot start the watcher for ${this.#program}: ${error.message}`);
       this.#finish(EXIT.lockLost);
@@ -133,7 +133,7 @@ export class Wrapper {
   /** Call this just before exiting with `code`. If Ctrl-C killed CMD, re-raises SIGINT in this process. */
   close(code: number): void {
     this.#probe.close();
-    if (this.#group !== null) removeJobGroup(this.#group.directory);
+    if (this.#group !== null) removeJobCgroup(this.#group.directory);
     if (!this.#isInterrupted || code !== EXIT.signalBase + constants.signals.SIGINT) return;
     process.removeAllListeners('SIGINT');
     process.kill(process.pid, 'SIGINT');
@@ -168,9 +168,9 @@ export class Wrapper {
     const lease = this.#lease ?? run;
     const { terminateAtMs } = stopTimes({ ...lease, stopRequestedAtMs: null });
     if (this.#isCancelled || nodeClock.now() >= terminateAtMs) return this.#send({ type: 'too-late' });
-    const outerMarks = this.#outerMarks;
-    const marks = outerMarks === undefined ? this.#mark : `${outerMarks},${this.#mark}`;
-    setVariables({ ...run.variables, BRAMBLE_JOB: marks });
+    const outerJobIds = this.#outerJobIds;
+    const jobIds = outerJobIds === undefined ? this.#jobId : `${outerJobIds},${this.#jobId}`;
+    setVariables({ ...run.variables, BRAMBLE_JOB: jobIds });
     const { command, descriptors, folder } = this.#options;
     // CMD must also ignore SIGHUP. stdout is no longer a terminal, so a second nohup has no other effect.
     const argv = isUnderNohup(process.env) ? ['nohup', ...command] : command;
@@ -240,7 +240,7 @@ export class Wrapper {
     const pid = this.#child?.pid;
     if (pid === undefined || this.#lease === null) return;
     const guard = new JobGuard({
-      job: { mark: this.#mark, pid, wrapper: process.pid },
+      job: { jobId: this.#jobId, pid, wrapper: process.pid },
       cgroup: this.#group?.directory ?? null,
       // Without a watcher, nothing renews the lease.
       lease: this.#lease,
@@ -269,7 +269,7 @@ export class Wrapper {
   #signalJob(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
     if (pid === undefined) return;
-    for (const jobProcess of listJobProcesses({ mark: this.#mark, pid, wrapper: process.pid })) {
+    for (const jobProcess of listJobProcesses({ jobId: this.#jobId, pid, wrapper: process.pid })) {
       if (jobProcess.scope === 'group') signalProcess(jobProcess.pid, signal);
     }
   }

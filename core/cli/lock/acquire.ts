@@ -15,7 +15,7 @@ import { enclosingLocks } from './fence.ts';
 import { clientDisplayName } from './holder-name.ts';
 
 /** How often the terminal's progress line is updated. */
-const WAITING_LINE_MS = 1_000;
+const PROGRESS_INTERVAL_MS = 1_000;
 
 export interface HoldOptions {
   readonly name: string;
@@ -44,7 +44,7 @@ interface AcquireRequest {
 
 export interface LockUser {
   /** Whether the job is suspended (Ctrl-Z). */
-  readonly isStopped: boolean;
+  readonly isSuspended: boolean;
   /** Resolves when the job resumes; throws if it has exited. */
   whenResumed(): Promise<void>;
 }
@@ -56,7 +56,7 @@ export interface LockUser {
 export async function acquireLock(request: AcquireRequest): Promise<LockHandle> {
   for (;;) {
     const lock = await acquireOnce(request);
-    if (request.user?.isStopped !== true) return lock;
+    if (request.user?.isSuspended !== true) return lock;
     await lock.release().catch(() => {});
     await request.user.whenResumed();
   }
@@ -71,7 +71,7 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
     interruptedBy = signal;
     interrupt.abort();
   });
-  const line = showWaiting(context, client, options);
+  const progressLine = showWaiting(context, client, options);
   try {
     const lock = await acquireThroughOutages(request, (waitMs) =>
       client.lock(options.name, {
@@ -103,7 +103,7 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
     if (isConflict(error)) throw new CommandError(error.message, options.conflictExit);
     throw error;
   } finally {
-    line.close();
+    progressLine.close();
   }
 }
 
@@ -122,9 +122,9 @@ async function acquireThroughOutages(
 ): Promise<LockHandle> {
   const startedAt = performance.now();
   let isOutageReported = false;
-  let wasStopped = false;
+  let wasSuspended = false;
   const onContinued = (): void => {
-    wasStopped = true;
+    wasSuspended = true;
   };
   process.on('SIGCONT', onContinued);
   try {
@@ -135,15 +135,15 @@ async function acquireThroughOutages(
         // Node runs expired timers before signal handlers, so SIGCONT may not be delivered until the next iteration.
         await new Promise((resolve) => setImmediate(resolve));
         const isOutage = error instanceof UnreachableError || error instanceof UnknownOutcomeError;
-        if (isOutage && user?.isStopped === true) {
+        if (isOutage && user?.isSuspended === true) {
           await user.whenResumed();
-          wasStopped = true;
+          wasSuspended = true;
         }
         if (waitMs !== null) remainingMs = waitMs - (performance.now() - startedAt);
         // A timer may fire a fraction of a millisecond early.
-        const hasTime = remainingMs === null ? wasStopped : remainingMs >= 1;
+        const hasTime = remainingMs === null ? wasSuspended : remainingMs >= 1;
         if (!isOutage || !hasTime) throw error;
-        wasStopped = false;
+        wasSuspended = false;
         if (!isOutageReported) context.output.message(retryNotice(error));
         isOutageReported = true;
       }
@@ -185,7 +185,7 @@ function showWaiting(context: Context, client: Client, options: HoldOptions): { 
       holderText = text;
       show();
     });
-  }, WAITING_LINE_MS);
+  }, PROGRESS_INTERVAL_MS);
   return {
     close() {
       closed = true;
@@ -200,8 +200,8 @@ async function describeHolders(client: Client, name: string): Promise<string> {
     const lock = (await client.locks.list()).find((info) => info.lock === name);
     if (lock === undefined) return '';
     const holders = lock.grants.map((grant) => `${clientDisplayName(grant)} (token ${grant.token})`);
-    const others = lock.waiters.length - 1;
-    return `: held by ${holders.join(', ')}${others > 0 ? `, ${others} more waiting` : ''}`;
+    const otherWaiters = lock.waiters.length - 1;
+    return `: held by ${holders.join(', ')}${otherWaiters > 0 ? `, ${otherWaiters} more waiting` : ''}`;
   } catch {
     // Omit the holder. If no server responds, the acquire request reports that.
     return '';

@@ -6,7 +6,7 @@ import type { Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { wrongUsage } from '../process/exit.ts';
 
-export const TTL: Flag = {
+export const TTL_FLAG: Flag = {
   name: 'ttl',
   type: 'duration',
   placeholder: 'TIME',
@@ -15,16 +15,16 @@ export const TTL: Flag = {
 };
 
 /** The default is longer than that of `bramble lock`, so that a short outage does not terminate CMD. */
-export const JOB_TTL: Flag = { ...TTL, default: '10s' };
+export const JOB_TTL_FLAG: Flag = { ...TTL_FLAG, default: '10s' };
 
-export const GRACE: Flag = {
+export const GRACE_FLAG: Flag = {
   name: 'grace',
   type: 'duration',
   placeholder: 'TIME',
   help: 'the time between SIGTERM and SIGKILL; must fit in --ttl',
 };
 
-export const WAIT: Flag = {
+export const WAIT_FLAG: Flag = {
   name: 'wait',
   type: 'duration',
   placeholder: 'TIME',
@@ -47,8 +47,8 @@ export function readGrace({ command, settings, child }: Context, ttlMs: number):
   if (child === null || graceMs === null) return null;
   const limitMs = graceLimitMs(Math.max(ttlMs, TTL_MIN_MS));
   if (graceMs <= limitMs) return graceMs;
-  const neededMs = ttlForGraceMs(graceMs);
-  const alternative = neededMs > TTL_MAX_MS ? '' : `, or --ttl ${formatDuration(neededMs)} or more`;
+  const requiredTtlMs = ttlForGraceMs(graceMs);
+  const alternative = requiredTtlMs > TTL_MAX_MS ? '' : `, or --ttl ${formatDuration(requiredTtlMs)} or more`;
   throw wrongUsage(
     `${prefix} ${formatDuration(graceMs)} does not fit in a lease of ${formatDuration(ttlMs)}; use --grace ${formatDuration(limitMs)} or less${alternative}`,
   );

@@ -11,7 +11,7 @@ import { LockLostError } from '../../base/errors.ts';
 import type { LockHandle } from '../../index.ts';
 import { withClient } from '../client.ts';
 import { notice } from '../io/report.ts';
-import { lostError } from '../job/job-report.ts';
+import { lockLostError } from '../job/job-report.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
@@ -52,7 +52,7 @@ export async function holdUntilSignal(context: Context, options: HoldOptions): P
         const end = await Promise.race([interrupted, lost]);
         allowSuspend();
         unregisterCleanup();
-        if (end === 'lost') throw lostError(options.name, lock);
+        if (end === 'lost') throw lockLostError(options.name, lock);
         await releaseLock(lock, signals);
         return EXIT.fine;
       },

@@ -4,7 +4,7 @@ import { hostname, userInfo } from 'node:os';
 import { programName } from '../../node/program-name.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 
-export const CLIENT_NAME: Flag = {
+export const CLIENT_NAME_FLAG: Flag = {
   name: 'client-name',
   type: 'text',
   placeholder: 'NAME',

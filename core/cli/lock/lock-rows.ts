@@ -6,7 +6,7 @@ import { clientDisplayName } from './holder-name.ts';
 
 const COLUMNS = ['LOCK', 'MODE', 'TOKEN', 'SESSION', 'HEARD FROM', 'LEASE LEFT', 'WAITERS'];
 /** The maximum number of waiters named in a row. More would not fit on one line. */
-const WAITERS_SHOWN = 5;
+const WAITER_NAMES_MAX = 5;
 
 /**
  * A terminal gets columns for holder and waiter names, and rounded durations. Scripts that parse the table rely on
@@ -23,9 +23,12 @@ function rowsForLock(
   format: (durationMs: number) => string,
 ): string[][] {
   const count = String(waiters.length);
-  const more = waiters.length - WAITERS_SHOWN;
-  const first = waiters.slice(0, WAITERS_SHOWN).map(clientDisplayName);
-  const queue = waiters.length === 0 ? '-' : `${first.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  const omittedCount = waiters.length - WAITER_NAMES_MAX;
+  const waiterNames = waiters.slice(0, WAITER_NAMES_MAX).map(clientDisplayName);
+  const queue =
+    waiters.length === 0
+      ? '-'
+      : `${waiterNames.join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
   if (grants.length === 0) return [[lock, '-', '-', '-', '-', '-', count, '-', queue]];
   return grants.map((grant) => {
     const remaining = grant.remainingMs <= 0 ? 'over' : format(Math.round(grant.remainingMs));

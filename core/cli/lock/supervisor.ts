@@ -113,17 +113,17 @@ export class Supervisor {
       graceMs,
       deadlineMs: lock.deadline,
     });
-    const onLost = (): void => job.lost();
+    const onLost = (): void => job.onLockLost();
     if (lock.signal.aborted) onLost();
     lock.signal.addEventListener('abort', onLost);
     let isRunning = true;
-    const shouldYield = createYieldCheck({ client, lock, isStopped: () => job.isStopped });
+    const shouldYield = createYieldCheck({ client, lock, isSuspended: () => job.isSuspended });
     const unsubscribe = lock.onRenewed((deadlineMs) => {
-      job.deadline(deadlineMs);
+      job.setDeadline(deadlineMs);
       void shouldYield().then((mustYield) => {
         if (!mustYield || !isRunning) return;
         reporter.reportYielded();
-        job.lost();
+        job.onLockLost();
       });
     });
     const end = await ended;

@@ -1,16 +1,16 @@
 /** Generates the bash completion script. It starts no process, and does not need the bash-completion package. */
 
-import { spellings } from '../parsing/arguments.ts';
+import { flagSpellings } from '../parsing/arguments.ts';
 import type { Command } from '../parsing/command.ts';
 import { type CommandNode, choices, commandNodes, isPath } from './command-tree.ts';
 
-function describe({ words, command, flags, children }: CommandNode): string {
+function caseBranch({ words, command, flags, children }: CommandNode): string {
   const positionals = command?.positionals ?? [];
   const variables = {
     subcommands: children.map((child) => child.words.at(-1)),
     flags: flags.map(({ name }) => `--${name}`),
-    value_flags: flags.filter(({ type }) => type !== 'switch').flatMap(spellings),
-    path_flags: flags.filter(({ placeholder }) => isPath(placeholder)).flatMap(spellings),
+    value_flags: flags.filter(({ type }) => type !== 'switch').flatMap(flagSpellings),
+    path_flags: flags.filter(({ placeholder }) => isPath(placeholder)).flatMap(flagSpellings),
     choices: positionals.flatMap(({ name }) => choices(name)),
     takes_path: positionals.some(({ name }) => isPath(name)) ? ['yes'] : [],
     takes_command: command?.child === undefined ? [] : ['yes'],
@@ -24,7 +24,7 @@ export function bashCompletion(commands: readonly Command[]): string {
 
 _bramble_describe() {
   case $1 in
-${commandNodes(commands).map(describe).join('\n')}
+${commandNodes(commands).map(caseBranch).join('\n')}
   esac
 }
 

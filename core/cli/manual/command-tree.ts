@@ -15,12 +15,12 @@ export interface CommandNode {
 
 /** Returns the node for `words`, followed by all its descendants. */
 export function commandNodes(commands: readonly Command[], words: readonly string[] = []): CommandNode[] {
-  const below = commands.filter(
+  const matchingCommands = commands.filter(
     (each) => each.hidden !== true && words.every((word, index) => each.words[index] === word),
   );
-  const command = below.find((each) => each.words.length === words.length);
-  const nextWords = [...new Set(below.flatMap((each) => each.words[words.length] ?? []))];
-  const subtrees = nextWords.map((word) => commandNodes(below, [...words, word]));
+  const command = matchingCommands.find((each) => each.words.length === words.length);
+  const nextWords = [...new Set(matchingCommands.flatMap((each) => each.words[words.length] ?? []))];
+  const subtrees = nextWords.map((word) => commandNodes(matchingCommands, [...words, word]));
   const node: CommandNode = {
     words,
     summary: command?.summary ?? nextWords.join(', '),

@@ -26,7 +26,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /** Escapes text, and allows a line break between the fields of a JSON object. */
-function roff(text: string): string {
+function escapeRoff(text: string): string {
   const unicode = (character: string): string =>
     `\\[u${(character.codePointAt(0) as number).toString(16).toUpperCase().padStart(4, '0')}]`;
   return text
@@ -36,16 +36,20 @@ function roff(text: string): string {
 }
 
 const pageName = ({ words }: Command): string => ['bramble', ...words].join('-');
-const paragraphs = (texts: readonly string[]): string[] => texts.flatMap((text) => ['.PP', roff(text)]);
-const item = (term: string, text: string): string[] => ['.TP', `\\fB${roff(term)}\\fR`, roff(text)];
+const paragraphs = (texts: readonly string[]): string[] => texts.flatMap((text) => ['.PP', escapeRoff(text)]);
+const taggedParagraph = (term: string, text: string): string[] => [
+  '.TP',
+  `\\fB${escapeRoff(term)}\\fR`,
+  escapeRoff(text),
+];
 
 function page(name: string, summary: string, version: string, sections: Record<string, string[]>): string {
   const lines = [
-    `.TH ${roff(name.toUpperCase())} 1 "" "bramble ${roff(version)}" "bramble manual"`,
+    `.TH ${escapeRoff(name.toUpperCase())} 1 "" "bramble ${escapeRoff(version)}" "bramble manual"`,
     '.nh',
     '.ad l',
     '.SH NAME',
-    `${roff(name)} \\- ${roff(summary)}`,
+    `${escapeRoff(name)} \\- ${escapeRoff(summary)}`,
     // A heading already starts a paragraph.
     ...Object.entries(sections).flatMap(([title, body]) => [
       `.SH ${title}`,
@@ -59,33 +63,35 @@ function commandPage(command: Command, commands: readonly Command[], version: st
   const { meanings, notes } = exitMeanings(command);
   const related = commands.filter((other) => other !== command && other.words[0] === command.words[0]);
   return page(pageName(command), command.summary, version, {
-    SYNOPSIS: [roff(usageLine(command))],
+    SYNOPSIS: [escapeRoff(usageLine(command))],
     DESCRIPTION: paragraphs([`${command.summary}.`, ...(command.details ?? [])]),
     OPTIONS: [
-      ...[...command.flags, HELP_FLAG].flatMap((flag) => item(flagSyntax(flag), flagText(flag))),
+      ...[...command.flags, HELP_FLAG].flatMap((flag) => taggedParagraph(flagSyntax(flag), flagText(flag))),
       ...paragraphs(command.flags.length === 0 ? [] : [settingSourcesNote(command)]),
     ],
     'EXIT STATUS': [
-      ...meanings.flatMap(([code, meaning]) => item(String(code), meaning)),
+      ...meanings.flatMap(([code, meaning]) => taggedParagraph(String(code), meaning)),
       ...paragraphs(notes),
     ],
     EXAMPLES: paragraphs(command.examples),
-    'SEE ALSO': [['bramble', ...related.map(pageName)].map((name) => `\\fB${roff(name)}\\fR(1)`).join(', ')],
+    'SEE ALSO': [
+      ['bramble', ...related.map(pageName)].map((name) => `\\fB${escapeRoff(name)}\\fR(1)`).join(', '),
+    ],
   });
 }
 
 function overviewPage(commands: readonly Command[], version: string): string {
   return page('bramble', TAGLINE, version, {
-    SYNOPSIS: [roff('bramble COMMAND [ARGUMENTS] [FLAGS]')],
+    SYNOPSIS: [escapeRoff('bramble COMMAND [ARGUMENTS] [FLAGS]')],
     DESCRIPTION: paragraphs([
       'Each command has its own page, such as bramble-kv-get(1) for bramble kv get. bramble help COMMAND prints the same text.',
     ]),
     COMMANDS: groupCommands(commands).flatMap((group) => [
       `.SS ${group.title}`,
-      ...group.commands.flatMap((command) => item(synopsis(command), command.summary)),
+      ...group.commands.flatMap((command) => taggedParagraph(synopsis(command), command.summary)),
     ]),
-    ENVIRONMENT: CLIENT_FLAGS.flatMap((flag) => item(variableName(flag), flagText(flag))),
-    'EXIT STATUS': EXIT_MEANINGS.flatMap(({ code, meaning }) => item(String(code), meaning)),
+    ENVIRONMENT: CLIENT_FLAGS.flatMap((flag) => taggedParagraph(variableName(flag), flagText(flag))),
+    'EXIT STATUS': EXIT_MEANINGS.flatMap(({ code, meaning }) => taggedParagraph(String(code), meaning)),
   });
 }
 

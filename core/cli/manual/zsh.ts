@@ -1,6 +1,6 @@
 /** Generates the zsh completion script. It works both when sourced and as the file `_bramble` in $fpath. */
 
-import { spellings } from '../parsing/arguments.ts';
+import { flagSpellings } from '../parsing/arguments.ts';
 import type { Command, Flag } from '../parsing/command.ts';
 import { type CommandNode, choices, commandNodes, isPath } from './command-tree.ts';
 
@@ -17,7 +17,7 @@ function valueSpecification(placeholder = 'VALUE'): string {
 }
 
 function flagSpecifications(flag: Flag): string[] {
-  return spellings(flag).map((spelling) => {
+  return flagSpellings(flag).map((spelling) => {
     if (flag.type === 'switch') return `${spelling}[${escapePart(flag.help)}]`;
     const separator = spelling.startsWith('--') ? '=' : '+';
     return `${spelling}${separator}[${escapePart(flag.help)}]${valueSpecification(flag.placeholder)}`;

@@ -40,7 +40,7 @@ export function moveFlagsAfterCommand(
 ): readonly string[] {
   const valueFlags = new Set<string>();
   for (const flag of commands.flatMap((command) => command.flags)) {
-    if (flag.type !== 'switch') for (const spelling of spellings(flag)) valueFlags.add(spelling);
+    if (flag.type !== 'switch') for (const spelling of flagSpellings(flag)) valueFlags.add(spelling);
   }
   const words: string[] = [];
   const flags: string[] = [];
@@ -95,7 +95,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       help = true;
     } else {
       const flag = flagsByName.get(token.name);
-      if (flag === undefined || !spellings(flag).includes(token.rawName))
+      if (flag === undefined || !flagSpellings(flag).includes(token.rawName))
         throw unknownFlag(command, token.rawName);
       const value = token.value === undefined ? undefined : unescapeValue(token.value);
       flags.set(flag.name, flagValue(command, flag, value, token.inlineValue === true));
@@ -106,23 +106,23 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
 }
 
 /** The forms of a flag on the command line, such as `-f` and `--follow`. */
-export function spellings({ name, short }: Flag): string[] {
+export function flagSpellings({ name, short }: Flag): string[] {
   return short === undefined ? [`--${name}`] : [`-${short}`, `--${name}`];
 }
 
 /** Prefix that marks an argument as a value, not a flag. Process arguments cannot contain a NUL byte. */
-const VALUE_MARK = '\0';
+const VALUE_PREFIX = '\0';
 
 /**
  * Marks a value that begins with a dash, so that parseArgs does not read it as a flag: `kv put celsius -5` or `append
  * notes "- milk"`. A flag has a letter or a second dash after the first.
  */
 function escapeValue(argument: string): string {
-  return /^-[^-a-z]/i.test(argument) ? VALUE_MARK + argument : argument;
+  return /^-[^-a-z]/i.test(argument) ? VALUE_PREFIX + argument : argument;
 }
 
 function unescapeValue(argument: string): string {
-  return argument.startsWith(VALUE_MARK) ? argument.slice(VALUE_MARK.length) : argument;
+  return argument.startsWith(VALUE_PREFIX) ? argument.slice(VALUE_PREFIX.length) : argument;
 }
 
 function flagValue(command: Command, flag: Flag, value: string | undefined, inline: boolean): string {
@@ -144,7 +144,7 @@ function flagValue(command: Command, flag: Flag, value: string | undefined, inli
 }
 
 function valueError(command: Command, problem: string): Error {
-  return wrongUsage(`${name(command)}: ${problem}`);
+  return wrongUsage(`${commandName(command)}: ${problem}`);
 }
 
 function unknownFlag(command: Command, rawName: string): Error {
@@ -153,7 +153,7 @@ function unknownFlag(command: Command, rawName: string): Error {
   const value = command.positionals.length > 0 ? '; if it is a value, write -- before it' : '';
   const hint =
     suggestion === null ? `valid flags are ${validFlags.join(', ')}${value}` : `did you mean ${suggestion}?`;
-  return wrongUsage(`${name(command)}: unknown flag ${rawName}; ${hint}`);
+  return wrongUsage(`${commandName(command)}: unknown flag ${rawName}; ${hint}`);
 }
 
 function checkPositionals(
@@ -165,20 +165,20 @@ function checkPositionals(
   const countMin = command.positionals.filter((positional) => positional.optional !== true).length;
   if (supplied.length < countMin) {
     throw wrongUsage(
-      `${name(command)}: ${command.positionals[supplied.length]?.name} is missing; usage: ${usageLine(command)}`,
+      `${commandName(command)}: ${command.positionals[supplied.length]?.name} is missing; usage: ${usageLine(command)}`,
     );
   }
   if (supplied.length > countMax) {
     const hint = command.child === undefined ? '' : '; put -- before the command to run';
     throw wrongUsage(
-      `${name(command)}: unexpected argument ${JSON.stringify(supplied[countMax])}${hint}; usage: ${usageLine(command)}`,
+      `${commandName(command)}: unexpected argument ${JSON.stringify(supplied[countMax])}${hint}; usage: ${usageLine(command)}`,
     );
   }
   if (command.child === 'required' && child === null) {
-    throw wrongUsage(`${name(command)}: the command to run is missing; usage: ${usageLine(command)}`);
+    throw wrongUsage(`${commandName(command)}: the command to run is missing; usage: ${usageLine(command)}`);
   }
   if (child !== null && child.length === 0) {
-    throw wrongUsage(`${name(command)}: nothing follows --; usage: ${usageLine(command)}`);
+    throw wrongUsage(`${commandName(command)}: nothing follows --; usage: ${usageLine(command)}`);
   }
 }
 
@@ -207,12 +207,12 @@ export function unknownCommand(commands: readonly Command[], argv: readonly stri
   return wrongUsage(`bramble: unknown command "${first}"; ${hint}`);
 }
 
-export function name(command: Command): string {
+export function commandName(command: Command): string {
   return `bramble ${command.words.join(' ')}`;
 }
 
 export function usageLine(command: Command): string {
-  const parts = [name(command)];
+  const parts = [commandName(command)];
   for (const positional of command.positionals) {
     parts.push(positional.optional === true ? `[${positional.name}]` : positional.name);
   }
@@ -247,11 +247,11 @@ function editDistance(a: string, b: string): number {
     const row = [i];
     for (let j = 1; j <= b.length; j++) {
       const replaced = (lastRow[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      let least = Math.min(replaced, (lastRow[j] as number) + 1, (row[j - 1] as number) + 1);
+      let distance = Math.min(replaced, (lastRow[j] as number) + 1, (row[j - 1] as number) + 1);
       if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) {
-        least = Math.min(least, (secondLastRow[j - 2] as number) + 1);
+        distance = Math.min(distance, (secondLastRow[j - 2] as number) + 1);
       }
-      row.push(least);
+      row.push(distance);
     }
     secondLastRow = lastRow;
     lastRow = row;

@@ -1,7 +1,7 @@
 /** The flags that several commands share. */
 
 import { wrongUsage } from '../process/exit.ts';
-import { name } from './arguments.ts';
+import { commandName } from './arguments.ts';
 import type { Context, Flag } from './command.ts';
 
 export const HELP_FLAG: Flag = { name: 'help', short: 'h', type: 'switch', help: 'print this help' };
@@ -29,7 +29,7 @@ export const RAW_FLAG: Flag = {
 /** Returns --raw, which overrides `json` from the environment or a file. */
 export function readRaw({ command, settings }: Pick<Context, 'command' | 'settings'>): boolean {
   if (settings.switch('raw') && settings.source('json') === 'flag')
-    throw wrongUsage(`${name(command)}: --raw and --json are mutually exclusive`);
+    throw wrongUsage(`${commandName(command)}: --raw and --json are mutually exclusive`);
   return settings.switch('raw');
 }
 

@@ -1,14 +1,14 @@
 /** Generates help from the command table: the list of commands, and a page for each command. */
 
 import { EXIT, EXIT_MEANINGS } from '../process/exit.ts';
-import { spellings, usageLine } from './arguments.ts';
+import { flagSpellings, usageLine } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { CLIENT_FLAGS, HELP_FLAG } from './flags.ts';
 import { groupCommands } from './groups.ts';
 import { camelCase, variableName } from './read-settings.ts';
 
 /** The usual width of a terminal, in characters. */
-const WIDTH = 80;
+const TERMINAL_COLUMNS = 80;
 
 /** Where the summaries begin in the overview. A longer synopsis gets its own line. */
 const SUMMARY_COLUMN = 26;
@@ -121,7 +121,7 @@ export function synopsis(command: Command): string {
 }
 
 export function flagSyntax(flag: Flag): string {
-  const names = spellings(flag).reverse().join(', ');
+  const names = flagSpellings(flag).reverse().join(', ');
   return flag.type === 'switch' ? names : `${names} ${flag.placeholder ?? 'VALUE'}`;
 }
 
@@ -135,12 +135,12 @@ export function flagText(flag: Flag): string {
 
 /** Lays out a name and its description, which is wrapped and indented to `column`. */
 export function row(left: string, right: string, column: number): string[] {
-  const lines = wrap(right, 0, Math.max(30, WIDTH - column - 2));
+  const lines = wrap(right, 0, Math.max(30, TERMINAL_COLUMNS - column - 2));
   if (left.length + 2 > column) return [`  ${left}`, ...lines.map((text) => ' '.repeat(column + 2) + text)];
   return lines.map((text, index) => `  ${(index === 0 ? left : '').padEnd(column)}${text}`);
 }
 
-function wrap(text: string, indent: number, width = WIDTH): string[] {
+function wrap(text: string, indent: number, width = TERMINAL_COLUMNS): string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(' ')) {

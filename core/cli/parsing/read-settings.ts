@@ -10,7 +10,7 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { parseJson } from '../../base/json.ts';
 import { badConfiguration, CommandError } from '../process/exit.ts';
-import { badValueExit, closestMatch, name } from './arguments.ts';
+import { badValueExit, closestMatch, commandName } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { DURATION_FORM, parseDuration } from './durations.ts';
 import { environmentName, Settings, type Source, type Value } from './settings.ts';
@@ -95,7 +95,7 @@ export function readSettings(input: SettingsInput): Settings {
     if (onCommandLine !== undefined) {
       const parsed = parseValue(flag, onCommandLine);
       if ('problem' in parsed) {
-        const message = `${name(command)}: --${flag.name} ${parsed.problem}, not ${JSON.stringify(onCommandLine)}`;
+        const message = `${commandName(command)}: --${flag.name} ${parsed.problem}, not ${JSON.stringify(onCommandLine)}`;
         throw new CommandError(message, badValueExit(command));
       }
       values.set(flag.name, { value: parsed.value, source: 'flag' });

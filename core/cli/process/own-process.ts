@@ -37,8 +37,8 @@ export function ownPidNamespace(): number | null {
  * the parent must be pid 1.
  */
 export function isService(environment: NodeJS.ProcessEnv, pid: number, parent: number): boolean {
-  const { SYSTEMD_EXEC_PID: service, INVOCATION_ID: invocation } = environment;
-  return service === undefined ? invocation !== undefined && parent === 1 : Number(service) === pid;
+  const { SYSTEMD_EXEC_PID: servicePid, INVOCATION_ID: invocationId } = environment;
+  return servicePid === undefined ? invocationId !== undefined && parent === 1 : Number(servicePid) === pid;
 }
 
 /**

@@ -30,7 +30,7 @@ import type { ServerConfig } from './server-config.ts';
  * The highest cluster version that this program supports. A bundler may inline the variable to build a program with a
  * different fixed maximum.
  */
-export const VERSION_MAX = Number(process.env.BRAMBLE_CLUSTER_VERSION_MAX ?? CLUSTER_VERSION);
+export const SUPPORTED_VERSION_MAX = Number(process.env.BRAMBLE_CLUSTER_VERSION_MAX ?? CLUSTER_VERSION);
 
 /**
  * A marker file that exists while `bramble restore` fills a directory, so that no server bootstraps a cluster on a
@@ -91,7 +91,7 @@ export async function openDataDirectory(
     }
     if (error instanceof DamageError) {
       throw new CommandError(
-        `Cannot start server ${config.node}: ${error.message}. ${remedy(config)}`,
+        `Cannot start server ${config.node}: ${error.message}. ${corruptionRemedy(config)}`,
         EXIT.refused,
       );
     }
@@ -125,8 +125,8 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
   }
   const member = stored.members.find((entry) => entry.storageId === storage.recovered.storageId);
   const problem =
-    stored.version > VERSION_MAX
-      ? new ClusterVersionError(stored.version, VERSION_MAX).message
+    stored.version > SUPPORTED_VERSION_MAX
+      ? new ClusterVersionError(stored.version, SUPPORTED_VERSION_MAX).message
       : member !== undefined && member.node !== config.node
         ? `--node is ${config.node}, but ${config.dataDir} belongs to server ${member.node}`
         : stored.clusterName !== config.cluster
@@ -154,7 +154,7 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
   });
 }
 
-function remedy(config: ServerConfig): string {
+function corruptionRemedy(config: ServerConfig): string {
   if (!isSingleServer(config))
     return 'The data was corrupted repeatedly: replace the disk, and start with an empty directory';
   return `If there are other servers, pass --join host:port of one to recover from them. Otherwise this is the only replica: restore ${config.dataDir} from a backup`;

@@ -9,7 +9,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 const LARGE_HEAP_BYTES = 48 * 1_048_576;
 /** A large heap may grow by about this much between two collections. */
 const GROWTH_BYTES = 32 * 1_048_576;
-const CHECK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 
 export function limitHeapGrowth(): void {
   let currentPercent = 0;
@@ -22,5 +22,5 @@ export function limitHeapGrowth(): void {
     setFlagsFromString(`--heap-growing-percent=${percent}`);
     setFlagsFromString(`--semi-space-growth-factor=${percent === 0 ? 2 : 1}`);
   };
-  setInterval(check, CHECK_MS).unref();
+  setInterval(check, CHECK_INTERVAL_MS).unref();
 }

@@ -16,9 +16,11 @@ interface Peer {
  * none, or more than one.
  */
 export function ownName(peers: readonly Peer[], addresses: readonly (string | null)[]): string | null {
-  const own = new Set(addresses.flatMap((address) => (address === null ? [] : expandWildcard(address))));
-  const [match, ...more] = peers.filter(({ address }) => own.has(address));
-  return match === undefined || more.length > 0 ? null : match.id;
+  const ownAddresses = new Set(
+    addresses.flatMap((address) => (address === null ? [] : expandWildcard(address))),
+  );
+  const [match, ...otherMatches] = peers.filter(({ address }) => ownAddresses.has(address));
+  return match === undefined || otherMatches.length > 0 ? null : match.id;
 }
 
 /** Expands a wildcard address to all addresses of this machine. */

@@ -17,7 +17,7 @@ export async function checkServer(
   const security = config.keyFile === null ? { insecure: true } : { keyFile: config.keyFile };
   try {
     const client = await connect({
-      servers: [checkableAddress(address)],
+      servers: [connectableAddress(address)],
       timeoutMs: TIMEOUT_MS,
       ...security,
     });
@@ -33,7 +33,7 @@ export async function checkServer(
 }
 
 /** Maps a wildcard listen address to the loopback address. */
-export function checkableAddress(address: string): string {
+export function connectableAddress(address: string): string {
   const parsed = parseAddress(address);
   if (parsed?.host === '0.0.0.0') return `127.0.0.1:${parsed.port}`;
   if (parsed?.host === '::') return `[::1]:${parsed.port}`;

@@ -48,7 +48,7 @@ import {
   openDataDirectory,
   quarantinedFolders,
   removeQuarantined,
-  VERSION_MAX,
+  SUPPORTED_VERSION_MAX,
 } from './data-directory.ts';
 import { limitHeapGrowth } from './heap-growth.ts';
 import { ownAddress } from './own-address.ts';
@@ -66,15 +66,15 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   // Read this only at startup: listing a directory updates its access time, and an idle server must not write to disk.
   const quarantined = await quarantinedFolders(config);
   const socket = await listen(config.listen, storage);
-  const names = new AddressBook({ clock: nodeClock, logger, isIPv6: socket.address.startsWith('[') });
+  const addressBook = new AddressBook({ clock: nodeClock, logger, isIPv6: socket.address.startsWith('[') });
   const self = config.peers?.find((peer) => peer.id === config.node);
-  if (self !== undefined) await names.lookUp(self.address);
-  const dependencies = { config, context, storage, keys, logger, disk, quarantined, names };
+  if (self !== undefined) await addressBook.lookUp(self.address);
+  const dependencies = { config, context, storage, keys, logger, disk, quarantined, names: addressBook };
   const manager = serviceManager(logger);
   // The server does not respond to clients while it waits for peers to bootstrap a cluster.
   let isServing = false;
   const removePidFile = await writePidFile(config.dataDir, logger);
-  const announce = async (): Promise<void> => {
+  const announceListening = async (): Promise<void> => {
     const { node } = config;
     context.outliveStdout();
     await context.output.json({ event: 'listening', node, address: socket.address, pid: process.pid });
@@ -84,19 +84,24 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const isSingle = stored === null ? isSingleServer(config) : votersOf(stored).length === 1;
   // With peers, "listening" means only that this server can participate. A script that starts servers one at a time
   // must not wait for a quorum, which the first server cannot have.
-  if (!isSingle) await announce();
+  if (!isSingle) await announceListening();
   const cluster = await joinOrBootstrap(dependencies, socket, shutdownRequested);
   if (cluster === null) {
     await storage.close();
     await removePidFile();
     return EXIT.fine;
   }
-  let failed: (error: Error) => void = () => {};
+  let reportFailure: (error: Error) => void = () => {};
   const failure = new Promise<Error>((resolve) => {
-    failed = resolve;
+    reportFailure = resolve;
   });
   const replayed = await replayBacklog(storage, nodeClock);
-  const server = assemble({ ...dependencies, ...cluster, replayed, onFatal: (error) => failed(error) });
+  const server = assembleServer({
+    ...dependencies,
+    ...cluster,
+    replayed,
+    onFatal: (error) => reportFailure(error),
+  });
   storage.releaseRecovered();
   const serving = server.start().then(() => null);
   isServing = true;
@@ -104,12 +109,12 @@ export async function runServer(config: ServerConfig, context: Context): Promise
     // Write the logs' record files first, so that a program can open them as soon as it reads "listening". Skip this if
     // so many records are unwritten that it would delay the startup.
     if (!storage.isRepairDeferred) await Promise.race([storage.filesWritten(), failure, shutdownRequested]);
-    await announce();
+    await announceListening();
   }
-  const watch =
+  const voterPollTimer =
     quarantined.length > 0 ? whenVoting(server, () => removeQuarantined(quarantined, logger)) : undefined;
   const end = await Promise.race([failure, shutdownRequested]);
-  clearInterval(watch);
+  clearInterval(voterPollTimer);
   if (end instanceof ClusterVersionError) throw badConfiguration(end.message);
   if (end instanceof Error) {
     // The in-memory state is ahead of the disk, so this process must exit. The service manager restarts it from the
@@ -145,7 +150,7 @@ interface Dependencies {
   /** The folders with corrupt data, quarantined at this start or an earlier one. */
   readonly quarantined: readonly string[];
   /** Resolves the host names in --peers and --join. */
-  readonly names: AddressBook;
+  readonly addressBook: AddressBook;
 }
 
 interface ClusterMembership {
@@ -221,7 +226,12 @@ async function bootstrap(
   members: readonly Member[],
 ): Promise<{ readonly clusterId: string; readonly founding: LogEntry }> {
   const clusterId = hex(nodeEntropy.bytes(16));
-  const founding = foundingEntry({ clusterId, clusterName: config.cluster, version: VERSION_MAX, members });
+  const founding = foundingEntry({
+    clusterId,
+    clusterName: config.cluster,
+    version: SUPPORTED_VERSION_MAX,
+    members,
+  });
   const durable = new Promise<void>((resolve, reject) => {
     storage.onDurable(() => resolve());
     storage.onFatal(reject);
@@ -273,13 +283,13 @@ async function listen(address: string, storage: Storage): Promise<UdpSocket> {
 
 /** `clusterId` is null while the server belongs to no cluster. */
 function openEndpoint(
-  { config, keys, logger, names }: Pick<Dependencies, 'config' | 'keys' | 'logger' | 'names'>,
+  { config, keys, logger, addressBook }: Pick<Dependencies, 'config' | 'keys' | 'logger' | 'names'>,
   socket: DatagramSocket,
   clusterId: string | null,
 ): Endpoint {
   return createEndpoint({
     // Host names cost an address book lookup per datagram, so bypass it if all addresses are numeric.
-    socket: peerAddresses(config).every(isNumeric) ? socket : withNames(socket, names),
+    socket: peerAddresses(config).every(isNumeric) ? socket : withNames(socket, addressBook),
     clock: nodeClock,
     entropy: nodeEntropy,
     crypto: nodeCrypto,
@@ -296,7 +306,7 @@ interface ServerParts extends Dependencies, ClusterMembership {
   readonly onFatal: (error: Error) => void;
 }
 
-function assemble(parts: ServerParts): Server {
+function assembleServer(parts: ServerParts): Server {
   const { config, context, storage, socket, clusterId, founding, logger, disk, onFatal } = parts;
   const shaper = disk === null ? null : new Shaper(socket, nodeClock, nodeEntropy);
   return new Server({
@@ -309,12 +319,12 @@ function assemble(parts: ServerParts): Server {
     contacts: peerAddresses(config),
     resolveHost: (node) => resolvedPeerAddress(parts, socket, node),
     files: config.files,
-    versionMax: VERSION_MAX,
+    versionMax: SUPPORTED_VERSION_MAX,
     insecure: config.insecure,
     storage,
     replayed: parts.replayed,
     endpoint: openEndpoint(parts, shaper ?? socket, clusterId),
-    processMetrics: () => processNumbers(socket),
+    processMetrics: () => processAndSocketMetrics(socket),
     faultInjectors: shaper === null || disk === null ? null : { shaper, disk },
     clock: nodeClock,
     entropy: nodeEntropy,
@@ -324,7 +334,7 @@ function assemble(parts: ServerParts): Server {
   });
 }
 
-function processNumbers({ buffers, errors }: UdpSocket): readonly (readonly [string, number])[] {
+function processAndSocketMetrics({ buffers, errors }: UdpSocket): readonly (readonly [string, number])[] {
   return [
     ...processMetrics(),
     ['memory_bytes', process.memoryUsage.rss()],
@@ -341,11 +351,11 @@ function peerAddresses(config: ServerConfig): readonly string[] {
 }
 
 function advertisedAddress(
-  { config, names }: Pick<Dependencies, 'config' | 'names'>,
+  { config, addressBook }: Pick<Dependencies, 'config' | 'names'>,
   { address }: UdpSocket,
 ): string {
   const self = config.peers?.find((peer) => peer.id === config.node);
-  return ownAddress(config, address, self === undefined ? null : names.at(self.address));
+  return ownAddress(config, address, self === undefined ? null : addressBook.at(self.address));
 }
 
 /** Returns the current address of a member's host name in --peers; null if --peers has no host name for it. */
@@ -354,8 +364,8 @@ function resolvedPeerAddress(
   socket: UdpSocket,
   node: string,
 ): string | null {
-  const { config, names } = parts;
+  const { config, addressBook } = parts;
   const peer = config.peers?.find(({ id }) => id === node);
   if (peer === undefined || isNumeric(peer.address) || config.peers?.length === 1) return null;
-  return node === config.node ? advertisedAddress(parts, socket) : names.at(peer.address);
+  return node === config.node ? advertisedAddress(parts, socket) : addressBook.at(peer.address);
 }

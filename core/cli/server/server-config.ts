@@ -166,8 +166,8 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
       `--peers (for a new cluster) and --join (for an existing one) are mutually exclusive${settings.origins('peers', 'join')}`,
     );
   }
-  const hasOthers = join !== null || (peers?.length ?? 0) > 1;
-  if (advertise !== null && hasOthers && parseServerAddress(advertise) === null) {
+  const hasOtherServers = join !== null || (peers?.length ?? 0) > 1;
+  if (advertise !== null && hasOtherServers && parseServerAddress(advertise) === null) {
     throw badConfiguration(`--advertise is ${JSON.stringify(advertise)}; it must be ${SERVER_ADDRESS_FORM}`);
   }
   const files = settings.number('files') as number;
@@ -207,7 +207,7 @@ const CLIENT_KEY_HINT =
  * Whether to run without encryption. If both `insecure` and a key file are set, the source with higher precedence wins,
  * so `--insecure` overrides BRAMBLE_KEY_FILE. Setting both in the same source is a configuration error.
  */
-export function readInsecure(settings: Settings, keySource = CLIENT_KEY_HINT): boolean {
+export function readInsecure(settings: Settings, keyHint = CLIENT_KEY_HINT): boolean {
   const insecure = settings.switch('insecure');
   const keyFile = settings.text('key-file');
   if (insecure && keyFile !== null) {
@@ -221,7 +221,7 @@ export function readInsecure(settings: Settings, keySource = CLIENT_KEY_HINT): b
   }
   if (!insecure && keyFile === null) {
     throw badConfiguration(
-      `No encryption key: pass --key-file FILE (BRAMBLE_KEY_FILE; ${keySource}), ` +
+      `No encryption key: pass --key-file FILE (BRAMBLE_KEY_FILE; ${keyHint}), ` +
         'or --insecure (BRAMBLE_INSECURE=1) on a trusted network',
     );
   }

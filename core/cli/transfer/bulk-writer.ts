@@ -17,25 +17,25 @@ export type KeyWrite =
   | { readonly put: string; readonly value: string; readonly ttlMs?: number }
   | { readonly delete: string };
 
-type Fenced = (write: (options: WriteOptions) => Promise<unknown>) => Promise<unknown>;
+type FencedWriter = (write: (options: WriteOptions) => Promise<unknown>) => Promise<unknown>;
 
 export class BulkWriter {
-  applied = 0;
+  appliedCount = 0;
   /** The applied deletions whose key did not exist. */
-  absent = 0;
+  absentCount = 0;
   readonly #client: Client;
-  readonly #fenced: Fenced;
+  readonly #runFenced: FencedWriter;
 
-  constructor(client: Client, fenced: Fenced) {
+  constructor(client: Client, runFenced: FencedWriter) {
     this.#client = client;
-    this.#fenced = fenced;
+    this.#runFenced = runFenced;
   }
 
   async write(writes: readonly KeyWrite[], onProgress: () => void): Promise<void> {
     for (const batch of batches(writes)) {
       try {
-        await this.#fenced((options) => this.#client.write(batch, options));
-        this.applied += batch.length;
+        await this.#runFenced((options) => this.#client.write(batch, options));
+        this.appliedCount += batch.length;
       } catch (error) {
         if (!(error instanceof RefusedError) || error.code === CODES.notHolder) throw error;
         // A refused transaction has no effect, so retry its writes one by one. That skips the deletion of an absent
@@ -49,16 +49,16 @@ export class BulkWriter {
   async #writeOne(write: KeyWrite): Promise<void> {
     const { kv } = this.#client;
     try {
-      await this.#fenced((options) => {
+      await this.#runFenced((options) => {
         if ('delete' in write) return kv.delete(write.delete, options);
         const { put, value, ...ttl } = write;
         return kv.put(put, value, { ...options, ...ttl });
       });
     } catch (error) {
       if (!(error instanceof RefusedError) || error.reason !== 'no-such-key') throw error;
-      this.absent += 1;
+      this.absentCount += 1;
     }
-    this.applied += 1;
+    this.appliedCount += 1;
   }
 }
 

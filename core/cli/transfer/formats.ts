@@ -6,7 +6,7 @@ import type { JsonLines } from '../io/json-lines.ts';
 import type { KeyWrite } from './bulk-writer.ts';
 
 /** Accepts `revision`, so that the lines of `kv list --json` and `kv watch --json` can be imported. */
-export function keyLines(source: string): JsonLines<KeyWrite> {
+export function keyLineFormat(source: string): JsonLines<KeyWrite> {
   return {
     source,
     fields: ['key', 'value', 'ttlMs', 'revision'],
@@ -28,7 +28,7 @@ export function keyLines(source: string): JsonLines<KeyWrite> {
 }
 
 /** The lines of `read --json`. `log` and `offset` describe the record's origin. */
-export const RECORD_LINES: JsonLines<Uint8Array> = {
+export const RECORD_LINE_FORMAT: JsonLines<Uint8Array> = {
   source: 'stdin',
   fields: ['data', 'encoding', 'log', 'offset'],
   parse(object) {

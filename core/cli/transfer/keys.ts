@@ -11,46 +11,49 @@ import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 import { withBulkWriter } from './bulk-writer.ts';
-import { keyLines } from './formats.ts';
+import { keyLineFormat } from './formats.ts';
 
 /** Turns off the generic progress line of `withClient`, because these commands show their own. */
-const OWN_PROGRESS = { endless: true };
+const NO_WAITING_MESSAGE = { endless: true };
 
-const keys = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
+const formatKeyCount = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
 
 export function exportKeys(context: Context, prefix: string): Promise<number> {
   const { output, settings } = context;
   return withClient(
     context,
     async (client) => {
-      let [count, omitted] = [0, 0];
+      let [count, omittedCount] = [0, 0];
       let lastKey = '';
       output.progress('Exporting');
       try {
         for await (const page of client.kv.scan(prefix)) {
           const lines: string[] = [];
           for (const { key, value, ttlMs, bound } of page) {
-            const mayCorrect = key <= lastKey;
-            if (!mayCorrect) lastKey = key;
+            const isCorrection = key <= lastKey;
+            if (!isCorrection) lastKey = key;
             // An ephemeral key is tied to a lock, which the importing client would not hold, so it is not exported.
-            if (bound && !mayCorrect) omitted += 1;
+            if (bound && !isCorrection) omittedCount += 1;
             else
               lines.push(`${escapeControls(JSON.stringify({ key, value: bound ? null : value, ttlMs }))}\n`);
           }
           await output.write(lines.join(''));
           count += lines.length;
-          output.progress(`Exported ${keys(count)}`);
+          output.progress(`Exported ${formatKeyCount(count)}`);
         }
       } catch (error) {
-        if (count > 0) output.message(`The export is incomplete after ${keys(count)}; run it again.`);
+        if (count > 0)
+          output.message(`The export is incomplete after ${formatKeyCount(count)}; run it again.`);
         throw error;
       }
       const omission =
-        omitted === 0 ? '' : `, and omitted ${omitted} ephemeral ${omitted === 1 ? 'key' : 'keys'}`;
-      if (!settings.switch('json')) notice(context, `Exported ${keys(count)}${omission}.`);
+        omittedCount === 0
+          ? ''
+          : `, and omitted ${omittedCount} ephemeral ${omittedCount === 1 ? 'key' : 'keys'}`;
+      if (!settings.switch('json')) notice(context, `Exported ${formatKeyCount(count)}${omission}.`);
       return EXIT.fine;
     },
-    OWN_PROGRESS,
+    NO_WAITING_MESSAGE,
   );
 }
 
@@ -59,7 +62,7 @@ export async function importKeys(context: Context, file: string): Promise<number
   const { output } = context;
   const fence = readFence(context);
   const path = file === '-' ? null : fromFolder(context.folder, file);
-  const format = keyLines(path === null ? 'stdin' : file);
+  const format = keyLineFormat(path === null ? 'stdin' : file);
   const read = () =>
     readJsonLines(path === null ? interactiveStdin(context) : createReadStream(path), format);
   // A regular file can be read twice, so validate all of it before writing anything.
@@ -68,12 +71,13 @@ export async function importKeys(context: Context, file: string): Promise<number
     total = 0;
     for await (const lines of read()) total += lines.length;
   }
-  const ofTotal = total === null ? '' : ` of ${total}`;
+  const totalSuffix = total === null ? '' : ` of ${total}`;
   return withClient(
     context,
     (client) =>
       withBulkWriter(context, client, fence, async (writer) => {
-        const showProgress = (): void => output.progress(`Imported ${writer.applied}${ofTotal} keys`);
+        const showProgress = (): void =>
+          output.progress(`Imported ${writer.appliedCount}${totalSuffix} keys`);
         try {
           for await (const lines of read())
             await writer.write(
@@ -81,14 +85,20 @@ export async function importKeys(context: Context, file: string): Promise<number
               showProgress,
             );
         } catch (error) {
-          if (writer.applied > 0)
-            output.message(`The import stopped after ${keys(writer.applied)}; it is safe to run it again.`);
+          if (writer.appliedCount > 0)
+            output.message(
+              `The import stopped after ${formatKeyCount(writer.appliedCount)}; it is safe to run it again.`,
+            );
           throw error;
         }
-        await confirm(context, { imported: writer.applied }, `Imported ${keys(writer.applied)}.`);
+        await confirm(
+          context,
+          { imported: writer.appliedCount },
+          `Imported ${formatKeyCount(writer.appliedCount)}.`,
+        );
         return EXIT.fine;
       }),
-    OWN_PROGRESS,
+    NO_WAITING_MESSAGE,
   );
 }
 
@@ -105,22 +115,25 @@ export function deleteKeys(context: Context, prefix: string): Promise<number> {
   return withClient(context, (client) =>
     withBulkWriter(context, client, fence, async (writer) => {
       // List first: deleting during the scan could compact the history that the scan depends on.
-      const found = new Set<string>();
+      const matchingKeys = new Set<string>();
       for await (const page of client.kv.scan(prefix)) {
         for (const { key, value } of page) {
-          if (value === null) found.delete(key);
-          else found.add(key);
+          if (value === null) matchingKeys.delete(key);
+          else matchingKeys.add(key);
         }
       }
-      const writes = Array.from(found, (key) => ({ delete: key }));
+      const writes = Array.from(matchingKeys, (key) => ({ delete: key }));
       try {
-        await writer.write(writes, () => output.progress(`Deleted ${writer.applied} of ${keys(found.size)}`));
+        await writer.write(writes, () =>
+          output.progress(`Deleted ${writer.appliedCount} of ${formatKeyCount(matchingKeys.size)}`),
+        );
       } catch (error) {
-        if (writer.applied > 0) output.message(`Stopped after ${writer.applied} of ${keys(found.size)}.`);
+        if (writer.appliedCount > 0)
+          output.message(`Stopped after ${writer.appliedCount} of ${formatKeyCount(matchingKeys.size)}.`);
         throw error;
       }
-      const deleted = writer.applied - writer.absent;
-      await confirm(context, { prefix, deleted }, `Deleted ${keys(deleted)}.`);
+      const deleted = writer.appliedCount - writer.absentCount;
+      await confirm(context, { prefix, deleted }, `Deleted ${formatKeyCount(deleted)}.`);
       return EXIT.fine;
     }),
   );

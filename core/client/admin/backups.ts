@@ -2,18 +2,18 @@
 
 import type { Reader } from '../request/reader.ts';
 
-const ABOUT = { action: 'Cannot back up the state' };
+const ERROR_CONTEXT = { action: 'Cannot back up the state' };
 
 /** Reads the state, part by part. Returns the payload of a snapshot (wire/peer-codec.ts). */
 export async function readState(reader: Reader): Promise<Uint8Array> {
-  const first = await reader.read(ABOUT, { type: 'backup', index: 0, offset: 0 }, 'backup-part');
+  const first = await reader.read(ERROR_CONTEXT, { type: 'backup', index: 0, offset: 0 }, 'backup-part');
   const { index, sizeBytes } = first;
   const state = new Uint8Array(sizeBytes);
   for (let part = first, offset = 0; ; ) {
     state.set(part.bytes, offset);
     offset += part.bytes.length;
     if (offset >= sizeBytes) return state;
-    part = await reader.read(ABOUT, { type: 'backup', index, offset }, 'backup-part');
+    part = await reader.read(ERROR_CONTEXT, { type: 'backup', index, offset }, 'backup-part');
   }
 }
 
@@ -22,7 +22,11 @@ export async function readRecords(
   index: number,
   { id, from }: { readonly id: number; readonly from: number },
 ): Promise<readonly Uint8Array[]> {
-  const about = { action: `Cannot back up the records of log ${id} from ${from}` };
-  const response = await reader.read(about, { type: 'backup-records', index, log: id, from }, 'records');
+  const errorContext = { action: `Cannot back up the records of log ${id} from ${from}` };
+  const response = await reader.read(
+    errorContext,
+    { type: 'backup-records', index, log: id, from },
+    'records',
+  );
   return response.records;
 }

@@ -11,7 +11,7 @@ import {
   type StandingFault,
 } from '../../base/faults.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
-import { checkOffset } from '../options/arguments.ts';
+import { checkNonNegativeInteger } from '../options/arguments.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { failure, readFailure } from '../request/outcome.ts';
@@ -45,7 +45,7 @@ export class ServerFaults {
       throw new UsageError(`${action}: its kind, direction or peer (null: all) is invalid`);
     }
     checkId(id, action);
-    checkOffset(ttlMs, 'ttlMs', action);
+    checkNonNegativeInteger(ttlMs, 'ttlMs', action);
     return this.#request({ type: 'fault-add', id, ttlMs, fault }, action);
   }
 
@@ -64,7 +64,8 @@ export class ServerFaults {
     const { entropy, tracker } = this.#channel;
     const timeoutMs = this.#timeoutMs;
     const backoff = adaptiveBackoff(entropy);
-    const outcome = await this.#channel.start({ body, pinned: tracker.first, backoff, timeoutMs }).outcome;
+    const outcome = await this.#channel.start({ body, pinned: tracker.firstSeed, backoff, timeoutMs })
+      .outcome;
     // The server may have been starting, and may have executed the last attempt. So the outcome of a change is unknown.
     if (outcome.type !== 'response' && outcome.type !== 'refused' && body.type !== 'fault-list')
       throw failure({ action }, outcome, timeoutMs);

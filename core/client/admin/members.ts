@@ -92,18 +92,18 @@ export class Members {
    * transfer leadership again, perhaps back to n1. If n1 is unresponsive and another server is now the leader, the
    * transfer is done.
    */
-  async #transferFromLeader(about: RequestContext, callOutcome: CallOutcome): Promise<void> {
+  async #transferFromLeader(errorContext: RequestContext, callOutcome: CallOutcome): Promise<void> {
     const { clock } = this.#channel;
     const deadline = clock.now() + this.#timeoutMs;
     let firstLeader: string | null = null;
     for (;;) {
-      const leader = await findLeader(this.#channel, about, Math.max(1, deadline - clock.now()));
+      const leader = await findLeader(this.#channel, errorContext, Math.max(1, deadline - clock.now()));
       if (leader !== null && leader.node !== (firstLeader ?? leader.node)) return;
       firstLeader = leader?.node ?? firstLeader;
       try {
-        if (leader === null) throw refusal(about, CODES.unavailable, 'no-leader');
+        if (leader === null) throw refusal(errorContext, CODES.unavailable, 'no-leader');
         const timeoutMs = Math.min(this.#timeoutMs, 2 * FAILOVER_BOUND_MS);
-        return await this.#retry({ type: 'transfer-leader', node: '' }, about, callOutcome, {
+        return await this.#retry({ type: 'transfer-leader', node: '' }, errorContext, callOutcome, {
           pinned: leader.address,
           timeoutMs,
         });
@@ -129,8 +129,8 @@ export class Members {
     return this.#change({ type: 'raise-version' }, { action: 'Cannot raise the cluster version' });
   }
 
-  #change(body: ClusterChange, about: RequestContext): Promise<void> {
-    return preservingIndefinite((callOutcome) => this.#retry(body, about, callOutcome));
+  #change(body: ClusterChange, errorContext: RequestContext): Promise<void> {
+    return preservingIndefinite((callOutcome) => this.#retry(body, errorContext, callOutcome));
   }
 
   /**
@@ -139,7 +139,7 @@ export class Members {
    */
   async #retry(
     body: ClusterChange,
-    about: RequestContext,
+    errorContext: RequestContext,
     callOutcome: CallOutcome,
     target: Target = {},
   ): Promise<void> {
@@ -147,7 +147,7 @@ export class Members {
     const deadline = clock.now() + this.#timeoutMs;
     for (;;) {
       try {
-        return await this.#request(body, about, callOutcome, target);
+        return await this.#request(body, errorContext, callOutcome, target);
       } catch (error) {
         const isRetriable =
           error instanceof RefusedError && ['server-not-heard', 'change-under-way'].includes(error.reason);
@@ -164,9 +164,9 @@ export class Members {
   }
 
   /** True if changes have sequence numbers, so that the servers ignore late or duplicate requests. */
-  async #isSequenced(about: RequestContext): Promise<boolean> {
+  async #isSequenced(errorContext: RequestContext): Promise<boolean> {
     try {
-      return await this.#sessions.hasTable(about);
+      return await this.#sessions.hasTable(errorContext);
     } catch (error) {
       // No session is available. Send the change without a sequence number: it may be needed to repair the cluster.
       if (error instanceof RefusedError) return false;
@@ -176,23 +176,23 @@ export class Members {
 
   async #request(
     change: ClusterChange,
-    about: RequestContext,
+    errorContext: RequestContext,
     callOutcome: CallOutcome,
     target: Target,
   ): Promise<void> {
-    if (target.pinned !== undefined || !(await this.#isSequenced(about)))
-      return this.#requestUnsequenced(change, about, callOutcome, target);
-    const { code, reason } = await this.#sessions.perform(about, { type: 'administer', change });
+    if (target.pinned !== undefined || !(await this.#isSequenced(errorContext)))
+      return this.#requestUnsequenced(change, errorContext, callOutcome, target);
+    const { code, reason } = await this.#sessions.perform(errorContext, { type: 'administer', change });
     // A previous leader started this change, and the current one does not know its outcome.
     callOutcome.isIndefinite ||= code === CODES.inProgress;
     // The old leader had started the transfer, so it has stepped down.
     const isDone = code === CODES.inProgress && change.type === 'transfer-leader' && change.node === '';
-    if (code !== CODES.done && !isDone) throw refusal(about, code, reason);
+    if (code !== CODES.done && !isDone) throw refusal(errorContext, code, reason);
   }
 
   async #requestUnsequenced(
     body: ClusterChange,
-    about: RequestContext,
+    errorContext: RequestContext,
     callOutcome: CallOutcome,
     target: Target,
   ): Promise<void> {
@@ -202,7 +202,7 @@ export class Members {
     if (outcome.type === 'response') return;
     callOutcome.isIndefinite ||= outcome.isIndefinite;
     // Throw a RefusedError even if the outcome is indefinite, because the caller retries based on its reason.
-    if (outcome.type === 'refused') throw refusal(about, outcome.code, outcome.reason);
-    throw failure(about, outcome, timeoutMs);
+    if (outcome.type === 'refused') throw refusal(errorContext, outcome.code, outcome.reason);
+    throw failure(errorContext, outcome, timeoutMs);
   }
 }

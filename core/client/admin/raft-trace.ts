@@ -1,19 +1,19 @@
 /** Fetches a server's Raft trace. */
 import { assert } from '../../base/assert.ts';
 import type { RaftNotes } from '../../wire/raft-trace.ts';
-import { checkOffset } from '../options/arguments.ts';
+import { checkNonNegativeInteger } from '../options/arguments.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { readFailure } from '../request/outcome.ts';
 
 export async function fetchRaftTrace(channel: Channel, timeoutMs: number, since: number): Promise<RaftNotes> {
   const action = 'Cannot fetch the Raft trace';
-  checkOffset(since, 'since', action);
+  checkNonNegativeInteger(since, 'since', action);
   const { entropy, tracker } = channel;
   const body = { type: 'raft-notes', since } as const;
   const outcome = await channel.start({
     body,
-    pinned: tracker.first,
+    pinned: tracker.firstSeed,
     backoff: adaptiveBackoff(entropy),
     timeoutMs,
   }).outcome;

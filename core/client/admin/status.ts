@@ -55,7 +55,7 @@ export interface ClusterStatus {
 }
 
 interface Query {
-  readonly about: RequestContext;
+  readonly errorContext: RequestContext;
   readonly body: RequestBody;
   /** The servers, each with all its addresses. */
   readonly servers: readonly (readonly Address[])[];
@@ -72,15 +72,15 @@ interface QueryResult {
 const timeoutMessage = (timeoutMs: number): string => `no response within ${timeoutMs} ms`;
 
 function describeFailure(
-  about: RequestContext,
+  errorContext: RequestContext,
   outcome: Exclude<Outcome, { type: 'response' }>,
   timeoutMs: number,
 ): string {
   if (outcome.type === 'withdrawn') return 'no response';
   if (outcome.type === 'timed-out' && outcome.refusal === null) return timeoutMessage(timeoutMs);
   if (outcome.type === 'refused' && NO_LEADER_REASONS.includes(outcome.reason))
-    return describeReason(outcome.reason, about);
-  return readFailure(about, outcome, timeoutMs).message;
+    return describeReason(outcome.reason, errorContext);
+  return readFailure(errorContext, outcome, timeoutMs).message;
 }
 
 /**
@@ -102,14 +102,14 @@ async function firstResponse(exchanges: readonly Exchange[]): Promise<readonly [
 /** Queries each server. After the first response, waits at most STATUS_GRACE_MS for the others. */
 async function queryEach(
   channel: Channel,
-  { about, body, servers, timeoutMs }: Query,
+  { errorContext, body, servers, timeoutMs }: Query,
 ): Promise<readonly QueryResult[]> {
   const { clock, entropy } = channel;
   const exchanges = servers.map((addresses) =>
     addresses.map((pinned) => channel.start({ body, pinned, backoff: adaptiveBackoff(entropy), timeoutMs })),
   );
   const results: QueryResult[] = [];
-  let grace: Timer | null = null;
+  let graceTimer: Timer | null = null;
   const waits = exchanges.map(async (serverExchanges, index) => {
     const [exchange, outcome] = await firstResponse(serverExchanges);
     const address = exchange.server;
@@ -117,22 +117,22 @@ async function queryEach(
       const sentAt = exchange.sentAt(outcome.attempt);
       const roundTripMs = sentAt === null ? null : clock.now() - sentAt;
       results[index] = { address, body: outcome.body, roundTripMs, problem: null };
-      grace ??= clock.after(STATUS_GRACE_MS, () => {
-        for (const slow of exchanges.flat()) {
+      graceTimer ??= clock.after(STATUS_GRACE_MS, () => {
+        for (const unanswered of exchanges.flat()) {
           // The server may have restarted, so force a new handshake. A caller that polls with short deadlines would
           // otherwise never detect the restart.
-          if (!slow.settled) channel.endpoint.suspect(slow.server);
-          slow.withdraw();
+          if (!unanswered.settled) channel.endpoint.suspect(unanswered.server);
+          unanswered.withdraw();
         }
       });
     } else {
-      const problem = describeFailure(about, outcome, timeoutMs);
+      const problem = describeFailure(errorContext, outcome, timeoutMs);
       if (outcome.type === 'timed-out') channel.tracker.onAllTimedOut();
       results[index] = { address, body: null, roundTripMs: null, problem };
     }
   });
   await Promise.all(waits);
-  (grace as Timer | null)?.cancel();
+  (graceTimer as Timer | null)?.cancel();
   return results;
 }
 
@@ -151,8 +151,8 @@ function explainFailures(
   }
   const [[reason] = ['']] = reasons;
   if (reasons.size > 1) {
-    const each = Array.from(reasons, ([why, addresses]) => `${addresses.join(', ')}: ${why}`);
-    return `none of the servers responded. ${each.join('. ')}`;
+    const details = Array.from(reasons, ([why, addresses]) => `${addresses.join(', ')}: ${why}`);
+    return `none of the servers responded. ${details.join('. ')}`;
   }
   const all = servers.flat();
   const hint = reason === timeoutMessage(timeoutMs) ? connectivityHint(channel.endpoint, all) : '';
@@ -163,16 +163,16 @@ function explainFailures(
 async function queryAll(channel: Channel, query: Query): Promise<readonly QueryResult[]> {
   const results = await queryEach(channel, query);
   if (results.every((answer) => answer.body === null)) {
-    if (channel.closed) throw new UsageError(`${query.about.action}: the client was closed`);
-    throw new UnreachableError(`${query.about.action}: ${explainFailures(channel, query, results)}`);
+    if (channel.closed) throw new UsageError(`${query.errorContext.action}: the client was closed`);
+    throw new UnreachableError(`${query.errorContext.action}: ${explainFailures(channel, query, results)}`);
   }
   return results;
 }
 
 export async function pingAll(channel: Channel, timeoutMs: number): Promise<Pinged[]> {
   const servers = channel.tracker.seeds;
-  const about = { action: 'Cannot ping' };
-  const results = await queryAll(channel, { about, body: { type: 'ping' }, servers, timeoutMs });
+  const errorContext = { action: 'Cannot ping' };
+  const results = await queryAll(channel, { errorContext, body: { type: 'ping' }, servers, timeoutMs });
   return results.map(({ address, body, roundTripMs, problem }) => ({
     address,
     node: body?.type === 'pong' ? body.node : null,
@@ -189,7 +189,7 @@ export async function statusOfAll(
   CHECK_OPTIONS.status(options, 'Cannot get the status');
   const { everyMember = false } = options;
   const servers = channel.tracker.seeds;
-  const query = { about: { action: 'Cannot get the status' }, body: { type: 'status' } } as const;
+  const query = { errorContext: { action: 'Cannot get the status' }, body: { type: 'status' } } as const;
   const views = (await queryAll(channel, { ...query, servers, timeoutMs })).map(toView);
   const status = mergeStatus(views);
   if (!everyMember) return status;
@@ -197,25 +197,25 @@ export async function statusOfAll(
   const seen = new Set(views.flatMap((view) => [view.address, view.status?.node]));
   const others = status.members.filter(({ id, address }) => !seen.has(id) && !seen.has(address));
   if (others.length === 0) return status;
-  const rest = await queryEach(channel, {
+  const otherResults = await queryEach(channel, {
     ...query,
     servers: others.map(({ address }) => [address]),
     timeoutMs: Math.min(timeoutMs, STATUS_GRACE_MS),
   });
-  return mergeStatus([...views, ...rest.map(toView)]);
+  return mergeStatus([...views, ...otherResults.map(toView)]);
 }
 
 /** The leader's name and address; null if none is known. */
 export async function findLeader(
   channel: Channel,
-  about: RequestContext,
+  errorContext: RequestContext,
   timeoutMs: number,
 ): Promise<{ readonly node: string; readonly address: Address } | null> {
   const { seeds: servers } = channel.tracker;
-  const results = await queryAll(channel, { about, body: { type: 'status' }, servers, timeoutMs });
+  const results = await queryAll(channel, { errorContext, body: { type: 'status' }, servers, timeoutMs });
   const { leader: node, members, servers: views } = mergeStatus(results.map(toView));
-  const own = views.find(({ status }) => status !== null && status.node === node);
-  const address = own?.address ?? members.find(({ id }) => id === node)?.address;
+  const selfView = views.find(({ status }) => status !== null && status.node === node);
+  const address = selfView?.address ?? members.find(({ id }) => id === node)?.address;
   return node === null || address === undefined ? null : { node, address };
 }
 
@@ -238,26 +238,26 @@ function keepFirstCluster(servers: readonly ServerView[]): readonly ServerView[]
 }
 
 /** Combines the views of several servers into one. At least one view must have a status. */
-export function mergeStatus(given: readonly ServerView[]): ClusterStatus {
-  const servers = keepFirstCluster(given);
+export function mergeStatus(allServers: readonly ServerView[]): ClusterStatus {
+  const servers = keepFirstCluster(allServers);
   const views = servers.flatMap((server) => (server.status === null ? [] : [server.status]));
-  const newest = views.reduce((best, view) => {
+  const newestView = views.reduce((best, view) => {
     if (view.term !== best.term) return view.term > best.term ? view : best;
     // Within a term the leader's own view is best, and then that of a server that knows the leader.
     if (best.leader === best.node || view.leader === null) return best;
     return view.leader === view.node || best.leader === null ? view : best;
   });
-  const own = new Map(views.map((view) => [view.node, view]));
+  const selfView = new Map(views.map((view) => [view.node, view]));
   const queried = new Set(servers.map((server) => server.address));
-  const members = newest.members.map((member): MemberStatus => {
-    const selfReported = own.get(member.id)?.members.find((other) => other.id === member.id);
+  const members = newestView.members.map((member): MemberStatus => {
+    const selfReported = selfView.get(member.id)?.members.find((other) => other.id === member.id);
     // A member that responded knows its own role and indexes best. But it reports its listen address, not its
     // advertised address.
-    const address = member.id === newest.node ? addressForOthers(newest, views) : member.address;
+    const address = member.id === newestView.node ? addressForOthers(newestView, views) : member.address;
     if (selfReported !== undefined) return { ...selfReported, address, reachable: true };
     return { ...member, reachable: member.reachable && !queried.has(member.address) };
   });
-  const { leader, term, cluster, clusterId } = newest;
+  const { leader, term, cluster, clusterId } = newestView;
   return { leader, term, cluster, clusterId, members, servers };
 }
 
@@ -270,8 +270,8 @@ function addressForOthers(server: ServerStatus, views: readonly ServerStatus[]):
   // A server that was down may not know of a new address yet. So use only views of the same term, preferring the
   // highest applied index.
   const current = views.filter(({ node, term }) => node !== server.node && term === server.term);
-  const applied = (view: ServerStatus): number =>
+  const appliedIndex = (view: ServerStatus): number =>
     view.members.find(({ id }) => id === view.node)?.appliedIndex ?? 0;
-  const [best = server] = current.sort((a, b) => applied(b) - applied(a));
+  const [best = server] = current.sort((a, b) => appliedIndex(b) - appliedIndex(a));
   return (entry(best) ?? entry(server))?.address ?? '';
 }

@@ -13,8 +13,8 @@ import type { LogInfo, Retention } from '../../state-machine/commands.ts';
 import {
   checkFunction,
   checkLockName,
-  checkName,
-  checkOffset,
+  checkLogName,
+  checkNonNegativeInteger,
   checkSignal,
   encodeRecord,
   formatValue,
@@ -35,7 +35,7 @@ import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
-import { listing } from './listing.ts';
+import { retryListing } from './listing.ts';
 import { LogPages } from './log-pages.ts';
 import type { LogRecord } from './log-record.ts';
 
@@ -57,7 +57,7 @@ export interface ListedLog extends LogInfo {
   readonly keep?: KeepOptions;
 }
 
-const LIST = { action: 'Cannot list the logs' };
+const LIST_CONTEXT = { action: 'Cannot list the logs' };
 
 export class AppendLogs {
   readonly #sessions: Sessions;
@@ -74,7 +74,7 @@ export class AppendLogs {
     options: WriteOptions = {},
   ): Promise<{ readonly offset: number }> {
     const action = `Cannot append to "${log}"`;
-    checkName(log, action);
+    checkLogName(log, action);
     const bytes = encodeRecord(data, action);
     checkWriteOptions(options, CHECK_OPTIONS.append, action);
     const result = await performFenced(this.#sessions, { action, log }, options, (fence) => ({
@@ -91,8 +91,8 @@ export class AppendLogs {
     CHECK_OPTIONS.read(options, action);
     const { last, stale = false } = options;
     const limit = Math.min(options.limit ?? READ_RECORDS_DEFAULT, last ?? Number.POSITIVE_INFINITY);
-    checkName(log, action);
-    checkOffset(options.limit ?? 0, 'limit', action);
+    checkLogName(log, action);
+    checkNonNegativeInteger(options.limit ?? 0, 'limit', action);
     const pages = await this.#pages(log, options, { stale });
     const records: LogRecord[] = [];
     for (;;) {
@@ -111,7 +111,7 @@ export class AppendLogs {
   ): Promise<LogPages> {
     if (last === undefined) return new LogPages(this.#reader, log, from);
     const action = `Cannot read "${log}"`;
-    checkOffset(last, 'last', action);
+    checkNonNegativeInteger(last, 'last', action);
     if (from === undefined) return LogPages.fromLast(this.#reader, log, last, options);
     throw new UsageError(`${action}: from and last cannot be combined`);
   }
@@ -130,7 +130,7 @@ export class AppendLogs {
     const { follow = false, stale = false, onOutage } = options;
     checkSignal(options.signal, action);
     checkFunction(onOutage, 'onOutage', action);
-    checkName(log, action);
+    checkLogName(log, action);
     const pages = await this.#pages(log, options, { stale, signal });
     let hasResponded = options.last !== undefined;
     let isInOutage = false;
@@ -161,23 +161,25 @@ export class AppendLogs {
   // --- log management ------------------------------------------------------------------------------------------------
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
-    CHECK_OPTIONS.get(options, LIST.action);
-    return listing(this.#reader, LIST, (listingId) => this.#list(listingId, options.stale ?? false));
+    CHECK_OPTIONS.get(options, LIST_CONTEXT.action);
+    return retryListing(this.#reader, LIST_CONTEXT, (listingId) =>
+      this.#list(listingId, options.stale ?? false),
+    );
   }
 
   async #list(listingId: number, stale: boolean): Promise<ListedLog[]> {
     const logs: ListedLog[] = [];
     for (let after = ''; ; ) {
       const body = { type: 'log-list', after, limit: LOGS_MAX, ...(stale ? { stale } : {}) } as const;
-      const extended = { ...body, keeps: true };
+      const extendedBody = { ...body, keeps: true };
       const page = await this.#reader.readNewestVariant(
-        LIST,
-        [{ ...extended, listing: listingId }, extended, body],
+        LIST_CONTEXT,
+        [{ ...extendedBody, listing: listingId }, extendedBody, body],
         'logs',
       );
-      const keeps = new Map(page.keeps?.map(({ log, keep }) => [log, keep]));
+      const retentionByLog = new Map(page.keeps?.map(({ log, keep }) => [log, keep]));
       for (const log of page.logs) {
-        const keep = keeps.get(log.name);
+        const keep = retentionByLog.get(log.name);
         logs.push(keep === undefined ? log : { ...log, keep });
       }
       const last = page.logs.at(-1);
@@ -188,21 +190,21 @@ export class AppendLogs {
 
   async create(log: string, options: CreateLogOptions = {}): Promise<{ readonly id: number }> {
     const action = `Cannot create log "${log}"`;
-    checkName(log, action);
+    checkLogName(log, action);
     CHECK_OPTIONS.createLog(options, action);
     const guard = options.guard ?? null;
     if (guard !== null) checkLockName(guard, `${action} guarded by "${guard}"`);
     const keep = options.keep === undefined ? {} : { keep: parseRetention(options.keep, action) };
     const operation = makeIdempotent({ type: 'create-log', log, guard, ...keep }, options, action);
-    const about = { action, log, ...(guard === null ? {} : { lock: guard }) };
-    const result = await this.#sessions.perform(about, operation);
-    if (result.code !== CODES.done) throw refusal(about, result.code, result.reason);
+    const errorContext = { action, log, ...(guard === null ? {} : { lock: guard }) };
+    const result = await this.#sessions.perform(errorContext, operation);
+    if (result.code !== CODES.done) throw refusal(errorContext, result.code, result.reason);
     return { id: result.value };
   }
 
   async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot set the retention of log "${log}"`;
-    checkName(log, action);
+    checkLogName(log, action);
     CHECK_OPTIONS.once(options, action);
     const operation = makeIdempotent(
       { type: 'keep-log', log, keep: parseRetention(keep, action) },
@@ -215,7 +217,7 @@ export class AppendLogs {
 
   async delete(log: string, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot delete log "${log}"`;
-    checkName(log, action);
+    checkLogName(log, action);
     CHECK_OPTIONS.once(options, action);
     const operation = makeIdempotent({ type: 'delete-log', log }, options, action);
     const result = await this.#sessions.perform({ action, log }, operation);
@@ -225,17 +227,17 @@ export class AppendLogs {
   /** Deletes the records below `before`. The other records keep their offsets. */
   async trim(log: string, before: number, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot trim log "${log}" below ${before}`;
-    checkName(log, action);
-    checkOffset(before, 'before', action);
+    checkLogName(log, action);
+    checkNonNegativeInteger(before, 'before', action);
     CHECK_OPTIONS.once(options, action);
     const operation = makeIdempotent({ type: 'trim-log', log, before }, options, action);
     const result = await this.#sessions.perform({ action, log }, operation);
     if (result.code === CODES.done) return;
-    const refused = refusal({ action, log }, result.code, result.reason);
-    if (result.reason !== 'bad-range') throw refused;
+    const refusalError = refusal({ action, log }, result.code, result.reason);
+    if (result.reason !== 'bad-range') throw refusalError;
     const end = await this.#endOffset(log);
     throw end === null
-      ? refused
+      ? refusalError
       : new RefusedError(
           `${action}: its next record will have offset ${end}; the highest allowed value is ${end}, which deletes all records`,
           result.code,

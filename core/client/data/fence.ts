@@ -7,7 +7,7 @@ import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Fence, OperationResult, WriteOperation } from '../../state-machine/commands.ts';
 import { HeldLock } from '../lock/lock.ts';
-import { checkLockName, checkOffset } from '../options/arguments.ts';
+import { checkLockName, checkNonNegativeInteger } from '../options/arguments.ts';
 import type { FenceOptions, WriteOptions } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
 import { type RequestContext, refusal } from '../request/outcome.ts';
@@ -32,7 +32,7 @@ export function checkWriteOptions(options: WriteOptions, check: OptionsCheck, ac
  */
 export async function performFenced(
   sessions: Sessions,
-  { action, ...object }: RequestContext,
+  { action, ...subject }: RequestContext,
   options: WriteOptions,
   build: (fence: Fence | null) => WriteOperation,
   describeFailure: (result: OperationResult) => string | null = () => null,
@@ -52,24 +52,24 @@ export async function performFenced(
       );
     }
     checkLockName(fence.lock, `${action} under lock "${fence.lock}"`);
-    checkOffset(fence.token, 'the token', action);
+    checkNonNegativeInteger(fence.token, 'the token', action);
   }
   handle?.assertHeld(action);
-  const about: RequestContext = { action, ...object, ...(fence ?? {}) };
+  const errorContext: RequestContext = { action, ...subject, ...(fence ?? {}) };
   // Check again just before sending, because the operation may have been queued.
   const onStart = (): void => handle?.assertHeld(action, true);
   const operation = makeIdempotent(build(fence), options, action);
-  const performing = sessions.perform(about, operation, { onStart });
-  const result = await (handle === null ? performing : handle.track(performing));
+  const pendingResult = sessions.perform(errorContext, operation, { onStart });
+  const result = await (handle === null ? pendingResult : handle.track(pendingResult));
   if (result.code === CODES.done) return result;
-  const failure = { ...about, currentToken: result.value, action: describeFailure(result) ?? action };
-  const refused = refusal(failure, result.code, result.reason);
+  const failure = { ...errorContext, currentToken: result.value, action: describeFailure(result) ?? action };
+  const refusalError = refusal(failure, result.code, result.reason);
   if (handle !== null && result.reason === 'token-not-current') {
     const message = `lock "${handle.name}" (token ${handle.token}) is lost: a write under it was refused`;
     handle.lose(message, { isThrown: true });
-    refused.isLockLost = true;
+    refusalError.isLockLost = true;
   }
-  throw refused;
+  throw refusalError;
 }
 
 export type { FenceOptions, WriteOptions };

@@ -12,7 +12,7 @@ import type { OnceOptions, SenderOptions } from '../options/types.ts';
 import { refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 
-const SALTS = 10 ** CLIENT_ID_SALT_DIGITS;
+const SALT_RANGE = 10 ** CLIENT_ID_SALT_DIGITS;
 
 /**
  * Wraps the operation with the caller's idempotency key or sequence number, if there is one.
@@ -33,10 +33,10 @@ export function makeIdempotent(operation: WriteOperation, options: OnceOptions, 
     throw new UsageError(`${action}: clientId is ${formatValue(clientId)}, not an id from newClientId`);
   if (sequence === undefined || !Number.isSafeInteger(sequence) || sequence < 1)
     throw new UsageError(`${action}: sequence is ${formatValue(sequence)}, not a positive integer`);
-  const number = Number(clientId.slice(0, -CLIENT_ID_SALT_DIGITS));
-  const salted = sender * SALTS + Number(clientId.slice(-CLIENT_ID_SALT_DIGITS));
+  const idNumber = Number(clientId.slice(0, -CLIENT_ID_SALT_DIGITS));
+  const saltedSender = sender * SALT_RANGE + Number(clientId.slice(-CLIENT_ID_SALT_DIGITS));
   // An id that is too large becomes 0, which the cluster never issues, so the servers refuse it as unknown.
-  const writeId = { clientId: Number.isSafeInteger(number) ? number : 0, sequence, sender: salted };
+  const writeId = { clientId: Number.isSafeInteger(idNumber) ? idNumber : 0, sequence, sender: saltedSender };
   return { type: 'once', key: writeId, digest: '', operation };
 }
 
@@ -45,18 +45,18 @@ export async function newClientId(
   entropy: Entropy,
   options: SenderOptions,
 ): Promise<string> {
-  const about = { action: 'Cannot get a client id' };
-  CHECK_OPTIONS.sender(options, about.action);
-  const salt = Math.floor(entropy.fraction() * SALTS);
+  const errorContext = { action: 'Cannot get a client id' };
+  CHECK_OPTIONS.sender(options, errorContext.action);
+  const salt = Math.floor(entropy.fraction() * SALT_RANGE);
   const operation = {
     type: 'new-client-id',
-    sender: hashSender(options, about.action) * SALTS + salt,
+    sender: hashSender(options, errorContext.action) * SALT_RANGE + salt,
   } as const;
-  const { code, reason, value } = await sessions.perform(about, operation).catch((error: unknown) => {
+  const { code, reason, value } = await sessions.perform(errorContext, operation).catch((error: unknown) => {
     const isOlderLeader = error instanceof RefusedError && error.reason === 'malformed';
-    throw isOlderLeader ? refusal(about, CODES.badRequest, 'version-too-low') : error;
+    throw isOlderLeader ? refusal(errorContext, CODES.badRequest, 'version-too-low') : error;
   });
-  if (code !== CODES.done) throw refusal(about, code, reason);
+  if (code !== CODES.done) throw refusal(errorContext, code, reason);
   return value + String(salt).padStart(CLIENT_ID_SALT_DIGITS, '0');
 }
 

@@ -20,60 +20,60 @@ import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from 
  * How many of the latest changes to search for deletions: three quarters of those that a server retains, because it may
  * compact the oldest before the request arrives.
  */
-const RECENT_CHANGES = (KV_CHANGES_KEPT / 4) * 3;
+const RECENT_CHANGES_MAX = (KV_CHANGES_KEPT / 4) * 3;
 
 export class KeyWatch {
   readonly #reader: Reader;
   readonly #prefix: string;
-  readonly #about: RequestContext;
+  readonly #errorContext: RequestContext;
   readonly #signal: AbortSignal;
   /** For each key that the caller knows, the revision of its value. */
-  readonly #known = new Map<string, number>();
+  readonly #keyRevisions = new Map<string, number>();
   /** True if `#keyRevisions` contains every key that the caller has. The deletion of any other key is then not reported. */
-  #isComplete: boolean;
+  #knowsAllKeys: boolean;
   /** The caller has all changes up to this revision; -1 if its revisions belong to another cluster. */
   #since: number;
 
   constructor(reader: Reader, prefix: string, options: WatchOptions & { readonly signal: AbortSignal }) {
     this.#reader = reader;
     this.#prefix = prefix;
-    this.#about = { action: `Cannot watch "${prefix}"` };
+    this.#errorContext = { action: `Cannot watch "${prefix}"` };
     this.#signal = options.signal;
     this.#since = options.since ?? 0;
-    for (const key of options.keys ?? []) this.#known.set(key, this.#since);
-    this.#isComplete = options.since === undefined ? options.initial === true : options.keys !== undefined;
+    for (const key of options.keys ?? []) this.#keyRevisions.set(key, this.#since);
+    this.#knowsAllKeys = options.since === undefined ? options.initial === true : options.keys !== undefined;
   }
 
   async *changes(options: WatchOptions): AsyncGenerator<KvChange, void, undefined> {
     const { initial = false, onOutage, onGap } = options;
-    let { clusters } = this.#reader;
-    let isListed = options.since === undefined || options.keys !== undefined;
+    let { clusterEpoch } = this.#reader;
+    let canDetectDeletions = options.since === undefined || options.keys !== undefined;
     if (options.since === undefined) {
       const first = await this.#list();
-      for (const { key, revision } of first.entries) this.#known.set(key, revision);
+      for (const { key, revision } of first.entries) this.#keyRevisions.set(key, revision);
       this.#since = first.revision;
       if (initial) yield* this.#untilAborted([...first.entries].sort((a, b) => a.revision - b.revision));
     }
     // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.
     let waitMs = options.since === undefined ? LONG_POLL_MS_DEFAULT : 0;
     let isInOutage = false;
-    for (let isTrimmed = false; ; ) {
-      if (clusters !== this.#reader.clusters) {
-        clusters = this.#reader.clusters;
+    for (let mustRelist = false; ; ) {
+      if (clusterEpoch !== this.#reader.clusterEpoch) {
+        clusterEpoch = this.#reader.clusterEpoch;
         this.#resetRevisions();
-        isTrimmed = true;
+        mustRelist = true;
       }
       try {
-        if (isTrimmed) {
-          if (!isListed) {
+        if (mustRelist) {
+          if (!canDetectDeletions) {
             onGap?.();
             this.#signal.throwIfAborted();
           }
           const changes = await this.#differences();
-          isTrimmed = false;
+          mustRelist = false;
           isInOutage = false;
-          this.#isComplete = true;
-          isListed = true;
+          this.#knowsAllKeys = true;
+          canDetectDeletions = true;
           yield* this.#untilAborted(changes);
           // The caller may have been slow, and a different cluster may respond by now. Check that first.
           continue;
@@ -84,13 +84,13 @@ export class KeyWatch {
         if (response.revision < this.#since) {
           // Revisions only grow within a cluster, so the caller's belong to another one.
           this.#resetRevisions();
-          isTrimmed = true;
+          mustRelist = true;
           continue;
         }
         yield* this.#untilAborted(response.changes.filter((change) => this.#recordChange(change)));
         this.#since = response.revision;
       } catch (error) {
-        if (isHistoryTrimmed(error)) isTrimmed = true;
+        if (isHistoryTrimmed(error)) mustRelist = true;
         else if (error instanceof UnreachableError && onOutage !== undefined) {
           if (!isInOutage) onOutage(error);
           isInOutage = true;
@@ -101,7 +101,7 @@ export class KeyWatch {
 
   #changesSince(since: number, waitMs: number): Promise<{ changes: readonly KvChange[]; revision: number }> {
     const body = { type: 'kv-changes', prefix: this.#prefix, since, waitMs } as const;
-    return this.#reader.read(this.#about, body, 'kv-changes', this.#signal);
+    return this.#reader.read(this.#errorContext, body, 'kv-changes', this.#signal);
   }
 
   #list(): Promise<KvSnapshot> {
@@ -118,14 +118,14 @@ export class KeyWatch {
 
   /** Invalidates the recorded revisions after a different cluster has responded, since it has its own revisions. */
   #resetRevisions(): void {
-    for (const key of this.#known.keys()) this.#known.set(key, -1);
+    for (const key of this.#keyRevisions.keys()) this.#keyRevisions.set(key, -1);
     this.#since = -1;
   }
 
   /** Remembers a change. Returns false for the deletion of a key that the caller does not know. */
   #recordChange({ key, value, revision }: KvChange): boolean {
-    if (value === null) return this.#known.delete(key) || !this.#isComplete;
-    this.#known.set(key, revision);
+    if (value === null) return this.#keyRevisions.delete(key) || !this.#knowsAllKeys;
+    this.#keyRevisions.set(key, revision);
     return true;
   }
 
@@ -138,19 +138,22 @@ export class KeyWatch {
   async #differences(): Promise<KvChange[]> {
     const list = await this.#list();
     const deletions = await this.#recentDeletions(list.revision);
-    const before = this.#since;
+    const previousRevision = this.#since;
     const changes: KvChange[] = [];
-    const present = new Set(list.entries.map(({ key }) => key));
-    const candidates = this.#isComplete ? this.#known.keys() : [...this.#known.keys(), ...deletions.keys()];
+    const presentKeys = new Set(list.entries.map(({ key }) => key));
+    const candidates = this.#knowsAllKeys
+      ? this.#keyRevisions.keys()
+      : [...this.#keyRevisions.keys(), ...deletions.keys()];
     for (const key of new Set(candidates)) {
-      const revision = deletions.get(key) ?? Math.max(0, before);
-      if (present.has(key)) continue;
-      if (this.#known.delete(key) || revision > before) changes.push({ key, value: null, revision });
+      const revision = deletions.get(key) ?? Math.max(0, previousRevision);
+      if (presentKeys.has(key)) continue;
+      if (this.#keyRevisions.delete(key) || revision > previousRevision)
+        changes.push({ key, value: null, revision });
     }
     for (const entry of list.entries) {
-      if (this.#known.get(entry.key) === entry.revision) continue;
-      this.#known.set(entry.key, entry.revision);
-      if (entry.revision > before) changes.push(entry);
+      if (this.#keyRevisions.get(entry.key) === entry.revision) continue;
+      this.#keyRevisions.set(entry.key, entry.revision);
+      if (entry.revision > previousRevision) changes.push(entry);
     }
     this.#since = list.revision;
     return changes.sort((a, b) => a.revision - b.revision);
@@ -161,12 +164,12 @@ export class KeyWatch {
     const deletions = new Map<string, number>();
     const range = { prefix: this.#prefix, until, signal: this.#signal };
     for (
-      let since = Math.max(0, this.#since, until - RECENT_CHANGES);
+      let since = Math.max(0, this.#since, until - RECENT_CHANGES_MAX);
       ;
       since = Math.ceil((since + until) / 2)
     ) {
       try {
-        for await (const change of changesBetween(this.#reader, this.#about, { ...range, since }))
+        for await (const change of changesBetween(this.#reader, this.#errorContext, { ...range, since }))
           if (change.value === null) deletions.set(change.key, change.revision);
         return deletions;
       } catch (error) {

@@ -4,7 +4,7 @@ import { UsageError } from '../../base/errors.ts';
 import { KEY_BYTES_MAX } from '../../base/limits.ts';
 import type { KvChange, OperationResult } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import { checkFunction, checkKey, checkOffset, checkSignal } from '../options/arguments.ts';
+import { checkFunction, checkKey, checkNonNegativeInteger, checkSignal } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type {
   PutOptions,
@@ -137,12 +137,12 @@ export class KeyValues {
     options: WriteOptions & PutOptions,
     check: OptionsCheck,
   ): Promise<OperationResult> {
-    const about = { action, key: validateChange(change, action).key };
+    const errorContext = { action, key: validateChange(change, action).key };
     checkWriteOptions(options, check, action);
     const steps = keySteps(change, options, { fenceOptions: options, action });
     if (steps.length > 1 || change.type === 'kv-add')
-      return performTransaction(this.#sessions, about, steps, options);
-    return performFenced(this.#sessions, about, options, (fence) =>
+      return performTransaction(this.#sessions, errorContext, steps, options);
+    return performFenced(this.#sessions, errorContext, options, (fence) =>
       fence === null ? change : { type: 'fenced', fence, operation: change },
     );
   }
@@ -165,7 +165,7 @@ export class KeyValues {
   async page(prefix = '', after = '', limit = 100): Promise<KvPage> {
     const action = `Cannot list "${prefix}"`;
     checkPrefix(prefix, action);
-    checkOffset(limit, 'limit', action);
+    checkNonNegativeInteger(limit, 'limit', action);
     if (typeof after !== 'string' || new TextEncoder().encode(after).length > KEY_BYTES_MAX)
       throw new UsageError(`${action}: after must be a string of at most ${KEY_BYTES_MAX} bytes`);
     return readPage(this.#reader, prefix, after, limit);
@@ -213,7 +213,7 @@ export class KeyValues {
     checkFunction(options.onOutage, 'onOutage', action);
     checkFunction(options.onGap, 'onGap', action);
     const { since, keys } = options;
-    if (since !== undefined) checkOffset(since, 'since', action);
+    if (since !== undefined) checkNonNegativeInteger(since, 'since', action);
     if (keys !== undefined && typeof keys?.[Symbol.iterator] !== 'function')
       throw new UsageError(`${action}: keys is not iterable`);
     yield* new KeyWatch(this.#reader, prefix, { ...options, signal }).changes(options);

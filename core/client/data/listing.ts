@@ -46,14 +46,14 @@ export async function readPage(
   after: string,
   limit: number,
 ): Promise<KvPage> {
-  const about = { action: `Cannot list "${prefix}"` };
+  const errorContext = { action: `Cannot list "${prefix}"` };
   const body = { type: 'kv-list', prefix, after, limit, stale: false } as const;
   const {
     revision,
     entries,
     more,
     owners = [],
-  } = await reader.readWithExtensions(about, body, { owners: true }, 'kv-entries');
+  } = await reader.readWithExtensions(errorContext, body, { owners: true }, 'kv-entries');
   const ownerByKey = new Map(owners.map(({ key, ...owner }) => [key, { owner }]));
   return { revision, more, entries: entries.map((entry) => ({ ...entry, ...ownerByKey.get(entry.key) })) };
 }
@@ -83,9 +83,9 @@ async function withCurrentLifetime(
   change: KvChange,
   signal?: AbortSignal,
 ): Promise<ScannedKey> {
-  const about = { action: `Cannot list "${change.key}"` };
+  const errorContext = { action: `Cannot list "${change.key}"` };
   const body = { type: 'kv-list', prefix: change.key, after: '', limit: 1, stale: false } as const;
-  const page = await reader.readWithExtensions(about, body, { lifetimes: true }, 'kv-entries', signal);
+  const page = await reader.readWithExtensions(errorContext, body, { lifetimes: true }, 'kv-entries', signal);
   return { ...withLifetimes(page).find(({ key }) => key === change.key), ...change };
 }
 
@@ -96,29 +96,29 @@ export function isHistoryTrimmed(error: unknown): boolean {
 /**
  * Calls `read` with a new listing id, and retries if the server dropped the listing or a different cluster responded.
  */
-export async function listing<T>(
+export async function retryListing<T>(
   reader: Reader,
-  about: RequestContext,
-  read: (listing: number) => Promise<T>,
+  errorContext: RequestContext,
+  read: (retryListing: number) => Promise<T>,
 ): Promise<T> {
-  for (let start = 0; start < ATTEMPTS_MAX; start++) {
-    const { clusters } = reader;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const { clusterEpoch } = reader;
     try {
-      const result = await read(reader.nextListing());
-      if (clusters === reader.clusters) return result;
+      const result = await read(reader.nextListingId());
+      if (clusterEpoch === reader.clusterEpoch) return result;
     } catch (error) {
       if (!isHistoryTrimmed(error)) throw error;
     }
   }
   throw new RefusedError(
-    `${about.action}: no consistent listing in ${ATTEMPTS_MAX} attempts, because the data changes too fast; retry later, and upgrade any server of an earlier release`,
+    `${errorContext.action}: no consistent listing in ${ATTEMPTS_MAX} attempts, because the data changes too fast; retry later, and upgrade any server of an earlier release`,
     CODES.unavailable,
     'history-trimmed',
   );
 }
 
 export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOptions): Promise<KvSnapshot> {
-  return listing(reader, { action: `Cannot list "${prefix}"` }, async (listingId) => {
+  return retryListing(reader, { action: `Cannot list "${prefix}"` }, async (listingId) => {
     const entries = new Map<string, KvEntry>();
     let revision = 0;
     for await (const page of readPages(reader, listingId, prefix, options)) {
@@ -139,13 +139,13 @@ export async function* scanPages(
   prefix: string,
   options: SnapshotOptions,
 ): AsyncGenerator<readonly ScannedKey[], void, undefined> {
-  let clusters: number | null = null;
-  for await (const { changes } of readPages(reader, reader.nextListing(), prefix, {
+  let clusterEpoch: number | null = null;
+  for await (const { changes } of readPages(reader, reader.nextListingId(), prefix, {
     ...options,
     lifetimes: true,
   })) {
-    clusters ??= reader.clusters;
-    if (clusters !== reader.clusters)
+    clusterEpoch ??= reader.clusterEpoch;
+    if (clusterEpoch !== reader.clusterEpoch)
       throw refusal({ action: `Cannot list "${prefix}"` }, CODES.trimmed, 'history-trimmed');
     yield changes;
   }
@@ -163,13 +163,13 @@ async function* readPages(
     lifetimes = false,
   }: SnapshotOptions & { readonly lifetimes?: boolean },
 ): AsyncGenerator<{ readonly changes: readonly ScannedKey[]; readonly revision: number }, void, undefined> {
-  const about = { action: `Cannot list "${prefix}"` };
+  const errorContext = { action: `Cannot list "${prefix}"` };
   let revision: number | null = null;
   let characters = 0;
   for (let after = '', more = true; more; ) {
     const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
     const extensions = { listing: listingId, ...(lifetimes ? { lifetimes } : {}) };
-    const page = await reader.readWithExtensions(about, body, extensions, 'kv-entries', signal);
+    const page = await reader.readWithExtensions(errorContext, body, extensions, 'kv-entries', signal);
     for (const { key, value } of page.entries) characters += key.length + value.length;
     onProgress?.(characters);
     more = page.more && page.entries.length > 0;
@@ -179,7 +179,12 @@ async function* readPages(
     const since = Math.min(revision ?? page.revision, page.revision);
     revision = Math.max(revision ?? 0, page.revision);
     const changes = withLifetimes(page);
-    for await (const change of changesBetween(reader, about, { prefix, since, until: revision, signal })) {
+    for await (const change of changesBetween(reader, errorContext, {
+      prefix,
+      since,
+      until: revision,
+      signal,
+    })) {
       if (change.key > after && more) continue;
       const needsLifetime = lifetimes && change.value !== null;
       changes.push(needsLifetime ? await withCurrentLifetime(reader, change, signal) : change);
@@ -188,7 +193,7 @@ async function* readPages(
   }
 }
 
-interface Range {
+interface RevisionRange {
   readonly prefix: string;
   readonly since: number;
   readonly until: number;
@@ -202,16 +207,16 @@ interface Range {
  */
 export async function* changesBetween(
   reader: Reader,
-  about: RequestContext,
-  { prefix, since, until, signal }: Range,
+  errorContext: RequestContext,
+  { prefix, since, until, signal }: RevisionRange,
 ): AsyncGenerator<KvChange, void, undefined> {
-  for (let at = since; at < until; ) {
-    const body = { type: 'kv-changes', prefix, since: at, waitMs: 0 } as const;
-    const { changes, revision } = await reader.read(about, body, 'kv-changes', signal);
+  for (let position = since; position < until; ) {
+    const body = { type: 'kv-changes', prefix, since: position, waitMs: 0 } as const;
+    const { changes, revision } = await reader.read(errorContext, body, 'kv-changes', signal);
     // Revisions only increase within a cluster, so a different cluster has responded.
-    if (revision <= at) throw refusal(about, CODES.trimmed, 'history-trimmed');
+    if (revision <= position) throw refusal(errorContext, CODES.trimmed, 'history-trimmed');
     yield* changes.filter((change) => change.revision <= until);
-    at = revision;
+    position = revision;
   }
 }
 

@@ -11,12 +11,12 @@
 import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
 import { COUNTER_MAX, NAME_BYTES_MAX, PAGE_RECORDS_MAX } from '../../base/limits.ts';
-import { checkOffset } from '../options/arguments.ts';
+import { checkNonNegativeInteger } from '../options/arguments.ts';
 import type { From } from '../options/types.ts';
 import type { Reader } from '../request/reader.ts';
 import { cursorAt, LogRecord } from './log-record.ts';
 
-const CURSOR = /^(\d{1,16})@([\w.]*)$/;
+const CURSOR_PATTERN = /^(\d{1,16})@([\w.]*)$/;
 
 export interface PageOptions {
   readonly limit: number;
@@ -35,22 +35,22 @@ export class LogPages {
   /** True if the caller wants all retained records. A trimmed log does not start at 0. */
   #isFromStart: boolean;
   /** The offset at which this reader began. */
-  #first: number;
+  #firstOffset: number;
   #hasResponded = false;
-  #clusters: number;
+  #clusterEpoch: number;
 
   constructor(reader: Reader, log: string, from: From | undefined) {
     this.#reader = reader;
     this.#log = log;
     this.#isFromStart = from === undefined;
-    this.#clusters = reader.clusters;
-    const cursor = typeof from === 'string' ? CURSOR.exec(from) : null;
+    this.#clusterEpoch = reader.clusterEpoch;
+    const cursor = typeof from === 'string' ? CURSOR_PATTERN.exec(from) : null;
     if (cursor !== null) {
       this.#next = Number(cursor[1]);
       this.#identity = cursor[2] as string;
     } else if (from !== undefined) this.#next = from as number;
-    this.#first = this.#next;
-    checkOffset(this.#next, 'from', `Cannot read "${log}"`);
+    this.#firstOffset = this.#next;
+    checkNonNegativeInteger(this.#next, 'from', `Cannot read "${log}"`);
   }
 
   /** Starts with the last `last` retained records. */
@@ -88,11 +88,17 @@ export class LogPages {
     const limit = Math.min(options.limit, PAGE_RECORDS_MAX);
     for (;;) {
       const from = this.#next;
-      const about = { action: `Cannot read "${log}" from ${from}`, log };
+      const errorContext = { action: `Cannot read "${log}" from ${from}`, log };
       const body = { type: 'read-log', log, from, limit, waitMs, stale } as const;
       try {
         const extensions = { identity: this.#identity };
-        const response = await this.#reader.readWithExtensions(about, body, extensions, 'records', signal);
+        const response = await this.#reader.readWithExtensions(
+          errorContext,
+          body,
+          extensions,
+          'records',
+          signal,
+        );
         this.#checkIdentity(response.count, response.identity);
         const records = response.records
           .slice(0, limit)
@@ -107,7 +113,7 @@ export class LogPages {
         // With `stale`, the listing reflects what the server has applied, but its files may already be trimmed further.
         if (start <= this.#next) throw error;
         this.#next = start;
-        this.#first = start;
+        this.#firstOffset = start;
       }
     }
   }
@@ -117,13 +123,13 @@ export class LogPages {
    * client then detects only a shorter log or a different cluster.
    */
   #checkIdentity(count: number, identity: string | undefined): void {
-    const { clusters } = this.#reader;
+    const { clusterEpoch } = this.#reader;
     // A reader that began beyond the end waits until the log is that long.
-    const isShorter = this.#next > this.#first && count < this.#next;
-    const isOtherCluster = this.#hasResponded && clusters !== this.#clusters;
+    const isShorter = this.#next > this.#firstOffset && count < this.#next;
+    const isOtherCluster = this.#hasResponded && clusterEpoch !== this.#clusterEpoch;
     if (identity === undefined && (isShorter || isOtherCluster)) throw this.#replacedError();
     this.#identity = identity ?? this.#identity;
-    this.#clusters = clusters;
+    this.#clusterEpoch = clusterEpoch;
     this.#count = count;
     this.#hasResponded = true;
     this.#isFromStart = false;
@@ -152,13 +158,13 @@ export class LogPages {
 }
 
 /** The characters allowed in names, in sort order. A name cannot start with the dot. */
-const LETTERS = '-.0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz';
+const NAME_CHARACTERS = '-.0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz';
 
 /** The greatest possible name that sorts before this one; '' if there is none. */
 export function precedingName(name: string): string {
   const head = name.slice(0, -1);
-  const last = LETTERS.indexOf(name.at(-1) as string);
+  const last = NAME_CHARACTERS.indexOf(name.at(-1) as string);
   if (last === 0) return head;
   const before = head === '' && last === 2 ? 0 : last - 1;
-  return `${head}${LETTERS[before]}`.padEnd(NAME_BYTES_MAX, 'z');
+  return `${head}${NAME_CHARACTERS[before]}`.padEnd(NAME_BYTES_MAX, 'z');
 }

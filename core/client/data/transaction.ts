@@ -7,8 +7,8 @@ import { BATCH_WRITES_MAX, COUNTER_MAX, KEY_TTL_MAX_MS, RECORD_BYTES_MAX } from 
 import type { OperationResult, TransactionWrite } from '../../state-machine/commands.ts';
 import {
   checkKey,
-  checkName,
-  checkOffset,
+  checkLogName,
+  checkNonNegativeInteger,
   checkTtl,
   checkValue,
   encodeRecord,
@@ -23,7 +23,7 @@ import { checkWriteOptions, performFenced } from './fence.ts';
 /** The step that changes a key. */
 export type KeyChange = Extract<TransactionWrite, { type: 'kv-put' | 'kv-delete' | 'kv-cas' | 'kv-add' }>;
 
-const FORMS = '{ put, value }, { delete }, { cas, expect, value }, { add } or { append, data }';
+const WRITE_FORMS = '{ put, value }, { delete }, { cas, expect, value }, { add } or { append, data }';
 
 /**
  * Expands a key change into transaction steps: a check for `ifRevision`, the change itself, and a step each for `bound`
@@ -37,7 +37,7 @@ export function keySteps(
   const { key } = change;
   const steps: TransactionWrite[] = [change];
   if (ifRevision !== undefined) {
-    checkOffset(ifRevision, 'ifRevision', action);
+    checkNonNegativeInteger(ifRevision, 'ifRevision', action);
     steps.unshift({ type: 'kv-check', key, revision: ifRevision });
   }
   if (change.type === 'kv-delete') return steps;
@@ -58,12 +58,12 @@ export function keySteps(
 /** Validates a write, and returns its main step, whose result the caller receives. */
 function parseWrite(write: Write, action: string): KeyChange | Extract<TransactionWrite, { type: 'append' }> {
   if (typeof write !== 'object' || write === null)
-    throw new UsageError(`${action}: ${formatValue(write)} is not one of ${FORMS}`);
+    throw new UsageError(`${action}: ${formatValue(write)} is not one of ${WRITE_FORMS}`);
   const verb = VERBS.find((each) => each in write);
-  if (verb === undefined) throw new UsageError(`${action}: a write must be one of ${FORMS}`);
+  if (verb === undefined) throw new UsageError(`${action}: a write must be one of ${WRITE_FORMS}`);
   CHECK_WRITE.get(verb)?.(write, action);
   if ('append' in write) {
-    checkName(write.append, action);
+    checkLogName(write.append, action);
     return { type: 'append', log: write.append, data: encodeRecord(write.data, action) };
   }
   if ('put' in write) return validateChange({ type: 'kv-put', key: write.put, value: write.value }, action);
@@ -90,7 +90,7 @@ export function validateChange(change: KeyChange, action: string): KeyChange {
   return change;
 }
 
-const sizeOf = (write: TransactionWrite): number =>
+const stepBytes = (write: TransactionWrite): number =>
   'data' in write
     ? write.data.length
     : [write.key, 'value' in write ? write.value : '', 'expect' in write ? (write.expect ?? '') : ''].reduce(
@@ -101,20 +101,20 @@ const sizeOf = (write: TransactionWrite): number =>
 /** Sends a transaction whose steps are already validated. */
 export function performTransaction(
   sessions: Sessions,
-  about: RequestContext,
+  errorContext: RequestContext,
   steps: readonly TransactionWrite[],
   options: WriteOptions,
-  failedAt?: (position: number) => string,
+  describeFailureAt?: (position: number) => string,
 ): Promise<OperationResult> {
   return performFenced(
     sessions,
-    about,
+    errorContext,
     options,
     (fence) => ({ type: 'batch', fence, writes: steps }),
-    failedAt === undefined
+    describeFailureAt === undefined
       ? undefined
       : // With value 0 the refusal concerns the whole transaction, for example its idempotency key.
-        ({ code, value }) => (code === CODES.notHolder || value === 0 ? null : failedAt(value)),
+        ({ code, value }) => (code === CODES.notHolder || value === 0 ? null : describeFailureAt(value)),
   );
 }
 
@@ -131,21 +131,22 @@ export async function commitTransaction(
   /** For each write: the index of its main step, and the index after its last step. */
   const positions: { readonly result: number; readonly end: number }[] = [];
   for (const [at, write] of writes.entries()) {
-    const numbered = `${action}: operation ${at + 1}`;
-    const change = parseWrite(write, numbered);
+    const numberedAction = `${action}: operation ${at + 1}`;
+    const change = parseWrite(write, numberedAction);
     if (change.type === 'append') steps.push(change);
-    else steps.push(...keySteps(change, write as PutOptions, { fenceOptions: options, action: numbered }));
+    else
+      steps.push(...keySteps(change, write as PutOptions, { fenceOptions: options, action: numberedAction }));
     positions.push({ result: steps.lastIndexOf(change), end: steps.length });
   }
   if (steps.length === 0 || steps.length > BATCH_WRITES_MAX) {
     const limit = `${BATCH_WRITES_MAX}, where ifRevision, bound and ttlMs count as one more each`;
     throw new UsageError(`${action}: there are ${steps.length} writes, not 1 to ${limit}`, 'bad-size');
   }
-  if (steps.reduce((bytes, step) => bytes + sizeOf(step), 0) > RECORD_BYTES_MAX)
+  if (steps.reduce((bytes, step) => bytes + stepBytes(step), 0) > RECORD_BYTES_MAX)
     throw new UsageError(`${action}: the writes total more than ${RECORD_BYTES_MAX} bytes`, 'bad-size');
-  const failedAt = (position: number): string =>
+  const describeFailureAt = (position: number): string =>
     `${action}: operation ${positions.findIndex(({ end }) => position <= end) + 1} failed`;
-  const { results = [] } = await performTransaction(sessions, { action }, steps, options, failedAt);
+  const { results = [] } = await performTransaction(sessions, { action }, steps, options, describeFailureAt);
   return positions.map(({ result }) => results[result] as number);
 }
 

@@ -66,7 +66,7 @@ class WindowCancellation implements Cancellation {
   readonly #acquire: StartedRequest;
   readonly #operation: Acquire;
   /** True while a cancel is in flight. */
-  #isCancelled = false;
+  #isCancelInFlight = false;
 
   constructor(session: Session, acquire: StartedRequest, operation: Acquire) {
     this.#session = session;
@@ -87,8 +87,8 @@ class WindowCancellation implements Cancellation {
    */
   #cancel(): void {
     // An unexpected release may have used the sequence number reserved for the cancel. If so, cancel after a later ACK.
-    if (this.#isCancelled || !this.#session.hasCapacity('ending')) return;
-    this.#isCancelled = true;
+    if (this.#isCancelInFlight || !this.#session.hasCapacity('ending')) return;
+    this.#isCancelInFlight = true;
     const { lock, owner } = this.#operation;
     const { exchange } = this.#session.begin({ type: 'cancel', lock, owner }, this.#noDeadline);
     void exchange.outcome.then((outcome) => {
@@ -96,7 +96,7 @@ class WindowCancellation implements Cancellation {
       const { code, value } = outcome.body.answer;
       // The cancel found no acquire. n1 may have acknowledged the acquire, but n2 is now the leader and does not have
       // it. Cancel again once n2 has the acquire.
-      if (code === CODES.notFound && value === 0) this.#isCancelled = false;
+      if (code === CODES.notFound && value === 0) this.#isCancelInFlight = false;
     });
   }
 

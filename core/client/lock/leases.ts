@@ -20,7 +20,7 @@ import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import {
   checkLockName,
-  checkOffset,
+  checkNonNegativeInteger,
   checkSignal,
   checkTtl,
   checkWait,
@@ -52,7 +52,7 @@ export interface Lease {
   readonly remainingMs: number;
 }
 
-type Leased = Extract<ResponseBody, { type: 'leased' }> & {
+type LeaseResponse = Extract<ResponseBody, { type: 'leased' }> & {
   /** When the confirmed request was sent. The lease's current TTL started no earlier. */
   readonly sentAt: number;
 };
@@ -67,9 +67,9 @@ const LEASE_STATE_REASONS: readonly Reason[] = [
   'lease-of-another-lock',
   'lease-of-another-mode',
 ];
-const ACQUIRE = { slot: 0, sequence: 1 } as const;
-const CLOSE = { type: 'close-session' } as const;
-const END = { slot: 1, sequence: 2 } as const;
+const ACQUIRE_REQUEST_NUMBER = { slot: 0, sequence: 1 } as const;
+const CLOSE_OPERATION = { type: 'close-session' } as const;
+const CLOSE_REQUEST_NUMBER = { slot: 1, sequence: 2 } as const;
 
 /** Locks that are held by a named lease instead of a connection, available as `client.leases`. */
 export class Leases {
@@ -91,8 +91,8 @@ export class Leases {
    * reason lease-of-another-mode if it uses a different `shared` or `slots`
    */
   async acquire(lock: string, options: LeaseOptions = {}): Promise<Lease> {
-    const about: RequestContext = { action: `Cannot acquire lock "${lock}" with a lease`, lock };
-    const { action } = about;
+    const errorContext: RequestContext = { action: `Cannot acquire lock "${lock}" with a lease`, lock };
+    const { action } = errorContext;
     checkLockName(lock, action);
     CHECK_OPTIONS.lease(options, action);
     const { ttlMs = TTL_DEFAULT_MS, waitMs = WAIT_DEFAULT_MS, shared = false, signal } = options;
@@ -106,10 +106,10 @@ export class Leases {
     checkLease(lease, action);
     const deadline = this.#channel.clock.now() + waitMs;
     const existing =
-      options.lease === undefined ? null : await this.#find(lease, about, options.once === true);
+      options.lease === undefined ? null : await this.#find(lease, errorContext, options.once === true);
     if (existing !== null && existing.lock !== lock)
-      throw refusal({ ...about, lock: existing.lock }, CODES.badRequest, 'lease-of-another-lock');
-    const session = existing?.session ?? (await this.#open(lease, about));
+      throw refusal({ ...errorContext, lock: existing.lock }, CODES.badRequest, 'lease-of-another-lock');
+    const session = existing?.session ?? (await this.#open(lease, errorContext));
     this.#announcer.onLease(session, options.holder);
     const resendMs = Math.ceil(Math.min(ttlMs, SESSION_TIMEOUT_MS) / WAITER_SILENT_INTERVALS);
     const mode = shared ? 'shared' : 'exclusive';
@@ -119,17 +119,18 @@ export class Leases {
     };
     let isRequested = false;
     try {
-      await this.#wait(session, operation, { about, deadline, signal });
+      await this.#wait(session, operation, { errorContext, deadline, signal });
       isRequested = true;
       return this.#toLease(
         lease,
-        checkMatches(await this.#requestState(lease, about, 'join'), operation, about),
+        checkMatches(await this.#requestState(lease, errorContext, 'join'), operation, errorContext),
       );
     } catch (error) {
       // The lock may be granted now or later. If the caller does not know the lease's id, nobody else can end it.
-      if (options.lease === undefined && !this.#channel.closed) this.#begin(session, CLOSE, END);
-      const isSettled = error instanceof RefusedError && LEASE_STATE_REASONS.includes(error.reason);
-      throw isRequested && !isSettled ? afterDoubt(error) : error;
+      if (options.lease === undefined && !this.#channel.closed)
+        this.#begin(session, CLOSE_OPERATION, CLOSE_REQUEST_NUMBER);
+      const isDefinite = error instanceof RefusedError && LEASE_STATE_REASONS.includes(error.reason);
+      throw isRequested && !isDefinite ? afterDoubt(error) : error;
     }
   }
 
@@ -144,7 +145,7 @@ export class Leases {
     checkLease(lease, action);
     CHECK_OPTIONS.renew(options, action);
     checkClientName(options.holder, 'holder', action);
-    if (options.token !== undefined) checkOffset(options.token, 'the token', action);
+    if (options.token !== undefined) checkNonNegativeInteger(options.token, 'the token', action);
     const leased = await this.#requestState(lease, { action });
     if (options.token !== undefined && (leased.token !== options.token || leased.token === 0))
       throw refusal({ action }, CODES.notHolder, 'lease-ended');
@@ -158,14 +159,14 @@ export class Leases {
    * @throws RefusedError code 2 with reason lease-ended if the lease had already ended
    */
   async release(lease: string): Promise<void> {
-    const about = { action: 'Cannot release the lease' };
-    checkLease(lease, about.action);
-    const { session } = await this.#requestState(lease, about);
-    const outcome = await this.#begin(session, CLOSE, END).outcome;
+    const errorContext = { action: 'Cannot release the lease' };
+    checkLease(lease, errorContext.action);
+    const { session } = await this.#requestState(lease, errorContext);
+    const outcome = await this.#begin(session, CLOSE_OPERATION, CLOSE_REQUEST_NUMBER).outcome;
     if (outcome.type === 'response') return;
     // The session was alive a moment ago, so either this request ended it or it has just expired.
     if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded) return;
-    throw failure(about, outcome, this.#timeoutMs);
+    throw failure(errorContext, outcome, this.#timeoutMs);
   }
 
   /**
@@ -176,17 +177,18 @@ export class Leases {
    * @returns true if the lease has ended, now or earlier; false if it remains
    */
   async releaseUnlessRenewed(lease: string, withinMs: number): Promise<boolean> {
-    const about = { action: 'Cannot release the lease' };
-    checkLease(lease, about.action);
-    checkWait(withinMs, about.action);
+    const errorContext = { action: 'Cannot release the lease' };
+    checkLease(lease, errorContext.action);
+    checkWait(withinMs, errorContext.action);
     const { clock } = this.#channel;
     const since = clock.now() - withinMs;
     const ageMs = (): number => Math.min(COUNTER_MAX, Math.ceil(clock.now() - since));
     try {
       const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, ageMs).outcome;
       if (outcome.type === 'response') return false;
-      if (outcome.type === 'withdrawn') throw failure(about, outcome, this.#timeoutMs);
-      if (outcome.type !== 'refused' || outcome.reason !== 'malformed') throw this.#failure(about, outcome);
+      if (outcome.type === 'withdrawn') throw failure(errorContext, outcome, this.#timeoutMs);
+      if (outcome.type !== 'refused' || outcome.reason !== 'malformed')
+        throw this.#failure(errorContext, outcome);
       // A leader of an older release cannot check for a renewal. Release only if `withinMs` is so short that a renewal
       // is unlikely; otherwise let the TTL expire.
       if (withinMs > UNCHECKED_RELEASE_MS_MAX) return false;
@@ -197,7 +199,7 @@ export class Leases {
     return true;
   }
 
-  #toLease(lease: string, { lock, token, ttlMs, sentAt }: Leased): Lease {
+  #toLease(lease: string, { lock, token, ttlMs, sentAt }: LeaseResponse): Lease {
     const remainingMs = sentAt + ttlMs * (1 - CLOCK_DRIFT_MAX) - this.#channel.clock.now();
     const isHeld = token > 0;
     return {
@@ -215,33 +217,39 @@ export class Leases {
   }
 
   /** Requests the state of a lease, which renews it. */
-  async #requestState(lease: string, about: RequestContext, action?: 'join' | 'join-once'): Promise<Leased> {
+  async #requestState(
+    lease: string,
+    errorContext: RequestContext,
+    action?: 'join' | 'join-once',
+  ): Promise<LeaseResponse> {
     const exchange = this.#start({ type: 'lease', lease, ...(action === undefined ? {} : { action }) });
     const outcome = await exchange.outcome;
     const isOlderLeader = outcome.type === 'refused' && outcome.reason === 'malformed';
-    if (isOlderLeader && action !== undefined) return this.#requestState(lease, about);
-    if (outcome.type !== 'response' || outcome.body.type !== 'leased') throw this.#failure(about, outcome);
+    if (isOlderLeader && action !== undefined) return this.#requestState(lease, errorContext);
+    if (outcome.type !== 'response' || outcome.body.type !== 'leased')
+      throw this.#failure(errorContext, outcome);
     // If the attempt is so old that its send time is no longer recorded, assume that the lease has no time left.
     const sentAt = exchange.sentAt(outcome.body.confirmedAttempt) ?? Number.NEGATIVE_INFINITY;
     return { ...outcome.body, sentAt };
   }
 
   /** The lease if it holds or awaits a lock, or null. */
-  async #find(lease: string, about: RequestContext, once: boolean): Promise<Leased | null> {
+  async #find(lease: string, errorContext: RequestContext, once: boolean): Promise<LeaseResponse | null> {
     try {
-      return await this.#requestState(lease, about, once ? 'join-once' : 'join');
+      return await this.#requestState(lease, errorContext, once ? 'join-once' : 'join');
     } catch (error) {
       const reason = error instanceof RefusedError ? error.reason : null;
       if (reason === 'lease-ended') return null;
       if (reason !== 'lease-used') throw error;
-      throw Object.assign(refusal(about, CODES.notHolder, 'lease-ended'), { cause: error });
+      throw Object.assign(refusal(errorContext, CODES.notHolder, 'lease-ended'), { cause: error });
     }
   }
 
-  async #open(lease: string, about: RequestContext): Promise<number> {
+  async #open(lease: string, errorContext: RequestContext): Promise<number> {
     const outcome = await this.#start({ type: 'open-session', nonce: lease, profile: 'lease' }, () => 0)
       .outcome;
-    if (outcome.type !== 'response' || outcome.body.type !== 'opened') throw this.#failure(about, outcome);
+    if (outcome.type !== 'response' || outcome.body.type !== 'opened')
+      throw this.#failure(errorContext, outcome);
     return outcome.body.session;
   }
 
@@ -252,18 +260,18 @@ export class Leases {
     session: number,
     operation: Acquire,
     options: {
-      readonly about: RequestContext;
+      readonly errorContext: RequestContext;
       readonly deadline: number;
       readonly signal: AbortSignal | undefined;
     },
   ): Promise<void> {
-    const { about, deadline, signal } = options;
+    const { errorContext, deadline, signal } = options;
     const { clock } = this.#channel;
     let isQueued = false;
     const stop = (): void => {
       if (isQueued) exchange.withdraw();
     };
-    const exchange = this.#begin(session, operation, ACQUIRE, () => {
+    const exchange = this.#begin(session, operation, ACQUIRE_REQUEST_NUMBER, () => {
       isQueued = true;
       if (clock.now() >= deadline || signal?.aborted === true) exchange.withdraw();
     });
@@ -274,13 +282,15 @@ export class Leases {
     signal?.removeEventListener('abort', stop);
     signal?.throwIfAborted();
     if (outcome.type === 'withdrawn' && isQueued && !this.#channel.closed) return;
-    if (outcome.type === 'withdrawn' && outcome.isIndefinite) throw failure(about, outcome, this.#timeoutMs);
+    if (outcome.type === 'withdrawn' && outcome.isIndefinite)
+      throw failure(errorContext, outcome, this.#timeoutMs);
     // Any grant from an earlier attempt has ended with the lease's session.
     if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded)
-      throw refusal(about, CODES.notHolder, 'lease-ended');
-    if (outcome.type !== 'response' || outcome.body.type !== 'answer') throw this.#failure(about, outcome);
+      throw refusal(errorContext, CODES.notHolder, 'lease-ended');
+    if (outcome.type !== 'response' || outcome.body.type !== 'answer')
+      throw this.#failure(errorContext, outcome);
     const { code, reason, value } = outcome.body.answer;
-    if (code !== CODES.done) throw refusal({ ...about, currentToken: value }, code, reason);
+    if (code !== CODES.done) throw refusal({ ...errorContext, currentToken: value }, code, reason);
   }
 
   #begin(
@@ -302,10 +312,10 @@ export class Leases {
     });
   }
 
-  #failure(about: RequestContext, outcome: Outcome): Error {
+  #failure(errorContext: RequestContext, outcome: Outcome): Error {
     if (outcome.type === 'response') return new Error(`unreachable: ${outcome.body.type}`);
-    if (outcome.type === 'withdrawn') return new UsageError(`${about.action}: the client was closed`);
-    return failure(about, outcome, this.#timeoutMs);
+    if (outcome.type === 'withdrawn') return new UsageError(`${errorContext.action}: the client was closed`);
+    return failure(errorContext, outcome, this.#timeoutMs);
   }
 }
 
@@ -313,11 +323,16 @@ export class Leases {
  * Throws if the lease is for a different lock or mode than requested, because another client has reused its id. Servers
  * of older releases do not report the mode.
  */
-function checkMatches(leased: Leased, requested: Acquire, about: RequestContext): Leased {
+function checkMatches(
+  leased: LeaseResponse,
+  requested: Acquire,
+  errorContext: RequestContext,
+): LeaseResponse {
   const { lock, sharing = requested } = leased;
-  if (lock !== requested.lock) throw refusal({ ...about, lock }, CODES.badRequest, 'lease-of-another-lock');
+  if (lock !== requested.lock)
+    throw refusal({ ...errorContext, lock }, CODES.badRequest, 'lease-of-another-lock');
   if (sharing.mode !== requested.mode || sharing.slots !== requested.slots)
-    throw refusal(about, CODES.badRequest, 'lease-of-another-mode');
+    throw refusal(errorContext, CODES.badRequest, 'lease-of-another-mode');
   return leased;
 }
 

@@ -2,8 +2,8 @@
 
 import { HOLDERS_MAX } from '../../base/limits.ts';
 import type { LockIncident, LockInfo } from '../../wire/client-messages.ts';
-import { listing } from '../data/listing.ts';
-import { checkOffset } from '../options/arguments.ts';
+import { retryListing } from '../data/listing.ts';
+import { checkNonNegativeInteger } from '../options/arguments.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { readFailure } from '../request/outcome.ts';
@@ -14,12 +14,12 @@ interface Page {
   readonly more: boolean;
 }
 
-const LIST = { action: 'Cannot list the locks' };
+const LIST_CONTEXT = { action: 'Cannot list the locks' };
 
 /** Lists up to `limit` locks, sorted by name. */
 export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY): Promise<LockInfo[]> {
-  if (limit !== Number.POSITIVE_INFINITY) checkOffset(limit, 'limit', LIST.action);
-  return listing(reader, LIST, async (listingId) => {
+  if (limit !== Number.POSITIVE_INFINITY) checkNonNegativeInteger(limit, 'limit', LIST_CONTEXT.action);
+  return retryListing(reader, LIST_CONTEXT, async (listingId) => {
     const locks: LockInfo[] = [];
     for (let after = ''; ; ) {
       const page = await readPage(reader, listingId, after, Math.min(limit - locks.length, HOLDERS_MAX));
@@ -35,7 +35,7 @@ export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY
 export async function findLock(reader: Reader, name: string, signal?: AbortSignal): Promise<LockInfo | null> {
   for (let after = name.slice(0, -1); ; ) {
     const body = { type: 'lock-list', after, limit: 16 } as const;
-    const { locks, more } = await reader.read({ ...LIST, lock: name }, body, 'locks', signal);
+    const { locks, more } = await reader.read({ ...LIST_CONTEXT, lock: name }, body, 'locks', signal);
     const next = locks.find(({ lock }) => lock >= name);
     if (next !== undefined || !more) return next?.lock === name ? next : null;
     after = locks.at(-1)?.lock ?? name;
@@ -44,28 +44,30 @@ export async function findLock(reader: Reader, name: string, signal?: AbortSigna
 
 async function readPage(reader: Reader, listingId: number, after: string, limit: number): Promise<Page> {
   const body = { type: 'lock-list', after, limit } as const;
-  const extended = { ...body, addresses: true, slots: true, names: true } as const;
+  const extendedBody = { ...body, addresses: true, slots: true, names: true } as const;
   const response = await reader.readNewestVariant(
-    LIST,
-    [{ ...extended, listing: listingId }, extended, { ...body, addresses: true }, body],
+    LIST_CONTEXT,
+    [{ ...extendedBody, listing: listingId }, extendedBody, { ...body, addresses: true }, body],
     'locks',
   );
   const { addresses = [], slots = [], names = [], locks, more } = response;
   const addressBySession = new Map(addresses.map(({ session, address }) => [session, address]));
   const slotsByToken = new Map(slots.map((holder) => [holder.token, holder.slots]));
   const nameByOwner = new Map(names.map(({ session, owner, name }) => [`${session} ${owner}`, name]));
-  const withClient = <T extends { readonly session: number; readonly owner: number }>(party: T): T => {
-    const address = addressBySession.get(party.session);
-    const client = nameByOwner.get(`${party.session} ${party.owner}`);
+  const withClient = <T extends { readonly session: number; readonly owner: number }>(
+    holderOrWaiter: T,
+  ): T => {
+    const address = addressBySession.get(holderOrWaiter.session);
+    const client = nameByOwner.get(`${holderOrWaiter.session} ${holderOrWaiter.owner}`);
     return {
-      ...party,
+      ...holderOrWaiter,
       ...(address === undefined ? {} : { address }),
       ...(client === undefined ? {} : { client }),
     };
   };
   const withSlots = (grant: LockInfo['grants'][number]): LockInfo['grants'][number] => {
-    const allowed = slotsByToken.get(grant.token);
-    return allowed === undefined ? grant : { ...grant, slots: allowed };
+    const slotCount = slotsByToken.get(grant.token);
+    return slotCount === undefined ? grant : { ...grant, slots: slotCount };
   };
   return {
     more,
@@ -84,11 +86,11 @@ export async function listIncidents(
   since = 0,
 ): Promise<readonly LockIncident[]> {
   const action = 'Cannot list the lock incidents';
-  checkOffset(since, 'since', action);
+  checkNonNegativeInteger(since, 'since', action);
   const { entropy, tracker } = channel;
   const body = { type: 'lock-incidents', since } as const;
   const backoff = adaptiveBackoff(entropy);
-  const { outcome: pending } = channel.start({ body, pinned: tracker.first, backoff, timeoutMs });
+  const { outcome: pending } = channel.start({ body, pinned: tracker.firstSeed, backoff, timeoutMs });
   const outcome = await pending;
   if (outcome.type !== 'response') throw readFailure({ action }, outcome, timeoutMs);
   return outcome.body.type === 'lock-incidents' ? outcome.body.incidents : [];

@@ -37,7 +37,7 @@ import { afterDoubt } from '../request/indefinite-errors.ts';
 import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Session } from '../session/session.ts';
 import { type PerformOptions, RELEASE_DEFERRED, type Sessions } from '../session/sessions.ts';
-import { afterOrResume, hasSleptSince } from '../session/suspend-aware-timers.ts';
+import { afterDelayOrWake, hasSleptSince } from '../session/suspend-aware-timers.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
 
 export type { LockHandle };
@@ -75,7 +75,7 @@ export class HeldLock implements LockHandle {
   #depth = 1;
   /** When the client sent the last confirmed attempt; null if none is confirmed yet. */
   #confirmedAt: number | null = null;
-  #renewing: Exchange | null = null;
+  #renewalExchange: Exchange | null = null;
   #renewTimer: Timer | null = null;
   #deadlineTimer: Timer | null = null;
   #loss: LockLostError | null = null;
@@ -83,7 +83,7 @@ export class HeldLock implements LockHandle {
   #isLossReported = false;
   #pendingRelease: Promise<void> | null = null;
   /** True if the final release was sent, but is not known to be on the servers' disks. */
-  #mayBeUnwritten = false;
+  #isReleaseUnconfirmed = false;
   #isOwnerRemoved = false;
   #isReentered = false;
   /** The value of `clock.sleptMs` when the lock was granted. */
@@ -151,7 +151,7 @@ export class HeldLock implements LockHandle {
   }
 
   /** True if enough of the lease is left to renew it in time. Only then may the caller get the handle. */
-  get fresh(): boolean {
+  get hasTimeToRenew(): boolean {
     return this.held && this.remainingMs > this.ttlMs * RENEW_FRACTION;
   }
 
@@ -183,12 +183,12 @@ export class HeldLock implements LockHandle {
   }
 
   /** Tracks a write or a non-final release until it completes. The final release waits for it. */
-  track<T>(append: Promise<T>): Promise<T> {
-    const settled = append.catch(() => {});
+  track<T>(write: Promise<T>): Promise<T> {
+    const settled = write.catch(() => {});
     this.#pendingWrites ??= new Set();
     this.#pendingWrites.add(settled);
     void settled.then(() => this.#pendingWrites?.delete(settled));
-    return append;
+    return write;
   }
 
   // --- renewing ------------------------------------------------------------------------------------------------------
@@ -199,9 +199,9 @@ export class HeldLock implements LockHandle {
     if (this.session.ended) return 'refused';
     const body = { type: 'renew', lock: this.name, owner, token: this.token } as const;
     const exchange = this.session.send(body, timeoutMs);
-    this.#renewing = exchange;
+    this.#renewalExchange = exchange;
     const outcome = await exchange.outcome;
-    if (this.#renewing === exchange) this.#renewing = null;
+    if (this.#renewalExchange === exchange) this.#renewalExchange = null;
     if (outcome.type === 'refused') return outcome.code === CODES.unavailable ? 'unanswered' : 'refused';
     if (outcome.type !== 'response' || outcome.body.type !== 'renewed') return 'unanswered';
     const sentAt = exchange.sentAt(outcome.body.confirmedAttempt);
@@ -216,7 +216,7 @@ export class HeldLock implements LockHandle {
     this.#renewTimer?.cancel();
     // After a machine suspend the lease may have expired, so renew at once.
     const waitMs = Math.max(delayMs, dueAt - clock.now());
-    this.#renewTimer = afterOrResume(clock, waitMs, () => void this.#renewDue());
+    this.#renewTimer = afterDelayOrWake(clock, waitMs, () => void this.#renewDue());
   }
 
   async #renewDue(): Promise<void> {
@@ -276,7 +276,7 @@ export class HeldLock implements LockHandle {
    * Ends the handle because the client is closing, which releases the lock. This is not a loss, but it aborts the
    * signal.
    */
-  retire(): void {
+  onClientClosed(): void {
     if (this.#state === 'released' || this.#state === 'lost') return;
     this.#end('released');
     const cause = 'was released: its client was closed';
@@ -297,14 +297,14 @@ export class HeldLock implements LockHandle {
     this.#state = state;
     this.#renewTimer?.cancel();
     this.#deadlineTimer?.cancel();
-    this.#renewing?.withdraw();
+    this.#renewalExchange?.withdraw();
     this.#listeners = null;
     this.#options.onEnd(this);
   }
 
   // --- releasing -----------------------------------------------------------------------------------------------------
 
-  get #about(): RequestContext {
+  get #errorContext(): RequestContext {
     return { action: `Cannot release lock "${this.name}"`, lock: this.name, token: this.token };
   }
 
@@ -315,7 +315,7 @@ export class HeldLock implements LockHandle {
     const { owner, sessions } = this.#options;
     const operation = { type: 'release', lock: this.name, owner, token } as const;
     const options: PerformOptions = { session: this.session, kind: 'ending', ...extra };
-    return sessions.perform(this.#about, operation, options);
+    return sessions.perform(this.#errorContext, operation, options);
   }
 
   #removeOwner(): void {
@@ -329,7 +329,7 @@ export class HeldLock implements LockHandle {
    * A release that times out is retried until a server responds. Otherwise other clients would have to wait for the
    * lease to expire, which may take an hour.
    */
-  async #sendLast(mayDefer = false): Promise<OperationResult> {
+  async #sendFinalRelease(mayDefer = false): Promise<OperationResult> {
     const onLate = (result: OperationResult | null): void => {
       if (result?.code === CODES.done && result.value > 0) void this.#releaseInBackground();
       else this.#removeOwner();
@@ -347,7 +347,7 @@ export class HeldLock implements LockHandle {
 
   async #releaseInBackground(): Promise<void> {
     await Promise.all(this.#pendingWrites ?? []);
-    await this.#sendLast().then(
+    await this.#sendFinalRelease().then(
       () => this.#removeOwner(),
       (error: unknown) => {
         const isInFlight = error instanceof UnknownOutcomeError || error instanceof UnreachableError;
@@ -363,17 +363,17 @@ export class HeldLock implements LockHandle {
     const { owner, sessions } = this.#options;
     const { shared = this.mode === 'shared', mode = shared ? 'shared' : 'exclusive' } = options;
     checkMode(mode, action);
-    const about = { action, lock: this.name, token: this.token };
+    const errorContext = { action, lock: this.name, token: this.token };
     const { ttlMs, name: lock } = this;
     const resendMs = Math.round(ttlMs * RENEW_FRACTION);
     const operation = { type: 'acquire', lock, owner, mode, ttlMs, resendMs, wait: false } as const;
     const onLate = (late: OperationResult | null): void => this.#onReentered(late);
     this.#isReentered = true;
-    const entering: PerformOptions = { session: this.session, kind: 're-enter', onLate };
-    const result = await sessions.perform(about, operation, entering);
+    const performOptions: PerformOptions = { session: this.session, kind: 're-enter', onLate };
+    const result = await sessions.perform(errorContext, operation, performOptions);
     this.#onReentered(result);
     if (result.code !== CODES.done) {
-      throw refusal({ ...about, currentToken: result.value }, result.code, result.reason);
+      throw refusal({ ...errorContext, currentToken: result.value }, result.code, result.reason);
     }
     if (result.value !== this.token) {
       this.lose(`lock "${lock}" (token ${this.token}) is lost: it has passed to token ${result.value}`);
@@ -387,9 +387,9 @@ export class HeldLock implements LockHandle {
    * If the lock was free when the reentrant acquire arrived, the server granted it under a new token. The caller would
    * never release that grant, so the client does.
    */
-  #onReentered(entry: OperationResult | null): void {
-    if (entry?.code === CODES.done && entry.value !== this.token)
-      this.#sendRelease(entry.value, { onLate: () => {} }).catch(() => {});
+  #onReentered(result: OperationResult | null): void {
+    if (result?.code === CODES.done && result.value !== this.token)
+      this.#sendRelease(result.value, { onLate: () => {} }).catch(() => {});
     else if (this.#isOwnerRemoved) this.session.removeOwner(this.#options.owner);
   }
 
@@ -400,7 +400,7 @@ export class HeldLock implements LockHandle {
   }
 
   async #releaseWith(options: ReleaseOptions): Promise<void> {
-    CHECK_OPTIONS.release(options, this.#about.action);
+    CHECK_OPTIONS.release(options, this.#errorContext.action);
     if (options.durable !== true) return this.#startRelease(this.#mayDeferRelease);
     await this.#startRelease(false);
     await this.#makeDurable();
@@ -427,23 +427,23 @@ export class HeldLock implements LockHandle {
 
   async #release(mayDefer: boolean): Promise<void> {
     if (this.#state === 'released') return;
-    this.assertHeld(this.#about.action);
+    this.assertHeld(this.#errorContext.action);
     this.#depth--;
     const last = this.#depth === 0;
     // Keep renewing until the pending writes complete. If the release overtook them, the servers would refuse them.
     if (last) this.#state = 'releasing';
     if (this.#pendingWrites !== null) await Promise.all(this.#pendingWrites);
-    if (this.#is('lost')) this.assertHeld(this.#about.action);
+    if (this.#is('lost')) this.assertHeld(this.#errorContext.action);
     // The client was closed in the meantime, which releases every lock once its writes complete.
     if (this.#is('released')) return;
     if (last) this.#end('released');
-    this.#mayBeUnwritten ||= last;
-    const result = await (last ? this.#sendLast(mayDefer) : this.#sendRelease());
-    if (last) this.#mayBeUnwritten = result === RELEASE_DEFERRED;
+    this.#isReleaseUnconfirmed ||= last;
+    const result = await (last ? this.#sendFinalRelease(mayDefer) : this.#sendRelease());
+    if (last) this.#isReleaseUnconfirmed = result === RELEASE_DEFERRED;
     if (last) this.#removeOwner();
     if (result.code === CODES.done) return;
-    const about = { ...this.#about, currentToken: result.value };
-    const { message } = refusal(about, result.code, result.reason);
+    const errorContext = { ...this.#errorContext, currentToken: result.value };
+    const { message } = refusal(errorContext, result.code, result.reason);
     this.lose(message, { isThrown: true });
     throw new LockLostError(message);
   }
@@ -453,10 +453,10 @@ export class HeldLock implements LockHandle {
    * even a refusal, the end of the grant is durable on a majority.
    */
   async #makeDurable(): Promise<void> {
-    if (!this.#mayBeUnwritten || this.session.ended) return;
+    if (!this.#isReleaseUnconfirmed || this.session.ended) return;
     try {
-      await this.#sendLast();
-      this.#mayBeUnwritten = false;
+      await this.#sendFinalRelease();
+      this.#isReleaseUnconfirmed = false;
     } catch (error) {
       // The end of the session has ended the grant, too.
       if (!this.session.ended || this.#options.channel.closed) throw afterDoubt(error);

@@ -41,18 +41,18 @@ import { type ForceReleaseOptions, forceRelease } from './force-release.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 
 /** Signals that a wait must end early. `reason` is null until then. */
-interface Stop {
+interface WaitInterruption {
   reason: 'waited' | 'aborted' | null;
   /** Called when `reason` is set. */
   wake: () => void;
 }
 
 interface Context {
-  readonly about: RequestContext;
+  readonly errorContext: RequestContext;
   readonly options: LockOptions;
   /** Limits the wait for session capacity, and then the wait for a response. */
   readonly timeoutMs: number;
-  readonly stop: Stop;
+  readonly interruption: WaitInterruption;
   readonly onSent: () => void;
 }
 
@@ -88,19 +88,23 @@ export class Locks {
   }
 
   async acquire(name: string, options: LockOptions = {}): Promise<LockHandle> {
-    const about: RequestContext = { action: `Cannot acquire lock "${name}"`, lock: name };
-    const operation = this.#operation(name, options, about);
+    const errorContext: RequestContext = { action: `Cannot acquire lock "${name}"`, lock: name };
+    const operation = this.#operation(name, options, errorContext);
     options.signal?.throwIfAborted();
-    const acquiring = this.#acquire(operation, about, options);
+    const acquiring = this.#acquire(operation, errorContext, options);
     return options.signal ? unlessAborted(acquiring, options.signal) : acquiring;
   }
 
-  async #acquire(operation: Acquire, about: RequestContext, options: LockOptions): Promise<LockHandle> {
-    const stop: Stop = { reason: null, wake: () => {} };
+  async #acquire(
+    operation: Acquire,
+    errorContext: RequestContext,
+    options: LockOptions,
+  ): Promise<LockHandle> {
+    const interruption: WaitInterruption = { reason: null, wake: () => {} };
     const end = (reason: 'waited' | 'aborted'): void => {
-      if (stop.reason !== null) return;
-      stop.reason = reason;
-      stop.wake();
+      if (interruption.reason !== null) return;
+      interruption.reason = reason;
+      interruption.wake();
     };
     const stopListening = options.signal ? whenAborted(options.signal, () => end('aborted')) : () => {};
     let timer: Timer | null = null;
@@ -115,10 +119,16 @@ export class Locks {
     const timeoutMs = Math.min(this.#timeoutMs, Math.max(waitMs, 2 * FAILOVER_BOUND_MS));
     try {
       for (;;) {
-        const result = await this.#acquireOnce(operation, { about, options, timeoutMs, stop, onSent });
+        const result = await this.#acquireOnce(operation, {
+          errorContext,
+          options,
+          timeoutMs,
+          interruption,
+          onSent,
+        });
         if (result.type === 'granted') return result.handle;
         // This client was paused and lost its queue position or its grant. Queue again with a new sequence number.
-        this.#throwIfStopped(stop, about, options);
+        this.#throwIfStopped(interruption, errorContext, options);
       }
     } catch (error) {
       this.#announcer.removeOwner(operation.owner);
@@ -163,53 +173,53 @@ export class Locks {
     };
   }
 
-  #throwIfStopped(stop: Stop, about: RequestContext, options: LockOptions): void {
-    if (stop.reason === 'aborted') throw options.signal?.reason;
-    if (stop.reason === 'waited') throw refusal(about, CODES.notHolder, 'wait-cancelled');
+  #throwIfStopped(interruption: WaitInterruption, errorContext: RequestContext, options: LockOptions): void {
+    if (interruption.reason === 'aborted') throw options.signal?.reason;
+    if (interruption.reason === 'waited') throw refusal(errorContext, CODES.notHolder, 'wait-cancelled');
   }
 
   async #acquireOnce(operation: Acquire, context: Context): Promise<Granted | Retry> {
-    const { about, options, timeoutMs, stop } = context;
+    const { errorContext, options, timeoutMs, interruption } = context;
     const sent = await this.#sendAcquire(operation, context);
     const outcome = await sent.exchange.outcome;
-    stop.wake = () => {};
+    interruption.wake = () => {};
     const { session, sequence } = sent;
     if (outcome.type !== 'response' || outcome.body.type !== 'answer') {
       this.#abandon(sent, operation, outcome);
       // The session ended, and the queue position with it. Queue again.
-      if (operation.wait && session.ended && stop.reason === null) return { type: 'again' };
+      if (operation.wait && session.ended && interruption.reason === null) return { type: 'again' };
       if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
-      throw failure(about, outcome, timeoutMs);
+      throw failure(errorContext, outcome, timeoutMs);
     }
     const { answer: result, grantAttempt } = outcome.body;
     session.finish(sequence, result);
     if (result.code !== CODES.done) {
       if (result.reason === 'waiter-not-heard') return { type: 'again' };
-      this.#throwIfStopped(stop, about, options);
-      throw refusal(about, result.code, result.reason);
+      this.#throwIfStopped(interruption, errorContext, options);
+      throw refusal(errorContext, result.code, result.reason);
     }
     const handle = this.#createHandle(result, operation, { session, autoRenew: options.autoRenew ?? true });
     handle.confirm(sent.exchange.sentAt(grantAttempt));
-    if (stop.reason === null && !handle.fresh) {
+    if (interruption.reason === null && !handle.hasTimeToRenew) {
       const isRefused = await this.#confirm(handle, context);
       if (isRefused) return { type: 'again' };
     }
     if (this.#closed) {
       // Closing the session will pass the lock to the next waiter, so the caller must not get the handle.
-      handle.retire();
-      throw new UsageError(`${about.action}: the client is closed`);
+      handle.onClientClosed();
+      throw new UsageError(`${errorContext.action}: the client is closed`);
     }
-    if (stop.reason !== null) {
+    if (interruption.reason !== null) {
       handle.discard();
-      this.#throwIfStopped(stop, about, options);
+      this.#throwIfStopped(interruption, errorContext, options);
     }
     handle.activate();
     return { type: 'granted', handle };
   }
 
-  /** Sends the acquire, and cancels it if `stop` ends the wait. */
+  /** Sends the acquire, and cancels it if `interruption` ends the wait. */
   async #sendAcquire(operation: Acquire, context: Context): Promise<SentAcquire> {
-    const { about, options, timeoutMs, stop, onSent } = context;
+    const { errorContext, options, timeoutMs, interruption, onSent } = context;
     const { entropy } = this.#channel;
     let sent: SentAcquire | null = null;
     let queued = false;
@@ -218,11 +228,11 @@ export class Locks {
         queued = true;
         void runCallback(() => options.onQueued?.());
       }
-      if (stop.reason !== null) sent?.cancellation.send();
+      if (interruption.reason !== null) sent?.cancellation.send();
     };
-    const admission: Admission = { kind: 'acquire', largeUnits: 0, session: null, about, timeoutMs };
+    const admission: Admission = { kind: 'acquire', largeUnits: 0, session: null, errorContext, timeoutMs };
     const start = (session: Session): SentAcquire => {
-      this.#throwIfStopped(stop, about, options);
+      this.#throwIfStopped(interruption, errorContext, options);
       onSent();
       const started = session.begin(operation, {
         backoff: adaptiveBackoff(entropy, operation.wait ? operation.resendMs : null),
@@ -244,10 +254,10 @@ export class Locks {
     sent = this.#sessions.admitNow(admission, start);
     if (sent === null) {
       const stopped = new Promise<never>((_resolve, reject) => {
-        stop.wake = () => {
+        interruption.wake = () => {
           // Nothing was sent yet, so the call can reject at once.
           try {
-            this.#throwIfStopped(stop, about, options);
+            this.#throwIfStopped(interruption, errorContext, options);
           } catch (error) {
             reject(error);
           }
@@ -256,12 +266,12 @@ export class Locks {
       sent = await Promise.race([this.#sessions.admit(admission, start), stopped]);
     }
     const { exchange, cancellation } = sent;
-    stop.wake = () => {
+    interruption.wake = () => {
       if (exchange.settled) return;
       exchange.expedite(adaptiveBackoff(entropy));
       cancellation.send();
     };
-    if (stop.reason !== null) stop.wake();
+    if (interruption.reason !== null) interruption.wake();
     return sent;
   }
 
@@ -293,9 +303,9 @@ export class Locks {
    * Renews a grant whose deadline is unknown, near or past, before the caller gets it. Returns true if the grant has
    * ended.
    */
-  async #confirm(handle: HeldLock, { about, stop, timeoutMs }: Context): Promise<boolean> {
+  async #confirm(handle: HeldLock, { errorContext, interruption, timeoutMs }: Context): Promise<boolean> {
     const giveUpAt = this.#channel.clock.now() + timeoutMs;
-    while (stop.reason === null && !handle.fresh) {
+    while (interruption.reason === null && !handle.hasTimeToRenew) {
       const remainingMs = giveUpAt - this.#channel.clock.now();
       const renewed = remainingMs <= 0 ? 'unanswered' : await handle.renew(remainingMs);
       if (this.#closed) return false;
@@ -306,7 +316,7 @@ export class Locks {
       if (renewed === 'unanswered' && this.#channel.clock.now() >= giveUpAt) {
         handle.discard();
         throw new UnknownOutcomeError(
-          `${about.action}: granted with token ${handle.token}, but not confirmed within ${timeoutMs} ms; the client is releasing it`,
+          `${errorContext.action}: granted with token ${handle.token}, but not confirmed within ${timeoutMs} ms; the client is releasing it`,
         );
       }
     }
@@ -338,7 +348,7 @@ export class Locks {
   /** Ends every handle, because the client is closing. */
   close(): void {
     this.#closed = true;
-    for (const handle of [...this.#handles]) handle.retire();
+    for (const handle of [...this.#handles]) handle.onClientClosed();
   }
 }
 

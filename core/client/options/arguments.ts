@@ -19,7 +19,7 @@ import {
 import type { LockMode, SharingMode } from '../../state-machine/commands.ts';
 
 /** Checks the name of a log. */
-export function checkName(name: string, action: string): void {
+export function checkLogName(name: string, action: string): void {
   if (typeof name === 'string' && NAME_PATTERN.test(name)) return;
   throw new UsageError(
     `${action}: a name is 1 to 64 characters of A-Z a-z 0-9 . _ - and does not begin with "."`,
@@ -40,7 +40,7 @@ export function formatValue(value: unknown): string {
   return typeof value === 'string' ? `"${value}"` : String(value);
 }
 
-export function checkOffset(value: number, label: string, action: string): void {
+export function checkNonNegativeInteger(value: number, label: string, action: string): void {
   if (Number.isSafeInteger(value) && value >= 0) return;
   throw new UsageError(
     `${action}: ${label} is ${formatValue(value)}, not a non-negative integer`,

@@ -25,16 +25,16 @@ import { knownOptions, type OptionKinds } from './validate-names.ts';
 const withReason = (names: readonly string[], reason: string): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, reason]));
 
-const ONCE: OptionKinds<OnceOptions> = {
+const IDEMPOTENCY_OPTIONS: OptionKinds<OnceOptions> = {
   idempotencyKey: 'value',
   clientId: 'value',
   sequence: 'value',
   sender: 'value',
 };
-const WRITE: OptionKinds<WriteOptions> = { ...ONCE, lock: 'value', token: 'value' };
-const PUT: OptionKinds<PutOptions> = { ifRevision: 'value', bound: 'switch', ttlMs: 'value' };
-const KEEP: OptionKinds<KeepOptions> = { bytes: 'value', ageMs: 'value' };
-const ACQUIRE = {
+const WRITE_OPTIONS: OptionKinds<WriteOptions> = { ...IDEMPOTENCY_OPTIONS, lock: 'value', token: 'value' };
+const PUT_OPTIONS: OptionKinds<PutOptions> = { ifRevision: 'value', bound: 'switch', ttlMs: 'value' };
+const RETENTION_OPTIONS: OptionKinds<KeepOptions> = { bytes: 'value', ageMs: 'value' };
+const ACQUIRE_OPTIONS = {
   shared: 'switch',
   slots: 'value',
   ttlMs: 'value',
@@ -43,8 +43,8 @@ const ACQUIRE = {
   holder: 'value',
 } as const;
 
-const NOT_FOR_LOGS = { ifRevision: 'is for keys; a log has no revision' };
-const ONLY_FOR_CAS = { expect: 'applies only to cas; use cas or ifRevision' };
+const MISPLACED_IN_APPEND = { ifRevision: 'is for keys; a log has no revision' };
+const MISPLACED_OUTSIDE_CAS = { expect: 'applies only to cas; use cas or ifRevision' };
 
 export const CHECK_OPTIONS = {
   get: knownOptions<ListOptions>('{ stale: true }', { stale: 'value' }),
@@ -61,19 +61,23 @@ export const CHECK_OPTIONS = {
     onOutage: 'value',
     onGap: 'value',
   }),
-  put: knownOptions<WriteOptions & PutOptions>('{ lock }', { ...WRITE, ...PUT }, ONLY_FOR_CAS),
-  cas: knownOptions<WriteOptions & PutOptions>('{ lock }', { ...WRITE, ...PUT }),
+  put: knownOptions<WriteOptions & PutOptions>(
+    '{ lock }',
+    { ...WRITE_OPTIONS, ...PUT_OPTIONS },
+    MISPLACED_OUTSIDE_CAS,
+  ),
+  cas: knownOptions<WriteOptions & PutOptions>('{ lock }', { ...WRITE_OPTIONS, ...PUT_OPTIONS }),
   delete: knownOptions<WriteOptions & RevisionOptions>(
     '{ lock }',
-    { ...WRITE, ifRevision: 'value' },
-    ONLY_FOR_CAS,
+    { ...WRITE_OPTIONS, ifRevision: 'value' },
+    MISPLACED_OUTSIDE_CAS,
   ),
   write: knownOptions<WriteOptions>(
     '{ lock }',
-    WRITE,
-    withReason(Object.keys(PUT), 'belongs in the individual write'),
+    WRITE_OPTIONS,
+    withReason(Object.keys(PUT_OPTIONS), 'belongs in the individual write'),
   ),
-  append: knownOptions<WriteOptions>('{ lock }', WRITE, NOT_FOR_LOGS),
+  append: knownOptions<WriteOptions>('{ lock }', WRITE_OPTIONS, MISPLACED_IN_APPEND),
   read: knownOptions<ReadOptions>('{ from: 0, limit: 10 }', {
     from: 'value',
     last: 'value',
@@ -90,17 +94,17 @@ export const CHECK_OPTIONS = {
   }),
   createLog: knownOptions<CreateLogOptions>(
     '{ guard: "files" }',
-    { ...ONCE, guard: 'value', keep: 'value' },
-    withReason(Object.keys(KEEP), 'belongs in keep: { keep: { ageMs: 86_400_000 } }'),
+    { ...IDEMPOTENCY_OPTIONS, guard: 'value', keep: 'value' },
+    withReason(Object.keys(RETENTION_OPTIONS), 'belongs in keep: { keep: { ageMs: 86_400_000 } }'),
   ),
-  keep: knownOptions<KeepOptions>('{ ageMs: 86_400_000 }', KEEP, {
+  keep: knownOptions<KeepOptions>('{ ageMs: 86_400_000 }', RETENTION_OPTIONS, {
     keep: 'is one level too deep: pass { bytes, ageMs } directly',
     ...withReason(['ttl', 'ttlMs'], 'is for keys and locks; records have ageMs'),
   }),
-  once: knownOptions<OnceOptions>("{ idempotencyKey: 'order-17' }", ONCE),
+  once: knownOptions<OnceOptions>("{ idempotencyKey: 'order-17' }", IDEMPOTENCY_OPTIONS),
   sender: knownOptions<SenderOptions>("{ sender: 'importer' }", { sender: 'value' }),
   lock: knownOptions<LockOptions>('{ waitMs: 10_000 }', {
-    ...ACQUIRE,
+    ...ACQUIRE_OPTIONS,
     mode: 'value',
     try: 'switch',
     onQueued: 'value',
@@ -109,7 +113,7 @@ export const CHECK_OPTIONS = {
   reenter: knownOptions<ReenterOptions>('{ shared: true }', { mode: 'value', shared: 'value' }),
   release: knownOptions<ReleaseOptions>('{ durable: true }', { durable: 'switch' }),
   lease: knownOptions<LeaseOptions>('{ waitMs: 10_000 }', {
-    ...ACQUIRE,
+    ...ACQUIRE_OPTIONS,
     shared: 'value',
     lease: 'value',
     once: 'switch',
@@ -124,10 +128,10 @@ type WriteOf<V extends Verb> = Extract<Write, Record<V, string>>;
 /** The fields of each write of a transaction. */
 export const WRITE_FIELDS: { readonly [V in Verb]: OptionKinds<WriteOf<V>> } = {
   append: { append: 'value', data: 'value' },
-  put: { put: 'value', value: 'value', ...PUT },
+  put: { put: 'value', value: 'value', ...PUT_OPTIONS },
   delete: { delete: 'value', ifRevision: 'value' },
-  cas: { cas: 'value', expect: 'value', value: 'value', ...PUT },
-  add: { add: 'value', by: 'value', ...PUT },
+  cas: { cas: 'value', expect: 'value', value: 'value', ...PUT_OPTIONS },
+  add: { add: 'value', by: 'value', ...PUT_OPTIONS },
 };
 
 export const VERBS = Object.keys(WRITE_FIELDS) as readonly Verb[];
@@ -135,8 +139,8 @@ export const VERBS = Object.keys(WRITE_FIELDS) as readonly Verb[];
 const MISPLACED_IN_WRITES = {
   ...withReason(VERBS, 'is a second operation; use one write for each operation'),
   ...withReason(['lock', 'token', 'idempotencyKey'], 'is for the whole transaction; pass it in the options'),
-  ...NOT_FOR_LOGS,
-  ...ONLY_FOR_CAS,
+  ...MISPLACED_IN_APPEND,
+  ...MISPLACED_OUTSIDE_CAS,
 };
 
 export const CHECK_WRITE = new Map(

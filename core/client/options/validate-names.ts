@@ -42,11 +42,11 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The unit suffixes with which callers may misname a `…Ms` option, as in `ttlSeconds` or a bare `ttl`. */
-const UNIT = /^(?:s|secs?|seconds|millis|milliseconds|minutes)?$/;
+const UNIT_SUFFIX_PATTERN = /^(?:s|secs?|seconds|millis|milliseconds|minutes)?$/;
 /** Ordinary words that are one letter short of an option's name, and must not be reported as typos. */
 const NON_TYPOS = ['shard', 'sale', 'tale', 'bond', 'sine', 'lots', 'older'];
 /** In a name of this length any single edit is a typo. In a shorter one it may give another word: `clock`, `state`. */
-const LONG_NAME = 8;
+const LONG_NAME_LENGTH = 8;
 
 const normalize = (name: string): string => name.toLowerCase().replace(/[-_ ]/g, '');
 
@@ -57,7 +57,8 @@ function isTypo(given: string, known: string): boolean {
   const restEquals = (skipGiven: number, skipKnown: number): boolean =>
     given.slice(at + skipGiven) === known.slice(at + skipKnown);
   const isSwapped = given[at] === known[at + 1] && given[at + 1] === known[at] && restEquals(2, 2);
-  if (known.length >= LONG_NAME) return isSwapped || restEquals(0, 1) || restEquals(1, 0) || restEquals(1, 1);
+  if (known.length >= LONG_NAME_LENGTH)
+    return isSwapped || restEquals(0, 1) || restEquals(1, 0) || restEquals(1, 1);
   if (known.length < 4 || NON_TYPOS.includes(given)) return false;
   const isDoubled = given[at] === given[at - 1] && restEquals(1, 0);
   return isSwapped || isDoubled || (known.length > 4 && restEquals(0, 1));
@@ -66,7 +67,8 @@ function isTypo(given: string, known: string): boolean {
 function isMeantAs(name: string, known: string): boolean {
   const given = normalize(name);
   const stem = known.endsWith('Ms') ? normalize(known.slice(0, -2)) : null;
-  if (stem !== null && given.startsWith(stem) && UNIT.test(given.slice(stem.length))) return true;
+  if (stem !== null && given.startsWith(stem) && UNIT_SUFFIX_PATTERN.test(given.slice(stem.length)))
+    return true;
   return (
     given === normalize(known) || SYNONYMS[known]?.includes(given) === true || isTypo(given, normalize(known))
   );
@@ -94,9 +96,9 @@ export function knownOptions<T>(
       if (kind !== undefined || value === undefined) continue;
       const reason = reasons.get(normalize(name));
       if (reason !== undefined) throw new UsageError(`${action}: "${name}" ${reason}`);
-      const meant = [...known.keys()].find((each) => given[each] === undefined && isMeantAs(name, each));
-      if (meant !== undefined)
-        throw new UsageError(`${action}: unknown option "${name}"; did you mean "${meant}"?`);
+      const suggestion = [...known.keys()].find((each) => given[each] === undefined && isMeantAs(name, each));
+      if (suggestion !== undefined)
+        throw new UsageError(`${action}: unknown option "${name}"; did you mean "${suggestion}"?`);
     }
   };
 }

@@ -6,7 +6,7 @@ import { cursorAt, type LogRecord } from '../data/log-record.ts';
 import { parseValue } from './layout.ts';
 import type { Primitives } from './primitives.ts';
 
-const CHECKSUM_BYTES = 256;
+const CHECKSUMMED_TAIL_BYTES = 256;
 
 export interface Position {
   /** The next record to consume. */
@@ -37,7 +37,7 @@ export function formatPosition({ cursor, checksum }: Position, token: number): s
 }
 
 export function positionAfter({ cursor, data }: LogRecord): Position {
-  return { cursor, checksum: crc32c(data.subarray(-CHECKSUM_BYTES)) };
+  return { cursor, checksum: crc32c(data.subarray(-CHECKSUMMED_TAIL_BYTES)) };
 }
 
 /** The position of the oldest retained record, or of the next record to be appended. */
@@ -46,28 +46,39 @@ export async function positionAt(client: Primitives, log: string, where: 'start'
   return { cursor, checksum: null };
 }
 
-export interface Located {
+export interface LocatedPosition {
   readonly state: 'ok' | 'trimmed' | 'log-replaced';
   /** Where consumption can continue: the stored position if the state is `ok`, or else the start of the log. */
   readonly position: Position;
 }
 
 /** Finds a stored position in the current log. */
-export async function locate(client: Primitives, log: string, stored: Position): Promise<Located> {
+export async function locatePosition(
+  client: Primitives,
+  log: string,
+  stored: Position,
+): Promise<LocatedPosition> {
   const start = await positionAt(client, log, 'start');
-  const was = parseCursor(stored.cursor);
-  const now = parseCursor(start.cursor);
+  const storedCursor = parseCursor(stored.cursor);
+  const startCursor = parseCursor(start.cursor);
   // Servers of older releases report no identity.
-  const isSameLog = was.identity === now.identity || was.identity === '' || now.identity === '';
-  if (!isSameLog && was.cluster === now.cluster) return { state: 'log-replaced', position: start };
-  if (was.offset < now.offset) return { state: 'trimmed', position: start };
+  const isSameLog =
+    storedCursor.identity === startCursor.identity ||
+    storedCursor.identity === '' ||
+    startCursor.identity === '';
+  if (!isSameLog && storedCursor.cluster === startCursor.cluster)
+    return { state: 'log-replaced', position: start };
+  if (storedCursor.offset < startCursor.offset) return { state: 'trimmed', position: start };
   if (isSameLog) return { state: 'ok', position: stored };
   // A backup has the position and the log as of one instant, so the offset is valid unless the log was also recreated.
-  const from = cursorAt(Math.max(now.offset, was.offset - 1), now.identity);
+  const from = cursorAt(Math.max(startCursor.offset, storedCursor.offset - 1), startCursor.identity);
   const { records, count } = await client.read(log, { from, limit: 1 });
-  const previous = records.find(({ offset }) => offset === was.offset - 1);
-  const differs =
+  const previous = records.find(({ offset }) => offset === storedCursor.offset - 1);
+  const isChecksumMismatch =
     previous && stored.checksum !== null && positionAfter(previous).checksum !== stored.checksum;
-  if (was.offset > count || differs) return { state: 'log-replaced', position: start };
-  return { state: 'ok', position: { cursor: cursorAt(was.offset, now.identity), checksum: stored.checksum } };
+  if (storedCursor.offset > count || isChecksumMismatch) return { state: 'log-replaced', position: start };
+  return {
+    state: 'ok',
+    position: { cursor: cursorAt(storedCursor.offset, startCursor.identity), checksum: stored.checksum },
+  };
 }

@@ -12,17 +12,17 @@ import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
 import {
   formatPosition,
-  type Located,
-  locate,
+  type LocatedPosition,
+  locatePosition,
   type Position,
   parseCursor,
   parsePosition,
   positionAfter,
   positionAt,
 } from './consumer-position.ts';
-import { foreignValueError } from './layout.ts';
+import { unexpectedValueError } from './layout.ts';
 import type { Primitives } from './primitives.ts';
-import { linkedController, RETRY_PAUSE_MS, sleep, writeWithRetry } from './steps.ts';
+import { linkedController, RETRY_DELAY_MS, sleep, writeWithRetry } from './steps.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
 export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | 'onQueued'> {
@@ -102,7 +102,7 @@ export class ConsumerRun {
       } catch (error) {
         const isGap = error instanceof RefusedError && ['trimmed-away', 'no-such-log'].includes(error.reason);
         if (!isGap) throw error;
-        await sleep(client.clock, RETRY_PAUSE_MS);
+        await sleep(client.clock, RETRY_DELAY_MS);
       }
     }
   }
@@ -114,8 +114,8 @@ export class ConsumerRun {
     this.#revision = entry?.revision ?? 0;
     if (entry === null) return this.#store(await positionAt(client, log, options.from ?? 'start'));
     const stored = parsePosition(entry);
-    if (stored === null) throw foreignValueError(entry, action);
-    const located = await locate(client, log, stored);
+    if (stored === null) throw unexpectedValueError(entry, action);
+    const located = await locatePosition(client, log, stored);
     if (located.state !== 'ok') {
       const error = gapError(action, stored, located);
       if (!options.onGap) throw error;
@@ -163,13 +163,17 @@ export class ConsumerRun {
   }
 }
 
-function gapError(action: string, stored: Position, { state, position }: Located): RefusedError {
+function gapError(action: string, stored: Position, { state, position }: LocatedPosition): RefusedError {
   const { offset } = parseCursor(stored.cursor);
   const remedy = 'seek the consumer to continue';
   if (state === 'log-replaced') {
     const message = `${action}: its offset ${offset} is in an earlier log of this name; ${remedy}`;
     return new RefusedError(message, CODES.notFound, 'no-such-log');
   }
-  const lost = `records ${offset} to ${parseCursor(position.cursor).offset - 1}`;
-  return new RefusedError(`${action}: ${lost} were trimmed unread; ${remedy}`, CODES.trimmed, 'trimmed-away');
+  const trimmedRange = `records ${offset} to ${parseCursor(position.cursor).offset - 1}`;
+  return new RefusedError(
+    `${action}: ${trimmedRange} were trimmed unread; ${remedy}`,
+    CODES.trimmed,
+    'trimmed-away',
+  );
 }

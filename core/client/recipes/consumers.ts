@@ -5,20 +5,26 @@ import { RefusedError, UsageError } from '../../base/errors.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
 import { cursorAt } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { checkFunction, checkName, checkOffset, checkSignal, formatValue } from '../options/arguments.ts';
+import {
+  checkFunction,
+  checkLogName,
+  checkNonNegativeInteger,
+  checkSignal,
+  formatValue,
+} from '../options/arguments.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import {
   formatPosition,
-  locate,
+  locatePosition,
   type Position,
   parseCursor,
   parsePosition,
   positionAt,
 } from './consumer-position.ts';
 import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer-run.ts';
-import { CONSUMERS, lockName } from './layout.ts';
+import { CONSUMERS_PREFIX, lockName } from './layout.ts';
 import type { Primitives } from './primitives.ts';
-import { isRetryable, RETRY_PAUSE_MS, releaseQuietly, sleep, whileIdle, writeWithRetry } from './steps.ts';
+import { isRetryable, RETRY_DELAY_MS, releaseQuietly, sleep, withTryLock, writeWithRetry } from './steps.ts';
 
 /** A consumer and its progress. */
 export interface ConsumerInfo {
@@ -47,7 +53,7 @@ const checkOptions = knownOptions<ConsumeOptions>("{ from: 'end' }", {
   onOutage: 'value',
 });
 
-function checkConsume(handler: RecordHandler, options: ConsumeOptions, action: string): void {
+function checkConsumeArguments(handler: RecordHandler, options: ConsumeOptions, action: string): void {
   if (typeof handler !== 'function') throw new UsageError(`${action}: the handler is not a function`);
   checkOptions(options, action);
   checkSignal(options.signal, action);
@@ -59,9 +65,16 @@ function checkConsume(handler: RecordHandler, options: ConsumeOptions, action: s
 
 const lockPrefix = (log: string): string => `${log}.consumer.`;
 
-function names(log: string, name: string, action: string): { readonly lock: string; readonly key: string } {
-  checkName(log, action);
-  return { lock: lockName(name, action, { prefix: lockPrefix(log) }), key: `${CONSUMERS}${log}@${name}` };
+function lockAndKey(
+  log: string,
+  name: string,
+  action: string,
+): { readonly lock: string; readonly key: string } {
+  checkLogName(log, action);
+  return {
+    lock: lockName(name, action, { prefix: lockPrefix(log) }),
+    key: `${CONSUMERS_PREFIX}${log}@${name}`,
+  };
 }
 
 /** Log consumers that remember their position, available as `client.consumers`. */
@@ -89,8 +102,8 @@ export class Consumers {
     options: ConsumeOptions = {},
   ): Promise<void> {
     const action = `Cannot consume "${log}" as "${name}"`;
-    const { key, lock: consumerLock } = names(log, name, action);
-    checkConsume(handler, options, action);
+    const { key, lock: consumerLock } = lockAndKey(log, name, action);
+    checkConsumeArguments(handler, options, action);
     const client = this.#client;
     const { ttlMs, holder, signal, onQueued, onOutage } = options;
     // Report a wrong address or log name now, instead of retrying or waiting for the lock.
@@ -99,7 +112,7 @@ export class Consumers {
     const onProgress = (): void => {
       isInOutage = false;
     };
-    for (; ; await sleep(client.clock, RETRY_PAUSE_MS)) {
+    for (; ; await sleep(client.clock, RETRY_DELAY_MS)) {
       let lock: LockHandle | null = null;
       try {
         lock = await client.lock(consumerLock, { ttlMs, holder, signal, onQueued });
@@ -117,14 +130,16 @@ export class Consumers {
 
   /** Lists the consumers of one log or of all, with their lag. */
   async list(log?: string): Promise<ConsumerInfo[]> {
-    if (log !== undefined) checkName(log, `Cannot list the consumers of "${log}"`);
-    const { entries } = await this.#client.kv.snapshot(log === undefined ? CONSUMERS : `${CONSUMERS}${log}@`);
+    if (log !== undefined) checkLogName(log, `Cannot list the consumers of "${log}"`);
+    const { entries } = await this.#client.kv.snapshot(
+      log === undefined ? CONSUMERS_PREFIX : `${CONSUMERS_PREFIX}${log}@`,
+    );
     if (entries.length === 0) return [];
     // The logs are read second, so that no position is beyond the end of its log.
     const logs = new Map((await this.#client.logs.list()).map((info) => [info.name, info]));
     const consumers: ConsumerInfo[] = [];
     for (const entry of entries) {
-      const [logName = '', name] = entry.key.slice(CONSUMERS.length).split('@');
+      const [logName = '', name] = entry.key.slice(CONSUMERS_PREFIX.length).split('@');
       const position = parsePosition(entry);
       if (name === undefined || position === null) continue;
       const { offset } = parseCursor(position.cursor);
@@ -141,7 +156,7 @@ export class Consumers {
     const { id, offset } = parseCursor(position.cursor);
     if (id === log.id) return offset < log.start ? 'trimmed' : 'ok';
     try {
-      return (await locate(this.#client, log.name, position)).state;
+      return (await locatePosition(this.#client, log.name, position)).state;
     } catch (error) {
       if (error instanceof RefusedError && error.reason === 'no-such-log') return 'log-deleted';
       throw error;
@@ -155,8 +170,8 @@ export class Consumers {
    */
   async seek(log: string, name: string, to: number | 'start' | 'end'): Promise<void> {
     const action = `Cannot seek consumer "${name}" of "${log}" to ${formatValue(to)}`;
-    const { key, lock: consumerLock } = names(log, name, action);
-    if (to !== 'start' && to !== 'end') checkOffset(to, 'the offset', action);
+    const { key, lock: consumerLock } = lockAndKey(log, name, action);
+    if (to !== 'start' && to !== 'end') checkNonNegativeInteger(to, 'the offset', action);
     const client = this.#client;
     const { cursor, next: start, count } = await client.read(log, { limit: 0 });
     const offset = to === 'start' ? start : to === 'end' ? count : to;
@@ -167,7 +182,7 @@ export class Consumers {
         'bad-range',
       );
     const position = { cursor: cursorAt(offset, parseCursor(cursor).identity), checksum: null };
-    await whileIdle(client, consumerLock, (lock) =>
+    await withTryLock(client, consumerLock, (lock) =>
       writeWithRetry(client, [{ put: key, value: formatPosition(position, lock.token) }], { lock }),
     );
   }
@@ -178,7 +193,7 @@ export class Consumers {
    * @throws RefusedError with reason lock-is-held if an instance is running, or no-such-key
    */
   async delete(log: string, name: string): Promise<void> {
-    const { key, lock: consumerLock } = names(log, name, `Cannot delete consumer "${name}" of "${log}"`);
-    await whileIdle(this.#client, consumerLock, (lock) => this.#client.kv.delete(key, { lock }));
+    const { key, lock: consumerLock } = lockAndKey(log, name, `Cannot delete consumer "${name}" of "${log}"`);
+    await withTryLock(this.#client, consumerLock, (lock) => this.#client.kv.delete(key, { lock }));
   }
 }

@@ -12,7 +12,7 @@ import { checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
-import { ELECTIONS, lockName, parseValue } from './layout.ts';
+import { ELECTIONS_PREFIX, lockName, parseValue } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer, POLL_MS } from './observer.ts';
 import type { Primitives } from './primitives.ts';
 import { releaseQuietly, sleep, writeWithRetry } from './steps.ts';
@@ -66,7 +66,9 @@ const checkOptions = knownOptions<CampaignOptions>('{ ttlMs: 10_000 }', {
 
 function parseLeader(entry: KvEntry): Leader | null {
   const stored = parseValue<Leader>(entry, { value: 'string', token: 'number' });
-  return stored && { name: entry.key.slice(ELECTIONS.length), value: stored.value, token: stored.token };
+  return (
+    stored && { name: entry.key.slice(ELECTIONS_PREFIX.length), value: stored.value, token: stored.token }
+  );
 }
 
 /** Leader election, available as `client.elections`. */
@@ -88,8 +90,8 @@ export class Elections {
     checkValue(value, action);
     checkOptions(options, action);
     const { ttlMs, waitMs, signal, onQueued, holder } = options;
-    const acquire = { ttlMs, waitMs, signal, onQueued, holder, try: options.try };
-    const lock = await this.#client.lock(lockName(name, action), acquire);
+    const lockOptions = { ttlMs, waitMs, signal, onQueued, holder, try: options.try };
+    const lock = await this.#client.lock(lockName(name, action), lockOptions);
     try {
       await this.proclaim(lock, value);
       signal?.throwIfAborted();
@@ -117,7 +119,7 @@ export class Elections {
     checkValue(value, `Cannot proclaim in election "${lock.name}"`);
     const json = JSON.stringify({ value, token: lock.token });
     try {
-      await writeWithRetry(this.#client, [{ put: ELECTIONS + lock.name, value: json, bound: true }], {
+      await writeWithRetry(this.#client, [{ put: ELECTIONS_PREFIX + lock.name, value: json, bound: true }], {
         lock,
       });
     } catch (error) {
@@ -131,7 +133,7 @@ export class Elections {
    * across a failover.
    */
   async leader(name: string): Promise<Leader | null> {
-    const key = ELECTIONS + lockName(name, `Cannot read election "${name}"`);
+    const key = ELECTIONS_PREFIX + lockName(name, `Cannot read election "${name}"`);
     for (let previous: Leader | null = null; ; await sleep(this.#client.clock, POLL_MS)) {
       const entry = await this.#client.kv.get(key);
       const leader: Leader | null = (entry && parseLeader(entry)) ?? (await this.#holder(name));
@@ -156,23 +158,26 @@ export class Elections {
     signal: AbortSignal,
   ): AsyncGenerator<ElectionState, void, undefined> {
     const action = `Cannot observe election "${name}"`;
-    const key = ELECTIONS + lockName(name, action);
+    const key = ELECTIONS_PREFIX + lockName(name, action);
     checkObserveOptions(options, action);
     let previous: Leader | null = null;
-    const derive = async (entries: readonly KvEntry[], step: AbortSignal): Promise<ElectionState> => {
+    const deriveState = async (
+      entries: readonly KvEntry[],
+      pollSignal: AbortSignal,
+    ): Promise<ElectionState> => {
       const entry = entries.find((each) => each.key === key);
-      const leader = (entry && parseLeader(entry)) ?? (await this.#holder(name, step));
+      const leader = (entry && parseLeader(entry)) ?? (await this.#holder(name, pollSignal));
       // A new holder may be about to publish its value, so report it at the next poll.
       const isPending = leader?.value === null && leader.token !== previous?.token;
       previous = leader;
       return leader === null || isPending ? { type: 'none' } : { type: 'leader', leader };
     };
-    yield* new Observer(this.#reader, this.#client.clock, key, options.timeoutMs).states(derive, signal);
+    yield* new Observer(this.#reader, this.#client.clock, key, options.timeoutMs).states(deriveState, signal);
   }
 
   /** Lists the leaders that have published a value, sorted by election. */
   async list(): Promise<Leader[]> {
-    const { entries } = await this.#client.kv.snapshot(ELECTIONS);
+    const { entries } = await this.#client.kv.snapshot(ELECTIONS_PREFIX);
     return entries.flatMap((entry) => parseLeader(entry) ?? []);
   }
 

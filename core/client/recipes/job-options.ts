@@ -6,7 +6,7 @@ import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import { checkWallClock, type Period, periodAt } from './periods.ts';
 
-const EVERY_MS_MAX = 366 * 86_400_000;
+const PERIOD_MS_MAX = 366 * 86_400_000;
 
 /** The machine that a client runs on. Only periodic jobs use it. */
 export interface Host {
@@ -63,19 +63,21 @@ export function planJob(options: JobOptions, host: Host, action: string): JobPla
   checkSignal(options.signal, action);
   const { everyMs, timeZone = 'UTC', atMostOnce, node = host.name } = options;
   const { attempts = atMostOnce ? 1 : 3, overdueAfterMs = everyMs * 1.5 } = options;
-  const invalid = (label: string, value: unknown, expected: string): UsageError =>
+  const invalidOptionError = (label: string, value: unknown, expected: string): UsageError =>
     new UsageError(`${action}: ${label} is ${formatValue(value)}, not ${expected}`);
-  if (!Number.isInteger(everyMs) || everyMs < 1 || everyMs % 1_000 !== 0 || everyMs > EVERY_MS_MAX)
-    throw invalid('everyMs', everyMs, 'whole seconds from 1 second to 366 days');
+  if (!Number.isInteger(everyMs) || everyMs < 1 || everyMs % 1_000 !== 0 || everyMs > PERIOD_MS_MAX)
+    throw invalidOptionError('everyMs', everyMs, 'whole seconds from 1 second to 366 days');
   for (const [label, value] of Object.entries({ attempts, overdueAfterMs }))
-    if (!Number.isSafeInteger(value) || value < 1) throw invalid(label, value, 'a positive integer');
-  if (atMostOnce && attempts !== 1) throw invalid('attempts', attempts, '1, as atMostOnce requires');
+    if (!Number.isSafeInteger(value) || value < 1)
+      throw invalidOptionError(label, value, 'a positive integer');
+  if (atMostOnce && attempts !== 1)
+    throw invalidOptionError('attempts', attempts, '1, as atMostOnce requires');
   checkValue(node, `${action} on this node`);
   const nowMs = host.now();
   checkWallClock(nowMs, action);
   try {
     return { period: periodAt(nowMs, everyMs, timeZone), everyMs, timeZone, attempts, overdueAfterMs, node };
   } catch {
-    throw invalid('timeZone', timeZone, 'an IANA time zone such as "Europe/Berlin"');
+    throw invalidOptionError('timeZone', timeZone, 'an IANA time zone such as "Europe/Berlin"');
   }
 }

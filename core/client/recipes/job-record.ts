@@ -1,7 +1,7 @@
 /** The stored record of a periodic job, and the listing that is derived from it. */
 
 import type { KvEntry } from '../../wire/client-messages.ts';
-import { hasShape, JOBS, parseValue, type Shape } from './layout.ts';
+import { hasShape, JOBS_PREFIX, parseValue, type Shape } from './layout.ts';
 import type { AttemptedPeriod } from './periods.ts';
 
 /** One attempt at a periodic job. Times are in milliseconds since 1970, by the clock of its node. */
@@ -51,14 +51,14 @@ export interface JobRecord extends Pick<JobInfo, 'everyMs' | 'timeZone' | 'lastR
   readonly periods: readonly AttemptedPeriod[];
 }
 
-const RECORD: Shape = {
+const RECORD_SHAPE: Shape = {
   everyMs: 'number',
   timeZone: 'string',
   overdueAfterMs: 'number',
   firstRunAt: 'number',
   lastSuccessAt: 'number|null',
 };
-const RUN: Shape = {
+const RUN_SHAPE: Shape = {
   period: 'string',
   attempt: 'number',
   node: 'string',
@@ -68,14 +68,14 @@ const RUN: Shape = {
   status: 'string',
   exitCode: 'number|null',
 };
-const PERIOD: Shape = { start: 'number', end: 'number', attempts: 'number', succeeded: 'boolean' };
+const PERIOD_SHAPE: Shape = { start: 'number', end: 'number', attempts: 'number', succeeded: 'boolean' };
 
 export const runningKey = (key: string): string => `${key}@running`;
 
 export function parseJobRecord(entry: KvEntry): JobRecord | null {
-  const record = parseValue<JobRecord>(entry, RECORD);
-  if (record === null || !hasShape(record.lastRun, RUN) || !Array.isArray(record.periods)) return null;
-  return record.periods.every((period) => hasShape(period, PERIOD)) ? record : null;
+  const record = parseValue<JobRecord>(entry, RECORD_SHAPE);
+  if (record === null || !hasShape(record.lastRun, RUN_SHAPE) || !Array.isArray(record.periods)) return null;
+  return record.periods.every((period) => hasShape(period, PERIOD_SHAPE)) ? record : null;
 }
 
 export function listJobs(entries: readonly KvEntry[], nowMs: number): JobInfo[] {
@@ -87,7 +87,7 @@ export function listJobs(entries: readonly KvEntry[], nowMs: number): JobInfo[] 
     const isLost = lastRun.status === 'running' && !keys.has(runningKey(entry.key));
     const since = lastSuccessAt ?? record.firstRunAt;
     return {
-      name: entry.key.slice(JOBS.length),
+      name: entry.key.slice(JOBS_PREFIX.length),
       everyMs,
       timeZone,
       lastRun: isLost ? { ...lastRun, status: 'lost' as const } : lastRun,

@@ -12,10 +12,10 @@ import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { type Host, type JobOptions, type JobPlan, planJob } from './job-options.ts';
 import { type JobInfo, type JobRecord, listJobs, parseJobRecord, runningKey } from './job-record.ts';
-import { foreignValueError, JOBS, lockName } from './layout.ts';
-import { ClockError, decide, formatPeriod, withPeriod } from './periods.ts';
+import { JOBS_PREFIX, lockName, unexpectedValueError } from './layout.ts';
+import { ClockError, decideRun, formatPeriod, withPeriod } from './periods.ts';
 import type { Primitives } from './primitives.ts';
-import { releaseQuietly, whileIdle, writeWithRetry } from './steps.ts';
+import { releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
 
 /** What a periodic job receives. */
 export interface JobContext {
@@ -43,7 +43,7 @@ export type JobResult<T> =
 
 type Skipped = Extract<JobResult<never>, { type: 'skipped' }>;
 
-interface Call extends JobPlan {
+interface JobCall extends JobPlan {
   readonly key: string;
   readonly action: string;
   /** When `once` was called, on the client's monotonic clock. */
@@ -51,7 +51,7 @@ interface Call extends JobPlan {
 }
 
 /** A period that still needs a run, with the job's stored record and that record's revision. */
-interface Due {
+interface DuePeriod {
   readonly type: 'due';
   readonly attempt: number;
   readonly record: JobRecord | null;
@@ -94,21 +94,21 @@ export class Jobs {
     job: (context: JobContext) => T | Promise<T>,
   ): Promise<JobResult<T>> {
     const action = `Cannot run job "${name}"`;
-    const ownLock = jobLock(name, action);
+    const jobLockName = jobLock(name, action);
     if (typeof job !== 'function') throw new UsageError(`${action}: the job is not a function`);
     const client = this.#client;
     const call = {
       ...planJob(options, this.#host, action),
-      key: JOBS + name,
+      key: JOBS_PREFIX + name,
       action,
       calledAt: client.clock.now(),
     };
     // Check before locking, so that a call for a finished period writes nothing.
-    const before = await this.#check(call);
-    if (before.type === 'skipped') return before;
+    const initialCheck = await this.#check(call);
+    if (initialCheck.type === 'skipped') return initialCheck;
     const { ttlMs, waitMs, signal, onQueued, holder } = options;
     const lock = await client
-      .lock(ownLock, { ttlMs, waitMs, signal, onQueued, holder })
+      .lock(jobLockName, { ttlMs, waitMs, signal, onQueued, holder })
       .catch((error: unknown) => {
         if (isRefusal(error, 'wait-cancelled', 'lock-is-held')) return null;
         throw error;
@@ -126,11 +126,11 @@ export class Jobs {
     }
   }
 
-  async #check({ key, action, period, attempts, calledAt }: Call): Promise<Due | Skipped> {
+  async #check({ key, action, period, attempts, calledAt }: JobCall): Promise<DuePeriod | Skipped> {
     const entry = await this.#client.kv.get(key);
     const record = entry && parseJobRecord(entry);
-    if (entry !== null && record === null) throw foreignValueError(entry, action);
-    const decision = decide(record?.periods ?? [], period, {
+    if (entry !== null && record === null) throw unexpectedValueError(entry, action);
+    const decision = decideRun(record?.periods ?? [], period, {
       attempts,
       waitedMs: this.#client.clock.now() - calledAt,
     });
@@ -145,8 +145,8 @@ export class Jobs {
 
   /** Records the start of an attempt. Returns null if the lock's previous holder has recorded its result meanwhile. */
   async #start(
-    call: Call,
-    due: Due,
+    call: JobCall,
+    due: DuePeriod,
     lock: LockHandle,
   ): Promise<{ record: JobRecord; revision: number } | null> {
     const { key, period, everyMs, timeZone, overdueAfterMs, node } = call;
@@ -173,13 +173,13 @@ export class Jobs {
   }
 
   async #run<T>(
-    { key, action, period }: Call,
+    { key, action, period }: JobCall,
     { record, revision }: { readonly record: JobRecord; readonly revision: number },
     lock: LockHandle,
     job: (context: JobContext) => T | Promise<T>,
   ): Promise<JobResult<T>> {
     const { period: label, attempt } = record.lastRun;
-    const lost = (): LockLostError =>
+    const lockLostError = (): LockLostError =>
       new LockLostError(
         `${action}: lock "${lock.name}" (token ${lock.token}) was lost, so the run does not count`,
       );
@@ -197,27 +197,27 @@ export class Jobs {
         { put: key, value: JSON.stringify(finished), ifRevision: revision },
       ]);
     };
-    if (!lock.held) throw lost();
+    if (!lock.held) throw lockLostError();
     let value: T;
     try {
       value = await job({ lock, signal: lock.signal, period: label, attempt });
     } catch (error) {
-      if (!lock.held) throw Object.assign(lost(), { cause: error });
+      if (!lock.held) throw Object.assign(lockLostError(), { cause: error });
       // The attempt is already counted, so the job's error matters more than a failure to record it.
       await finish(failureExitCode(error)).catch(() => {});
       throw error;
     }
     // The job may have returned early because its signal was aborted.
-    if (!lock.held) throw lost();
+    if (!lock.held) throw lockLostError();
     await finish(0).catch((error: unknown) => {
-      throw isRefusal(error, 'revision-differs') ? lost() : error;
+      throw isRefusal(error, 'revision-differs') ? lockLostError() : error;
     });
     return { type: 'ran', period: label, attempt, value };
   }
 
   /** Lists the jobs with their last runs, sorted by name. `overdue` is by this machine's clock. */
   async list(): Promise<JobInfo[]> {
-    const { entries } = await this.#client.kv.snapshot(JOBS);
+    const { entries } = await this.#client.kv.snapshot(JOBS_PREFIX);
     return listJobs(entries, this.#host.now());
   }
 
@@ -227,7 +227,9 @@ export class Jobs {
    * @throws RefusedError with reason lock-is-held if the job is running, or no-such-key
    */
   async delete(name: string): Promise<void> {
-    const ownLock = jobLock(name, `Cannot delete job "${name}"`);
-    await whileIdle(this.#client, ownLock, (lock) => this.#client.kv.delete(JOBS + name, { lock }));
+    const jobLockName = jobLock(name, `Cannot delete job "${name}"`);
+    await withTryLock(this.#client, jobLockName, (lock) =>
+      this.#client.kv.delete(JOBS_PREFIX + name, { lock }),
+    );
   }
 }

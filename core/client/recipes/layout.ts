@@ -8,10 +8,10 @@ import { NAME_BYTES_MAX } from '../../base/limits.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { checkLockName } from '../options/arguments.ts';
 
-export const ELECTIONS = '_bramble/elections/';
-export const SERVICES = '_bramble/services/';
-export const CONSUMERS = '_bramble/consumers/';
-export const JOBS = '_bramble/jobs/';
+export const ELECTIONS_PREFIX = '_bramble/elections/';
+export const SERVICES_PREFIX = '_bramble/services/';
+export const CONSUMERS_PREFIX = '_bramble/consumers/';
+export const JOBS_PREFIX = '_bramble/jobs/';
 
 /** Validates the name of a recipe, and returns the name of its lock. */
 export function lockName(name: string, action: string, { prefix = '', suffix = '' } = {}): string {
@@ -45,6 +45,6 @@ export function parseValue<T>({ value }: KvEntry, shape: Shape): T | null {
   }
 }
 
-export function foreignValueError({ key }: KvEntry, action: string): UsageError {
+export function unexpectedValueError({ key }: KvEntry, action: string): UsageError {
   return new UsageError(`${action}: key "${key}" has a value that no recipe wrote; delete it`, 'bad-value');
 }

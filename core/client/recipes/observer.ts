@@ -15,7 +15,7 @@ import { isHistoryTrimmed, type KvSnapshot, readSnapshot } from '../data/listing
 import { checkSignal, formatValue } from '../options/arguments.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
-import { isRetryable, linkedController, RETRY_PAUSE_MS, sleep } from './steps.ts';
+import { isRetryable, linkedController, RETRY_DELAY_MS, sleep } from './steps.ts';
 
 export const POLL_MS = 500;
 const TIMEOUT_MS = 2_000;
@@ -44,7 +44,7 @@ export class Observer {
   readonly #clock: Clock;
   readonly #prefix: string;
   readonly #timeoutMs: number;
-  #snapshot: (KvSnapshot & { readonly clusters: number }) | null = null;
+  #snapshot: (KvSnapshot & { readonly clusterEpoch: number }) | null = null;
 
   constructor(reader: Reader, clock: Clock, prefix: string, timeoutMs = TIMEOUT_MS) {
     this.#reader = reader;
@@ -59,19 +59,19 @@ export class Observer {
     signal: AbortSignal,
   ): AsyncGenerator<State | typeof UNKNOWN, void, undefined> {
     const clock = this.#clock;
-    let reported = '';
+    let lastReportedJson = '';
     let expiresAt = clock.now() + this.#timeoutMs;
     for (;;) {
       signal.throwIfAborted();
       const sentAt = clock.now();
-      const state = await this.#until(expiresAt, signal, async (step) =>
-        derive(await this.#poll(step), step),
+      const state = await this.#retryUntil(expiresAt, signal, async (pollSignal) =>
+        derive(await this.#poll(pollSignal), pollSignal),
       );
       if (state === UNKNOWN) this.#snapshot = null;
       expiresAt = (state === UNKNOWN ? clock.now() : sentAt) + this.#timeoutMs;
       const json = JSON.stringify(state);
-      if (json === reported) continue;
-      reported = json;
+      if (json === lastReportedJson) continue;
+      lastReportedJson = json;
       const yieldedAt = clock.now();
       yield state;
       expiresAt += clock.now() - yieldedAt;
@@ -79,7 +79,7 @@ export class Observer {
   }
 
   /** Retries `read` until `deadline`. */
-  async #until<State>(
+  async #retryUntil<State>(
     deadline: number,
     signal: AbortSignal,
     read: (signal: AbortSignal) => Promise<State>,
@@ -88,7 +88,7 @@ export class Observer {
     const { controller, unlink } = linkedController(signal);
     const timer = clock.after(Math.max(0, deadline - clock.now()), () => controller.abort());
     try {
-      for (; clock.now() < deadline; await sleep(clock, Math.min(RETRY_PAUSE_MS, deadline - clock.now()))) {
+      for (; clock.now() < deadline; await sleep(clock, Math.min(RETRY_DELAY_MS, deadline - clock.now()))) {
         try {
           const state = await read(controller.signal);
           // After a pause of this process, an old response may be processed before the timer.
@@ -114,9 +114,9 @@ export class Observer {
       const waitMs = Math.round(Math.min(POLL_MS, this.#timeoutMs / 4));
       const body = { type: 'kv-changes', prefix, since: last.revision, waitMs } as const;
       try {
-        const about = { action: `Cannot watch "${prefix}"` };
-        const { changes, revision } = await this.#reader.read(about, body, 'kv-changes', signal);
-        if (changes.length === 0 && last.clusters === this.#reader.clusters) {
+        const errorContext = { action: `Cannot watch "${prefix}"` };
+        const { changes, revision } = await this.#reader.read(errorContext, body, 'kv-changes', signal);
+        if (changes.length === 0 && last.clusterEpoch === this.#reader.clusterEpoch) {
           this.#snapshot = { ...last, revision };
           return last.entries;
         }
@@ -125,7 +125,7 @@ export class Observer {
       }
     }
     const snapshot = await readSnapshot(this.#reader, prefix, { signal });
-    this.#snapshot = { ...snapshot, clusters: this.#reader.clusters };
+    this.#snapshot = { ...snapshot, clusterEpoch: this.#reader.clusterEpoch };
     return snapshot.entries;
   }
 }

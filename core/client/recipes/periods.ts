@@ -13,7 +13,7 @@ const FIRST_MONDAY_MS = Date.UTC(1970, 0, 5);
 /** A machine without a real-time clock starts in 1970, or at the build date of its system image. */
 const PLAUSIBLE_FROM_MS = Date.UTC(2026, 0, 1);
 const PLAUSIBLE_UNTIL_MS = Date.UTC(2100, 0, 1);
-const PERIODS_KEPT = 16;
+const PERIOD_HISTORY_MAX = 16;
 /**
  * A caller that has waited longer than a period skips its run, but only after this minimum: with a short period, a slow
  * cluster alone could cause such a wait.
@@ -82,26 +82,26 @@ export type Decision =
  * run on a machine whose clock is in the future would block the job until then. Periods are compared by overlap,
  * because the job's period length may have changed.
  */
-export function decide(
+export function decideRun(
   history: readonly AttemptedPeriod[],
   period: Period,
   caller: { readonly attempts: number; readonly waitedMs: number },
 ): Decision {
   const everyMs = period.end - period.start;
-  const same = history.filter((each) => overlaps(each, period));
-  if (same.some(({ succeeded }) => succeeded)) return { type: 'skip', reason: 'succeeded' };
-  const used = Math.max(0, ...same.map(({ attempts }) => attempts));
-  if (used >= caller.attempts) return { type: 'skip', reason: 'attempts-exhausted' };
+  const overlapping = history.filter((each) => overlaps(each, period));
+  if (overlapping.some(({ succeeded }) => succeeded)) return { type: 'skip', reason: 'succeeded' };
+  const usedAttempts = Math.max(0, ...overlapping.map(({ attempts }) => attempts));
+  if (usedAttempts >= caller.attempts) return { type: 'skip', reason: 'attempts-exhausted' };
   const hasSuccessor = history.some(({ start }) => start >= period.end && start < period.end + 2 * everyMs);
   // The callers that queued behind a hung run must not each run their period afterwards.
-  const isLate = used === 0 && caller.waitedMs > Math.max(everyMs, LATE_MS_MIN);
+  const isLate = usedAttempts === 0 && caller.waitedMs > Math.max(everyMs, LATE_MS_MIN);
   if (hasSuccessor || isLate) return { type: 'skip', reason: 'superseded' };
-  if (history.length >= PERIODS_KEPT && history.every(({ start }) => start >= period.end))
+  if (history.length >= PERIOD_HISTORY_MAX && history.every(({ start }) => start >= period.end))
     return { type: 'clock-behind' };
-  return { type: 'run', attempt: used + 1 };
+  return { type: 'run', attempt: usedAttempts + 1 };
 }
 
 /** Adds a period to the history, or replaces the entries that it overlaps. */
 export function withPeriod(history: readonly AttemptedPeriod[], period: AttemptedPeriod): AttemptedPeriod[] {
-  return [...history.filter((each) => !overlaps(each, period)), period].slice(-PERIODS_KEPT);
+  return [...history.filter((each) => !overlaps(each, period)), period].slice(-PERIOD_HISTORY_MAX);
 }

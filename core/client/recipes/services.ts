@@ -9,10 +9,10 @@ import { checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
-import { lockName, parseValue, SERVICES } from './layout.ts';
+import { lockName, parseValue, SERVICES_PREFIX } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer } from './observer.ts';
 import type { Primitives } from './primitives.ts';
-import { RETRY_PAUSE_MS, releaseQuietly, sleep, writeWithRetry } from './steps.ts';
+import { RETRY_DELAY_MS, releaseQuietly, sleep, writeWithRetry } from './steps.ts';
 
 /** The options of `services.register`, as for `client.lock`. The signal has no effect once the call has returned. */
 export type RegisterOptions = Pick<LockOptions, 'ttlMs' | 'signal' | 'holder'>;
@@ -52,7 +52,7 @@ const serviceLock = (name: string, action: string): string => lockName(name, act
 
 function parseInstances(entries: readonly KvEntry[]): ServiceInstance[] {
   const instances = entries.flatMap((entry) => {
-    const [, name, token] = /^(.+)@(\d+)$/.exec(entry.key.slice(SERVICES.length)) ?? [];
+    const [, name, token] = /^(.+)@(\d+)$/.exec(entry.key.slice(SERVICES_PREFIX.length)) ?? [];
     const stored = parseValue<ServiceInstance>(entry, { address: 'string' });
     return name === undefined || stored === null
       ? []
@@ -87,7 +87,7 @@ export class Services {
     const publish = async (signal: AbortSignal | undefined): Promise<LockHandle> => {
       const lock = await client.lock(sharedLock, { shared: true, ttlMs, holder, signal });
       const write = {
-        put: `${SERVICES}${name}@${lock.token}`,
+        put: `${SERVICES_PREFIX}${name}@${lock.token}`,
         value: JSON.stringify({ address }),
         bound: true,
       };
@@ -110,7 +110,7 @@ export class Services {
           // The arguments were valid the first time, so a UsageError means that the client is closed.
           if (error instanceof UsageError || stop.signal.aborted) return;
           this.#logger.log('warn', `${action}; retrying: ${(error as Error).message}`);
-          await sleep(client.clock, RETRY_PAUSE_MS);
+          await sleep(client.clock, RETRY_DELAY_MS);
         }
       }
       if (stop.signal.aborted) return releaseQuietly(current);
@@ -133,7 +133,9 @@ export class Services {
   /** Lists the instances of one service or of all, sorted by service and then oldest first. */
   async list(name?: string): Promise<ServiceInstance[]> {
     if (name !== undefined) serviceLock(name, `Cannot list service "${name}"`);
-    const { entries } = await this.#client.kv.snapshot(name === undefined ? SERVICES : `${SERVICES}${name}@`);
+    const { entries } = await this.#client.kv.snapshot(
+      name === undefined ? SERVICES_PREFIX : `${SERVICES_PREFIX}${name}@`,
+    );
     return parseInstances(entries);
   }
 
@@ -150,7 +152,12 @@ export class Services {
     const action = `Cannot watch service "${name}"`;
     serviceLock(name, action);
     checkObserveOptions(options, action);
-    const observer = new Observer(this.#reader, this.#client.clock, `${SERVICES}${name}@`, options.timeoutMs);
+    const observer = new Observer(
+      this.#reader,
+      this.#client.clock,
+      `${SERVICES_PREFIX}${name}@`,
+      options.timeoutMs,
+    );
     yield* observer.states(
       (entries) => ({ type: 'instances', instances: parseInstances(entries) }) as const,
       signal,

@@ -8,9 +8,9 @@ import type { Write } from '../options/types.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
 import type { Primitives } from './primitives.ts';
 
-export const RETRY_PAUSE_MS = 250;
+export const RETRY_DELAY_MS = 250;
 /** How long a write is retried. The limit matters if locks still work but writes fail, as with full disks. */
-const WRITE_RETRY_MS = 60_000;
+const WRITE_RETRY_TIMEOUT_MS = 60_000;
 
 export function isRetryable(error: unknown): error is UnavailableError | UnknownOutcomeError {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
@@ -42,7 +42,7 @@ export function releaseQuietly(lock: LockHandle): Promise<void> {
 }
 
 /** Runs `use` under a lock, or fails with `lock-is-held`. */
-export async function whileIdle(
+export async function withTryLock(
   client: Primitives,
   name: string,
   use: (lock: LockHandle) => Promise<unknown>,
@@ -66,13 +66,13 @@ export async function writeWithRetry(
   [first, ...rest]: readonly [Extract<Write, { put: string }>, ...Write[]],
   { lock, signal }: { readonly lock?: LockHandle; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<number> {
-  const giveUpAt = client.clock.now() + WRITE_RETRY_MS;
-  for (let isIndefinite = false; ; await sleep(client.clock, RETRY_PAUSE_MS)) {
+  const deadline = client.clock.now() + WRITE_RETRY_TIMEOUT_MS;
+  for (let isIndefinite = false; ; await sleep(client.clock, RETRY_DELAY_MS)) {
     try {
       return (await client.write([first, ...rest], { lock })).results[0] as number;
     } catch (error) {
       isIndefinite ||= error instanceof UnknownOutcomeError;
-      if (isRetryable(error) && client.clock.now() < giveUpAt && !signal?.aborted) continue;
+      if (isRetryable(error) && client.clock.now() < deadline && !signal?.aborted) continue;
       if (!isIndefinite) throw error;
       const entry = await client.kv.get(first.put).catch(() => null);
       if (entry?.value === first.value) return entry.revision;

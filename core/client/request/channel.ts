@@ -15,7 +15,7 @@ import { Exchange, type ExchangeOptions } from './exchange.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 
 /** The minimum interval between member list requests, and their timeout. */
-const MEMBERS_INTERVAL_MS = 1_000;
+const MEMBER_LIST_INTERVAL_MS = 1_000;
 
 export interface ChannelOptions {
   readonly endpoint: Endpoint;
@@ -31,7 +31,7 @@ export interface ChannelCounters {
   /** Responses that do not decode. */
   malformed: number;
   /** Responses that are late, duplicated or of the wrong type. */
-  stray: number;
+  unmatched: number;
 }
 
 export class Channel {
@@ -40,21 +40,21 @@ export class Channel {
   readonly entropy: Entropy;
   readonly tracker: LeaderTracker;
   readonly logger: Logger;
-  readonly counters: ChannelCounters = { malformed: 0, stray: 0 };
+  readonly counters: ChannelCounters = { malformed: 0, unmatched: 0 };
   /**
    * The number of distinct clusters that have responded so far. It increases when a new cluster takes over the
    * addresses.
    */
-  clusters = 1;
+  clusterEpoch = 1;
   /** When the client last received a response other than a refusal. */
-  servedAt = Number.NEGATIVE_INFINITY;
+  lastSuccessAt = Number.NEGATIVE_INFINITY;
   /** When the client last received the result of a sequenced request. */
-  answeredAt = Number.NEGATIVE_INFINITY;
+  lastResultAt = Number.NEGATIVE_INFINITY;
   /** Called with the server's address when a different cluster responds. */
   onOtherCluster: (address: Address) => void = () => {};
   /** Called when the leader has changed or restarted. */
-  onLeader: () => void = () => {};
-  #leaderBoot: string | null = null;
+  onLeaderChange: () => void = () => {};
+  #leaderBootId: string | null = null;
   readonly #pending = new ChurnMap<number, Exchange>();
   #nextRequest = 1;
   #closed = false;
@@ -77,7 +77,7 @@ export class Channel {
     });
     this.endpoint.onFound((address, hasRestarted, isOtherCluster) => {
       if (isOtherCluster) {
-        this.clusters++;
+        this.clusterEpoch++;
         const message =
           'a different cluster now responds; the sessions and locks of the previous cluster have ended';
         this.logger.log('warn', message, { address });
@@ -118,18 +118,18 @@ export class Channel {
 
   #requestMembers(pinned: Address): void {
     const now = this.clock.now();
-    if (!this.#discoversMembers || now - this.#membersRequestedAt < MEMBERS_INTERVAL_MS) return;
+    if (!this.#discoversMembers || now - this.#membersRequestedAt < MEMBER_LIST_INTERVAL_MS) return;
     this.#membersRequestedAt = now;
     const backoff = adaptiveBackoff(this.entropy);
     const { outcome } = this.start({
       body: { type: 'status' },
       pinned,
       backoff,
-      timeoutMs: MEMBERS_INTERVAL_MS,
+      timeoutMs: MEMBER_LIST_INTERVAL_MS,
     });
-    void outcome.then((answer) => {
-      if (answer.type !== 'response' || answer.body.type !== 'status') return;
-      const { node, members } = answer.body.status;
+    void outcome.then((result) => {
+      if (result.type !== 'response' || result.body.type !== 'status') return;
+      const { node, members } = result.body.status;
       // The client may reach this server through a relay. Keep that address, so that the client does not bypass the
       // relay.
       this.tracker.setMembers(members.map(({ id, address }) => (id === node ? pinned : address)));
@@ -150,16 +150,16 @@ export class Channel {
       return;
     }
     const { type } = decoded.value.body;
-    if (type !== 'refused') this.servedAt = this.clock.now();
-    if (type === 'answer') this.answeredAt = this.servedAt;
+    if (type !== 'refused') this.lastSuccessAt = this.clock.now();
+    if (type === 'answer') this.lastResultAt = this.lastSuccessAt;
     const exchange = this.#pending.get(decoded.value.request);
     if (type !== 'refused' && exchange?.isForLeader === true) this.tracker.onLeaderResponse(address);
     const isAccepted = exchange?.onResponse(decoded.value) ?? false;
-    if (!isAccepted) this.counters.stray++;
-    else if (type !== 'refused' && boot !== this.#leaderBoot && exchange?.isForLeader === true) {
-      const isFirst = this.#leaderBoot === null;
-      this.#leaderBoot = boot;
-      if (!isFirst) this.onLeader();
+    if (!isAccepted) this.counters.unmatched++;
+    else if (type !== 'refused' && boot !== this.#leaderBootId && exchange?.isForLeader === true) {
+      const isFirst = this.#leaderBootId === null;
+      this.#leaderBootId = boot;
+      if (!isFirst) this.onLeaderChange();
     }
   }
 }

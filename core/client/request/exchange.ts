@@ -101,7 +101,7 @@ export class Exchange {
 
   /** When an attempt was sent; null if the attempt is unknown or too old. */
   sentAt(attempt: number): number | null {
-    return this.#attempts.get(attempt)?.at ?? null;
+    return this.#attempts.get(attempt)?.sentAt ?? null;
   }
 
   /** Restores the deadline of a blocking request that the caller is cancelling. */
@@ -212,7 +212,7 @@ export class Exchange {
     });
     const isSmall = message.length < DATAGRAM_BYTES_MAX / 2;
     const transmission: Transmission = {
-      at: clock.now(),
+      sentAt: clock.now(),
       to,
       isSmall,
       isFirstContact: tracker.estimate(to).smoothedMs === null,
@@ -235,7 +235,7 @@ export class Exchange {
     const { clock, tracker } = this.#ports;
     this.#timer?.cancel();
     this.#timer = this.#policy.isQueued
-      ? tracker.queued.wait(clock, delayMs, () => this.#onTimeout())
+      ? tracker.queuedAcquires.wait(clock, delayMs, () => this.#onTimeout())
       : clock.after(Math.max(0, Math.min(delayMs, this.#policy.remainingMs)), () => this.#onTimeout());
   }
 
@@ -249,7 +249,7 @@ export class Exchange {
     // Only the first response to an attempt is a valid sample, because the network may deliver a late duplicate.
     if (transmission === undefined || !transmission.isSmall || attempt <= this.#lastMeasuredAttempt) return;
     this.#lastMeasuredAttempt = attempt;
-    tracker.sample(transmission.to, clock.now() - transmission.at, transmission.isFirstContact);
+    tracker.sample(transmission.to, clock.now() - transmission.sentAt, transmission.isFirstContact);
   }
 
   #settle(outcome: Outcome): void {

@@ -19,9 +19,9 @@ const DEFINITE_SUFFIXES = /; the request was not executed| \(code \d+: [^)]*\)$/
 export function afterDoubt(error: unknown): unknown {
   if (!(error instanceof BrambleError) || !error.definite) return error;
   const message = error.message.replace(DEFINITE_SUFFIXES, '');
-  const unknown = new UnknownOutcomeError(`${message} (an earlier attempt may have taken effect)`);
-  unknown.cause = error;
-  return unknown;
+  const indefiniteError = new UnknownOutcomeError(`${message} (an earlier attempt may have taken effect)`);
+  indefiniteError.cause = error;
+  return indefiniteError;
 }
 
 /** Records whether any request of one call may have taken effect. */
@@ -49,19 +49,23 @@ export const UNCACHED_REASONS: readonly Reason[] = [
 /**
  * How long a write with an idempotency key may be retried. The rest of the key's lifetime covers the retry's delivery.
  */
-const KEYED_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;
+const IDEMPOTENT_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;
 
 /**
  * Call this before the first attempt of a write with an idempotency key. The returned function runs before each retry
  * in another session, and then calls `onStart`. It throws if the servers may not know the key, because they would
  * execute the write again: too much time has passed, including any sleep of this machine, or another cluster responds.
  */
-export function keyedRetry(channel: Channel, { action }: RequestContext, onStart?: () => void): () => void {
-  const { clock, clusters } = channel;
+export function idempotentRetryGuard(
+  channel: Channel,
+  { action }: RequestContext,
+  onStart?: () => void,
+): () => void {
+  const { clock, clusterEpoch } = channel;
   const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
-  const deadline = now() + KEYED_RETRY_MS_MAX;
+  const deadline = now() + IDEMPOTENT_RETRY_MS_MAX;
   return () => {
-    if (now() < deadline && channel.clusters === clusters) return onStart?.();
+    if (now() < deadline && channel.clusterEpoch === clusterEpoch) return onStart?.();
     throw new UnknownOutcomeError(
       `${action}: the session ended and the servers may no longer know the idempotency key; it may or may not have happened`,
     );

@@ -30,7 +30,7 @@ export class LeaderTracker {
   /** The requests that have timed out more than once. */
   readonly serverQueue = new RetryQueue();
   /** The acquires that wait in a lock's queue. */
-  readonly queued = new QueuedAcquires();
+  readonly queuedAcquires = new QueuedAcquires();
   #current: Address;
   #index = 0;
   #candidates: readonly Address[];
@@ -68,7 +68,7 @@ export class LeaderTracker {
   }
 
   /** The first seed server. If it has several addresses, the one that has responded. */
-  get first(): Address {
+  get firstSeed(): Address {
     const addresses = this.#seeds[0] as readonly Address[];
     const responsive = addresses.find((address) => this.estimate(address).smoothedMs !== null);
     return responsive ?? (addresses[0] as Address);
@@ -82,14 +82,14 @@ export class LeaderTracker {
   /** Updates the seed servers after a DNS lookup. If one has a new address, it becomes the current server. */
   replace(servers: readonly ServerAddresses[]): void {
     if (servers.length === 0) return;
-    const before = this.#servers;
+    const previousAddresses = this.#servers;
     this.#seeds = servers.map((server) => (typeof server === 'string' ? [server] : server));
     this.#servers = orderAddresses(this.#seeds);
-    const moved = this.#servers.find((address) => !before.includes(address));
-    if (moved === undefined) return;
-    this.#setCandidates(this.#candidates.filter((address) => !before.includes(address)));
-    this.#index = this.#candidates.indexOf(moved);
-    this.#current = moved;
+    const newAddress = this.#servers.find((address) => !previousAddresses.includes(address));
+    if (newAddress === undefined) return;
+    this.#setCandidates(this.#candidates.filter((address) => !previousAddresses.includes(address)));
+    this.#index = this.#candidates.indexOf(newAddress);
+    this.#current = newAddress;
     this.#timeouts = 0;
   }
 
@@ -200,13 +200,13 @@ export class LeaderTracker {
    * backoff came from the previously known servers.
    */
   setMembers(members: readonly Address[]): void {
-    const before = this.#candidates;
+    const previousAddresses = this.#candidates;
     this.#setCandidates(members);
     this.#knowsMembers = true;
-    const newIndex = this.#candidates.findIndex((address) => !before.includes(address));
+    const newIndex = this.#candidates.findIndex((address) => !previousAddresses.includes(address));
     if (newIndex === -1 || this.leaderQueue.isEmpty) return;
     // If a leader hint has just named one of the new members, stay with it.
-    if (before.includes(this.#current)) {
+    if (previousAddresses.includes(this.#current)) {
       this.#index = newIndex;
       this.#current = this.#candidates[newIndex] as Address;
     }

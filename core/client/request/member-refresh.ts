@@ -10,7 +10,7 @@
 const ELECTION_MS = 500;
 /** Replaces ELECTION_MS if a response was more than SLOW_RESPONSE_MS late. It is below the default request timeout. */
 const SLOW_ELECTION_MS = 8_000;
-const SLOW_MS = 100;
+const SLOW_RESPONSE_MS = 100;
 
 export class MemberRefresh {
   /** When the first no-leader refusal arrived, or when the client last requested the members. */
@@ -22,7 +22,7 @@ export class MemberRefresh {
    * `isUrgent` the first refusal is enough, unless it was late.
    */
   isDue(now: number, lateMs: number, isUrgent: boolean): boolean {
-    this.#isSlow ||= lateMs > SLOW_MS;
+    this.#isSlow ||= lateMs > SLOW_RESPONSE_MS;
     if (this.#since === null) {
       this.#since = now;
       return isUrgent && !this.#isSlow;

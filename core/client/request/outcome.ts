@@ -51,11 +51,13 @@ export interface RequestContext {
   readonly currentToken?: number;
 }
 
-type Description = string | ((about: RequestContext) => string);
+type Description = string | ((errorContext: RequestContext) => string);
 
-const describeHolder = (about: RequestContext): string => {
-  if (about.currentToken === undefined) return '';
-  return about.currentToken === 0 ? ' (there is no holder)' : ` (the current token is ${about.currentToken})`;
+const describeHolder = (errorContext: RequestContext): string => {
+  if (errorContext.currentToken === undefined) return '';
+  return errorContext.currentToken === 0
+    ? ' (there is no holder)'
+    : ` (the current token is ${errorContext.currentToken})`;
 };
 
 const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
@@ -66,8 +68,8 @@ const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
   'no-such-key': 'there is no such key',
   'not-guarded-by-this-lock': ({ lock }) => `it is not guarded by lock "${lock}"`,
   'token-required': 'it is guarded, and no fencing token was given; acquire its lock first',
-  'token-not-current': (about) =>
-    `token ${about.token} is no longer the holder of lock "${about.lock}"${describeHolder(about)}; acquire it again`,
+  'token-not-current': (errorContext) =>
+    `token ${errorContext.token} is no longer the holder of lock "${errorContext.lock}"${describeHolder(errorContext)}; acquire it again`,
   'token-is-shared': ({ token, lock }) => `token ${token} holds lock "${lock}" in shared mode only`,
   'not-this-owner': ({ lock, token }) => `token ${token} of lock "${lock}" belongs to another owner`,
   'lock-is-held': 'it is held',
@@ -146,17 +148,18 @@ const CONTENT_REASONS: readonly Reason[] = [
   'not-allowed-for-this-key',
 ];
 
-export function describeReason(reason: Reason, about: RequestContext): string {
+export function describeReason(reason: Reason, errorContext: RequestContext): string {
   const description = DESCRIPTIONS[reason];
   if (description === undefined) return reason.replaceAll('-', ' ');
-  return typeof description === 'string' ? description : description(about);
+  return typeof description === 'string' ? description : description(errorContext);
 }
 
-export function refusal(about: RequestContext, code: Code, reason: Reason): RefusedError {
+export function refusal(errorContext: RequestContext, code: Code, reason: Reason): RefusedError {
   // The client has validated the name, so only a server of an older release refuses it.
-  if (reason === 'bad-name' && isVersion5LockName(about.lock)) return refusal(about, code, 'version-too-low');
-  const description = reason === 'none' ? codeRow(code).meaning : describeReason(reason, about);
-  return new RefusedError(`${about.action}: ${description}`, code, reason);
+  if (reason === 'bad-name' && isVersion5LockName(errorContext.lock))
+    return refusal(errorContext, code, 'version-too-low');
+  const description = reason === 'none' ? codeRow(code).meaning : describeReason(reason, errorContext);
+  return new RefusedError(`${errorContext.action}: ${description}`, code, reason);
 }
 
 /**
@@ -182,26 +185,26 @@ export function connectivityHint(endpoint: Endpoint, servers: readonly Address[]
 
 /** The error for an exchange that ended without the expected response. */
 export function failure(
-  about: RequestContext,
+  errorContext: RequestContext,
   outcome: Exclude<Outcome, { type: 'response' }>,
   timeoutMs: number,
 ): BrambleError {
   switch (outcome.type) {
     case 'refused': {
       if (!outcome.isIndefinite || CONTENT_REASONS.includes(outcome.reason)) {
-        return refusal(about, outcome.code, outcome.reason);
+        return refusal(errorContext, outcome.code, outcome.reason);
       }
-      const description = describeReason(outcome.reason, about);
+      const description = describeReason(outcome.reason, errorContext);
       return new UnknownOutcomeError(
-        `${about.action}: ${description}, but an earlier attempt may have taken effect`,
+        `${errorContext.action}: ${description}, but an earlier attempt may have taken effect`,
       );
     }
     case 'timed-out': {
       const within = Number.isFinite(timeoutMs) ? ` within ${timeoutMs} ms` : '';
       const attempts = `${outcome.sent} attempt${outcome.sent === 1 ? '' : 's'}, the last to ${outcome.to}`;
       const lastRefusal =
-        outcome.refusal === null ? '' : `; last refusal: ${describeReason(outcome.refusal, about)}`;
-      const message = `${about.action}: no response${within} (${attempts}${lastRefusal})`;
+        outcome.refusal === null ? '' : `; last refusal: ${describeReason(outcome.refusal, errorContext)}`;
+      const message = `${errorContext.action}: no response${within} (${attempts}${lastRefusal})`;
       return outcome.isIndefinite
         ? new UnknownOutcomeError(`${message}; it may or may not have happened`)
         : new UnreachableError(
@@ -211,10 +214,10 @@ export function failure(
     case 'withdrawn':
       return outcome.isIndefinite
         ? new UnknownOutcomeError(
-            `${about.action}: the session ended or was closed before the response arrived; it may or may not have happened`,
+            `${errorContext.action}: the session ended or was closed before the response arrived; it may or may not have happened`,
           )
         : new UnavailableError(
-            `${about.action}: the session ended or was closed; the request was not executed`,
+            `${errorContext.action}: the session ended or was closed; the request was not executed`,
             {
               code: CODES.sessionEnded,
               definite: true,
@@ -225,11 +228,11 @@ export function failure(
 
 /** Like `failure`, for a read-only request. The error is always definite. */
 export function readFailure(
-  about: RequestContext,
+  errorContext: RequestContext,
   outcome: Exclude<Outcome, { type: 'response' }>,
   timeoutMs: number,
 ): BrambleError {
-  if (outcome.type === 'refused') return refusal(about, outcome.code, outcome.reason);
-  if (outcome.type === 'withdrawn') return new UsageError(`${about.action}: the client was closed`);
-  return failure(about, { ...outcome, isIndefinite: false }, timeoutMs);
+  if (outcome.type === 'refused') return refusal(errorContext, outcome.code, outcome.reason);
+  if (outcome.type === 'withdrawn') return new UsageError(`${errorContext.action}: the client was closed`);
+  return failure(errorContext, { ...outcome, isIndefinite: false }, timeoutMs);
 }

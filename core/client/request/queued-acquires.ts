@@ -11,7 +11,7 @@
 import type { Clock, Timer } from '../../base/ports.ts';
 
 interface Batch {
-  readonly waiting: Set<() => void>;
+  readonly retransmitCallbacks: Set<() => void>;
   readonly timer: Timer;
 }
 
@@ -25,11 +25,11 @@ export class QueuedAcquires {
    */
   wait(clock: Clock, intervalMs: number, retransmit: () => void): Timer {
     const batch = this.#batches.get(intervalMs) ?? this.#open(clock, intervalMs);
-    batch.waiting.add(retransmit);
+    batch.retransmitCallbacks.add(retransmit);
     return {
       cancel: () => {
-        batch.waiting.delete(retransmit);
-        if (batch.waiting.size > 0 || this.#batches.get(intervalMs) !== batch) return;
+        batch.retransmitCallbacks.delete(retransmit);
+        if (batch.retransmitCallbacks.size > 0 || this.#batches.get(intervalMs) !== batch) return;
         batch.timer.cancel();
         this.#batches.delete(intervalMs);
       },
@@ -37,12 +37,12 @@ export class QueuedAcquires {
   }
 
   #open(clock: Clock, intervalMs: number): Batch {
-    const waiting = new Set<() => void>();
+    const retransmitCallbacks = new Set<() => void>();
     const timer = clock.after(intervalMs, () => {
       this.#batches.delete(intervalMs);
-      for (const retransmit of waiting) retransmit();
+      for (const retransmit of retransmitCallbacks) retransmit();
     });
-    const batch = { waiting, timer };
+    const batch = { waiting: retransmitCallbacks, timer };
     this.#batches.set(intervalMs, batch);
     return batch;
   }

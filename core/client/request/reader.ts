@@ -15,14 +15,14 @@ type Response<T extends ResponseBody['type']> = Extract<ResponseBody, { type: T 
  * How long the client omits newer fields after an older server has refused them. By then the server may have been
  * upgraded.
  */
-const FALLBACK_MS = 30_000;
+const FALLBACK_TTL_MS = 30_000;
 
 export class Reader {
   readonly #channel: Channel;
   readonly #timeoutMs: number;
   /** For each request type that an older server has refused: the variant to send instead, and until when. */
   readonly #fallbacks = new Map<RequestBody['type'], { readonly variant: number; readonly until: number }>();
-  #listings = 0;
+  #lastListingId = 0;
 
   constructor(channel: Channel, timeoutMs: number) {
     this.#channel = channel;
@@ -30,8 +30,8 @@ export class Reader {
   }
 
   /** Increases when a different cluster responds, which invalidates earlier reads. */
-  get clusters(): number {
-    return this.#channel.clusters;
+  get clusterEpoch(): number {
+    return this.#channel.clusterEpoch;
   }
 
   /**
@@ -42,7 +42,7 @@ export class Reader {
    * @throws the signal's reason if the signal is aborted
    */
   async read<T extends ResponseBody['type']>(
-    about: RequestContext,
+    errorContext: RequestContext,
     body: RequestBody,
     type: T,
     signal?: AbortSignal,
@@ -60,27 +60,32 @@ export class Reader {
     const outcome = await exchange.outcome;
     signal?.removeEventListener('abort', onAbort);
     signal?.throwIfAborted();
-    if (outcome.type !== 'response') throw readFailure(about, outcome, timeoutMs);
+    if (outcome.type !== 'response') throw readFailure(errorContext, outcome, timeoutMs);
     assert(outcome.body.type === type, () => `${body.type} got a response of type ${outcome.body.type}`);
     return outcome.body as Response<T>;
   }
 
   /** Sends `body` with the `extensions` fields, or without them if the server is too old to know them. */
   readWithExtensions<T extends ResponseBody['type'], R extends RequestBody['type']>(
-    about: RequestContext,
+    errorContext: RequestContext,
     body: Request<R>,
     extensions: Partial<Request<R>>,
     type: T,
     signal?: AbortSignal,
   ): Promise<Response<T>> {
-    return this.readNewestVariant(about, [{ ...body, ...extensions } as RequestBody, body], type, signal);
+    return this.readNewestVariant(
+      errorContext,
+      [{ ...body, ...extensions } as RequestBody, body],
+      type,
+      signal,
+    );
   }
 
   /**
    * Sends the first of several variants of a request that the server understands. `variants` starts with the newest.
    */
   async readNewestVariant<T extends ResponseBody['type']>(
-    about: RequestContext,
+    errorContext: RequestContext,
     variants: readonly [RequestBody, ...RequestBody[]],
     type: T,
     signal?: AbortSignal,
@@ -93,17 +98,17 @@ export class Reader {
       variant++
     ) {
       try {
-        return await this.read(about, variants[variant] as RequestBody, type, signal);
+        return await this.read(errorContext, variants[variant] as RequestBody, type, signal);
       } catch (error) {
         const isUnknown = error instanceof RefusedError && error.reason === 'malformed';
         if (!isUnknown || variant === variants.length - 1) throw error;
-        this.#fallbacks.set(variants[0].type, { variant: variant + 1, until: clock.now() + FALLBACK_MS });
+        this.#fallbacks.set(variants[0].type, { variant: variant + 1, until: clock.now() + FALLBACK_TTL_MS });
       }
     }
   }
 
   /** Returns a listing id that this client has not used before. */
-  nextListing(): number {
-    return ++this.#listings;
+  nextListingId(): number {
+    return ++this.#lastListingId;
   }
 }

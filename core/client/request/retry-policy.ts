@@ -124,7 +124,7 @@ export interface RetryPorts {
   readonly endpoint: Endpoint;
   readonly tracker: LeaderTracker;
   /** When the client last received a response other than a refusal. */
-  readonly servedAt: number;
+  readonly lastSuccessAt: number;
 }
 
 /** The retry state of one request. */
@@ -220,7 +220,7 @@ export class RetryPolicy {
   onDelivered(transmission: Transmission, step: number): Decision {
     if (this.#unanswered === 0) return IGNORE;
     const delayMs = this.#retransmitDelayMs(transmission, step);
-    return wait(Math.max(delayMs, RESEND_INITIAL_MS, 2 * (this.#ports.clock.now() - transmission.at)));
+    return wait(Math.max(delayMs, RESEND_INITIAL_MS, 2 * (this.#ports.clock.now() - transmission.sentAt)));
   }
 
   #retransmitDelayMs({ to }: Transmission, step: number): number {
@@ -250,11 +250,12 @@ export class RetryPolicy {
   }
 
   #rotateIfUnresponsive(): void {
-    const { clock, endpoint, tracker, servedAt } = this.#ports;
+    const { clock, endpoint, tracker, lastSuccessAt } = this.#ports;
     // A large request timed out undelivered, and no request has succeeded since it was sent. That is more than one lost
     // datagram, so move to the next server at once.
-    const { at, isDelivered, isRefused } = this.#attempts.latest;
-    if (!isDelivered && !isRefused && servedAt < at) this.#unansweredAtServer = ROTATE_AFTER_TIMEOUTS;
+    const { sentAt, isDelivered, isRefused } = this.#attempts.latest;
+    if (!isDelivered && !isRefused && lastSuccessAt < sentAt)
+      this.#unansweredAtServer = ROTATE_AFTER_TIMEOUTS;
     // The fixed delays of the 'coursework' profile are so long that the first timeout triggers the check for a restart.
     const suspectAfter = this.#backoff.triesMax === null ? SUSPECT_AFTER_TIMEOUTS : 1;
     if (this.#unansweredAtServer >= suspectAfter) endpoint.suspect(this.#server);
@@ -386,7 +387,7 @@ export class RetryPolicy {
     this.#redirects = 0;
     this.#refusals++;
     const from = refused?.to ?? this.#server;
-    const lateMs = refused?.isImmediate === true ? tracker.lateMs(clock.now() - refused.at) : 0;
+    const lateMs = refused?.isImmediate === true ? tracker.lateMs(clock.now() - refused.sentAt) : 0;
     tracker.setRetryAfter(from, Math.max(retryAfterMs, overloadDelayMs(lateMs)), clock.now());
     if (reason === 'no-leader') tracker.onNoLeader(from, clock.now(), lateMs);
     if (hasHint) {

@@ -38,13 +38,13 @@ export class RetryQueue {
 
   /** Calls `retry` once: on its turn, at its deadline, or on `resumeAll`. */
   wait(clock: Clock, { delayMs, withinMs, hasWaited = false }: Turn, retry: () => void): Timer {
-    const waiting: Waiter = { retry, timer: null };
+    const waiter: Waiter = { retry, timer: null };
     if (Number.isFinite(withinMs))
-      waiting.timer = clock.after(Math.max(0, withinMs), () => this.#resume(waiting));
-    this.#waiters.add(waiting);
+      waiter.timer = clock.after(Math.max(0, withinMs), () => this.#resume(waiter));
+    this.#waiters.add(waiter);
     const waitedMs = hasWaited ? clock.now() - this.#probedAt : 0;
     if (this.#probeTimer === null) this.#scheduleProbe(clock, delayMs, waitedMs);
-    return { cancel: () => this.#remove(waiting) };
+    return { cancel: () => this.#remove(waiter) };
   }
 
   #scheduleProbe(clock: Clock, delayMs: Turn['delayMs'], waitedMs = 0): void {
@@ -60,22 +60,22 @@ export class RetryQueue {
     });
   }
 
-  #remove(waiting: Waiter): void {
-    waiting.timer?.cancel();
-    this.#waiters.delete(waiting);
+  #remove(waiter: Waiter): void {
+    waiter.timer?.cancel();
+    this.#waiters.delete(waiter);
     if (this.#waiters.size > 0) return;
     this.#probeTimer?.cancel();
     this.#probeTimer = null;
   }
 
-  #resume(waiting: Waiter): void {
-    this.#remove(waiting);
-    waiting.retry();
+  #resume(waiter: Waiter): void {
+    this.#remove(waiter);
+    waiter.retry();
   }
 
   /** Resumes all waiting requests, because a leader has responded or the client has discovered another server. */
   resumeAll(): void {
     this.#probes = 0;
-    for (const waiting of [...this.#waiters]) this.#resume(waiting);
+    for (const waiter of [...this.#waiters]) this.#resume(waiter);
   }
 }

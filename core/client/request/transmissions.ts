@@ -7,7 +7,7 @@ import { SENT_TIMES_KEPT } from '../../base/limits.ts';
 import type { Address } from '../../transport/interface.ts';
 
 export interface Transmission {
-  readonly at: number;
+  readonly sentAt: number;
   readonly to: Address;
   readonly isSmall: boolean;
   /** True if this server had never responded. The round trip may then include the handshake or the server's startup. */
@@ -25,13 +25,13 @@ export interface Transmission {
 export class Transmissions {
   /** The newest attempts, and the number of the first one kept. */
   readonly #newest: Transmission[] = [];
-  #first = 1;
+  #firstAttempt = 1;
   /** True if an evicted attempt was not refused. */
   #isEvictedIndefinite = false;
 
   /** The number of attempts so far, which is also the number of the latest one. */
   get count(): number {
-    return this.#first + this.#newest.length - 1;
+    return this.#firstAttempt + this.#newest.length - 1;
   }
 
   get latest(): Transmission {
@@ -43,12 +43,12 @@ export class Transmissions {
     if (this.#newest.length <= SENT_TIMES_KEPT) return;
     const { isRefused } = this.#newest.shift() as Transmission;
     this.#isEvictedIndefinite ||= !isRefused;
-    this.#first++;
+    this.#firstAttempt++;
   }
 
   /** The attempt with this number; undefined if it is unknown or too old. */
   get(attempt: number): Transmission | undefined {
-    return this.#newest[attempt - this.#first];
+    return this.#newest[attempt - this.#firstAttempt];
   }
 
   /** True if any attempt may have been started. */

@@ -26,7 +26,7 @@ export class DeferredReleases {
    */
   readonly #pending = new ChurnMap<string, PendingRelease[]>();
 
-  acknowledged(lock: string, release: PendingRelease): void {
+  onAcknowledged(lock: string, release: PendingRelease): void {
     const releases = this.#pending.get(lock);
     const existing = releases?.find(({ sequence }) => sequence === release.sequence);
     if (existing !== undefined) existing.term = Math.max(existing.term, release.term);
@@ -35,7 +35,7 @@ export class DeferredReleases {
   }
 
   /** Removes a completed release. Returns true if it had been deferred. */
-  settled(lock: string, sequence: number): boolean {
+  onSettled(lock: string, sequence: number): boolean {
     const releases = this.#pending.get(lock) ?? [];
     const at = releases.findIndex((open) => open.sequence === sequence);
     if (at < 0) return false;

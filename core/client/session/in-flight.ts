@@ -39,7 +39,7 @@ export class InFlightRequests {
     const since = clock.now();
     while (this.#requests > 0) {
       const timeoutMs = CLOSE_TIMEOUT_MS + this.#bytes / TRANSFER_BYTES_PER_MS_MIN;
-      const remainingMs = Math.max(since, this.#channel.servedAt) + timeoutMs - clock.now();
+      const remainingMs = Math.max(since, this.#channel.lastSuccessAt) + timeoutMs - clock.now();
       if (remainingMs <= 0) return false;
       await new Promise<void>((resolve) => {
         const timer = clock.after(remainingMs, resolve);

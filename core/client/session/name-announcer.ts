@@ -38,7 +38,7 @@ export class NameAnnouncer {
   constructor(channel: Channel, name: string | null) {
     this.#channel = channel;
     this.#name = name;
-    channel.onLeader = () => this.#announceAgain();
+    channel.onLeaderChange = () => this.#announceAgain();
   }
 
   /** Call this after sending an acquire. `holder` overrides the name for this owner. */

@@ -35,7 +35,7 @@ export interface RequestNumbers {
   willHaveCapacity(kind: RequestKind): boolean;
   begin(operation: Operation): RequestNumber;
   /** Marks a request as long-running: it waits in a lock's queue, or is a deferred release. */
-  queued(sequence: number): void;
+  markQueued(sequence: number): void;
   /**
    * Frees a request's number. `result` is null if the client has abandoned the request; `isIndefinite` is true if a
    * server may still have it.
@@ -51,14 +51,14 @@ export interface RequestNumbers {
  */
 export class TableNumbers implements RequestNumbers {
   readonly answeredBelow = 1;
-  #next = 1;
-  #slots = 0;
-  readonly #free: number[] = [];
+  #nextSequence = 1;
+  #slotCount = 0;
+  readonly #freeSlots: number[] = [];
   readonly #open = new ChurnMap<
     number,
     { readonly slot: number; readonly mayWait: boolean; isQueued: boolean }
   >();
-  /** How many open requests are not `queued`. */
+  /** How many open requests are not marked as queued. */
   #inFlight = 0;
 
   get idle(): boolean {
@@ -74,28 +74,28 @@ export class TableNumbers implements RequestNumbers {
   }
 
   begin(operation: Operation): RequestNumber {
-    const sequence = this.#next++;
+    const sequence = this.#nextSequence++;
     const mayWait = operation.type === 'acquire' && operation.wait;
-    const slot = this.#free.pop() ?? this.#slots++;
+    const slot = this.#freeSlots.pop() ?? this.#slotCount++;
     this.#open.set(sequence, { slot, mayWait, isQueued: false });
     this.#inFlight++;
     return { sequence, slot };
   }
 
-  queued(sequence: number): void {
+  markQueued(sequence: number): void {
     const request = this.#open.get(sequence);
     if (request === undefined || request.isQueued) return;
     request.isQueued = true;
     this.#inFlight--;
   }
 
-  finish(sequence: number, _answer: OperationResult | null, isIndefinite: boolean): void {
+  finish(sequence: number, _result: OperationResult | null, isIndefinite: boolean): void {
     const request = this.#open.get(sequence);
     assert(request !== undefined, () => `request ${sequence} finished twice`);
     this.#open.delete(sequence);
     // The acquire may still be queued on the servers, which would refuse any other request in its slot. Retire the
     // slot.
-    if (!isIndefinite || !request.mayWait) this.#free.push(request.slot);
+    if (!isIndefinite || !request.mayWait) this.#freeSlots.push(request.slot);
     if (!request.isQueued) this.#inFlight--;
   }
 

@@ -37,7 +37,7 @@ export class SessionDemand {
   }
 
   /** True if another session would speed up the `waiting` small requests that are queued in the client. */
-  wouldHelp(waiting: number): boolean {
+  needsAnotherSession(waiting: number): boolean {
     return (
       waiting >= SESSION_WINDOW / 2 &&
       this.#sessions.length < BUSY_SESSIONS_MAX &&
@@ -52,15 +52,15 @@ export class SessionDemand {
 
   /** Called when a request in this session finishes. Schedules the closing of an idle additional session. */
   closeIfIdle(session: Session): void {
-    if (this.#closed || this.#idle.has(session) || !this.#isSpare(session)) return;
+    if (this.#closed || this.#idle.has(session) || !this.#isIdleExtraSession(session)) return;
     const timer = this.#clock.after(KEEP_ALIVE_MS, () => {
       this.#idle.delete(session);
-      if (!this.#closed && this.#isSpare(session)) this.#close(session);
+      if (!this.#closed && this.#isIdleExtraSession(session)) this.#close(session);
     });
     this.#idle.set(session, timer);
   }
 
-  #isSpare(session: Session): boolean {
+  #isIdleExtraSession(session: Session): boolean {
     return this.#sessions[0] !== session && session.idle && !session.ended;
   }
 

@@ -26,7 +26,7 @@ import {
   type RequestNumbers,
   TableNumbers,
 } from './request-numbers.ts';
-import { afterOrResume } from './suspend-aware-timers.ts';
+import { afterDelayOrWake } from './suspend-aware-timers.ts';
 import { WindowNumbers } from './window-numbers.ts';
 
 export interface StartedRequest extends RequestNumber {
@@ -128,7 +128,7 @@ export class Session {
       };
     const onSettled = options.finishManually === true ? this.#whenSettled : this.#whenFinished;
     const onAck = (): void => {
-      this.#numbers.queued(sequence);
+      this.#numbers.markQueued(sequence);
       options.onAck?.();
       if (this.hasTable) this.#options.onCapacity();
     };
@@ -142,14 +142,14 @@ export class Session {
   /** Sends a release that the leader may acknowledge before it writes it. */
   #release(body: RequestBody, lock: string, sequence: number, options: BeginOptions): Exchange {
     const exchange: Exchange = this.#start(body, sequence, options, {
-      answeredBelow: willRepeat,
+      answeredBelow: willRetry,
       onDeferred: (term) => {
-        this.#deferredReleases.acknowledged(lock, { sequence, exchange, term });
-        this.#numbers.queued(sequence);
+        this.#deferredReleases.onAcknowledged(lock, { sequence, exchange, term });
+        this.#numbers.markQueued(sequence);
         this.#options.onCapacity();
       },
       onSettled: (outcome) => {
-        if (this.#deferredReleases.settled(lock, sequence)) this.finish(sequence, extractResult(outcome));
+        if (this.#deferredReleases.onSettled(lock, sequence)) this.finish(sequence, extractResult(outcome));
         this.#whenSettled(outcome);
       },
     });
@@ -270,7 +270,7 @@ export class Session {
   #scheduleKeepAlive(delayMs: number): void {
     const { clock } = this.#channel;
     const sleptMs = clock.sleptMs?.() ?? 0;
-    this.#keepAlive = afterOrResume(clock, delayMs, () => {
+    this.#keepAlive = afterDelayOrWake(clock, delayMs, () => {
       if (this.#ended) return;
       this.#channel.discoverMembers();
       this.#checkAfterPause((clock.sleptMs?.() ?? 0) - sleptMs);
@@ -284,7 +284,7 @@ export class Session {
   }
 }
 
-const willRepeat = (): number => WILL_RETRY;
+const willRetry = (): number => WILL_RETRY;
 
 function extractResult(outcome: Outcome): OperationResult | null {
   return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;

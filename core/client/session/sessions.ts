@@ -27,7 +27,7 @@ import type { Operation, OperationResult, SessionProfile } from '../../state-mac
 import { adaptiveBackoff, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
-import { afterDoubt, keyedRetry, UNCACHED_REASONS } from '../request/indefinite-errors.ts';
+import { afterDoubt, idempotentRetryGuard, UNCACHED_REASONS } from '../request/indefinite-errors.ts';
 import {
   connectivityHint,
   describeReason,
@@ -58,14 +58,14 @@ export interface Admission {
    */
   readonly largeUnits: number;
   readonly session: Session | null;
-  readonly about: RequestContext;
+  readonly errorContext: RequestContext;
   /**
    * How long it may be queued. By default this is the client's timeout, extended while servers complete other requests.
    */
   readonly timeoutMs?: number;
 }
 
-interface Job extends Admission {
+interface QueuedRequest extends Admission {
   readonly since: number;
   timer: Timer;
   start(session: Session): void;
@@ -102,8 +102,8 @@ export class Sessions {
   readonly #demand: SessionDemand;
   readonly #inFlight: InFlightRequests;
   /** The queued requests in arrival order: those that any session may take, and those restricted to one session. */
-  readonly #jobs = new ChurnSet<Job>();
-  readonly #boundJobs = new ChurnSet<Job>();
+  readonly #queue = new ChurnSet<QueuedRequest>();
+  readonly #sessionBoundQueue = new ChurnSet<QueuedRequest>();
   /** The budget used by large requests in flight. It is bounded, because too many at once would all time out. */
   #largeUnitsInFlight = 0;
   #closed = false;
@@ -129,13 +129,16 @@ export class Sessions {
   }
 
   /** Opens a session if there is none. */
-  async open(about: RequestContext): Promise<void> {
-    await this.admit({ kind: 'ordinary', largeUnits: 0, session: null, about }, () => {});
+  async open(errorContext: RequestContext): Promise<void> {
+    await this.admit({ kind: 'ordinary', largeUnits: 0, session: null, errorContext }, () => {});
   }
 
   /** True if the servers use slot tables, as they do from cluster version 3. Opens a session if there is none. */
-  hasTable(about: RequestContext): Promise<boolean> {
-    return this.admit({ kind: 'ordinary', largeUnits: 0, session: null, about }, ({ hasTable }) => hasTable);
+  hasTable(errorContext: RequestContext): Promise<boolean> {
+    return this.admit(
+      { kind: 'ordinary', largeUnits: 0, session: null, errorContext },
+      ({ hasTable }) => hasTable,
+    );
   }
 
   /**
@@ -147,7 +150,7 @@ export class Sessions {
    * @throws RefusedError if a server refused to start it
    */
   perform(
-    about: RequestContext,
+    errorContext: RequestContext,
     operation: Operation,
     options: PerformOptions = {},
   ): Promise<OperationResult> {
@@ -156,17 +159,18 @@ export class Sessions {
       const since = this.#channel.clock.now();
       // The coursework profile must report an ended session to its caller.
       const maySwitchSession = options.session === undefined && this.#options.profile !== 'coursework';
-      const onRetry = operation.type === 'once' ? keyedRetry(this.#channel, about, options.onStart) : null;
+      const onRetry =
+        operation.type === 'once' ? idempotentRetryGuard(this.#channel, errorContext, options.onStart) : null;
       let isIndefinite = false;
       try {
         for (;;) {
           const attemptOptions =
             isIndefinite && onRetry !== null ? { ...options, onStart: onRetry } : options;
-          const outcome = await this.#performOnce(about, operation, attemptOptions, { since, bytes });
+          const outcome = await this.#performOnce(errorContext, operation, attemptOptions, { since, bytes });
           if (outcome.type === 'response' && outcome.body.type === 'answer') {
             const { answer: result } = outcome.body;
             if (isIndefinite && UNCACHED_REASONS.includes(result.reason))
-              throw refusal(about, result.code, result.reason);
+              throw refusal(errorContext, result.code, result.reason);
             return result;
           }
           if (isDeferred(outcome)) return RELEASE_DEFERRED;
@@ -176,7 +180,7 @@ export class Sessions {
             !maySwitchSession ||
             this.#remainingMs(since) <= 0
           )
-            throw failure(about, outcome, this.#options.timeoutMs);
+            throw failure(errorContext, outcome, this.#options.timeoutMs);
           isIndefinite ||= outcome.isIndefinite;
         }
       } catch (error) {
@@ -186,7 +190,7 @@ export class Sessions {
   }
 
   async #performOnce(
-    about: RequestContext,
+    errorContext: RequestContext,
     operation: Operation,
     options: PerformOptions,
     { since, bytes }: { readonly since: number; readonly bytes: number },
@@ -194,7 +198,7 @@ export class Sessions {
     const { kind = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
     // Limit the large requests in flight: more would only wait for the servers' disks.
     const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_RECORD_UNIT_BYTES) : 0;
-    const job: Admission = { kind, session, about, largeUnits };
+    const request: Admission = { kind, session, errorContext, largeUnits };
     const start = (target: Session): StartedRequest => {
       onStart?.();
       this.#largeUnitsInFlight += largeUnits;
@@ -206,7 +210,7 @@ export class Sessions {
         mayDefer,
       });
     };
-    const started = this.admitNow(job, start) ?? (await this.admit(job, start));
+    const started = this.admitNow(request, start) ?? (await this.admit(request, start));
     const outcome = await started.exchange.outcome;
     if (largeUnits > 0) {
       this.#largeUnitsInFlight -= largeUnits;
@@ -225,8 +229,8 @@ export class Sessions {
    * The fast path: calls `start` if a session has capacity and no earlier request is queued. Otherwise returns null
    * without queueing.
    */
-  admitNow<T>(job: Admission, start: (session: Session) => T): T | null {
-    const available = this.#availableSession(job);
+  admitNow<T>(request: Admission, start: (session: Session) => T): T | null {
+    const available = this.#availableSession(request);
     return available === null ? null : start(available);
   }
 
@@ -234,44 +238,44 @@ export class Sessions {
     return connectivityHint(this.#channel.endpoint, this.#channel.tracker.servers);
   }
 
-  /** Calls `start` as soon as a session has capacity. If `job` names a session, only that one is used. */
-  admit<T>(job: Admission, start: (session: Session) => T): Promise<T> {
+  /** Calls `start` as soon as a session has capacity. If `request` names a session, only that one is used. */
+  admit<T>(request: Admission, start: (session: Session) => T): Promise<T> {
     const { clock } = this.#channel;
-    const { timeoutMs = this.#options.timeoutMs } = job;
+    const { timeoutMs = this.#options.timeoutMs } = request;
     return new Promise((resolve, reject) => {
-      const available = this.#availableSession(job);
+      const available = this.#availableSession(request);
       if (available !== null) return resolve(start(available));
-      if (this.#closed) throw new UsageError(`${job.about.action}: the client is closed`);
-      if (this.#jobs.size + this.#boundJobs.size >= CLIENT_QUEUE_MAX) {
+      if (this.#closed) throw new UsageError(`${request.errorContext.action}: the client is closed`);
+      if (this.#queue.size + this.#sessionBoundQueue.size >= CLIENT_QUEUE_MAX) {
         throw new RefusedError(
-          `${job.about.action}: this client already has ${CLIENT_QUEUE_MAX} requests queued`,
+          `${request.errorContext.action}: this client already has ${CLIENT_QUEUE_MAX} requests queued`,
           CODES.unavailable,
           'queue-full',
         );
       }
-      const jobs = job.session === null ? this.#jobs : this.#boundJobs;
+      const queue = request.session === null ? this.#queue : this.#sessionBoundQueue;
       const drop = (): void => {
         queued.timer.cancel();
-        jobs.delete(queued);
+        queue.delete(queued);
       };
       const timedOut = (): void => {
         const remainingMs = this.#remainingMs(queued.since);
         if (
           remainingMs > 0 &&
-          job.timeoutMs === undefined &&
-          job.session === null &&
-          this.#willHaveCapacity(job.kind)
+          request.timeoutMs === undefined &&
+          request.session === null &&
+          this.#willHaveCapacity(request.kind)
         ) {
           queued.timer = clock.after(remainingMs, timedOut);
           return;
         }
         const hint =
           this.#sessions.length === 0 && this.#opener.exchange?.refusal === null ? this.#hint() : '';
-        const message = `${job.about.action}: not sent within ${timeoutMs} ms, ${this.#explainDelay(job.about)}`;
+        const message = `${request.errorContext.action}: not sent within ${timeoutMs} ms, ${this.#explainDelay(request.errorContext)}`;
         queued.fail(new UnreachableError(`${message}; the request was not executed${hint}`));
       };
-      const queued: Job = {
-        ...job,
+      const queued: QueuedRequest = {
+        ...request,
         since: clock.now(),
         timer: Number.isFinite(timeoutMs) ? clock.after(timeoutMs, timedOut) : { cancel: () => {} },
         start: (session) => {
@@ -287,19 +291,19 @@ export class Sessions {
           reject(error);
         },
       };
-      jobs.add(queued);
+      queue.add(queued);
       this.#dispatch();
     });
   }
 
   /** The time until a request's deadline. The timeout restarts whenever a server completes a sequenced request. */
   #remainingMs(since: number): number {
-    const { answeredAt, clock } = this.#channel;
-    return Math.max(since, answeredAt) + this.#options.timeoutMs - clock.now();
+    const { lastResultAt, clock } = this.#channel;
+    return Math.max(since, lastResultAt) + this.#options.timeoutMs - clock.now();
   }
 
   /** Explains, for an error message, why a request stayed in the queue. */
-  #explainDelay(about: RequestContext): string {
+  #explainDelay(errorContext: RequestContext): string {
     if (this.#demand.isAtLimit) {
       return 'this client has reached its limit of held and awaited locks; release some, or open another client';
     }
@@ -311,45 +315,47 @@ export class Sessions {
     const { refusal } = exchange;
     if (refusal === null && isResponsive)
       return 'the client submitted more requests than the cluster can process in that time';
-    const cause = refusal === null ? 'no server responded' : describeReason(refusal, about);
+    const cause = refusal === null ? 'no server responded' : describeReason(refusal, errorContext);
     return `${cause} (last tried: ${this.#channel.tracker.current})`;
   }
 
   #dispatch(): void {
-    for (const job of this.#boundJobs) {
-      const session = job.session as Session;
+    for (const request of this.#sessionBoundQueue) {
+      const session = request.session as Session;
       if (session.ended) {
-        job.fail(failure(job.about, { type: 'withdrawn', isIndefinite: false }, this.#options.timeoutMs));
-      } else if (session.hasCapacity(job.kind)) job.start(session);
+        request.fail(
+          failure(request.errorContext, { type: 'withdrawn', isIndefinite: false }, this.#options.timeoutMs),
+        );
+      } else if (session.hasCapacity(request.kind)) request.start(session);
     }
     let mustOpen = false;
-    let isSlowedDown = false;
+    let hasBlockedSmallRequest = false;
     // The kinds of request for which no session has capacity. This runs after every response, with up to thousands of
     // queued requests, so the sessions are searched only once for each kind.
-    const full = new Set<RequestKind>();
-    for (const job of this.#jobs) {
-      if (job.largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW) continue;
-      const session = full.has(job.kind) ? null : this.#sessionWithCapacity(job.kind);
+    const kindsWithoutCapacity = new Set<RequestKind>();
+    for (const request of this.#queue) {
+      if (request.largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW) continue;
+      const session = kindsWithoutCapacity.has(request.kind) ? null : this.#sessionWithCapacity(request.kind);
       if (session !== null) {
-        job.start(session);
+        request.start(session);
         continue;
       }
-      isSlowedDown ||= job.largeUnits === 0;
-      if (full.has(job.kind)) continue;
-      full.add(job.kind);
-      mustOpen ||= !this.#willHaveCapacity(job.kind);
+      hasBlockedSmallRequest ||= request.largeUnits === 0;
+      if (kindsWithoutCapacity.has(request.kind)) continue;
+      kindsWithoutCapacity.add(request.kind);
+      mustOpen ||= !this.#willHaveCapacity(request.kind);
       // If not even an ordinary request fits, no later request can start either.
       if (this.#sessionWithCapacity('ordinary') === null) break;
     }
-    mustOpen ||= isSlowedDown && this.#demand.wouldHelp(this.#jobs.size);
+    mustOpen ||= hasBlockedSmallRequest && this.#demand.needsAnotherSession(this.#queue.size);
     if (mustOpen && !this.#closed && !this.#demand.isAtLimit) void this.#open();
   }
 
   /** The session in which the request can begin now without overtaking an earlier one, or null. */
   #availableSession({ kind, session, largeUnits }: Admission): Session | null {
     if (this.#closed || (largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW)) return null;
-    if (session === null) return this.#jobs.size === 0 ? this.#sessionWithCapacity(kind) : null;
-    return this.#boundJobs.size === 0 && session.hasCapacity(kind) ? session : null;
+    if (session === null) return this.#queue.size === 0 ? this.#sessionWithCapacity(kind) : null;
+    return this.#sessionBoundQueue.size === 0 && session.hasCapacity(kind) ? session : null;
   }
 
   #sessionWithCapacity(kind: RequestKind): Session | null {
@@ -368,10 +374,10 @@ export class Sessions {
     if ('session' in opened) this.#sessions.push(opened.session);
     else {
       const { failed } = opened;
-      for (const job of [...this.#jobs]) {
-        const hasFailed = failed.type === 'refused' || job.since <= since;
-        if (hasFailed && !this.#willHaveCapacity(job.kind))
-          job.fail(readFailure(job.about, failed, this.#options.timeoutMs));
+      for (const request of [...this.#queue]) {
+        const hasFailed = failed.type === 'refused' || request.since <= since;
+        if (hasFailed && !this.#willHaveCapacity(request.kind))
+          request.fail(readFailure(request.errorContext, failed, this.#options.timeoutMs));
       }
       this.#demand.onOpenFailed();
     }
@@ -379,7 +385,7 @@ export class Sessions {
   }
 
   #onCapacity(session: Session): void {
-    if (this.#jobs.size + this.#boundJobs.size > 0) this.#dispatch();
+    if (this.#queue.size + this.#sessionBoundQueue.size > 0) this.#dispatch();
     if (!this.#closed) this.#demand.closeIfIdle(session);
   }
 
@@ -422,8 +428,10 @@ export class Sessions {
     this.#closed = true;
     this.#demand.close();
     const isFinished = await this.#inFlight.drain();
-    for (const job of [...this.#jobs, ...this.#boundJobs])
-      job.fail(new UsageError(`${job.about.action}: the client is closed; the request was not executed`));
+    for (const request of [...this.#queue, ...this.#sessionBoundQueue])
+      request.fail(
+        new UsageError(`${request.errorContext.action}: the client is closed; the request was not executed`),
+      );
     if (!isFinished) {
       for (const session of [...this.#sessions]) session.end();
       return null;

@@ -33,7 +33,7 @@ export class WindowNumbers implements RequestNumbers {
   #reservedTotal = 0;
   readonly #acquires = new ChurnMap<number, OpenAcquire>();
   /** The number of acquires that may block. */
-  #waiting = 0;
+  #blockingAcquires = 0;
   readonly #reservesNumbers: boolean;
 
   /** `reservesNumbers` is false for a caller that has only one request in flight at a time. */
@@ -49,13 +49,13 @@ export class WindowNumbers implements RequestNumbers {
     return this.#window.openCount === 0 && this.#reservedTotal === 0;
   }
 
-  hasCapacity(need: RequestKind): boolean {
+  hasCapacity(kind: RequestKind): boolean {
     const { room } = this.#window;
-    return need === 'ending' ? room >= 1 : room - this.#reservedTotal >= NUMBERS_NEEDED[need];
+    return kind === 'ending' ? room >= 1 : room - this.#reservedTotal >= NUMBERS_NEEDED[kind];
   }
 
-  willHaveCapacity(need: RequestKind): boolean {
-    return this.#waiting === 0 && SESSION_WINDOW - this.#reservedTotal >= NUMBERS_NEEDED[need];
+  willHaveCapacity(kind: RequestKind): boolean {
+    return this.#blockingAcquires === 0 && SESSION_WINDOW - this.#reservedTotal >= NUMBERS_NEEDED[kind];
   }
 
   begin(operation: Operation): RequestNumber {
@@ -66,12 +66,12 @@ export class WindowNumbers implements RequestNumbers {
       const isFirst = !this.#reserved.has(owner);
       this.#acquires.set(sequence, { owner, isFirst });
       this.#reserve(owner, isFirst ? 2 : 1);
-      if (isFirst) this.#waiting++;
+      if (isFirst) this.#blockingAcquires++;
     }
     return { sequence, slot: undefined };
   }
 
-  queued(): void {}
+  markQueued(): void {}
 
   finish(sequence: number, result: OperationResult | null): void {
     this.#window.finish(sequence);
@@ -81,7 +81,7 @@ export class WindowNumbers implements RequestNumbers {
     const { owner, isFirst } = acquire;
     const isGranted = result?.code === 0;
     this.#reserve(owner, (isFirst ? -1 : 0) - (isGranted ? 0 : 1));
-    if (isFirst) this.#waiting--;
+    if (isFirst) this.#blockingAcquires--;
   }
 
   removeOwner(owner: number): void {

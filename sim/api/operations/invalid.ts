@@ -147,7 +147,7 @@ export async function misuseSession(user: User): Promise<void> {
         await Promise.race([2, 2].map((owner) => perform({ ...acquire, owner, wait: true })));
       else {
         const session = await sessions.admit(
-          { kind: 'ordinary', largeUnits: 0, session: null, about: ABOUT },
+          { kind: 'ordinary', largeUnits: 0, session: null, errorContext: ABOUT },
           ({ id }) => id,
         );
         await request(channel, numbered(PUT), session, 1_000_000);

@@ -4,7 +4,12 @@ import { RESTORE_FLOOR_MAX } from '#core/state-machine/restore.ts';
 
 const NOW_MS = Date.UTC(2030, 5, 1);
 const DAY_MS = 86_400_000;
-const USUAL: FloorInput = { given: null, highest: 5_000, nowMs: NOW_MS, modifiedMs: NOW_MS - DAY_MS };
+const USUAL: FloorInput = {
+  requestedFloor: null,
+  highest: 5_000,
+  nowMs: NOW_MS,
+  modifiedMs: NOW_MS - DAY_MS,
+};
 
 test('chooseFloor: uses the wall clock in microseconds, even if the file’s timestamp is in another time zone', (t) => {
   t.is(chooseFloor(USUAL), NOW_MS * 1_000);
@@ -20,12 +25,13 @@ test('chooseFloor: refuses an implausible clock unless the operator gives a floo
   ];
   for (const [input, message] of cases) {
     t.regex(t.throws(() => chooseFloor({ ...USUAL, ...input }), { message }).message, /--floor/);
-    t.is(chooseFloor({ ...USUAL, ...input, given: 3e15 }), 3e15);
+    t.is(chooseFloor({ ...USUAL, ...input, requestedFloor: 3e15 }), 3e15);
   }
 });
 
 test('chooseFloor: a given floor must be above the backup and leave room below 2^53', (t) => {
   for (const given of [0, 5_000, RESTORE_FLOOR_MAX + 1])
-    t.throws(() => chooseFloor({ ...USUAL, given }), { message: /must be above 5000/ });
-  for (const given of [5_001, RESTORE_FLOOR_MAX]) t.is(chooseFloor({ ...USUAL, given }), given);
+    t.throws(() => chooseFloor({ ...USUAL, requestedFloor: given }), { message: /must be above 5000/ });
+  for (const given of [5_001, RESTORE_FLOOR_MAX])
+    t.is(chooseFloor({ ...USUAL, requestedFloor: given }), given);
 });

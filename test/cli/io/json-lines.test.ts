@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import test from 'ava';
 import { JSON_LINE_BYTES_MAX, type JsonLines, type Line, readJsonLines } from '#core/cli/io/json-lines.ts';
-import { keyLines, RECORD_LINES } from '#core/cli/transfer/formats.ts';
+import { keyLineFormat, RECORD_LINE_FORMAT } from '#core/cli/transfer/formats.ts';
 
 async function read<T>(
   format: JsonLines<T>,
@@ -12,7 +12,7 @@ async function read<T>(
   return lines;
 }
 
-const KEYS = keyLines('keys.jsonl');
+const KEYS = keyLineFormat('keys.jsonl');
 const FIRST = '{"key":"é🌿","value":" a\\r\\n\u2028 "}';
 const TEXT = `${FIRST}\n\n{"key":"b","value":null,"revision":7}\n`;
 const utf16 = (): Buffer => Buffer.from(`\ufeff${TEXT.replaceAll('\n', '\r\n')}`, 'utf16le');
@@ -64,12 +64,14 @@ test('readJsonLines: refuses an endless line', async (t) => {
   await t.throwsAsync(read(KEYS, endless()), { message: /line 1: longer than/ });
 });
 
-test('RECORD_LINES: refuses data that decoding would change', async (t) => {
+test('RECORD_LINE_FORMAT: refuses data that decoding would change', async (t) => {
   for (const line of [
     '{"data":"a*b=","encoding":"base64"}',
     '{"data":"\\ud800"}',
     '{"data":""}',
     '{"data":"ab","encoding":"hex"}',
   ])
-    await t.throwsAsync(read(RECORD_LINES, [Buffer.from(line)]), { message: /line 1: "(data|encoding)"/ });
+    await t.throwsAsync(read(RECORD_LINE_FORMAT, [Buffer.from(line)]), {
+      message: /line 1: "(data|encoding)"/,
+    });
 });

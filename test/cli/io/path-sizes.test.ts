@@ -1,7 +1,7 @@
 // How `status` and `doctor` report datagram sizes on the paths between servers.
 
 import test from 'ava';
-import { describeSize, pathSizes } from '#core/cli/io/path-sizes.ts';
+import { describeDatagramSize, pathSizes } from '#core/cli/io/path-sizes.ts';
 import type { ClusterStatus } from '#core/index.ts';
 
 test('pathSizes: omits paths to an unreachable server', (t) => {
@@ -15,5 +15,5 @@ test('pathSizes: omits paths to an unreachable server', (t) => {
     ],
     servers: [{ address: 'b:1', status: { node: 'n2', metrics }, problem: null }],
   } as unknown as ClusterStatus;
-  t.deepEqual(pathSizes(status).map(describeSize), ['datagrams of 1452 bytes arrive: n2 → n3']);
+  t.deepEqual(pathSizes(status).map(describeDatagramSize), ['datagrams of 1452 bytes arrive: n2 → n3']);
 });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import test from 'ava';
-import { eachLine, graceLimitMs, stopTimes, ttlForGraceMs } from '#core/cli/job/watch-protocol.ts';
+import { forEachLine, graceLimitMs, stopTimes, ttlForGraceMs } from '#core/cli/job/watch-protocol.ts';
 
 test('stopTimes: TERM comes an eighth of the ttl before the deadline, and KILL just before the deadline', (t) => {
   t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, stopRequestedAtMs: null }), {
@@ -53,10 +53,10 @@ test('the longest grace period leaves a renewal interval and a failover before T
   }
 });
 
-test('eachLine: reassembles lines split across chunks', async (t) => {
+test('forEachLine: reassembles lines split across chunks', async (t) => {
   const lines: string[] = [];
   const stream = new PassThrough();
-  eachLine(stream, (line) => lines.push(line));
+  forEachLine(stream, (line) => lines.push(line));
   for (const byte of Buffer.from('one\ntwö\n\nthree')) stream.write(Uint8Array.of(byte));
   stream.end();
   await once(stream, 'end');
