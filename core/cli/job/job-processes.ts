@@ -173,6 +173,6 @@ function scanWithPs({ jobId, wrapper }: JobIdentity): ProcessInfo[] {
     parent,
     name: basename(command.split(' ')[0] as string),
     scope: group === wrapperGroup ? 'group' : 'detached',
-    isMarked: jobIdPattern.test(command),
+    hasJobId: jobIdPattern.test(command),
   }));
 }

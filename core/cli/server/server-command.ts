@@ -69,7 +69,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const addressBook = new AddressBook({ clock: nodeClock, logger, isIPv6: socket.address.startsWith('[') });
   const self = config.peers?.find((peer) => peer.id === config.node);
   if (self !== undefined) await addressBook.lookUp(self.address);
-  const dependencies = { config, context, storage, keys, logger, disk, quarantined, names: addressBook };
+  const dependencies = { config, context, storage, keys, logger, disk, quarantined, addressBook };
   const manager = serviceManager(logger);
   // The server does not respond to clients while it waits for peers to bootstrap a cluster.
   let isServing = false;
@@ -283,7 +283,7 @@ async function listen(address: string, storage: Storage): Promise<UdpSocket> {
 
 /** `clusterId` is null while the server belongs to no cluster. */
 function openEndpoint(
-  { config, keys, logger, addressBook }: Pick<Dependencies, 'config' | 'keys' | 'logger' | 'names'>,
+  { config, keys, logger, addressBook }: Pick<Dependencies, 'config' | 'keys' | 'logger' | 'addressBook'>,
   socket: DatagramSocket,
   clusterId: string | null,
 ): Endpoint {
@@ -351,7 +351,7 @@ function peerAddresses(config: ServerConfig): readonly string[] {
 }
 
 function advertisedAddress(
-  { config, addressBook }: Pick<Dependencies, 'config' | 'names'>,
+  { config, addressBook }: Pick<Dependencies, 'config' | 'addressBook'>,
   { address }: UdpSocket,
 ): string {
   const self = config.peers?.find((peer) => peer.id === config.node);
@@ -360,7 +360,7 @@ function advertisedAddress(
 
 /** Returns the current address of a member's host name in --peers; null if --peers has no host name for it. */
 function resolvedPeerAddress(
-  parts: Pick<Dependencies, 'config' | 'names'>,
+  parts: Pick<Dependencies, 'config' | 'addressBook'>,
   socket: UdpSocket,
   node: string,
 ): string | null {

@@ -42,7 +42,7 @@ export class QueuedAcquires {
       this.#batches.delete(intervalMs);
       for (const retransmit of retransmitCallbacks) retransmit();
     });
-    const batch = { waiting: retransmitCallbacks, timer };
+    const batch = { retransmitCallbacks, timer };
     this.#batches.set(intervalMs, batch);
     return batch;
   }
