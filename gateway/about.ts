@@ -14,7 +14,7 @@ import { Description, Index, ProblemTable, Readiness, Status, Text } from './sch
 /** The bundler replaces this constant with the source of bramble.py (deploy/build/bundle.ts). */
 declare const BRAMBLE_PY: string | undefined;
 
-/** Longer than an election, and shorter than the timeouts of load balancers' checks. */
+/** The timeout of the readiness check: longer than an election, and shorter than the timeouts of load balancers. */
 const READY_MS_MAX = 1_500;
 
 export interface AboutOptions {

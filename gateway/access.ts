@@ -14,7 +14,7 @@ import { type OwnReason, type Problem, problem } from './problem.ts';
 import { ANONYMOUS, type Principal, type Right, type Tokens } from './tokens.ts';
 
 export interface AccessOptions {
-  /** Null if the gateway knows no API tokens, and so is open. */
+  /** Null if no token file is configured, in which case every client is admitted. */
   readonly tokens: Pick<Tokens, 'find'> | null;
   /** Whether clients without a known API token are admitted although there are `tokens`. */
   readonly isOpen?: boolean;
@@ -76,7 +76,10 @@ function passwordOf(authorization: string): string | null {
 }
 
 const BEARER = 'Bearer realm="bramble"';
-/** One line each, and Basic first: some clients read only one challenge of a line, or only the first line. */
+/**
+ * One WWW-Authenticate header each, and Basic first: some clients read only one challenge of a header, or only the
+ * first header.
+ */
 const CHALLENGES = ['Basic realm="bramble", charset="UTF-8"', BEARER];
 
 const unauthorized = (reason: OwnReason, detail: string, challenges: string[]): Problem =>
@@ -88,7 +91,7 @@ function otherHost(host: string): Problem {
   return problem('other-host', detail);
 }
 
-/** Throws unless the principal has the right. `why` is appended to the message if the route does not explain it. */
+/** Throws unless the principal has the right. `why` is appended to the error message, to say what needs the right. */
 export function checkRight({ name, may }: Principal, right: Right, why = ''): void {
   if (may.includes(right)) return;
   throw problem(
@@ -97,15 +100,18 @@ export function checkRight({ name, may }: Principal, right: Right, why = ''): vo
   );
 }
 
-/** The key of a recipe has the recipe's name, or a consumer's log, up to any `@` (docs/internals/recipes.md). */
+/**
+ * Matches a key that a recipe stores. The group captures the name that decides the key's scope: the recipe's name, or a
+ * consumer's log (docs/internals/recipes.md).
+ */
 const RECIPE_KEY = /^_bramble\/(?:elections|services|consumers|jobs)\/([^@]+)/;
 
-/** `name` is that of a log or lock. */
+/** What a scope check is about: a log or lock (`name`), or a key. */
 export type NameKind = 'name' | 'key';
 
 /**
- * Throws unless a name, or every name with that prefix, is in the principal's scope. The scope of a recipe's name
- * includes its keys, but no lock that is named like them.
+ * Throws unless a name, or every name with that prefix, is in the principal's scope. A principal that may use a
+ * recipe's name may also use the recipe's keys under `_bramble/`, but not a lock with the name of such a key.
  */
 export function checkScope(
   { name: tokenName, prefixes }: Principal,

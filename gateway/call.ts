@@ -40,7 +40,7 @@ export interface CallOptions {
   readonly principal: Principal;
 }
 
-/** Allows for a body that is sent by mistake, or by a client that cannot send a POST without one. */
+/** The size limit of a body that a route ignores. Some clients cannot send a POST without a body. */
 const IGNORED_BODY_BYTES_MAX = 262_144;
 
 export class Call {
@@ -71,9 +71,9 @@ export class Call {
           : location === 'query'
             ? this.#query.get(name)
             : percentDecode(names[name] as string);
-      const named = text ?? (parameter.names === 'all' ? '' : undefined);
+      const named = text ?? (parameter.names === 'prefix' ? '' : undefined);
       if (parameter.names !== undefined && named !== undefined)
-        this.checkScope(named, parameter.names === 'one' ? 'name' : 'key');
+        this.checkScope(named, parameter.names === 'name' ? 'name' : 'key');
       if (text !== undefined || parameter.isRequired) this.#values.set(name, validate(schema, text, name));
     }
   }

@@ -7,7 +7,10 @@ import { EntityTags } from './schemas.ts';
 
 export const etagOf = (revision: number): string => `"${revision}"`;
 
-/** `*`, or the revisions among the tags. Other tags match nothing, so they are left out. */
+/**
+ * A parsed If-Match or If-None-Match header: `*`, or the revisions that it lists. Tags that are not revisions match no
+ * key, so they are dropped.
+ */
 type Tags = '*' | readonly number[];
 
 export interface Conditions {
@@ -49,7 +52,7 @@ export const conditionFailed = (header: string): Problem =>
     `The condition in ${header} is false. An entity tag is a key's revision in double quotes`,
   );
 
-/** The only revision that satisfies the conditions, or 0 for an absent key; null if there may be several. */
+/** Returns the one revision that satisfies the conditions (0 if the key must be absent), or null if several might. */
 export function onlyRevision({ ifMatch, ifNoneMatch }: Conditions): number | null {
   if (ifMatch === null) return ifNoneMatch === '*' ? 0 : null;
   return ifNoneMatch === null && ifMatch !== '*' && ifMatch.length === 1 ? (ifMatch[0] as number) : null;

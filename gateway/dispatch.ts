@@ -35,7 +35,7 @@ export class Dispatcher {
   readonly #routes: readonly CompiledRoute[];
   readonly #access: Access;
   readonly #parts: Components;
-  /** The requests in flight that an API token allowed. */
+  /** The requests in flight that have an API token. They are authorized again when the token file changes. */
   readonly #calls = new Set<Call>();
 
   constructor(routes: readonly Route[], access: Access, parts: Components) {
@@ -90,7 +90,7 @@ export class Dispatcher {
   }
 
   async #call({ route, pattern }: CompiledRoute, request: Request): Promise<Outcome> {
-    // Any page may link to the index, which has no data.
+    // A link on any web page may open the index, because it reveals no user data.
     const isLink = route.path === '/' && request.headers['sec-fetch-mode'] === 'navigate';
     const principal = this.#access.admit(isLink ? { host: request.host, headers: {} } : request, route.right);
     const names = pattern.exec(request.path)?.groups ?? {};

@@ -11,13 +11,13 @@ import { contentTypeOf } from './negotiation.ts';
 import { EVENTS } from './parameters.ts';
 import type { StreamWriter } from './stream-writer.ts';
 
-/** Proxies close a connection that is idle for half a minute or more. */
+/** The interval of keep-alive comments. Proxies close a connection that is idle for half a minute or more. */
 const COMMENT_EVERY_MS = 10_000;
 const COMMENT = ':\n\n';
 const RETRY_MS = 1_000;
 
 export interface ServerEvent {
-  /** Without a name it is a `message`. */
+  /** The event type. The default is `message`. */
   readonly name?: string;
   readonly id?: string | undefined;
   /** Without data the client dispatches nothing, but remembers the id. */

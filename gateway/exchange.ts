@@ -14,12 +14,15 @@ import { badRequest, Problem, problem } from './problem.ts';
 import { ReaderGone, type SlowReaders, StreamWriter } from './stream-writer.ts';
 import { quoteInput } from './validation.ts';
 
-/** All request bodies in flight. Beyond it, a request gets 503. */
+/** The limit on the total size of all request bodies in flight. A request that exceeds it gets 503. */
 const BODIES_BYTES_MAX = 64 * 1_048_576;
 const REPLY_MS_MAX = 60_000;
 /** A download is written in chunks of at least this size. A smaller download is sent as a single reply. */
 const CHUNK_BYTES = 65_536;
-/** A closed socket responds to the first write with a reset, which fails the second. */
+/**
+ * When to probe a half-closed connection. If the client is gone, the first write causes a TCP reset and the second one
+ * fails.
+ */
 const PROBES_AFTER_MS = [0, 200];
 const DISCONNECTED = new ReaderGone();
 
@@ -79,7 +82,7 @@ export class Exchange {
     return false;
   }
 
-  /** Throws a Problem if the head breaks a rule of HTTP. */
+  /** Throws a Problem if the request line or the headers violate HTTP. */
   request(): Request {
     const { method = 'GET', headers, headersDistinct, url = '/', socket } = this.#request;
     checkHead(this.#request);

@@ -13,7 +13,7 @@
 const BUFFER_BYTES_MAX = 1_048_576;
 
 export interface Source<Item> {
-  /** Strictly increasing. */
+  /** The item's offset or revision. It must increase strictly from item to item. */
   position(item: Item): number;
   bytes(item: Item): number;
   /** Iterates over new items until the signal aborts. An error ends the feed. Calls `onGap` if items were missed. */
@@ -81,7 +81,7 @@ export class Feed<Item> {
       };
       for await (const item of this.#source.newItems(this.#stopped.signal, onGap)) this.#add(item);
     } catch {
-      // Each follower learns the reason from its own iteration.
+      // The error can be ignored: each follower falls back to its own iterator, which then reports it.
     }
     this.#hasEnded = true;
     this.#items = [];
@@ -111,7 +111,7 @@ export class Feed<Item> {
 
   #after(item: Item): Item | null {
     const position = this.#source.position(item);
-    // Most followers are at the end.
+    // Binary search for the first item after the position.
     for (let low = 0, high = this.#items.length; ; ) {
       if (low === high) return this.#items[low] ?? null;
       const middle = (low + high) >>> 1;

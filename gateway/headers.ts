@@ -63,15 +63,15 @@ export function checkHeaders(
 }
 
 function isHonoured(route: RouteSpec, name: string, headers: Request['headers']): boolean {
-  // It only labels the client.
+  // Bramble-Client only names the client in lock listings, so ignoring it changes no result.
   if (name === 'bramble-client') return true;
   if (name === 'idempotency-key' && route.isRepeatable) return true;
-  // RFC 9110, section 13.1.4: If-Match takes its place.
+  // RFC 9110, section 13.1.4: If-Unmodified-Since is ignored if the request has If-Match.
   if (name === 'if-unmodified-since') return headers['if-match'] !== undefined;
   return route.parameters.some((item) => item.in === 'header' && item.name.toLowerCase() === name);
 }
 
-/** Throws if the body declares a charset in which its bytes are not the same text as in UTF-8. */
+/** Throws if the body declares a charset other than UTF-8, unless it is plain ASCII in an ASCII-compatible charset. */
 export function checkCharset(headers: Request['headers'], body: Uint8Array): void {
   const charset = /;\s*charset="?([^";\s]*)/i.exec(headers['content-type'] ?? '')?.[1];
   if (charset === undefined || /^utf-?8$/i.test(charset)) return;

@@ -14,9 +14,9 @@ import { decimal, Entry, KeyEventId, Prefix, Whole } from './schemas.ts';
 import type { StreamWriter } from './stream-writer.ts';
 import { validate } from './validation.ts';
 
-const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'all' });
+const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'prefix' });
 const SINCE = inQuery('since', decimal(Whole), 'For events: begin after this revision.');
-/** A listing of this noncharacter is a cheap way to learn the current revision. */
+/** A prefix that no real key has. Listing it is a cheap way to learn the current revision. */
 const UNUSED_PREFIX = '\uffff';
 const LAST_EVENT_ID = lastEventId(KeyEventId);
 
@@ -87,14 +87,15 @@ async function sendAll({ client, parts }: Call, prefix: string, writer: StreamWr
   }
 }
 
-/** Keeps `position` at the last change that was sent. */
+/** Sends changes until the watch reports a gap. Updates `position` to the revision of each change that it sends. */
 async function sendUntilGap(
   { client: { kv }, parts }: Call,
   prefix: string,
   position: { since: number },
   writer: StreamWriter,
 ): Promise<void> {
-  // Only a watch with `since` reports a gap. Any other would bridge it with changes that share a revision.
+  // Only a watch with `since` reports a gap. Without it, the client library would fill the gap with synthesized changes
+  // that share one revision, and so one event id.
   const changes = (since: number, signal: AbortSignal, onGap: () => void) =>
     kv.watch(prefix, { since, signal, onGap, onOutage: () => {} });
   const feed = parts.feeds.getOrCreate<KvChange>(`keys ${prefix}`, {

@@ -12,14 +12,20 @@ const LIMIT_MAX = 1_000;
 const PREVIEW_CHARACTERS = 200;
 /** Bounds the work of one request. A search or a page of folders may need many reads. */
 const READS_MAX = 32;
-/** The servers return at most this many keys, and fewer if the values are large. */
+/**
+ * The number of keys that a search requests per read. It is the servers' maximum; they return fewer if the values are
+ * large.
+ */
 const SEARCH_READ_KEYS = 4_096;
-/** A read may end in a large folder, whose keys are discarded. */
+/**
+ * The number of keys per read when grouping by folder. It is small because all but the first key of a folder are
+ * discarded.
+ */
 const FOLDERS_READ_KEYS = 32;
 /** Sorts after every character, so that a cursor skips a folder. */
 const LAST_CHARACTER = '\uffff';
 
-const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'all' });
+const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'prefix' });
 const AFTER = inQuery('after', Text, 'The field `next` of the previous page.');
 const LIMIT = inQuery(
   'limit',

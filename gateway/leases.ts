@@ -1,5 +1,5 @@
 /**
- * Leases over HTTP: locks that no connection and no gateway holds. A client renews its lease by requests to any gateway.
+ * Leases over HTTP: locks that are not tied to a connection or a gateway. A client renews its lease at any gateway.
  *
  * Invariants for a lease with a stream (`POST /v1/locks/LOCK?lease=`):
  * - The end of the connection releases the lease, unless it was renewed since the connection broke.
@@ -19,11 +19,12 @@ import { ReaderGone } from './stream-writer.ts';
 
 /** The maximum wait of one acquire call. The next call keeps the same position in the queue. */
 const WAIT_MS = 10_000;
+/** If a request arrives on a connection that is already closed, the client may have left this long ago. */
 const ABANDONED_MS = 30_000;
 const WAIT_OVER = new Error('The wait is over');
 
 const LEASE = inPath('lease', LeaseName, '32 hexadecimal digits that the client chooses, a secret.');
-const LOCK = inQuery('lock', LockName, 'The name of the lock.', { names: 'one', isRequired: true });
+const LOCK = inQuery('lock', LockName, 'The name of the lock.', { names: 'name', isRequired: true });
 const WAIT = inQuery(
   'wait',
   duration(),
@@ -47,7 +48,10 @@ export async function holdByLease(call: Call, { lock, lease, waitMs }: LeaseStre
   const openedAt = clock.now();
   const deadline = openedAt + (waitMs ?? Number.POSITIVE_INFINITY);
   const isNewest = leaseStreams.attach(lease);
-  /** A failure ends the stream and leaves the lease: it may hold another lock, or this one through another stream. */
+  /**
+   * Unregisters the stream, and releases the lease if the wait expired or the client disconnected. After any other
+   * failure the lease stays, because it may hold another lock, or this lock through another stream.
+   */
   const detach = async (cause: unknown, brokeAt = clock.now()): Promise<void> => {
     const shouldRelease = cause === WAIT_OVER || (cause instanceof ReaderGone && !cause.isUnresponsive);
     if (!isNewest() || !shouldRelease || stopping.aborted) return;
@@ -103,7 +107,7 @@ async function acquire(call: Call): Promise<Reply> {
     return leaseReply(await leases.acquire(lock, { ...options, waitMs: 0, once: true }));
   const ending = AbortSignal.any([signal, halfClosed]);
   const attempt = (once: boolean) => leases.acquire(lock, { ...options, waitMs, signal: ending, once });
-  // A lease that ends during this request stays ended.
+  // Reacquire only a lease that had ended before this request, not one that ends while the request waits.
   const reacquire = (error: Error) =>
     error.cause instanceof RefusedError && error.cause.reason === 'lease-used'
       ? attempt(false)

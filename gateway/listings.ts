@@ -1,10 +1,16 @@
-/** Limits the memory of key listings. A listing is one snapshot, so it stays in memory until its reader has it. */
+/**
+ * Limits the memory of key listings. A listing is one snapshot, so it stays in memory until the client has read all of
+ * it.
+ */
 
 import { problem } from './problem.ts';
 
-/** All large key listings in flight; a single one may be larger. Beyond it, a request gets 503. */
+/**
+ * The limit on the total size of the large listings in flight. A request that exceeds it gets 503, unless it is the
+ * oldest.
+ */
 const BYTES_MAX = 64 * 1_048_576;
-/** A listing of this size is never refused. */
+/** A listing up to this size is neither counted nor refused. */
 const SMALL_BYTES = 262_144;
 
 export class Listings {

@@ -9,7 +9,7 @@ import type { LockLine } from './schemas.ts';
 import { ReaderGone, type StreamWriter } from './stream-writer.ts';
 
 const LINE_EVERY_MS = 1_000;
-/** How long the head of the response waits for the servers' first reply, so that a refusal has its status. */
+/** How long the response headers wait for the servers' first reply, so that a refusal can set the HTTP status. */
 const HEAD_MS_MAX = 1_000;
 
 type Line = z.output<typeof LockLine>;
@@ -56,7 +56,7 @@ export class LockStatusWriter {
   }
 }
 
-/** A stream of the lines that `hold` writes. If it throws, the last line has the problem. */
+/** A stream of the status lines that `hold` writes. If `hold` throws, a last line reports the error. */
 export function lockStream(
   lock: string,
   clock: Clock,

@@ -20,9 +20,9 @@ import { json, type Route } from './route.ts';
 import { decimal, duration, LeaseName, Lock, LockLine, LockName, Positive, ReleasedLock } from './schemas.ts';
 
 const LOCK = inPath('lock', LockName, 'The name of the lock. It may contain slashes and colons.', {
-  names: 'one',
+  names: 'name',
 });
-const ONLY = inQuery('name', LockName, 'Only this lock, without `client` and `slots`.', { names: 'one' });
+const ONLY = inQuery('name', LockName, 'Only this lock, without `client` and `slots`.', { names: 'name' });
 const WAIT = inQuery(
   'wait',
   duration(),
@@ -37,7 +37,7 @@ const LEASE = inQuery(
 const UP_TO_TOKEN = inQuery(
   'up-to-token',
   decimal(Positive),
-  'Spare the holders with a higher fencing token; 409 if there are only such. Needs cluster version 5.',
+  'Release only the holders whose fencing token is at most this; 409 if all holders have a higher one. Needs cluster version 5.',
 );
 
 async function holdLock(call: Call): Promise<Stream> {

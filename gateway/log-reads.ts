@@ -43,7 +43,10 @@ const ARRAY: Form = {
 
 const entryOf = ({ log, offset, data }: LogRecord) => recordJson(log, offset, data);
 
-/** A cursor is the offset of the next record, then `@` and the identity of the log. An event's id has the offset before. */
+/**
+ * A cursor has the form `OFFSET@IDENTITY`: the offset of the next record, and the identity of the log. An event id has
+ * the same form, with the offset of the event's own record.
+ */
 const identityOf = (cursor: string): string => cursor.slice(cursor.indexOf('@'));
 const idBefore = (cursor: string): string => `${Number.parseInt(cursor, 10) - 1}${identityOf(cursor)}`;
 
@@ -62,7 +65,7 @@ interface Start {
   readonly first: readonly LogRecord[];
   /** The position after `first`. */
   readonly cursor: string;
-  /** The number of records after `first` at that time. */
+  /** The number of records that followed `first` when it was read. */
   readonly remaining: number;
 }
 

@@ -34,13 +34,13 @@ import {
 } from './schemas.ts';
 import { sizeRefusal } from './transactions.ts';
 
-export const LOG = inPath('log', Name, 'The name of the log.', { names: 'one' });
-const GUARD = inQuery('guard', LockName, 'A lock: only its holder can append.', { names: 'one' });
+export const LOG = inPath('log', Name, 'The name of the log.', { names: 'name' });
+const GUARD = inQuery('guard', LockName, 'A lock: only its holder can append.', { names: 'name' });
 const KEEP_BYTES = inQuery('keep-bytes', decimal(Keep), 'Retention: the log keeps at most this many bytes.');
 const KEEP_AGE = inQuery(
   'keep-age',
   longDuration(Keep),
-  'Retention: records are deleted after this time, such as `24h`, in which the cluster had a leader.',
+  'Retention: records are deleted after this time, such as `24h`. Time without a leader does not count.',
 );
 const KEEP_ALL = inQuery('keep-all', Switch, 'Removes the retention limits of an existing log.');
 const IF_ABSENT = inHeader('If-None-Match', z.enum(['*'], '*'), '`*`: 412 if the log exists.');
@@ -76,8 +76,8 @@ const hasReason = (error: unknown, reason: string): error is RefusedError =>
   error instanceof RefusedError && error.reason === reason;
 
 /**
- * Compares the existing log with the request: `other` if it is missing or has another guard, `retention` if only that
- * differs.
+ * Compares the existing log with the request. Returns `other` if the log is missing or has another guard, and
+ * `retention` if only its retention differs.
  */
 async function compare(call: Call, keep: KeepOptions | undefined): Promise<'other' | 'same' | 'retention'> {
   const existing = (await call.client.logs.list()).find(({ name }) => name === call.required(LOG));

@@ -22,7 +22,7 @@ export interface Request {
   readonly peer: string;
   /** Aborts when the connection is closed or the request is cancelled. */
   readonly signal: AbortSignal;
-  /** Aborts when the client has closed its sending half. It may be gone, or may still read. */
+  /** Aborts when the client has half-closed the connection. The client may be gone, or may still read the response. */
   readonly halfClosed: AbortSignal;
   /** Ends a wait or a stream with this error. */
   cancel(reason: Error): void;

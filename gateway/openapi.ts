@@ -17,7 +17,7 @@ class Components {
   readonly schemas: Record<string, unknown> = {};
 
   of(schema: z.ZodType): JsonSchema {
-    // As a field, so that a named schema becomes a reference.
+    // Wrap the schema in an object, so that zod emits a named schema as a `$ref`.
     const converted = z.toJSONSchema(z.object({ schema }), { io: 'input' });
     const { properties, $defs } = JSON.parse(JSON.stringify(converted, forGenerators));
     Object.assign(this.schemas, $defs);
@@ -107,7 +107,7 @@ function operationOf(route: Route, isOpen: boolean, components: Components): obj
   };
 }
 
-/** `isMeasuring` is true if the gateway requires no API token. */
+/** Returns the OpenAPI document. `isOpen` is true if the gateway requires no API token. */
 export function openApi(
   routes: readonly Route[],
   options: { version: string; isOpen: boolean },

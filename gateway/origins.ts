@@ -6,7 +6,7 @@ import { quoteInput } from './validation.ts';
 
 const EXPOSED = 'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision, Bramble-After';
 
-/** The host and port of an origin, as a `Host` header has them; null for `null` and the like. */
+/** Returns an origin's host and port in the form of a `Host` header, or null if it is not an HTTP origin. */
 function hostOf(origin: string): string | null {
   return /^https?:\/\/([^/]+)$/i.exec(origin)?.[1]?.toLowerCase() ?? null;
 }
@@ -21,7 +21,7 @@ export class Origins {
     this.#isProxyName = isProxyName;
   }
 
-  /** Throws if a browser says that the request comes from a page that may not use the gateway. */
+  /** Throws if the browser's headers show that the request comes from a page that may not use the gateway. */
   check({ headers, host }: Pick<Request, 'headers' | 'host'>): void {
     const { origin, 'sec-fetch-site': site } = headers;
     if (origin === undefined) {

@@ -53,7 +53,10 @@ const CLIENT_ID_HELP =
   'An id from `POST /v1/clients`. With a sequence number it takes the place of `Idempotency-Key`.';
 const SEQUENCE_HELP =
   'The number of this write, counted from 1 for each client id. A retry has the same number.';
-/** An older gateway ignores the headers, and would execute a retry twice. It refuses the query parameters. */
+/**
+ * The client id is also accepted in the query. An older gateway refuses an unknown query parameter, whereas it would
+ * ignore the header and execute a retry twice.
+ */
 const CLIENT_IDS = [
   inHeader('Bramble-Client-Id', ClientId, CLIENT_ID_HELP),
   inQuery('client-id', ClientId, 'The same as `Bramble-Client-Id`.'),
@@ -74,7 +77,10 @@ function oneOf<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefine
   return [...values][0] as T | undefined;
 }
 
-/** The owner of a client id. It cannot be the address, which changes when a retry goes through another proxy. */
+/**
+ * The owner of a client id: the API token. The client's IP address would not do, because it changes when a retry goes
+ * through another proxy.
+ */
 export const ownerOf = ({ principal }: Call): string =>
   principal.isNamed ? `token ${principal.name}` : 'anybody';
 

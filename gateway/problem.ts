@@ -1,5 +1,5 @@
 /**
- * Errors as the client gets them: problem details (RFC 9457) with the codes and reasons of the servers.
+ * Error responses: problem details (RFC 9457) with the codes and reasons of the servers.
  *
  * Invariant: `mayHaveHappened` is false only if the request certainly had no effect. A client may then send it again
  * as it is.
@@ -91,7 +91,7 @@ export function problem(reason: OwnReason, detail: string, headers: Headers = {}
 
 export const badRequest = (detail: string): Problem => problem('bad-request', detail);
 
-/** A refusal that a server would have given, with its code and reason. */
+/** A refusal by the gateway with the code and reason that a server would give for the same request. */
 export function refused(
   code: Code,
   reason: string,
@@ -131,7 +131,7 @@ export function asIndefinite(error: unknown): Problem {
   return new Problem({ ...body, mayHaveHappened: true }, headers);
 }
 
-/** The table behind `type`: every reason that a problem can have. */
+/** The body of `GET /v1/problems`: every reason that a problem can have. */
 export function problemTable(): z.output<typeof ProblemTable> {
   const own = Object.entries(OWN_REASONS).map(([reason, row]) => ({ reason, ...row }));
   const codes = Object.values(CODES).map((code) => ({ ...codeRow(code), status: STATUS_OF_CODE[code] }));

@@ -11,28 +11,30 @@ export interface Parameter<T = unknown> {
   readonly help: string;
   /** Path parameters are always required. */
   readonly isRequired?: true;
-  /** The value must be in the API token's scope. It is a log or lock (`one`), a key, or a prefix of keys (`all`). */
-  readonly names?: 'one' | 'key' | 'all';
+  /**
+   * If set, the value must be in the API token's scope. It names a log or lock (`name`), a key, or a prefix of keys.
+   */
+  readonly names?: 'name' | 'key' | 'prefix';
 }
 
-/** A representation of a response. The client selects one by `?as=` and its word, or by `Accept` and its media type. */
+/** A representation of a response. The client selects one by name with `?as=`, or by media type with `Accept`. */
 export interface Form {
   readonly word: string;
   readonly type: string;
   readonly help: string;
-  /** By default a string. */
+  /** The schema of the response body. The default is a string. */
   readonly schema?: z.ZodType;
-  /** `Accept` selects this form only if it prefers it to all others. */
+  /** If the `Accept` header gives this form and another one the same quality, the other one is chosen. */
   readonly losesTies?: true;
 }
 
 export interface ResponseRow {
   readonly help: string;
-  /** Without a schema the response has the route's forms; a 304 has no content. */
+  /** The schema of the body. If absent, the route's `forms` describe the body; a 304 has none. */
   readonly schema?: z.ZodType;
-  /** By default JSON. */
+  /** The media type. The default is JSON. */
   readonly type?: string;
-  /** Descriptions by name. */
+  /** The description of each response header, by name. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
@@ -40,18 +42,23 @@ export interface RouteSpec {
   /** The name of the method in generated clients. */
   readonly id: string;
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  /** With parameters in braces. One that ends in `+` takes the rest of the path, slashes included. */
+  /**
+   * The path template, with parameters in braces. A parameter that ends in `+` takes the rest of the path, slashes
+   * included.
+   */
   readonly path: string;
   readonly summary: string;
   readonly details: string;
   /** The right that the API token must have, or null for a public route. */
   readonly right: Right | null;
   readonly parameters: readonly Parameter[];
-  /** Without this, a request with a body is refused, with `bodyHint` as advice. */
+  /**
+   * The request body that the route accepts. If absent, a request with a body is refused, with `bodyHint` as advice.
+   */
   readonly body?: {
     readonly help: string;
     readonly bytesMax: number;
-    /** By media type. */
+    /** The schema of the body for each media type. */
     readonly content: Readonly<Record<string, z.ZodType>>;
   };
   readonly bodyHint?: string;
@@ -59,7 +66,7 @@ export interface RouteSpec {
   readonly bodyIgnoredWith?: Parameter;
   /** A retry has no further effect, so an `Idempotency-Key` is honoured without being stored. */
   readonly isRepeatable?: true;
-  /** The first is the default. */
+  /** The available response formats. The first is the default. */
   readonly forms?: readonly Form[];
   /** A request whose `Accept` matches no form gets the default, not a 406. */
   readonly hasFallbackForm?: true;

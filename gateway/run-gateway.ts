@@ -158,7 +158,7 @@ function followCertificate(files: CertificateFiles, server: GatewayServer, logge
   return () => clearInterval(timer);
 }
 
-/** Resolves to the reason for the end: a signal's name, or that the parent is gone. */
+/** Resolves when shutdown is requested, to the cause: a signal's name, or `parent gone`. */
 function whenStopAsked(): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve(name));

@@ -50,15 +50,17 @@ export const EntityTags = matching(
   /^(\*|[ \t,]*((W\/)?"[!#-~\x80-\xff]*"[ \t,]*)+)$/,
   '* or entity tags in double quotes',
 );
-/** The ids of events. An empty one is the same as none. */
+/** Values of `Last-Event-ID`. An empty value counts as absent. */
 export const KeyEventId = matching(/^[0-9]{0,16}$/, 'a revision');
 export const RecordEventId = matching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
 export const Text = z.string('a string');
 export const Bytes = Text.meta({ format: 'binary' });
-/** The library checks the size in bytes. */
+/** `maxLength` is only documentation: the client library checks the size in bytes. */
 export const Value = Text.meta({ maxLength: VALUE_BYTES_MAX });
 
-/** Without the format, generated Go clients would have 32 bits on a 32-bit Raspberry Pi OS. */
+/**
+ * Declares the format int64. Without it, generated Go clients would use 32-bit integers on a 32-bit Raspberry Pi OS.
+ */
 const integer = (message: string) => z.int(message).meta({ format: 'int64' });
 
 export const Signed = integer('a whole number');
@@ -74,7 +76,7 @@ const Flag = z.boolean('true or false');
 export const decimal = (schema: z.ZodType<number>) =>
   z.preprocess((text) => (/^-?\d+$/.test(String(text)) ? Number(text) : text), schema);
 
-/** A parameter without a value is true. */
+/** A boolean query parameter. Given without a value, it is true. */
 export const Switch = z.preprocess((text) => {
   if (/^(|1|true|yes)$/i.test(String(text))) return true;
   return /^(0|false|no)$/i.test(String(text)) ? false : text;
@@ -90,7 +92,7 @@ const timeSpan = (units: string, form: string, parse: (text: string) => number |
 export const duration = (milliseconds: z.ZodType<number, number> = z.number()) =>
   timeSpan('ms|s|m|h', DURATION_FORM, parseDuration).pipe(milliseconds);
 
-/** Like `duration`, but also accepts days. Only for times that no timer waits for. */
+/** Like `duration`, but also accepts days. Not for timeouts: a timer cannot wait that long. */
 export const longDuration = (milliseconds: z.ZodType<number, number>) =>
   timeSpan('ms|s|m|h|d', 'a number with its unit, such as 30s, 24h or 30d', parseLongDuration).pipe(
     milliseconds,
@@ -105,7 +107,7 @@ const keyOptions = {
   ttlMs: KeyTtlMs.optional().describe('The key is deleted after this many milliseconds.'),
 };
 
-/** The operations of a transaction, by the field that has the name of the key or log. */
+/** The operations of a transaction. Each is keyed by the field that identifies it and names its key or log. */
 export const WRITES = {
   put: z.strictObject({ put: Key, value: Value, ...keyOptions }).meta({ id: 'PutWrite' }),
   delete: z.strictObject({ delete: Key, ifRevision }).meta({ id: 'DeleteWrite' }),

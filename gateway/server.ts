@@ -19,18 +19,18 @@ import type { GatewayMetrics } from './metrics.ts';
 import { badRequest, type Problem, problem, problemOf } from './problem.ts';
 import { SlowReaders } from './stream-writer.ts';
 
-/** Open connections, including TLS handshakes. */
+/** The maximum number of open connections, including TLS handshakes. */
 export const CONNECTIONS_MAX = 2_048;
-/** Pipelined requests on one connection. Beyond it, the connection is closed. */
+/** The maximum number of pipelined requests on one connection. A connection that exceeds it is closed. */
 const PIPELINED_MAX = 32;
-/** The time for the TLS handshake, and for the head of a request. */
+/** The timeout of the TLS handshake, and of receiving a request's headers. */
 const HEADERS_MS_MAX = 10_000;
-/** Enough to upload a 1 MiB record over the slow Wi-Fi of a small board. */
+/** The timeout of receiving a whole request. It allows a small board to upload a 1 MiB record over slow Wi-Fi. */
 const REQUEST_MS_MAX = 60_000;
 const KEEP_ALIVE_MS = 30_000;
 /** After this idle time, TCP keepalive probes whether the client is still there. */
 const TCP_KEEP_ALIVE_MS = 10_000;
-/** How long a client has to read the refusal of an unreadable request. */
+/** How long a client has to read the error response to a malformed request. */
 const LINGER_MS = 2_000;
 
 const COUNTED = ['requests.ok', 'requests.refused', 'requests.unknown', 'streams', 'connections_refused'];
@@ -84,7 +84,7 @@ export class GatewayServer extends HttpServer {
     numbers.registerGauge('readers_cut', () => this.#shared.slow.cut);
   }
 
-  /** New connections get this certificate; open ones continue. */
+  /** Replaces the certificate for new connections. Open connections are not affected. */
   renew(certificate: Certificate): void {
     (this.server as SecureServer).setSecureContext(certificate);
   }

@@ -4,8 +4,8 @@
  * Invariants:
  * - A write waits until the client has drained the previous one, so a slow client costs one chunk of memory.
  * - A client that reads nothing for STALLED_CHECKS_MAX checks is disconnected. It can resume where it was.
- * - If slow clients together buffer more than BEHIND_BYTES_MAX, they are disconnected sooner. Their number alone is no
- *   reason: many of them exhaust the kernel's socket memory, which then delays healthy clients for seconds too.
+ * - If slow clients together buffer more than BUFFERED_BYTES_MAX, they are disconnected sooner. Their number is not
+ *   limited: when the kernel runs out of socket memory, healthy clients also look slow for seconds.
  * - The limit counts checks, not time, so a stall of the gateway itself costs a client at most one check.
  */
 
@@ -17,9 +17,9 @@ import { breakOff } from '../http/messages.ts';
 const CHECK_INTERVAL_MS = 1_000;
 /** A reader that accepts no data for this many seconds is disconnected. */
 const STALLED_CHECKS_MAX = 20;
-/** The same, while more than BEHIND_BYTES_MAX is buffered. */
+/** Replaces STALLED_CHECKS_MAX while more than BUFFERED_BYTES_MAX is buffered. */
 const PRESSURE_CHECKS_MAX = 2;
-/** Output that is buffered for all slow readers together. */
+/** The limit on the output that is buffered for all slow readers together. */
 const BEHIND_BYTES_MAX = 96 * 1_048_576;
 
 /** The client disconnected, or was disconnected for being too slow. */
@@ -82,7 +82,7 @@ export class StreamWriter {
     if (response.destroyed) this.end();
   }
 
-  /** Aborts the signal. The connection stays open, so `push` can still give the reason. */
+  /** Aborts `signal`. The connection stays open, so `push` can still send a last line with the reason. */
   end(reason: unknown = new ReaderGone()): void {
     this.#slow.remove(this);
     this.#closed.abort(reason);

@@ -15,7 +15,7 @@ import {
 } from '../core/cli/index.ts';
 import { parseEntries, parseTokens, RIGHTS, type Right, readTokensFile, type TokenEntry } from './tokens.ts';
 
-/** How long a command waits for another one that edits the file. */
+/** How often a command tries to lock the file while another command is editing it. */
 const LOCK_ATTEMPTS = 100;
 const LOCK_PAUSE_MS = 50;
 

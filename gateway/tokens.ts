@@ -19,10 +19,11 @@ export type Right = (typeof RIGHTS)[number];
 
 export interface Principal {
   readonly name: string;
-  /** False for clients that need no token. */
+  /** Whether the client presented a known API token. False for the anonymous principal. */
   readonly isNamed: boolean;
+  /** The principal's rights. */
   readonly may: readonly Right[];
-  /** Null allows all names. */
+  /** The name prefixes that the principal is limited to, or null for all names. */
   readonly prefixes: readonly string[] | null;
 }
 

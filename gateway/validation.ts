@@ -5,7 +5,10 @@ import type * as z from 'zod';
 import { KEY_CHARACTERS_MAX, SLOTS_MAX } from '../core/cli/index.ts';
 import { badRequest, type Problem, refused } from './problem.ts';
 
-/** Rules that the servers have too. The gateway refuses with the servers' reason, which is a key's first word. */
+/**
+ * Descriptions of the rules that the servers enforce too. The first word of each key is the reason that the servers
+ * would give, and the gateway refuses with it.
+ */
 const RULES: Readonly<Record<string, string>> = {
   'bad-name': 'a name: 1 to 64 of A-Z a-z 0-9 . _ - that do not begin with "."',
   'bad-name of a lock': 'a name: 1 to 64 of A-Z a-z 0-9 . _ - / : that do not begin with "."',
@@ -17,12 +20,12 @@ const RULES: Readonly<Record<string, string>> = {
   malformed: '32 hexadecimal digits in lower case',
 };
 
-/** Validates input. Throws a Problem that names `what` and the field at fault. */
+/** Validates input. Throws a Problem that names the input (`inputName`) and the invalid field. */
 export function validate<T>(schema: z.ZodType<T>, input: unknown, what: string): T {
   const result = schema.safeParse(input);
   if (result.success) return result.data;
   const { issues } = result.error;
-  // A misspelt field also shows as a missing one. The misspelling is the cause.
+  // A misspelt field causes two issues, an unknown field and a missing one. Report the unknown field.
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? (issues[0] as z.core.$ZodIssue);
   throw problemOfIssue(issue, input, what);
 }

@@ -66,7 +66,7 @@ export class Connections<Connection> {
     );
     const first = (state: State): Connection | undefined =>
       fromBusiest.find(([, entries]) => entries.state === state)?.[0];
-    // A request in flight outranks another connection from the same address, but not the first from a new address.
+    // A busy connection is evicted only for a new connection from another address. Otherwise the new one is refused.
     const busy = busiest === from ? undefined : (first('working') ?? first('holding'));
     return first('idle') ?? first('answering') ?? busy ?? newest;
   }

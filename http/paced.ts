@@ -2,7 +2,9 @@
 
 import type { Clock } from 'bramble';
 
-/** A result stays valid for this many times its cost, so an expensive call takes a bounded share of the time. */
+/**
+ * A result is cached for this many times the duration of its call, so that slow calls run only a fraction of the time.
+ */
 const COST_FACTOR = 5;
 
 /** Shares the outcome of `load` among callers, for at least `validMs` after it has settled. */

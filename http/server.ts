@@ -110,7 +110,7 @@ export abstract class HttpServer {
       if (this.#sockets.get(endpoints) === socket) this.#sockets.delete(endpoints);
     });
     if (victim === null) return;
-    // Its `close` event comes later, and it must not be chosen for eviction again.
+    // Remove the victim now: its `close` event comes later, and until then it could be chosen for eviction again.
     this.#connections.remove(victim);
     this.#options.onEvicted?.();
     this.#drop(victim);
