@@ -38,7 +38,7 @@ export interface AgentConfig {
   readonly hostNames: readonly string[];
   /** Non-fatal configuration problems, logged at startup. */
   readonly warnings: readonly string[];
-  /** An absolute path. */
+  /** The agent's data directory, as an absolute path. */
   readonly directory: string;
   /** Network interface for faults. If null, the agent looks up the route to each peer. */
   readonly interface: string | null;

@@ -64,6 +64,7 @@ export interface FaultView extends FaultRequest {
   readonly node: string;
   readonly peer: string | null;
   readonly direction: 'in' | 'out' | 'both';
+  /** The backend that injects the fault. */
   readonly hand: FaultBackend;
   /** Negative if the fault is still active after its deadline, which triggers an alert. */
   readonly expiresInMs: number;
@@ -89,7 +90,10 @@ export interface NodeView {
   readonly snapshotIndex: number;
   /** 'ok', or the problem that the server reports. */
   readonly health: string;
-  /** Time since the server last responded to this agent, or null if it never has. The other fields are that old. */
+  /**
+   * Time since the server last responded to this agent, or null if it never has. The other fields are from that
+   * response.
+   */
   readonly heardMsAgo: number | null;
 }
 
@@ -156,7 +160,7 @@ export interface StallView {
   readonly ms: number;
   /** The ids of the faults. */
   readonly faults: readonly string[];
-  /** A description of the faults. */
+  /** A human-readable description of the faults. */
   readonly what: string;
 }
 
@@ -268,7 +272,7 @@ export interface NodeReport {
   readonly locks: readonly LockView[] | null;
   readonly faults: readonly FaultView[];
   readonly scenario: ScenarioView | null;
-  /** Counted since the server started. */
+  /** The number of expired leases, and of writes refused for a stale fencing token, since the server started. */
   readonly leaseExpiries: number;
   readonly lateAppendsRefused: number;
   /** Recent lock incidents, oldest first. Absent for servers of earlier releases, which only count them. */
@@ -291,7 +295,7 @@ export interface NodeVitals {
   readonly requestMs: number | null;
   /** The processor's temperature. Null without a sensor. */
   readonly celsius: number | null;
-  /** The firmware's current throttling conditions. Null on other machines than a Raspberry Pi. */
+  /** The firmware's current throttling conditions. Null unless the machine is a Raspberry Pi. */
   readonly throttled: readonly string[] | null;
   readonly limits: readonly { readonly table: string; readonly used: number; readonly limit: number }[];
 }

@@ -49,23 +49,23 @@ export class Connections<Connection> {
   }
 
   setState(connection: Connection, state: State): void {
-    const entries = this.#entries.get(connection);
+    const entry = this.#entries.get(connection);
     // The connection may have been closed meanwhile.
-    if (entries === undefined) return;
+    if (entry === undefined) return;
     this.#entries.delete(connection);
-    this.#entries.set(connection, { ...entries, state });
+    this.#entries.set(connection, { ...entry, state });
   }
 
   #victim(newest: Connection, from: string): Connection {
     const all = [...this.#entries];
     const others = all.filter(([, { state }]) => state !== 'holding');
     const candidates = others.length > this.#max * RESERVED_FRACTION ? others : all;
-    const busiest = mostFrequent(candidates.map(([, entries]) => entries.from));
+    const busiest = mostFrequent(candidates.map(([, entry]) => entry.from));
     const fromBusiest = candidates.filter(
-      ([candidate, entries]) => entries.from === busiest && candidate !== newest,
+      ([candidate, entry]) => entry.from === busiest && candidate !== newest,
     );
     const first = (state: State): Connection | undefined =>
-      fromBusiest.find(([, entries]) => entries.state === state)?.[0];
+      fromBusiest.find(([, entry]) => entry.state === state)?.[0];
     // A busy connection is evicted only for a new connection from another address. Otherwise the new one is refused.
     const busy = busiest === from ? undefined : (first('working') ?? first('holding'));
     return first('idle') ?? first('answering') ?? busy ?? newest;

@@ -48,7 +48,7 @@ export function eventsBetween(before: Observation, after: Observation): EventDet
 
 function leaderEvents(before: ClusterView, after: ClusterView): EventDetails[] {
   if (before.leader === after.leader) return [];
-  // A fault that has just ended may still be the cause.
+  // Include the faults that have just ended, because one of them may have caused the leader change.
   const ended = before.faults.filter((fault) => !after.faults.some(({ id }) => id === fault.id));
   const withEnded = { ...after, faults: [...after.faults, ...ended] };
   const cause = before.leader === null ? '' : ` (${leaderLossCauses(before.leader, withEnded)})`;
@@ -74,19 +74,20 @@ function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): s
     ...(omitHealth ? [] : [`${id}: ${health}`]),
     ...(leader === null ? [...stopped.map(describeFault), ...quorumLoss(nodes)] : []),
   ];
-  // A healthy leader on a busy machine can miss its heartbeats. From outside, that looks like a transfer.
+  // With no known cause: a healthy leader on a busy machine can miss its heartbeats, which the agent cannot distinguish
+  // from a leadership transfer.
   return causes.length > 0 ? causes.join(', ') : `${id} timed out or transferred leadership`;
 }
 
 function quorumLoss(nodes: readonly NodeView[]): string[] {
   const voters = nodes.filter(({ voter }) => voter);
   const responding = voters.filter(({ role }) => role !== 'unknown').length;
-  // A server without a leader knows nothing about its peers, so this needs an agent on every voter.
+  // Count only if every voter has an agent, because a server without a leader does not know which peers are up.
   if (responding > voters.length / 2 || voters.some(({ agent }) => agent === null)) return [];
   return [`${responding} of ${voters.length} servers responding`];
 }
 
-/** Long enough to tolerate a few missed polls, short enough for an interactive display. */
+/** A node is reported as down after this long without a response. That tolerates a few missed polls. */
 const LOST_MS = 2_500;
 
 function nodeEvents(before: ClusterView, after: ClusterView): EventDetails[] {

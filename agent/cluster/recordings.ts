@@ -12,13 +12,14 @@ import { clockShift } from '../collectors/clock-shift.ts';
 import { fault, list, number, readJson, text } from '../collectors/read-json.ts';
 import { type AgedReport, FRESH_MS } from './view.ts';
 
+/** The minimum time between the end of one build and the start of the next. */
 const PAUSE_MS = 500;
-/** The other agent may wait a second for its server, and also for the end of its pause. */
+/** Allows for the other agent waiting a second for its server, and BUILD_GAP_MS after its previous build. */
 const RESPONSE_TIMEOUT_MS = 8_000;
-/** Exceeds the recording of a busy leader in a cluster of nine. */
+/** The size limit of another agent's recording. That of a busy leader in a cluster of nine fits. */
 const RECORD_BYTES_MAX = 16 * 1_048_576;
 
-/** Checked without a schema call per item, because a recording has hundreds of thousands of them. */
+/** An array of numbers, checked without a schema call per item because a recording has hundreds of thousands. */
 const numbers = z.custom<number[]>((value) => Array.isArray(value) && value.every(Number.isFinite));
 const span = { fromMs: number, untilMs: z.nullable(number) };
 const recording = z.object({
@@ -42,7 +43,7 @@ export interface RecordingsOptions {
   readonly others: () => readonly AgedReport[];
 }
 
-/** Coalesces concurrent calls: callers share the next result of `make`, and runs never overlap. */
+/** Coalesces concurrent calls: callers share the next result of `build`, and runs never overlap. */
 function coalesce(clock: Clock, make: () => Promise<Recording>): () => Promise<Uint8Array> {
   let next: Promise<Uint8Array> | null = null;
   let last: Promise<unknown> = Promise.resolve();

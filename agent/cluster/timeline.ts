@@ -32,7 +32,7 @@ const isFrequent = ({ event: { kind } }: StoredEvent): boolean => FREQUENT_KINDS
 
 export class Timeline {
   readonly #now: () => number;
-  /** The most recent events of each class, oldest first. */
+  /** The most recent events of FREQUENT_KINDS, and those of all other kinds. Both lists are oldest first. */
   #frequent: readonly StoredEvent[] = [];
   #infrequent: readonly StoredEvent[] = [];
   #next = 1;

@@ -4,7 +4,7 @@ import type { NodeReport, TimedView } from '../api.ts';
 import type { TrendSample } from '../console/api.ts';
 
 const RETENTION_MS = 15 * 60_000;
-/** Slightly below the poll interval, so that an early poll is not skipped. */
+/** The minimum time between samples. It is slightly below the poll interval, so that an early poll is not skipped. */
 const SAMPLE_EVERY_MS = 900;
 
 export class Trend {

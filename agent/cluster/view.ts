@@ -16,13 +16,16 @@ import type {
 
 export interface AgedReport {
   readonly report: NodeReport;
-  /** Time since the report came. */
+  /** Time since the report was received. */
   readonly msAgo: number;
 }
 
 /** A report older than this is stale. */
 export const FRESH_MS = 3_000;
-/** Agents are polled every second. Beyond this age, a peer that still reaches the node has newer information. */
+/**
+ * Agents are polled every second. If a node's report is older than this, a peer that still reaches the node has newer
+ * information about it.
+ */
 const LATE_MS = 1_200;
 /**
  * A scenario reports to one agent, and fails over to another within this time. Until then, the view keeps the
@@ -171,8 +174,8 @@ function linkViews(nodes: readonly NodeView[], fresh: readonly NodeReport[]): Li
     if (start === undefined) return [];
     // Only the receiver can measure packet loss.
     const end = linkAt(to, from);
-    const isStale = start.sentPerSecond > 0 ? 1 : null;
-    const loss = end === undefined ? null : end.hears ? end.lossInward : isStale;
+    const lossIfNothingArrives = start.sentPerSecond > 0 ? 1 : null;
+    const loss = end === undefined ? null : end.hears ? end.lossInward : lossIfNothingArrives;
     const { roundTripMs, sentPerSecond, hears } = start;
     return [{ from, to, roundTripMs, sentPerSecond, loss, reachable: hears }];
   });

@@ -5,7 +5,7 @@ import type { NodeVitals } from '../api.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import type { MetricsWindow } from '../collectors/status-metrics.ts';
 
-/** Short enough for a chart to show a latency spike where it happened. */
+/** The window of the mean request latency. It is short, so that a chart shows a spike at the right time. */
 const REQUEST_WINDOW_MS = 900;
 
 function meanMs(recent: MetricsWindow, histogram: string, windowMs?: number): number | null {

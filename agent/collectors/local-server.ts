@@ -12,7 +12,7 @@ import { TokenAges } from './token-ages.ts';
 
 /** A local server that takes longer to respond is effectively down. */
 const RESPONSE_TIMEOUT_MS = 1_000;
-/** Covers an election. */
+/** The timeout of requests to the leader. It is long enough for an election. */
 const CLUSTER_TIMEOUT_MS = 2_000;
 /** The most locks that a ClusterView shows. */
 const LOCKS_MAX = 100;

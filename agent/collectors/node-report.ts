@@ -101,7 +101,7 @@ const report = z.object({
   ),
 });
 
-/** The report of a large cluster has some tens of kilobytes. */
+/** The size limit of a report. That of a large cluster has some tens of kilobytes. */
 const REPORT_BYTES_MAX = 1_048_576;
 
 /** Throws if the response is not a report. */

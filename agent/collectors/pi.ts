@@ -66,7 +66,7 @@ export class Pi {
   }
 
   /**
-   * `isFirst` is true for the first agent after boot. Only that agent counts the conditions that occurred before it
+   * `isFirstAgent` is true for the first agent after boot. Only that agent counts the conditions that occurred before it
    * started; a later one would report them as new.
    */
   #count(bits: number, isFirst: boolean): PiHealth['throttled'] {

@@ -6,9 +6,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from 'bramble';
 
-/** Listing 10,000 logs can take longer than a scrape may. The next scrape then gets the result. */
+/**
+ * How long a scrape waits for the gateway. Listing 10,000 logs can take longer; the next scrape then gets the result.
+ */
 const WAIT_MS_MAX = 1_000;
-/** The series outlast an election, whose gap would otherwise resolve a firing alert. */
+/**
+ * How long the last result is exported while requests fail. Otherwise an election would interrupt the series and
+ * resolve a firing alert.
+ */
 const AGE_MS_MAX = 120_000;
 
 export interface RecipeMetrics {
@@ -18,7 +23,7 @@ export interface RecipeMetrics {
     readonly lastSuccessAt: number | null;
     readonly overdue: boolean;
   }[];
-  /** How many of each exceed the gateway's limit. */
+  /** The number of consumers and of jobs that the gateway omitted because of its limit. */
   readonly omitted: { readonly consumers: number; readonly jobs: number };
 }
 

@@ -8,7 +8,9 @@ import type { FaultView, ServerRecording } from '../api.ts';
 import { clockShift } from './clock-shift.ts';
 import { TraceRing } from './trace-ring.ts';
 
-/** More pages than a server buffers. Any remainder is fetched on the next poll. */
+/**
+ * The most trace pages to fetch in one poll, which is more than a server buffers. The next poll fetches any remainder.
+ */
 const PAGES_MAX = 12;
 
 export interface RecorderOptions {
@@ -23,7 +25,7 @@ export interface RecorderOptions {
 export class Recorder {
   readonly #options: RecorderOptions;
   readonly #ring = new TraceRing();
-  /** Identifies the server's current incarnation. `#next` is the sequence number of its next trace event. */
+  /** The server's start time, which changes when it restarts. `#nextSequence` is the number of its next trace event. */
   #startedAtMs: number | null = null;
   #next = 0;
   #shiftMs = 0;

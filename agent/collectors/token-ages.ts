@@ -8,9 +8,10 @@ import type { LockAge } from '../console/api.ts';
 /** After a longer gap between observations, a token may have been issued at any time in the gap. */
 const GAP_MS = 5_000;
 const MARKS_MAX = 2_000;
-/** Thinning keeps an age accurate to this fraction. */
+/** When marks are merged, every age stays accurate to this fraction of itself. */
 const PRECISION = 0.02;
 
+/** A value of the token counter, and when it was first observed. */
 interface Mark {
   readonly token: number;
   readonly atMs: number;
@@ -41,7 +42,7 @@ export class TokenAges {
     this.#marks = kept.reverse();
   }
 
-  /** Null before the first observation. */
+  /** Returns the age of the grant with this token, or null before the first observation. */
   of(token: number, nowMs: number): LockAge | null {
     if (this.#marks.length === 0) return null;
     const mark = this.#marks.find((item) => item.token >= token);

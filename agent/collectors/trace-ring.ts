@@ -13,7 +13,7 @@ export const RECORDED_MS = 180_000;
 const WIDTH = 4;
 /** A server traces 4,500 samples per series in RECORDED_MS, plus a few after each state change. */
 const SERIES_MESSAGES_MAX = 6_000;
-/** Twelve types of messages, in both directions, with ten peers. */
+/** Enough for twelve message types, in both directions, with ten peers. */
 const SERIES_MAX = 240;
 const STATES_MAX = 4_000;
 const SPANS_MAX = 200;

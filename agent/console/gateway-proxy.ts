@@ -1,5 +1,5 @@
 /**
- * Forwards the console's data requests, `/gateway/v1/…`, to a gateway. The page so needs no second origin, and works
+ * Forwards the console's data requests, `/gateway/v1/…`, to a gateway. The page therefore needs no second origin, and works
  * with a gateway that listens only on loopback.
  *
  * Invariants:
@@ -27,7 +27,10 @@ const FORWARDED: Readonly<Record<string, RegExp>> = {
   DELETE: /^\/v1\/(kv|locks)\/[^/]+$/,
 };
 const REQUEST_HEADERS = ['authorization', 'content-type', 'if-match', 'if-none-match'];
-/** A value must never run as a page of the console's origin, or stay in a cache. */
+/**
+ * Added to every relayed response, so that the browser neither caches a stored value nor runs it as a page of the
+ * console's origin.
+ */
 const RESPONSE_HEADERS = {
   'cache-control': 'no-store',
   'content-security-policy': "sandbox; default-src 'none'",
@@ -37,7 +40,7 @@ const RESPONSE_HEADERS = {
 
 const IN_FLIGHT_MAX = 128;
 const VERIFY_TIMEOUT_MS = 5_000;
-/** Longer than the gateway's own timeout, and than the interval of its keep-alive comments. */
+/** The idle timeout of a forwarded request. It exceeds the gateway's request timeout and its keep-alive interval. */
 const IDLE_MS_MAX = 45_000;
 
 export class GatewayProxy {
@@ -113,7 +116,10 @@ async function verify(gateway: string, authorization: string): Promise<IncomingM
   throw new ApiProblem(502, 'gateway-unusable', `The gateway at ${gateway} ${cause}`);
 }
 
-/** Omits the gateway's challenges: Basic would make the browser open a login dialog. */
+/**
+ * Streams the gateway's response to the browser. Omits WWW-Authenticate, because a Basic challenge would open a login
+ * dialog.
+ */
 async function relay(reply: IncomingMessage, response: ServerResponse): Promise<void> {
   const type = reply.headers['content-type'] ?? 'application/octet-stream';
   response.writeHead(reply.statusCode ?? 502, { ...RESPONSE_HEADERS, 'content-type': type });

@@ -15,7 +15,7 @@ import type { WebAddress } from './web-address.ts';
 const LOCKS_VALID_MS = 500;
 const LOGS_VALID_MS = 15_000;
 const ALERTS_VALID_MS = 5_000;
-/** The holders, and the waiters, of one lock in a page. */
+/** The most holders, and the most waiters, that are listed for one lock. */
 const PARTIES_MAX = 1_000;
 
 export interface InventoryOptions {
@@ -60,7 +60,7 @@ export class Inventory {
 
   async nodes(): Promise<NodesView> {
     const { watch, others, grafana } = this.#options;
-    // Not awaited: the page matters most while there is no leader.
+    // Do not wait: without a leader the read would time out, and that is when the Nodes page matters most.
     this.#refreshRecordBytes().catch(() => {});
     const alerts = await this.#alerts();
     const fresh = others.latestReports.filter(({ msAgo }) => msAgo < FRESH_MS).map(({ report }) => report);

@@ -12,7 +12,10 @@ export interface Agent {
 }
 
 const RESPONSE_TIMEOUT_MS = 5_000;
-/** Covers an agent that must first start its guard and then wait for other agents (see remote-agent.ts). */
+/**
+ * The timeout of a request that changes faults. The agent may first have to start its guard and then wait for other
+ * agents (see remote-agent.ts).
+ */
 const MUTATION_TIMEOUT_MS = 150_000;
 
 /** Maps the HTTP status of a refusal to the command's exit code. */

@@ -30,7 +30,7 @@ export interface NetworkTarget {
 }
 
 export interface GuardedFault extends Omit<FaultView, 'expiresInMs' | 'packets'> {
-  /** A time on the machine's monotonic clock, which all its processes share. */
+  /** The fault's deadline on the machine's monotonic clock, which all its processes share. */
   readonly endsAt: number;
   readonly target: ProcessTarget | NetworkTarget;
 }

@@ -115,8 +115,8 @@ class Guard {
       return null;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      // nft is atomic. A failed tc command has cleared its device, or tried to, so ending this fault reapplies the
-      // others.
+      // A failed nft script changes nothing. After a failed tc command the device has been cleared, so the other tc
+      // faults must be applied again, which ending this fault does.
       if (fault.hand === 'tc') {
         await this.#end(({ id }) => id === fault.id);
         return reason;
@@ -175,10 +175,10 @@ class Guard {
         });
       }
     };
-    for (const hand of KERNEL_BACKENDS) {
+    for (const backend of KERNEL_BACKENDS) {
       await attempt(
-        ended.filter((fault) => fault.hand === hand),
-        () => this.#kernel[hand].apply(this.#faultsFor(hand)),
+        ended.filter((fault) => fault.hand === backend),
+        () => this.#kernel[backend].apply(this.#faultsFor(backend)),
       );
     }
     for (const fault of ended) {
@@ -203,16 +203,16 @@ class Guard {
     });
   }
 
-  #faultsFor(hand: KernelBackend): NetworkFault[] {
-    return this.#faults.filter((fault): fault is NetworkFault => fault.hand === hand);
+  #faultsFor(backend: KernelBackend): NetworkFault[] {
+    return this.#faults.filter((fault): fault is NetworkFault => fault.hand === backend);
   }
 
   async #apply(fault: GuardedFault): Promise<void> {
-    const { kind, target, endsAt, hand } = fault;
+    const { kind, target, endsAt } = fault;
     if (target.type === 'network') {
-      const idle = hand === 'tc' ? this.#kernel.tc.idle(fault as NetworkFault) : null;
+      const backend = fault.hand === 'nft' ? 'nft' : 'tc';
+      const idle = fault.hand === 'tc' ? this.#kernel.tc.idle(fault as NetworkFault) : null;
       if (idle !== null) throw new Error(idle);
-      const backend = hand === 'nft' ? 'nft' : 'tc';
       return this.#kernel[backend].apply(this.#faultsFor(backend));
     }
     const { pid } = target;
@@ -225,15 +225,15 @@ class Guard {
 
   async #observed(): Promise<GuardResponse['faults']> {
     const seen: (GuardedFault & { packets: number | null })[] = [];
-    for (const hand of KERNEL_BACKENDS) {
-      const faults = this.#faultsFor(hand);
+    for (const backend of KERNEL_BACKENDS) {
+      const faults = this.#faultsFor(backend);
       // A failed query, for example on an overloaded machine, must not end the faults.
-      const counts = await this.#kernel[hand].packets(faults).catch(() => new Map<string, null>());
+      const counts = await this.#kernel[backend].packets(faults).catch(() => new Map<string, null>());
       // A partition that the kernel has expired has ended, regardless of the local deadline.
-      const active = faults.filter(({ id }) => hand === 'tc' || counts.get(id) !== null);
+      const active = faults.filter(({ id }) => backend === 'tc' || counts.get(id) !== null);
       seen.push(
         ...active.map((fault) => {
-          const idle = hand === 'tc' ? this.#kernel.tc.idle(fault) : null;
+          const idle = backend === 'tc' ? this.#kernel.tc.idle(fault) : null;
           const packets = this.#count(fault.id, counts.get(fault.id));
           return { ...fault, packets, ...(idle === null ? {} : { idle }) };
         }),

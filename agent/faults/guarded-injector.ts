@@ -32,7 +32,7 @@ interface Guard {
 export interface GuardedInjectorOptions {
   /** The program's entry file, or null in a single-file binary. */
   readonly entry: string | null;
-  /** An absolute path. */
+  /** The agent's data directory, as an absolute path. */
   readonly directory: string;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -94,7 +94,8 @@ export class GuardedInjector {
   }
 
   /**
-   * Does not wait for a guard that is still starting: it has no faults yet, and waiting would stall the cluster view.
+   * Returns the guard's active faults. Does not wait for a guard that is still starting: it has no faults yet, and
+   * waiting would stall the cluster view.
    */
   async list(): Promise<readonly FaultView[]> {
     if (this.#guard?.isReady !== true) return [];
@@ -106,9 +107,9 @@ export class GuardedInjector {
     return { ...fault, expiresInMs: Math.round(endsAt - this.#options.clock.now()) };
   }
 
-  async #send(send: RequestBody): Promise<GuardResponse> {
+  async #send(body: RequestBody): Promise<GuardResponse> {
     const guard = this.#guard ?? this.#start();
-    const request: GuardRequest = { number: this.#number++, ...send };
+    const request: GuardRequest = { number: this.#number++, ...body };
     const response = await new Promise<GuardResponse>((resolve, reject) => {
       guard.waiting.set(request.number, { resolve, reject });
       guard.child.stdin?.write(`${JSON.stringify(request)}\n`);
@@ -120,7 +121,6 @@ export class GuardedInjector {
     return response;
   }
 
-  /** Cancels the idle timeout. */
   #cancelIdleTimer(): void {
     this.#idleTimer?.cancel();
     this.#idleTimer = null;

@@ -32,7 +32,7 @@ import { serverProcess } from './server-process.ts';
 
 /** Only agents that responded within this time are contacted. */
 const RESPONSIVE_MS = 3_000;
-/** How long a fault's split is remembered beyond the fault's TTL. */
+/** How long after a fault expires the agent remembers which two-sided partition (split) it belongs to. */
 const SPLIT_GRACE_MS = 60_000;
 
 export interface NodeFaultsOptions {
@@ -58,7 +58,10 @@ export class NodeFaults {
    * until then they affect only that server.
    */
   readonly #pendingClears = new Set<string>();
-  /** The split of each server-injected fault, by fault id. The server itself does not know about splits. */
+  /**
+   * The two-sided partition (split) that each server-injected fault belongs to, by fault id. The server does not store
+   * this.
+   */
   readonly #splits = new Map<string, { readonly split: Split; readonly endsAt: number }>();
 
   constructor(options: NodeFaultsOptions) {
@@ -79,9 +82,9 @@ export class NodeFaults {
     let remaining = active;
     for (const id of this.#pendingClears) {
       if (remaining.some((item) => item.id === id)) {
-        const serverFaultCache = await this.#options.server.client.faults.clear(id).catch(() => null);
-        if (serverFaultCache === null) continue;
-        remaining = serverFaultCache;
+        const afterClear = await this.#options.server.client.faults.clear(id).catch(() => null);
+        if (afterClear === null) continue;
+        remaining = afterClear;
       }
       this.#pendingClears.delete(id);
     }
@@ -161,7 +164,7 @@ export class NodeFaults {
     throw failed.reason;
   }
 
-  /** Clears all cuts of a split on all nodes with a known agent. */
+  /** Clears all link cuts of a two-sided partition, on all nodes with a known agent. */
   async #heal(id: string): Promise<void> {
     const elsewhere = this.#options.others.latestReports.flatMap(({ report }) => report.faults);
     const cuts = [...(await this.list()), ...elsewhere].filter(({ split }) => split?.id === id);

@@ -14,7 +14,7 @@ import type { Stream } from './server.ts';
 
 export const EVENTS_TYPE = 'text/event-stream';
 
-/** Enough for a classroom with two tabs per student. */
+/** The maximum number of subscribers: enough for a classroom with two tabs per student. */
 const READERS_MAX = 64;
 /** A subscriber with a larger backlog is disconnected. It reconnects and requests the events it missed. */
 const BACKLOG_BYTES_MAX = 1_048_576;

@@ -7,7 +7,7 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Clock } from 'bramble';
 
 const NONCE_TTL_MS = 60_000;
-/** Only clients with the token consume nonces, at no more than 20 per second and address. */
+/** The limit on stored nonces. Only clients with the token can use nonces, at most 20 per second from each address. */
 const USED_MAX = 20_000;
 
 export class Nonces {

@@ -78,7 +78,7 @@ export function routes(options: RoutesOptions): Route {
     const route = AGENT_ROUTES[ONE_FAULT.test(path) ? '/api/faults/{id}' : path];
     if (route === undefined) throw notFound(`There is no ${path}`);
     const methods = Object.keys(route).flatMap((name) => (name === 'GET' ? READ_METHODS : name));
-    // Check the method before the token: no token would make it valid.
+    // Check the method first, so that an unsupported method gets 405 and not 401.
     if (!methods.includes(method)) {
       const allow = methods.join(', ');
       throw new ApiProblem(405, 'not-allowed', `${path} does not take ${method}, only ${allow}`, { allow });

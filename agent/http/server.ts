@@ -17,7 +17,7 @@ import { ApiProblem, badRequest } from './problem.ts';
 
 const BODY_BYTES_MAX = 65_536;
 const REQUEST_MS_MAX = 10_000;
-/** The console's page has 100 kB, which takes some seconds on a slow connection. */
+/** How long a client has to read a response. The console's 100 kB page takes seconds on a slow connection. */
 const RESPONSE_MS_MAX = 20_000;
 const KEEP_ALIVE_MS = 15_000;
 

@@ -30,7 +30,7 @@ const histogram = (help: string, buckets: readonly number[]): Metric => ({
   buckets,
 });
 
-/** 0.1 ms for a good SSD, up to 10 s for an SD card at its worst. */
+/** Bucket bounds of the fsync latency, in seconds: from 0.1 ms for a good SSD to 10 s for an SD card at its worst. */
 const SYNC_BUCKETS = [0.0001, 0.0003, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
 const REQUEST_BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
 const ELECTION_BUCKETS = [0.1, 0.2, 0.3, 0.5, 0.75, 1, 1.5, 2, 5, 10, 30];

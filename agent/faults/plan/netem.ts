@@ -30,7 +30,7 @@ const PRIOMAP = '1 2 2 2 1 2 0 0 1 1 1 1 1 1 1 1'.split(' ');
 /** The queue limit of one netem qdisc. The server's own shaper has the same limit. */
 export const QUEUED_DATAGRAMS_MAX = 10_000;
 
-/** One peer's band: which datagrams go there, and what happens to them. */
+/** The configuration of one peer's band: the filter that selects its datagrams, and the netem arguments. */
 export interface Leaf {
   readonly band: number;
   readonly match: readonly string[];

@@ -20,24 +20,25 @@ const REMOVE = [`add table ${TABLE}`, `delete table ${TABLE}`];
 
 interface SetRow {
   readonly name: string;
-  readonly way: 'in' | 'out';
+  readonly direction: 'in' | 'out';
   readonly isIpv6: boolean;
 }
 
 const SETS: readonly SetRow[] = [
-  { name: 'in4', way: 'in', isIpv6: false },
-  { name: 'in6', way: 'in', isIpv6: true },
-  { name: 'out4', way: 'out', isIpv6: false },
-  { name: 'out6', way: 'out', isIpv6: true },
+  { name: 'in4', direction: 'in', isIpv6: false },
+  { name: 'in6', direction: 'in', isIpv6: true },
+  { name: 'out4', direction: 'out', isIpv6: false },
+  { name: 'out6', direction: 'out', isIpv6: true },
 ];
 
 /** The peers that a partition cuts off, each with the set that it belongs to. */
-export function cuts(fault: Partition): { readonly set: string; readonly way: PeerEndpoint }[] {
+export function cuts(fault: Partition): { readonly set: string; readonly endpoint: PeerEndpoint }[] {
   const targets = parseEndpoints(fault.target.peers).filter(
     ({ node }) => fault.peer === null || fault.peer === node,
   );
-  return SETS.filter(({ way }) => fault.direction === 'both' || fault.direction === way).flatMap((set) =>
-    targets.filter(({ isIpv6 }) => isIpv6 === set.isIpv6).map((way) => ({ set: set.name, way })),
+  return SETS.filter(({ direction }) => fault.direction === 'both' || fault.direction === direction).flatMap(
+    (set) =>
+      targets.filter(({ isIpv6 }) => isIpv6 === set.isIpv6).map((endpoint) => ({ set: set.name, endpoint })),
   );
 }
 
@@ -49,7 +50,7 @@ export function nftScript(faults: readonly Partition[], now: number): string {
     const elements = faults.flatMap((fault) => {
       const seconds = Math.max(1, Math.ceil((fault.endsAt - now) / 1_000));
       const matching = cuts(fault).filter(({ set }) => set === name);
-      return matching.map(({ way }) => `${way.host} . ${way.port} timeout ${seconds}s`);
+      return matching.map(({ endpoint }) => `${endpoint.host} . ${endpoint.port} timeout ${seconds}s`);
     });
     const type = isIpv6 ? 'ipv6_addr' : 'ipv4_addr';
     const filled = elements.length === 0 ? '' : ` elements = { ${elements.join(', ')} }`;
@@ -92,7 +93,7 @@ export interface NftListing {
  * expired all its elements.
  */
 export function droppedBy(fault: Partition, listing: NftListing): number | null {
-  const targets = new Set(cuts(fault).map(({ set, way }) => `${set} ${way.host} ${way.port}`));
+  const targets = new Set(cuts(fault).map(({ set, endpoint }) => `${set} ${endpoint.host} ${endpoint.port}`));
   const found = listing.nftables.flatMap(({ set }) =>
     (set?.elem ?? []).flatMap(({ elem }) => {
       const key = `${set?.name} ${elem?.val.concat.join(' ')}`;

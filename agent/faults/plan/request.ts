@@ -17,7 +17,7 @@ export const TTL_SECONDS_DEFAULT = 60;
 export const TTL_SECONDS_MAX = 3_600;
 
 const FIELDS = ['kind', 'node', 'peer', 'direction', 'sides', 'ttlSeconds', ...Object.keys(PARAMETER_RANGES)];
-/** An internal field with which one agent tells another the split that a cut belongs to. */
+/** An internal field of requests between agents. It names the two-sided partition that a link cut belongs to. */
 const SPLIT = 'split';
 const NODE = /^[a-z0-9-]{1,32}$/;
 

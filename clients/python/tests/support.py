@@ -19,12 +19,12 @@ ROOT = Path(__file__).resolve().parents[3]
 NODE = os.environ.get("BRAMBLE_TEST_NODE", str(ROOT / "node_modules" / ".bin" / "node"))
 # Another release's entry point runs the same tests against that release.
 MAIN = os.environ.get("BRAMBLE_TEST_MAIN", str(ROOT / "agent" / "main.js"))
-PATIENCE_S = 60
+WAIT_TIMEOUT_S = 60
 SHORTEST_TTL_S = 1.6
 
 
 def eventually(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + WAIT_TIMEOUT_S
     while not condition():
         assert time.monotonic() < deadline, "the condition did not become true"
         time.sleep(0.02)

@@ -6,7 +6,7 @@ import asyncio
 import time
 
 import pytest
-from support import PATIENCE_S, SHORTEST_TTL_S, Relay
+from support import WAIT_TIMEOUT_S, SHORTEST_TTL_S, Relay
 
 import bramble
 
@@ -74,10 +74,10 @@ def test_a_cancelled_holder_or_waiter_leaves_the_lock_free(url: str, name: str) 
         for task in tasks:
             task.cancel()
         await asyncio.wait(tasks)
-        async with client.lock(name, wait=PATIENCE_S):
+        async with client.lock(name, wait=WAIT_TIMEOUT_S):
             pass
 
-    asyncio.run(asyncio.wait_for(main(), PATIENCE_S))
+    asyncio.run(asyncio.wait_for(main(), WAIT_TIMEOUT_S))
 
 
 def test_a_blocked_event_loop_loses_the_lock_and_knows_it(url: str, name: str) -> None:
@@ -95,7 +95,7 @@ def test_a_blocked_event_loop_loses_the_lock_and_knows_it(url: str, name: str) -
         with pytest.raises(bramble.LockLost):
             await lock.release()
 
-    asyncio.run(asyncio.wait_for(main(), PATIENCE_S))
+    asyncio.run(asyncio.wait_for(main(), WAIT_TIMEOUT_S))
 
 
 def test_the_blocking_client_works_inside_a_coroutine(client: bramble.Client, name: str) -> None:

@@ -8,7 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from support import PATIENCE_S, SHORTEST_TTL_S, FakeGateway, Relay, eventually, in_child, problem, response
+from support import WAIT_TIMEOUT_S, SHORTEST_TTL_S, FakeGateway, Relay, eventually, in_child, problem, response
 
 import bramble
 
@@ -62,7 +62,7 @@ def test_shared_holders_keep_an_exclusive_one_out(client: bramble.Client, name: 
 
 def test_threads_that_share_a_semaphore_each_get_a_slot(client: bramble.Client, name: str) -> None:
     semaphore = client.semaphore(name, 2)
-    inside = threading.Barrier(3, timeout=PATIENCE_S)
+    inside = threading.Barrier(3, timeout=WAIT_TIMEOUT_S)
 
     def work() -> bool:
         with semaphore as slot:
@@ -111,7 +111,7 @@ def test_a_forced_release_is_noticed(client: bramble.Client, name: str, noticed_
     lock = client.lock(name, ttl=2 if noticed_by == "renewal" else 3600).__enter__()
     client.force_release(name)
     if noticed_by == "renewal":
-        assert lock.wait_lost(PATIENCE_S)
+        assert lock.wait_lost(WAIT_TIMEOUT_S)
     elif noticed_by == "write":
         with pytest.raises(bramble.LockLost):
             client.put(name, "v", lock=lock)
@@ -125,7 +125,7 @@ def test_a_renewal_without_the_fencing_token_is_a_loss(fake: FakeGateway, token:
     renewal = response(200 if token else 202, {"token": token, "ttlMs": 1000})
     fake.script = [response(200, {"token": 7, "ttlMs": 1000}), renewal]
     lock = bramble.Client(fake.url, watchdog=False).lock("a").__enter__()
-    assert lock.wait_lost(PATIENCE_S)
+    assert lock.wait_lost(WAIT_TIMEOUT_S)
     with pytest.raises(bramble.LockLost, match="fencing token 7"):
         lock.release()
     assert fake.seen[-1].method == "DELETE"
@@ -161,7 +161,7 @@ def test_the_lock_of_a_killed_process_passes_on_before_its_ttl(client: bramble.C
 
     with pytest.raises(AssertionError):
         in_child(holder)()
-    with client.lock(name, wait=PATIENCE_S):
+    with client.lock(name, wait=WAIT_TIMEOUT_S):
         assert client.get(name) is None
     os.close(reader)
     os.close(writer)

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
-from support import PATIENCE_S, Relay, eventually
+from support import WAIT_TIMEOUT_S, Relay, eventually
 
 import bramble
 from bramble import Add, Client, ConsumerContext, ElectionState, JobContext, Leader, Put, Record
@@ -70,7 +70,7 @@ def test_lock_names_have_slashes_and_colons(client: Client, name: str, suffix: s
 
 
 def test_an_observer_follows_the_leaders(client: Client, name: str) -> None:
-    states = client.observe(name, timeout=PATIENCE_S)
+    states = client.observe(name, timeout=WAIT_TIMEOUT_S)
     assert next(states) == ElectionState(True, None)
     with client.campaign(name, "grün") as first:
         assert next(states).leader == client.leader(name) == (name, "grün", first.token)
@@ -164,7 +164,7 @@ def test_a_commit_whose_response_is_lost_is_applied_once(client: Client, relay: 
 
     fill(client, name, "a")
     with ThreadPoolExecutor() as pool, Client(relay.url, timeout=1, watchdog=False) as far:
-        consumer = pool.submit(far.consume, name, "reader", handle, follow=False, ttl=PATIENCE_S)
+        consumer = pool.submit(far.consume, name, "reader", handle, follow=False, ttl=WAIT_TIMEOUT_S)
         eventually(lambda: consumer.done() or len(set(re.findall(rb"/v1/writes\S*", relay.requests))) > 2)
         relay.drops_responses = False
         consumer.result()
@@ -270,9 +270,9 @@ def test_the_recipes_work_with_asyncio(url: str, name: str) -> None:
     async def main() -> None:
         client, committed = bramble.AsyncClient(url), asyncio.Event()
         async with await client.campaign(name, "a") as leadership, await client.register(name, "b"):
-            state = await client.observe(name, timeout=PATIENCE_S).__anext__()
+            state = await client.observe(name, timeout=WAIT_TIMEOUT_S).__anext__()
             assert state.leader == Leader(name, "a", leadership.fence.token)
-            assert (await client.watch_service(name, timeout=PATIENCE_S).__anext__()).instances[0].address == "b"
+            assert (await client.watch_service(name, timeout=WAIT_TIMEOUT_S).__anext__()).instances[0].address == "b"
         assert (await client.leader(name), await client.instances(name)) == (None, [])
 
         async def handle(_: Record, context: bramble.AsyncConsumerContext) -> None:
@@ -282,7 +282,7 @@ def test_the_recipes_work_with_asyncio(url: str, name: str) -> None:
         await client.create_log(name)
         consumer = asyncio.create_task(client.consume(name, "reader", handle))
         result = await client.once(name, lambda _: client.append(name, "x"), every=DAY)
-        await asyncio.wait_for(committed.wait(), PATIENCE_S)
+        await asyncio.wait_for(committed.wait(), WAIT_TIMEOUT_S)
         consumer.cancel()
         await asyncio.wait([consumer])
         assert (result.value, await client.get(name)) == (0, "1")

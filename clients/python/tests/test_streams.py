@@ -7,7 +7,7 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from support import PATIENCE_S, FakeGateway, Relay, eventually, free_port, problem, response
+from support import WAIT_TIMEOUT_S, FakeGateway, Relay, eventually, free_port, problem, response
 
 import bramble
 
@@ -60,7 +60,7 @@ def test_a_follower_of_new_records_misses_none(client: bramble.Client, relay: Re
         relay.cut()
         relay.drops_responses = False
         client.append(name, "newer")
-        assert first.result(PATIENCE_S).text == "new"
+        assert first.result(WAIT_TIMEOUT_S).text == "new"
 
 
 def test_a_follower_of_a_deleted_log_gets_an_error(client: bramble.Client, name: str) -> None:
