@@ -158,8 +158,8 @@ export const ALERTS: readonly Alert[] = [
 ];
 
 /**
- * The alerts as Prometheus reads them. `forSecondsMax` lets them fire sooner, for a test that cannot wait for
- * minutes.
+ * Returns the alerts in the format of a Prometheus rule file. `forSecondsMax` caps their `for` durations, so that a
+ * test need not wait for minutes.
  */
 export function ruleGroups({ forSecondsMax = Number.POSITIVE_INFINITY } = {}) {
   const rules = ALERTS.map(({ name, severity, expression, forSeconds, summary }) => ({

@@ -28,7 +28,7 @@ export const NODE_SCOPE: Scope = { ...CLUSTER_SCOPE, matchers: 'cluster="$cluste
 
 export const ALERT_SCOPE: Scope = { matchers: '', window: '5m', period: '15m', interval: '5s' };
 
-/** An owner's Prometheus also has node_exporter series of other machines. These matchers select bramble's targets. */
+/** A shared Prometheus also has node_exporter series of other machines. These matchers select bramble's nodes. */
 const OWN_MACHINES = 'job=~"node|bramble-nodes",cluster!="",node!=""';
 const DISKS = 'device=~"mmcblk[0-9]+|sd[a-z]+|vd[a-z]+|nvme[0-9]+n[0-9]+"';
 /** The file systems of the OS and of bramble's data. Others, such as a full media disk, are ignored. */
@@ -70,13 +70,15 @@ function promqlFor({ matchers, window, period, interval }: Scope) {
 
 type Promql = ReturnType<typeof promqlFor>;
 
-/** The alerts that fire. */
+/** Expressions for the firing alerts. */
 function alertExpressions(promql: Promql) {
   const { series, byCluster, highest, zero } = promql;
   const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
   return {
     alerts,
-    /** In a one-day graph, an alert that started a minute ago is too narrow to see. */
+    /**
+     * The number of alerts that are firing now. A one-day graph would be too coarse to show one that has just started.
+     */
     alertsNow: `${byCluster('count', series('ALERTS', 'alertstate="firing"'))} or ${zero}`,
     /** Includes a row that is 0 while no alert fires. */
     alertRows: `${alerts} or label_replace(${zero} unless on (cluster) (${alerts}), "alertname", "No alert", "", "")`,
@@ -176,7 +178,10 @@ function limitExpressions(promql: Promql) {
   const { series, byNode, window } = promql;
   const share = `${series('bramble_table_used')} / ${series('bramble_table_limit')}`;
   return {
-    /** A server without a leader may be cut off or removed, and its tables out of date. */
+    /**
+     * The used fraction of each table. Only servers with a leader count: the others may be partitioned or removed, with
+     * stale tables.
+     */
     tableUse: `max by (cluster, table) (${share} and on (cluster, node) ${series('bramble_has_leader')} == 1)`,
     internalErrors: byNode('sum', `increase(${series('bramble_internal_errors_total')}[${window}])`),
   };
@@ -202,7 +207,7 @@ function networkExpressions(promql: Promql) {
     /** The mean over a sender's links. A partitioned node stands out, although its peers also lose datagrams to it. */
     lossOfSender: byNode('max', `label_join(avg by (cluster, peer) (${lossOfLinks}), "node", "", "peer")`),
     socketDrops: byNode('sum', rate('bramble_socket_drops_total')),
-    /** Drops of all programs on the node. */
+    /** UDP receive buffer drops of all programs on the node. */
     udpDrops: byNode('max', rate('node_netstat_Udp_RcvbufErrors')),
     datagramsRefused: byNode('sum', rate('bramble_datagrams_refused_total')),
   };
@@ -224,7 +229,7 @@ function diskExpressions(promql: Promql) {
     diskStalled: byNode('max', series('bramble_disk_stalled_seconds')),
     diskFree: byNode('min', series('bramble_disk_free_bytes')),
     diskFull: byNode('max', series('bramble_disk_space_state')),
-    /** The fullest of a node's own disks. */
+    /** The free fraction of the node's fullest disk. */
     storageFree: byNode(
       'min',
       `${series('node_filesystem_avail_bytes', OWN_DISKS)} / ${series('node_filesystem_size_bytes', OWN_DISKS)}`,
@@ -250,8 +255,8 @@ function machineExpressions(promql: Promql) {
       ['== 0', 'unresponsive'],
     ]
       .map(
-        ([is, valueLabels]) =>
-          `label_replace(${byNode('max', series('up', 'job="bramble"'))} ${is}, "board", "${valueLabels}", "", "")`,
+        ([comparison, text]) =>
+          `label_replace(${byNode('max', series('up', 'job="bramble"'))} ${comparison}, "board", "${text}", "", "")`,
       )
       .join(' or ')}`,
     uptime: `time() - ${byNode('max', series('node_boot_time_seconds'))}`,
@@ -267,7 +272,7 @@ function machineExpressions(promql: Promql) {
       'max',
       `${series('bramble_pi_throttled', 'condition="under-voltage"')} or ceil(${series('node_hwmon_in_lcrit_alarm_volts')})`,
     ),
-    /** Counts dips that are too short for a scrape to see. */
+    /** The number of under-voltage events, including those that start and end between two scrapes. */
     underVoltageTimes: byNode(
       'sum',
       `increase(${series('bramble_pi_throttled_total', 'condition="under-voltage"')}[${window}])`,
@@ -334,7 +339,7 @@ function faultExpressions(promql: Promql) {
 function recipeExpressions({ series }: Promql) {
   return {
     consumerLag: `max by (cluster, log, consumer) (${series('bramble_consumer_lag_records')})`,
-    /** All gateways must agree, because each judges by its own clock. */
+    /** 1 only if all gateways report the job as overdue, because each compares with its own clock. */
     jobOverdue: `min by (cluster, name) (${series('bramble_job_overdue')})`,
   };
 }

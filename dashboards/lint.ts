@@ -6,7 +6,7 @@ import type { DashboardJson, PanelJson } from './json.ts';
 import { SERIES_NAMES } from './metrics.ts';
 
 const COLUMNS = 24;
-/** How many letters of a title fit in each column, on a page that is 1280 pixels wide. */
+/** How many characters of a panel's title fit in one grid column, on a page that is 1280 pixels wide. */
 const TITLE_PER_COLUMN = 5;
 const UNITS: ReadonlySet<unknown> = new Set(Object.values(grafanaUnits));
 /** Panel types whose colours signal health, so they need thresholds or value mappings. */

@@ -9,7 +9,7 @@ import { METRICS, type MetricName } from '../agent/metrics/table.ts';
  */
 const NODE_EXPORTER_METRICS = [
   'bramble_backup_last_success_timestamp_seconds', // from the backup timer, through the textfile collector
-  'bramble_backup_max_age_seconds', // likewise
+  'bramble_backup_max_age_seconds', // from the backup timer too
   'node_boot_time_seconds',
   'node_cpu_scaling_frequency_hertz', // Raspberry Pi
   'node_cpu_seconds_total',

@@ -50,7 +50,7 @@ export interface PanelSpec {
   readonly thresholds?: readonly [Color, ...(readonly [number, Color])[]];
   readonly min?: number;
   readonly max?: number;
-  /** The axis reaches at least this far. Otherwise a line of zeros would get an axis up to 100. */
+  /** The minimum upper end of the axis. Without it, Grafana gives a line of zeros an axis up to 100. */
   readonly softMax?: number;
   readonly decimals?: number;
   /** Labels and colours that replace specific values. */
@@ -178,7 +178,7 @@ export function timeSeries(
   const custom = {
     drawStyle: 'line',
     lineInterpolation: style === 'steps' ? 'stepAfter' : 'linear',
-    // In a stack, the line of an outcome that did not occur would cover the line of one that did.
+    // A stacked graph has no lines, because that of a series at 0 would cover the line of the series below it.
     lineWidth: style === 'stacked' ? 0 : 1,
     fillOpacity: style === 'stacked' ? 60 : 8,
     showPoints: 'never',

@@ -9,9 +9,11 @@ export interface Entry {
 }
 
 export interface FaultSpan {
+  /** A description of the fault. */
   readonly what: string;
   /** Null if the fault affected a client. */
   readonly node: string | null;
+  /** The backend that injected the fault, or `client` if a client simulated it. */
   readonly hand: FaultBackend | 'client';
   readonly fromMs: number;
   toMs: number | null;

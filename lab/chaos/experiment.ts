@@ -24,6 +24,7 @@ import { Stage, Stalled } from './stage.ts';
 import { NO_VIOLATIONS } from './summary.ts';
 
 const CLIENTS = 8;
+/** The range of the random pause between a client's operations. */
 const PAUSE_MS = [20, 80] as const;
 const REQUEST_TIMEOUT_MS = 20_000;
 const CHECK_MS_MAX = 30_000;

@@ -23,7 +23,7 @@ export interface LateHolderOptions {
   readonly lock: string;
   readonly log: string;
   readonly emit: Emit;
-  /** Called when the holder is paused. `onAwake` is called when it resumes. */
+  /** Called when the holder is paused. `onResumed` is called when it resumes. */
   readonly onPaused: () => void;
   readonly onAwake: () => void;
 }

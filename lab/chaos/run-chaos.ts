@@ -42,7 +42,7 @@ export async function runChaos(context: Context): Promise<number> {
   }
   const stop = new Stop();
   // The run must clear its faults and delete its logs and keys before the program exits.
-  context.outliveStdout(stop.unread);
+  context.outliveStdout(stop.onStdoutClosed);
   const options = {
     scenario,
     stop,

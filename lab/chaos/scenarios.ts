@@ -111,12 +111,12 @@ async function randomRound(stage: Stage): Promise<void> {
     const kind = random.pick([...NETWORK, ...OTHERS]);
     const peer = random.chance(0.5) ? null : random.pick([...stage.others(node), null]);
     const direction = random.pick(['in', 'out', 'both'] as const);
-    const place = NETWORK.includes(kind) ? { peer, direction } : {};
+    const link = NETWORK.includes(kind) ? { peer, direction } : {};
     const ttlSeconds = random.between(1, 5);
     await stage.inject({
       kind,
       node,
-      ...place,
+      ...link,
       ...FAULT_KINDS[kind].measures(random.fraction()),
       ttlSeconds,
     });
@@ -133,9 +133,9 @@ async function smokeRound(stage: Stage): Promise<void> {
     const node = await stage.leader();
     const [peer = null] = stage.others(node);
     // A leader would hardly notice a partition from one follower alone.
-    const place =
+    const linkAndTtl =
       kind === 'partition' ? { direction: 'in' as const, ttlSeconds: 2 } : { peer, ttlSeconds: 1 };
-    await stage.runFault({ kind, node, ...place, ...FAULT_KINDS[kind].measures(0.5) });
+    await stage.runFault({ kind, node, ...linkAndTtl, ...FAULT_KINDS[kind].measures(0.5) });
   }
   for (const kind of OTHERS) {
     const node = await stage.leader();

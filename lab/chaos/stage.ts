@@ -21,7 +21,7 @@ import { pauseHolder } from './late-holder.ts';
 
 /** The cluster must recover within this time after its faults end. */
 const RECOVERY_MS_MAX = 60_000;
-/** Allows for the startup of a newly bootstrapped cluster. */
+/** How long a run waits for a healthy cluster before its first fault. A new cluster may still be starting. */
 const READY_MS_MAX = 20_000;
 const POLL_INTERVAL_MS = 50;
 const REQUEST_TIMEOUT_MS = 20_000;
@@ -89,7 +89,7 @@ export class Stage {
     return this.#options.tally.now() < this.#endMs;
   }
 
-  /** All nodes but this one, in random order. */
+  /** Returns all nodes except `node`, in random order. */
   others(node: string): string[] {
     return this.nodes
       .filter((other) => other !== node)
@@ -115,14 +115,14 @@ export class Stage {
     const { agents, signal, tally, eventLog, emit } = this.#options;
     signal.throwIfAborted();
     const fromMs = tally.now();
-    const { id, hand, node, kind } = await agents.inject(request);
+    const { id, hand: backend, node, kind } = await agents.inject(request);
     const what = describeFault({ ...request, kind });
     // Log only after the injection, because the agent may refuse the fault.
     emit('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000).replace('.0', '')}`, {
       fault: request,
     });
     const endsMs = tally.now() + request.ttlSeconds * 1_000;
-    const span: FaultSpan = { what, node, hand, fromMs, toMs: null, stillMs: null };
+    const span: FaultSpan = { what, node, hand: backend, fromMs, toMs: null, stillMs: null };
     this.#active = [...this.#active, { id, node, endsMs, span }];
     eventLog.faults.push(span);
   }
@@ -220,16 +220,16 @@ export class Stage {
     const { client, prefix, signal } = this.#options;
     const lock = `${prefix}late-${++this.#holders}`;
     await client.logs.create(lock, { guard: lock });
-    let waitUntilEnded = (): void => {};
+    let recordFaultEnd = (): void => {};
     const violation = await Promise.race([
       pauseHolder({
         ...this.#options,
         lock,
         log: lock,
         onPaused: () => {
-          waitUntilEnded = this.#recordClientFault('the holder of a lock paused', 'process');
+          recordFaultEnd = this.#recordClientFault('the holder of a lock paused', 'process');
         },
-        onAwake: () => waitUntilEnded(),
+        onAwake: () => recordFaultEnd(),
       }),
       aborted(signal).then(() => null),
     ]);
@@ -238,9 +238,16 @@ export class Stage {
   }
 
   /** Records a client-side fault for the report. Call the returned function when the fault ends. */
-  #recordClientFault(what: string, hand: FaultSpan['hand']): () => void {
+  #recordClientFault(what: string, backend: FaultSpan['hand']): () => void {
     const { tally, eventLog } = this.#options;
-    const span: FaultSpan = { what, node: null, hand, fromMs: tally.now(), toMs: null, stillMs: null };
+    const span: FaultSpan = {
+      what,
+      node: null,
+      hand: backend,
+      fromMs: tally.now(),
+      toMs: null,
+      stillMs: null,
+    };
     eventLog.faults.push(span);
     return () => {
       span.toMs = tally.now();
@@ -264,14 +271,14 @@ export class Stage {
     try {
       for (let record = 1; record <= 3; record++) {
         isDropping = true;
-        const waitUntilEnded = this.#recordClientFault('responses to a client dropped', 'client');
+        const recordFaultEnd = this.#recordClientFault('responses to a client dropped', 'client');
         const data = `record ${record}, retransmitted\n`;
         const appended = recorded.append(log, data);
         // If the run is stopped meanwhile, nothing awaits this promise, and its rejection must not end the process.
         appended.catch(() => {});
         await sleep(DROP_RESPONSES_MS, undefined, { signal }).finally(() => {
           isDropping = false;
-          waitUntilEnded();
+          recordFaultEnd();
         });
         const { offset } = await appended;
         emit(

@@ -9,7 +9,7 @@ import { PARENT_PIPE_VARIABLE, spawnSelf } from '../../core/cli/index.ts';
 import { readLines, withoutOwnSettings } from '../local/child.ts';
 import type { Access } from './access.ts';
 
-/** Longer than the default lease of 2 s. */
+/** How long the holder is paused: longer than the default lease of 2 s. */
 const PAUSE_MS = 2_600;
 
 export interface StoppedHolderOptions {
@@ -42,7 +42,7 @@ export class StoppedHolder {
     this.token.catch(() => {});
   }
 
-  /** Pauses the process. `awake` resolves when it has resumed. */
+  /** Pauses the process. `resumed` resolves when it runs again. */
   stop(): { readonly awake: Promise<unknown> } {
     const pid = this.#process.pid as number;
     const script = `sleep ${PAUSE_MS / 1_000}; kill -CONT ${pid}`;

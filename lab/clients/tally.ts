@@ -29,7 +29,7 @@ export class Tally {
     return monotonicMs() - this.#startMs;
   }
 
-  /** Converts a time of the history to milliseconds since the run began. */
+  /** Converts a nanosecond timestamp from the history to milliseconds since the run began. */
   at(ns: string): number {
     return Number(ns) / 1e6 - this.#startMs;
   }

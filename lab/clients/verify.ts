@@ -8,7 +8,7 @@ import { HistoryReader, judge, type Verdict } from '../../sim/index.ts';
 
 /** The checker yields to the event loop this often, so that Ctrl-C is handled. */
 const YIELD_INTERVAL_MS = 50;
-/** A server must have written the plain files of what it has applied within this time. */
+/** How long a server may take to write the records that it has applied to its plain files. */
 const FILES_MS_MAX = 10_000;
 
 export async function checkHistoryFile(path: string, timeoutMs: number): Promise<Verdict> {
@@ -45,7 +45,10 @@ export async function compareFiles(
   }
 }
 
-/** Empty if the file does not exist yet: a server writes the files after the log. */
+/**
+ * Returns the content of a log's plain file. It is empty if the file does not exist yet, since a server writes it
+ * asynchronously.
+ */
 function contents(dataDir: string, log: string): Buffer {
   try {
     return readFileSync(join(dataDir, 'files', log));

@@ -20,7 +20,7 @@ interface View {
 /** Tracks the servers' latest status and reports changes. */
 export class Watcher {
   readonly #emit: Emit;
-  /** By address. The status of an unresponsive server is null. */
+  /** The latest poll result of each server, by address. The status of an unresponsive server is null. */
   readonly #views = new Map<string, View>();
   readonly #lost = new Set<string>();
   #leader: string | null = null;

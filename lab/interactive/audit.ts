@@ -75,11 +75,13 @@ export class Audit {
     this.#emit = emit;
   }
 
-  /** Whether the history is still needed: a check is due (`owed`) or running (`judging`), or it found a violation. */
-  get state(): 'settled' | 'owed' | 'judging' | 'failed' {
-    if (this.#runningCheck !== null) return 'judging';
+  /**
+   * Whether the history is still needed: a check is `due` or running (`checking`), or it found a violation (`failed`).
+   */
+  get state(): 'settled' | 'due' | 'checking' | 'failed' {
+    if (this.#runningCheck !== null) return 'checking';
     if (this.#last?.verdict === 'not-linearizable') return 'failed';
-    return this.#isCheckDue ? 'owed' : 'settled';
+    return this.#isCheckDue ? 'due' : 'settled';
   }
 
   /**

@@ -27,7 +27,7 @@ export async function runLab(context: Context): Promise<number> {
   const monitoring =
     settings.switch('monitoring') && !smoke ? await planMonitoring(localPlaces(context.folder)) : null;
   const stop = new Stop();
-  if (smoke) context.outliveStdout(stop.unread);
+  if (smoke) context.outliveStdout(stop.onStdoutClosed);
   const options = {
     dir,
     nodes: numberInRange(context, 'nodes', 1, NODES_MAX) as number,

@@ -40,7 +40,10 @@ export async function supervise(
   }
 }
 
-/** Starts in the background, because Grafana can take minutes. Returns a function that stops the programs. */
+/**
+ * Starts the monitoring programs in the background, because Grafana can take minutes. Returns a function that stops
+ * them.
+ */
 function startMonitoring(plan: MonitoringPlan, lab: Lab, stop: Stop): () => Promise<void> {
   const monitoring = new Monitoring(plan, lab);
   const starting = monitoring
@@ -58,7 +61,7 @@ class LabStatusBoard implements StatusBoard {
   readonly #agents: Agents;
   #shown: ScenarioView | null = null;
   #shownSince = 0;
-  readonly #standstill = new StallMeter();
+  readonly #stallMeter = new StallMeter();
   /** The last leadership message that was printed. */
   #leadership: string | null = null;
   /** Checks the history of the lab's clients. Null without a workload. */
@@ -88,7 +91,7 @@ class LabStatusBoard implements StatusBoard {
     const { scenario, leader, term } = view;
     const isScenarioRunning = scenario !== null && scenario.name !== NAME && !hasFinished(scenario);
     this.audit?.observe(view, isScenarioRunning, performance.now());
-    this.#standstill.observe(view.faults);
+    this.#stallMeter.observe(view.faults);
     // An agent sends no event for a leader that it finds on its first poll, but the user should still see it.
     if (leader !== null && this.#leadership === null)
       this.#printLeadership(`${leader} is leader, term ${term}`, leader);
@@ -108,7 +111,7 @@ class LabStatusBoard implements StatusBoard {
   }
 
   recordWrite(): void {
-    this.#standstill.recordWrite(performance.now());
+    this.#stallMeter.recordWrite(performance.now());
   }
 
   async report(work: Omit<ScenarioView, 'name' | 'recoveredAfterMs' | 'standstill'>): Promise<string | null> {
@@ -117,10 +120,10 @@ class LabStatusBoard implements StatusBoard {
       shown === null ||
       shown.name === NAME ||
       (hasFinished(shown) && performance.now() - this.#shownSince > VERDICT_MS);
-    const { longestMs: recoveredAfterMs, last } = this.#standstill;
+    const { longestMs: recoveredAfterMs, last } = this.#stallMeter;
     const standstill = last === null ? {} : { standstill: last };
-    // Clients that have stopped for good report no pausable locks, and are not stalled.
-    const stalledForMs = work.pausable === undefined ? null : this.#standstill.ongoingMs(performance.now());
+    // A report without `pausable` means that the clients have stopped permanently, which is not a stall.
+    const stalledForMs = work.pausable === undefined ? null : this.#stallMeter.ongoingMs(performance.now());
     const stall = stalledForMs === null ? {} : { stalledForMs };
     return mayShow
       ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...stall, ...work })

@@ -63,8 +63,8 @@ export interface WorkOptions {
 }
 
 /**
- * Names reserved for the lab's clients. A user's own writes are not in the history, so under these names they would
- * look like violations.
+ * Returns the lock, log and key names that the clients use while they record the history with this number. Users must
+ * not write to these names: their writes are not in the history, and would look like violations.
  */
 function namesOf(history: number): Names {
   const name = (what: string): string => `${PREFIX}${history}-${what}`;
@@ -135,7 +135,7 @@ class Work {
   /** Runs the outstanding check if the lab was stopped during a fault or before its verdict. */
   async #finalCheck(): Promise<void> {
     const { lab, stop, hurry = stop } = this.#options;
-    if (hurry.aborted || !['owed', 'judging'].includes(this.#audit.state)) return;
+    if (hurry.aborted || !['due', 'checking'].includes(this.#audit.state)) return;
     lab.printer.emit('checking', 'checking the history; press Ctrl-C again to skip the check');
     await this.#audit.finish();
   }
@@ -147,7 +147,10 @@ class Work {
     });
   }
 
-  /** Retries until the logs of the new history exist. A user may already have injected a fault. */
+  /**
+   * Retries the preparation of the current history until it succeeds. It can fail if a user has already injected a
+   * fault.
+   */
   async #untilReady(): Promise<void> {
     const { lab, stop } = this.#options;
     for (let tries = 1; !stop.aborted; tries++) {
@@ -159,8 +162,9 @@ class Work {
   }
 
   /**
-   * Creates the logs of a history, and deletes those of an earlier lab or of the history before the previous one.
-   * Resolves to the error, or to null on success.
+   * Prepares the cluster for history number N: creates the logs that its clients append to, and deletes the logs and
+   * keys of history N - 2. For history 1 it deletes those that an earlier lab left behind. Resolves to the error, or to
+   * null on success.
    */
   async #prepare(number: number): Promise<BrambleError | null> {
     const { access } = this.#options.lab;
@@ -229,7 +233,7 @@ class Work {
     const { rotateAtLines = ROTATE_AT_LINES } = this.#options;
     const { lines } = this.#history;
     const { state } = this.#audit;
-    if (state === 'judging') return false;
+    if (state === 'checking') return false;
     return lines >= (state === 'settled' ? rotateAtLines : LINES_MAX);
   }
 
@@ -239,7 +243,7 @@ class Work {
     this.#history = this.#begin();
     this.#number++;
     // A fault that is still active will be checked against the new history only.
-    const uncheckedNote = this.#audit.state === 'owed' ? ', not checked since the last fault began' : '';
+    const uncheckedNote = this.#audit.state === 'due' ? ', not checked since the last fault began' : '';
     const text = `started a new history to keep checks fast; the previous one is ${before}${uncheckedNote}`;
     printer.emit('history', text, { before });
   }

@@ -16,7 +16,9 @@ const STOP_MS_MAX = 5_000;
 
 export interface ChildOptions {
   readonly entry: string | null;
-  /** A pipe that the process keeps open while it runs (see folder.ts), or null. */
+  /**
+   * The pipe that keeps the lab's temporary folder from being removed while the process runs (see folder.ts), or null.
+   */
   readonly hold: Socket | null;
   /** The name of the process in messages, such as `server n1`. */
   readonly what: string;
@@ -24,7 +26,7 @@ export interface ChildOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** The file that gets the process's stderr. */
   readonly logFile: string;
-  /** Called on an unexpected exit after the process was ready. `how` is `with code 1` or `by SIGKILL`. */
+  /** Called on an unexpected exit after the process was ready. `cause` is `with code 1` or `by SIGKILL`. */
   readonly onEnd: (how: string) => void;
 }
 

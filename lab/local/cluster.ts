@@ -241,7 +241,7 @@ export class LabCluster {
     return { id, address, dataDir, agentDir, server, agent };
   }
 
-  /** Restarts a process. For a server, first waits for any hold that its agent has recorded in `agentDir`. */
+  /** Restarts a process. A server that a fault killed stays down until the hold file in `agentDir` expires. */
   async #restart(ended: ExitedProcess): Promise<void> {
     const { what, child, agentDir, how } = ended;
     if (this.#stopping) return;

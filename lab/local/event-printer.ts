@@ -9,7 +9,7 @@ export class EventPrinter {
   /** Events buffered until the lab's description, which must come first, is printed. Null afterwards. */
   #early: (() => void)[] | null;
 
-  /** With `later`, events are buffered until `begin` is called. */
+  /** If `buffered` is true, events are held back until `begin` is called. */
   constructor(context: Context, options: { readonly later: boolean } = { later: false }) {
     this.#context = context;
     this.#json = context.settings.switch('json');

@@ -10,7 +10,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { badConfiguration } from '../../core/cli/index.ts';
 
-/** A guard that has just resumed a server may still be writing, so the shell tries twice. */
+/**
+ * Waits for EOF and removes the folder. It tries twice, because an agent's guard process may still be writing there.
+ */
 const CLEANUP_SCRIPT = 'cat >/dev/null; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
 
 export interface TemporaryFolder {

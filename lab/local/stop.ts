@@ -11,7 +11,7 @@ export class Stop {
   readonly #hurry = new AbortController();
   #receivedSignal: NodeJS.Signals | null = null;
   #failure: string | null = null;
-  #unread = false;
+  #isStdoutClosed = false;
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     // After a single Ctrl-C, the final check may still run.
     if (this.#receivedSignal !== null || signal !== 'SIGINT') this.#hurry.abort();
@@ -41,7 +41,7 @@ export class Stop {
   /** The exit code of a run that was stopped before it finished. */
   get exit(): number {
     if (this.#failure !== null) return EXIT.no;
-    return this.#unread
+    return this.#isStdoutClosed
       ? EXIT.unknown
       : EXIT.signalBase + constants.signals[this.#receivedSignal ?? 'SIGINT'];
   }
@@ -53,8 +53,8 @@ export class Stop {
   }
 
   /** Call this when stdout is closed (`| head`), because nobody could read the verdict. */
-  readonly unread = (): void => {
-    this.#unread = true;
+  readonly onStdoutClosed = (): void => {
+    this.#isStdoutClosed = true;
     this.#hurry.abort();
     this.#controller.abort();
   };

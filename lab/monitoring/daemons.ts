@@ -64,7 +64,7 @@ export class Daemons {
       await sleep(READY_CHECK_MS);
     }
     if (isRunning) return `it is not ready after ${READY_MS_MAX / 1_000} s`;
-    // A temporary lab deletes the log when it ends.
+    // Return the last line of the log, because a temporary lab deletes the file when it ends.
     return readFileSync(logFile, 'utf8').trim().split('\n').at(-1) || 'it exited';
   }
 

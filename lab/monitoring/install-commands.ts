@@ -27,7 +27,7 @@ const APT: Readonly<Record<Program, readonly string[]>> = {
   ],
 };
 
-/** Neither project has an address for its latest archive. */
+/** The download URLs of the release archives. The versions are pinned, because no URL points to the latest one. */
 const ARCHIVES: Readonly<Record<Program, string>> = {
   Prometheus: 'https://github.com/prometheus/prometheus/releases/download/v3.4.1/prometheus-3.4.1',
   node_exporter: 'https://github.com/prometheus/node_exporter/releases/download/v1.9.1/node_exporter-1.9.1',

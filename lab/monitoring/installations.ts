@@ -13,7 +13,7 @@ import { basename, delimiter, dirname, join } from 'node:path';
 import process from 'node:process';
 import { findProgram } from '../../core/node/programs.ts';
 
-/** Where to search. */
+/** The directories and the environment in which to search for the programs. */
 export interface Places {
   /** `/`, except in tests. */
   readonly root: string;
@@ -38,7 +38,7 @@ export interface GrafanaInstallation {
 }
 
 const HOMEBREW_PREFIXES = ['opt/homebrew', 'usr/local', 'home/linuxbrew/.linuxbrew'];
-/** Before 9.4, Grafana had only the second program. */
+/** Before 9.4, Grafana had only `grafana-server`. */
 const GRAFANA_PROGRAMS = ['grafana', 'grafana-server'];
 
 /** Yields the directories that may hold a product's program. It is lazy, since macOS prompts for access to Downloads. */
@@ -50,7 +50,7 @@ function* directoriesOf(
   yield join(root, 'usr', 'share', product, 'bin');
   const prefixes = HOMEBREW_PREFIXES.map((prefix) => join(root, prefix));
   if (environment.HOMEBREW_PREFIX) prefixes.unshift(environment.HOMEBREW_PREFIX);
-  // `opt` also has the formulae that are not linked.
+  // Homebrew's `opt` directory also has the formulae that are not linked into `bin`.
   for (const prefix of prefixes) yield* [join(prefix, 'bin'), join(prefix, 'opt', product, 'bin')];
   for (const parent of [
     workingDirectory,

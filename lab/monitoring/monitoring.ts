@@ -28,7 +28,9 @@ interface Planned<T> {
   readonly url: string;
 }
 
-/** The agents must know the addresses when they start, which is before the programs do. */
+/**
+ * The programs to run, and their addresses. These are chosen in advance, because the agents start first and need them.
+ */
 export interface MonitoringPlan {
   readonly places: Places;
   readonly prometheus: Planned<string> | null;

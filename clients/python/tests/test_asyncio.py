@@ -6,7 +6,7 @@ import asyncio
 import time
 
 import pytest
-from support import WAIT_TIMEOUT_S, SHORTEST_TTL_S, Relay
+from support import SHORTEST_TTL_S, WAIT_TIMEOUT_S, Relay
 
 import bramble
 

@@ -8,7 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from support import WAIT_TIMEOUT_S, SHORTEST_TTL_S, FakeGateway, Relay, eventually, in_child, problem, response
+from support import SHORTEST_TTL_S, WAIT_TIMEOUT_S, FakeGateway, Relay, eventually, in_child, problem, response
 
 import bramble
 

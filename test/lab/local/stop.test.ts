@@ -5,7 +5,7 @@ test('Stop: a run whose output is no longer read ends without a verdict', (t) =>
   const stop = new Stop();
   t.teardown(() => stop.release());
   t.false(stop.signal.aborted);
-  stop.unread();
+  stop.onStdoutClosed();
   t.true(stop.signal.aborted);
   t.is(stop.exit, 3);
 });
@@ -14,7 +14,7 @@ test('Stop: a failure stays a failure, even if the output is closed afterwards',
   const stop = new Stop();
   t.teardown(() => stop.release());
   stop.fail('the disk is gone');
-  stop.unread();
+  stop.onStdoutClosed();
   t.is(stop.exit, 1);
   t.is(stop.failure, 'the disk is gone');
 });
