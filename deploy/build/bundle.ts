@@ -28,12 +28,12 @@ embedPages({ console: () => '${consolePage}', playground: () => '${playgroundPag
 void start(${JSON.stringify(identity)});`;
 }
 
-/** The variable that replaces `import.meta.url` in a file that runs by itself. */
+/** The variable that replaces `import.meta.url` in the npm package's bundle. */
 const OWN_URL = 'bundleUrl';
 
 /**
- * `environment`: variables that the bundle sets at startup, overriding the host's. `isFile`: the host's Node runs the
- * bundle from a file called main.js.
+ * Returns the bundle. `environment`: variables that it sets at startup, overriding the host's. `isForNpm`: the bundle
+ * is for the npm package, where the host's Node runs it from the file main.js.
  */
 export async function bundleProgram(
   identity: Identity,
@@ -64,7 +64,7 @@ export async function bundleProgram(
     legalComments: 'none',
     logLevel: 'warning',
     define: {
-      // Only a checkout uses these two.
+      // Only a checkout needs import.meta.dirname, and the single binary has no URL.
       'import.meta.url': isFile ? OWN_URL : 'undefined',
       'import.meta.dirname': 'undefined',
       // In a checkout the gateway reads this file.
@@ -74,7 +74,7 @@ export async function bundleProgram(
     banner: { js: preamble.join('\n') },
   });
   const { text } = result.outputFiles[0] as OutputFile;
-  // esbuild escapes other characters everywhere but in regular expressions.
+  // esbuild escapes non-ASCII characters everywhere except in regular expressions.
   return Buffer.from(text.replace(/[^\0-\x7f]/g, escaped), 'latin1');
 }
 

@@ -61,7 +61,7 @@ async function bundle(entry: string, plugins: Plugin[]): Promise<Uint8Array> {
     external: ['libsodium'],
     plugins,
   });
-  // esbuild escapes other characters everywhere but in regular expressions.
+  // esbuild escapes non-ASCII characters everywhere except in regular expressions.
   const escaped = (character: string): string =>
     `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return Buffer.from((result.outputFiles[0] as OutputFile).text.replace(/[^\0-\x7f]/g, escaped), 'latin1');

@@ -9,7 +9,7 @@ import { LAUNCHER, launcherAssets } from './launcher.ts';
 import { nodeVersion, type Target } from './node-binary.ts';
 import { CACHE } from './places.ts';
 
-/** One binary for each target, and a few for upgrade tests. Each takes about 110 MB. */
+/** The number of cached binaries: one for each target, and a few for upgrade tests. Each takes about 110 MB. */
 const CACHE_ENTRIES_MAX = 8;
 
 /** The path of the executable in the cache. A caller that wants to change the file must copy it first. */

@@ -3,7 +3,9 @@
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 
-/** Larger than the usual SD card or small SSD of a Pi, and smaller than most desktop disks. */
+/**
+ * A larger device needs --yes. The limit is above the usual SD card or small SSD of a Pi, and below most desktop disks.
+ */
 const SIZE_BYTES_MAX = 300e9;
 
 /** The fields are named after lsblk's columns. */
@@ -73,7 +75,10 @@ function holdsOtherData({ fstype, children = [] }: BlockDevice): boolean {
   return Boolean(fstype) || !['', 'bootfs,rootfs'].includes(children.map(({ label }) => label || '?').join());
 }
 
-/** Built-in SD card readers (mmcblk) often report a fixed medium. */
+/**
+ * Whether the device is an internal disk. A built-in SD card reader (mmcblk) is not, although it often reports a fixed
+ * medium.
+ */
 function isInternal({ path, type, rm, hotplug, tran }: BlockDevice): boolean {
   return type === 'disk' && rm === false && hotplug === false && tran !== 'usb' && !path.includes('mmcblk');
 }

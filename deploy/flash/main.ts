@@ -1,6 +1,6 @@
 // `npm run flash`: prepares an SD card that boots as one node of the inventory, ready for Ansible.
 //
-// Everything that can fail without the SD card's fault happens before the first write to it: the boot partition is
+// Every step that can fail for a reason other than the SD card runs before the first write to it: the boot partition is
 // customized in a temporary file, and merged into the image while that is written.
 
 import { spawnSync } from 'node:child_process';

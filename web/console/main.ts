@@ -18,7 +18,7 @@ import { hmacOfPage } from './hmac.ts';
 import { createLecture } from './lecture.ts';
 import { PageClock } from './page-clock.ts';
 import { startPages } from './pages/app.tsx';
-import { place } from './pages/router.ts';
+import { currentRoute } from './pages/router.ts';
 import { apiToken, readAgent, setApiToken } from './pages/session.ts';
 import { latestView } from './pages/state.ts';
 import { createHeadline, STALE_AFTER_MS } from './panels/headline.ts';
@@ -97,7 +97,7 @@ function draw(): void {
   if (view === null || isSuspended) return;
   const nowMs = clock.now();
   drawHeadline(view, nowMs - viewAtMs, { isUnreachable, restartCommand, token: faultForm.token() });
-  if (place.value.page !== 'cluster') return;
+  if (currentRoute.value.page !== 'cluster') return;
   // Freeze the diagram while disconnected, because the servers may still be healthy.
   const elapsedMs = Math.min(nowMs - viewAtMs, STALE_AFTER_MS);
   const frame: Frame = { view, elapsedMs, nowMs: viewAtMs + elapsedMs, history };
@@ -147,7 +147,7 @@ listen({
     faultForm.update(next);
     draw();
     latestView.set(next);
-    if (place.value.page === 'cluster') drawTimeline({ view: next, elapsedMs: 0, nowMs, history });
+    if (currentRoute.value.page === 'cluster') drawTimeline({ view: next, elapsedMs: 0, nowMs, history });
     if (!isFirst) return;
     document.body.classList.add('ready');
     void loadTrend(nowMs - next.clockMs);

@@ -78,7 +78,10 @@ const PATCH_CHARACTERS_MAX = 1_000;
 const CONTEXT_LINES = 4;
 const CONTEXT_LINES_MAX = 12;
 
-/** The last lines, from the start of a documentation comment if one is near: it says what the code is for. */
+/**
+ * Returns the context to show before a mutated line. It starts at a nearby documentation comment if there is one,
+ * because that explains the code.
+ */
 function leadingContext(lines: readonly string[]): readonly string[] {
   const near = lines.slice(-CONTEXT_LINES_MAX);
   const comment = near.findLastIndex((line) => line.trimStart().startsWith('/**'));

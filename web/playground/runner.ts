@@ -14,7 +14,9 @@ export class Runner {
   #seekTarget: SeekTarget | null = null;
   #commands = 0;
 
-  /** `settle`: see `Events`. */
+  /**
+   * `settle` drains the microtask queue between events, or is null if the caller does (see the simulator's `Events`).
+   */
   constructor(post: (message: FromWorker) => void, settle: (() => void) | null) {
     this.#post = post;
     this.#settle = settle;

@@ -9,7 +9,10 @@
 import type { FromWorker, ToWorker } from './protocol.ts';
 import { Runner } from './runner.ts';
 
-/** Large enough to amortize the cost of a message, and small enough to handle the page's commands promptly. */
+/**
+ * The simulator steps per message: enough to amortize the message's cost, and few enough to handle the page's commands
+ * promptly.
+ */
 const STEPS_PER_MESSAGE = 256;
 /** The interval between progress reports during a long replay. */
 const PROGRESS_MS = 100;

@@ -47,8 +47,9 @@ const LOST_AT = 0.5;
 /** The drag distance that cuts a link. */
 const CUT_DISTANCE = 40;
 const LABELS_MAX = 8;
-/** The offsets of a server's status line from its centre, and of a label below a message from one above it. */
+/** The vertical offset of a server's status line from its centre. */
 const NOTE_BELOW = SERVER_RADIUS + 24;
+/** How far a message's label moves down if there is no room above the message. */
 const LABEL_FLIP = 35;
 const BOLD_LETTER_WIDTH = 8.4;
 

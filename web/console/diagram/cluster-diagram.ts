@@ -30,7 +30,7 @@ const LOSS_SHOWN_MIN = 0.005;
 const SMALL_CLUSTER_MAX = 4;
 /** How far from a link a tap still selects it, in pixels. */
 const HIT_DISTANCE = 15;
-/** In a narrower diagram, a single-line label would overlap the servers. */
+/** The minimum diagram width, in pixels, for full link labels. In a narrower diagram they would overlap the servers. */
 const WIDE_LAYOUT_MIN = 480;
 
 interface Pair {
@@ -80,8 +80,8 @@ function makeButton(element: SVGGElement, select: () => void): SVGGElement {
 }
 
 /** A link's hit area. It covers the server labels, but is visible only while selected. */
-function createLink(pair: Pair, onSelect: (place: FaultTarget) => void): SVGGElement {
-  const place = { type: 'link', from: pair.from, to: pair.to } as const;
+function createLink(pair: Pair, onSelect: (target: FaultTarget) => void): SVGGElement {
+  const target = { type: 'link', from: pair.from, to: pair.to } as const;
   return makeButton(
     svg(
       'g',
@@ -89,7 +89,7 @@ function createLink(pair: Pair, onSelect: (place: FaultTarget) => void): SVGGEle
       svg('polygon', { class: 'reach' }),
       svg('line', { class: 'mark' }),
     ),
-    () => onSelect(place),
+    () => onSelect(target),
   );
 }
 
@@ -206,7 +206,7 @@ function updateLabel(element: SVGGElement, { pair, lines, x, y, anchor }: LinkLa
   setAttributes(element, { class: linkClass(pair) });
 }
 
-function createServer(node: NodeView, onSelect: (place: FaultTarget) => void): SVGGElement {
+function createServer(node: NodeView, onSelect: (target: FaultTarget) => void): SVGGElement {
   return makeButton(
     svg(
       'g',
@@ -226,7 +226,7 @@ function createServer(node: NodeView, onSelect: (place: FaultTarget) => void): S
 interface ServerState {
   readonly node: NodeView;
   /** The server's index in the ring. */
-  readonly place: number;
+  readonly ringIndex: number;
   readonly at: Point;
   readonly faults: readonly FaultView[];
   readonly shownRole: ReturnType<typeof serverState>;
@@ -243,10 +243,10 @@ function describeProblem({ node, faults }: ServerState, elapsedMs: number): stri
 }
 
 function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
-  const { node, place, at } = state;
+  const { node, ringIndex, at } = state;
   const line = truncate(describeProblem(state, elapsedMs) ?? `term ${node.term}`, 24);
   return clampInside(
-    { lines: [line], x: at.x, y: at.y + serverLabelOffset(ring, place), anchor: 'middle' },
+    { lines: [line], x: at.x, y: at.y + serverLabelOffset(ring, ringIndex), anchor: 'middle' },
     ring,
   );
 }
@@ -340,7 +340,7 @@ function createLayers(): Layers {
 
 /** `getViewport` is called before each render. */
 export function createClusterDiagram(
-  onSelect: (place: FaultTarget) => void,
+  onSelect: (target: FaultTarget) => void,
   getViewport: () => Viewport,
 ): ClusterDiagram {
   const layers = createLayers();
@@ -407,10 +407,10 @@ export function createClusterDiagram(
 }
 
 function serverStates(view: ClusterView, ring: Ring, elapsedMs: number): ServerState[] {
-  return view.nodes.map((node, place) => ({
+  return view.nodes.map((node, ringIndex) => ({
     node,
-    place,
-    at: ring.centers[place]!,
+    ringIndex,
+    at: ring.centers[ringIndex]!,
     faults: sortBySeverity(
       view.faults.filter((fault) => fault.node === node.id && !isNetworkFault(fault.kind)),
     ),

@@ -14,7 +14,7 @@ export interface Ring {
   readonly centers: readonly Point[];
 }
 
-/** Each circle has a line of text: below it, or above it if the circle's links lead downwards. */
+/** The height of a server's label. It is below the circle, or above it if the circle's links lead downwards. */
 const TEXT_HEIGHT = 26;
 const LABEL_OFFSET = 14;
 /** The distance from a link's line to the dots that travel beside it. */

@@ -16,7 +16,7 @@ import {
   travelMs,
 } from './ring.ts';
 
-/** About half the frame rate of most screens: smooth enough for dots, at half the cost. */
+/** The time between frames. About 30 frames per second are smooth enough for dots, at half the usual cost. */
 const FRAME_MS = 30;
 const DOT_RADIUS = 2.75;
 

@@ -6,7 +6,7 @@ import type { TimelineEvent, TimelineEventKind } from '../../../agent/api.ts';
 /** Event kinds that a loop can repeat. Every other event gets its own row. */
 const REPEATED: readonly TimelineEventKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
 
-/** Enough for several hours with one fault per minute. */
+/** The limit on rows of events that do not repeat: enough for several hours with one fault per minute. */
 const DISTINCT_ROWS_MAX = 2_000;
 const REPEATED_ROWS_MAX = 500;
 /** Equal events further apart than this get separate rows. */

@@ -13,6 +13,7 @@ export const DURATIONS = [
   { value: 300, label: '5 min' },
 ];
 
+/** For a link, `forth` runs from `from` to `to`, and `back` the reverse. For a server, `forth` is outgoing. */
 export type Direction = 'both' | 'forth' | 'back';
 
 export class FaultDraft {

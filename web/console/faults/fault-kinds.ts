@@ -64,9 +64,9 @@ export function injectLabel(request: FaultRequest): string {
   if (sides !== undefined) return `Split ${sides.map((side) => side.join(', ')).join(' from ')}`;
   const fault = { peer: null, direction: 'both', ...request } as FaultView;
   const isOneWay = fault.direction !== 'both';
-  const place =
+  const targetLabel =
     isNetworkFault(fault.kind) && (fault.peer !== null || isOneWay) ? formatLink(fault) : fault.node;
-  return FAULT_KINDS[fault.kind].order(place, formatAmount(fault));
+  return FAULT_KINDS[fault.kind].order(targetLabel, formatAmount(fault));
 }
 
 /** Replaces fault ids in an agent's message with descriptions, because the page does not show ids. */

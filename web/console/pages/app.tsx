@@ -7,7 +7,7 @@ import { KeysPage } from './keys/keys.tsx';
 import { LocksPage } from './locks/locks.tsx';
 import { LogsPage } from './logs/logs.tsx';
 import { NodesPage } from './nodes/nodes.tsx';
-import { type Place, place, startRouter } from './router.ts';
+import { currentRoute, type Route, startRouter } from './router.ts';
 import { Account, SignIn, useSession } from './sign-in.tsx';
 import { latestView, useCell } from './state.ts';
 
@@ -23,7 +23,7 @@ function Health() {
   );
 }
 
-function Page({ page, parameters }: Place & { readonly page: keyof typeof TITLES }) {
+function Page({ page, parameters }: Route & { readonly page: keyof typeof TITLES }) {
   const session = useSession();
   const scope = session.type === 'signed-in' ? session.scope : null;
   const content = () => {
@@ -51,8 +51,8 @@ function Page({ page, parameters }: Place & { readonly page: keyof typeof TITLES
 
 /** `onChange` is called after each navigation. */
 export function startPages(onChange: () => void): void {
-  place.subscribe(() => {
-    const { page, parameters } = place.value;
+  currentRoute.subscribe(() => {
+    const { page, parameters } = currentRoute.value;
     document.body.dataset.page = page;
     byId('main').hidden = page !== 'cluster';
     byId('page').hidden = page === 'cluster';

@@ -3,7 +3,7 @@
 import { readGateway } from './session.ts';
 import { type Polled, usePolled } from './state.ts';
 
-const POLL_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 export interface Election {
   readonly name: string;
@@ -39,4 +39,4 @@ interface Recipes {
 }
 
 export const useRecipes = (): Polled<Recipes> =>
-  usePolled('recipes', POLL_MS, (signal) => readGateway<Recipes>('recipes', {}, signal));
+  usePolled('recipes', POLL_INTERVAL_MS, (signal) => readGateway<Recipes>('recipes', {}, signal));

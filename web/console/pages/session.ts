@@ -44,14 +44,14 @@ export const hasStatus = (error: unknown, ...statuses: number[]): error is Reque
   error instanceof RequestError && statuses.includes(error.status);
 
 export async function request(path: string, init: RequestInit): Promise<Response> {
-  const doubt = init.method === undefined ? '' : ' The change may or may not have taken effect.';
+  const unknownOutcomeNote = init.method === undefined ? '' : ' The change may or may not have taken effect.';
   const response = await fetch(path, { ...init, redirect: 'error' }).catch(() => {
-    throw new RequestError(0, `The agent did not respond.${doubt}`);
+    throw new RequestError(0, `The agent did not respond.${unknownOutcomeNote}`);
   });
   if (response.ok) return response;
   const { detail, reason, error, mayHaveHappened } = await response.json().catch(() => ({}));
   const message = detail ?? error?.message ?? `The agent returned HTTP ${response.status}`;
-  throw new RequestError(response.status, `${message}.${mayHaveHappened ? doubt : ''}`, reason);
+  throw new RequestError(response.status, `${message}.${mayHaveHappened ? unknownOutcomeNote : ''}`, reason);
 }
 
 type Query = Readonly<Record<string, string | number>>;

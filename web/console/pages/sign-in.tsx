@@ -6,7 +6,7 @@ import { useCell, usePolled } from './state.ts';
 import { Button, Card, Problem } from './widgets.tsx';
 
 /** A revoked token signs the page out within this time. */
-const VERIFY_EVERY_MS = 3_000;
+const VERIFY_INTERVAL_MS = 3_000;
 
 export type Session =
   | { readonly type: 'checking' }
@@ -16,7 +16,7 @@ export type Session =
 
 export function useSession(): Session {
   const token = useCell(apiToken) ?? '';
-  const { value, error } = usePolled<Session>(token, VERIFY_EVERY_MS, async (signal, previous) => {
+  const { value, error } = usePolled<Session>(token, VERIFY_INTERVAL_MS, async (signal, previous) => {
     // Without a valid token, nothing changes until the user enters another.
     if (previous?.type === 'signed-out' && token === '') return previous;
     if (/[^!-~]/.test(token))

@@ -45,8 +45,11 @@ document.addEventListener('visibilitychange', () => isVisible.set(!document.hidd
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** An expensive request is repeated less often, so that an open page takes a bounded share of the cluster's time. */
-const COST_FACTOR = 4;
+/**
+ * The pause after a request is at least this many times its duration, so that an open page puts a bounded load on the
+ * cluster.
+ */
+const PAUSE_FACTOR = 4;
 const INTERVAL_MS_MAX = 30_000;
 
 export interface Polled<T> {
@@ -77,7 +80,7 @@ export function usePolled<T>(
           value = await load(signal, value);
           if (!signal.aborted) setState({ id, value });
           await sleep(
-            Math.max(intervalMs, Math.min(INTERVAL_MS_MAX, COST_FACTOR * (performance.now() - startedAt))),
+            Math.max(intervalMs, Math.min(INTERVAL_MS_MAX, PAUSE_FACTOR * (performance.now() - startedAt))),
           );
         } catch (error) {
           if (!signal.aborted) setState({ id, value, error: (error as Error).message });

@@ -76,7 +76,7 @@ export function Button(props: {
   );
 }
 
-const TYPING_PAUSE_MS = 250;
+const DEBOUNCE_MS = 250;
 
 /** A text field for a parameter of the URL. It returns to the first page of results. */
 export function Filter({
@@ -94,7 +94,7 @@ export function Filter({
     const timer = setTimeout(() => {
       go(linkTo({ [name]: typed, after: null, skip: null }), { replace: true });
       setTyped(null);
-    }, TYPING_PAUSE_MS);
+    }, DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [typed]);
   return (

@@ -100,7 +100,7 @@ interface QueueRow {
   /** When the user requested a pause that has not started yet. */
   requestedAtMs: number;
 }
-/** The lab pauses a holder within about two seconds. */
+/** How long the button shows that a pause is pending. The lab usually pauses a holder within two seconds. */
 const PAUSE_WITHIN_MS = 5_000;
 
 /** Picks the most interesting lock, for a view with room for only one. */

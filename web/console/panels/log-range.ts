@@ -10,7 +10,7 @@ interface IndexSample {
   readonly commitIndex: number;
 }
 
-/** Enough history to find an instant that every server's reports cover. */
+/** How long samples are kept: long enough to find an instant that every server's reports cover. */
 const RETENTION_MS = 10_000;
 
 /**

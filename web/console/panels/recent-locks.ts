@@ -12,8 +12,8 @@ export class RecentLocks {
   #pausable: readonly string[] = [];
 
   /**
-   * The locks whose holder the lab can pause, whether they are held or not. The lab names none during a pause, so this
-   * keeps the last ones.
+   * Returns the locks whose holder the lab can pause, whether they are held or not. The lab reports none during a
+   * pause, so the previous list is used then.
    */
   pausable({ scenario, locks }: ClusterView): readonly LockView[] {
     const named = scenario?.pausable ?? locks.filter(({ pausable }) => pausable).map(({ name }) => name);

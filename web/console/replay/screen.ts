@@ -10,7 +10,7 @@ import { diagramStateAt, flightsWithin, type Playback } from './recording.ts';
 
 /** The diagram's minimum size in SVG units. */
 const SIZE_MIN = { width: 460, height: 480 };
-/** A wider ring would look flat. */
+/** The diagram's maximum aspect ratio. A wider ring would look flat. */
 const ASPECT_MAX = 1.7;
 const EVENTS_SHOWN = 5;
 

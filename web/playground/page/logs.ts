@@ -5,7 +5,7 @@ import type { Choice } from '../world/actions.ts';
 import type { ClusterState, Recording } from '../world/recording.ts';
 import type { ServerView } from '../world/view.ts';
 
-/** As many as fit the width of a tablet. */
+/** The number of entries shown per server: as many as fit the width of a tablet. */
 const CELLS = 10;
 /** Terms cycle through this many colours, so that consecutive terms differ. */
 const COLOURS = 4;

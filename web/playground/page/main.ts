@@ -146,7 +146,7 @@ function showStory(scene: Scene, urlState: UrlState, mutation: MutationPatch | n
   const next = SCENES[SCENES.indexOf(scene) + 1];
   return new Story(byId('story'), {
     scene,
-    mutation: mutation,
+    mutation,
     isFixed: urlState.isFixed,
     setFixed: (isFixed) => show({ scene: scene.name, isFixed }),
     restart: () => show({ scene: scene.name, isFixed: urlState.isFixed }),

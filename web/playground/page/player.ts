@@ -81,7 +81,10 @@ export class Player {
     return this.#timeMs;
   }
 
-  /** Whether the user has rewound. The worker's lead does not indicate this: on a busy machine it can be any size. */
+  /**
+   * Whether the user has rewound. `timeMs < knownMs` would not tell, because the worker also runs ahead during
+   * playback.
+   */
   get isRewound(): boolean {
     return this.#timeMs < this.#shownMs;
   }

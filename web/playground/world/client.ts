@@ -24,7 +24,10 @@ export const LOCK = 'files';
 export const LOG = 'file_0';
 export const KEY = 'x';
 const TTL_MS = 2_000;
-/** Effectively unlimited: a client that timed out would show no result after the user heals a fault. */
+/**
+ * The request timeout, effectively unlimited: a client that timed out would show no result after the user heals a
+ * fault.
+ */
 const TIMEOUT_MS = 86_400_000;
 
 export interface SimClientOptions {

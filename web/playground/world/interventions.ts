@@ -37,7 +37,7 @@ export interface Intervention extends Action {
 }
 
 const HOST = /^[A-Za-z0-9]{1,8}$/;
-/** Far more than an interactive session needs. */
+/** The limit on interventions in a URL, far more than an interactive session needs. */
 const INTERVENTIONS_MAX = 1_000;
 
 /** For example `812~1500.25~cut~n1~n2`. No character needs URL encoding. */

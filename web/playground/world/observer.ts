@@ -15,7 +15,7 @@ import { describeDatagram, describeEntry } from './labels.ts';
 import { Outcomes } from './outcomes.ts';
 import type { ClientView, HighlightKind, LocksView, LogView, ServerView, Update } from './view.ts';
 
-/** The page shows the newest entries only. */
+/** The number of Raft log entries that are reported per server, counted from the newest. */
 const ENTRIES_SHOWN = 60;
 /** A disk whose fsync takes at least this long is shown as slow. */
 const SLOW_MS = 100;
@@ -57,7 +57,7 @@ interface TrackedServer {
   votedFor: string;
   electionAt: number;
   timerFrom: number;
-  /** The last entry of `view.log`. */
+  /** Identifies the end of the log that `view.log` shows, so that a change can be detected. */
   last: string;
 }
 
@@ -77,9 +77,9 @@ export class Observer {
   readonly #entries = new Set<string>();
   readonly #names = new Map<string, string>();
   readonly #outcomes = new Outcomes();
-  #locks = '';
-  #cuts = '';
-  #leader = '';
+  #locksJson = '';
+  #cutsKey = '';
+  #leaderStateKey = '';
   #updates: Update[] = [];
 
   constructor(observed: Observed) {
@@ -153,8 +153,8 @@ export class Observer {
     for (const client of this.#observed.clients) this.#sampleClient(client);
     this.#sampleLocks();
     const cuts = [...this.#observed.cuts];
-    if (cuts.join() === this.#cuts) return;
-    this.#cuts = cuts.join();
+    if (cuts.join() === this.#cutsKey) return;
+    this.#cutsKey = cuts.join();
     this.#add({ type: 'cuts', view: cuts });
   }
 
@@ -307,12 +307,12 @@ export class Observer {
     const fileBytes = best.disk.read(FILE)?.length ?? 0;
     this.#markRejected(inside.raft);
     const key = `${best.node} ${inside.raft.term} ${inside.appliedIndex} ${fileBytes}`;
-    if (key === this.#leader) return;
-    this.#leader = key;
+    if (key === this.#leaderStateKey) return;
+    this.#leaderStateKey = key;
     const view = this.#locksView(best, inside);
     const serialized = JSON.stringify(view);
-    if (serialized === this.#locks) return;
-    this.#locks = serialized;
+    if (serialized === this.#locksJson) return;
+    this.#locksJson = serialized;
     this.#add({ type: 'locks', view });
   }
 

@@ -19,9 +19,9 @@ const LATENCY_MS = [8, 14] as const;
 const SYNC_MS = [4, 9] as const;
 const EVEN_LATENCY_MS = [11, 11] as const;
 const EVEN_SYNC_MS = [6, 6] as const;
-/** Like an SD card during garbage collection. */
+/** The fsync latency of a slow disk, like an SD card during garbage collection. */
 const SLOW_SYNC_MS = [280, 320] as const;
-/** Enough for a few small writes, but not for the server's reserve file. */
+/** The free space of a full disk: enough for a few small writes, but not for the server's reserve file. */
 const FULL_DISK_BYTES = 512;
 
 export class SceneCluster {
@@ -37,7 +37,9 @@ export class SceneCluster {
   onScript: () => void = () => {};
   readonly #syncMs: readonly [number, number];
 
-  /** `settle`: see `Events`. */
+  /**
+   * `settle` drains the microtask queue between events, or is null if the caller does (see the simulator's `Events`).
+   */
   constructor(setting: Setting, settle: (() => void) | null) {
     const prng = new Prng(setting.seed);
     this.events = new Events(settle);

@@ -7,8 +7,8 @@ import { isVisible, sleep, useCell } from '../state.ts';
 import { Badge, Card } from '../widgets.tsx';
 import type { KeyPage } from './api.ts';
 
-const SHOWN_MAX = 12;
-const RENDER_EVERY_MS = 250;
+const CHANGES_SHOWN_MAX = 12;
+const RENDER_INTERVAL_MS = 250;
 const RETRY_MS = 2_000;
 
 interface Change {
@@ -17,7 +17,10 @@ interface Change {
   readonly revision: number;
 }
 
-/** Yields null once the watch is established. Ends at a gap, where the gateway would send all keys. */
+/**
+ * Yields null once the watch is established, and then each change. Ends if the watch has a gap, because the gateway
+ * would then send all keys.
+ */
 async function* watch(prefix: string, signal: AbortSignal): AsyncGenerator<Change | null> {
   const { revision } = await readGateway<KeyPage>('keys', { prefix, limit: 1 }, signal);
   const response = await gateway('kv', { prefix, since: revision, as: 'events' }, { signal });
@@ -35,13 +38,13 @@ export function Changes({ prefix }: { readonly prefix: string }) {
   useEffect(() => {
     const stop = new AbortController();
     let latest = changes;
-    const timer = setInterval(() => setChanges(latest), RENDER_EVERY_MS);
+    const timer = setInterval(() => setChanges(latest), RENDER_INTERVAL_MS);
     void (async () => {
       for (; isActive && !stop.signal.aborted; await sleep(RETRY_MS)) {
         try {
           for await (const change of watch(prefix, stop.signal)) {
             if (change === null) setLive(true);
-            else latest = [change, ...latest.slice(0, SHOWN_MAX - 1)];
+            else latest = [change, ...latest.slice(0, CHANGES_SHOWN_MAX - 1)];
           }
         } catch {
           // The key list reports the cause.

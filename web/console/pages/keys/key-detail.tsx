@@ -8,8 +8,8 @@ import { usePolled } from '../state.ts';
 import { Button, Confirm, Detail, Facts, Problem } from '../widgets.tsx';
 import { deleteKey, type KeyEntry, putKey, readKey } from './api.ts';
 
-const POLL_MS = 1_000;
-const CONFLICT = 412;
+const POLL_INTERVAL_MS = 1_000;
+const PRECONDITION_FAILED = 412;
 
 interface EditorProps {
   readonly initial: string;
@@ -64,7 +64,7 @@ export function NewKey({ prefix, onChange }: { readonly prefix: string; readonly
   const create = async (value: string): Promise<void> => {
     if (key === '') throw new Error('Enter a name for the key.');
     await putKey(key, value, 0).catch((error: unknown) => {
-      throw hasStatus(error, CONFLICT) ? new Error(`The key “${key}” already exists.`) : error;
+      throw hasStatus(error, PRECONDITION_FAILED) ? new Error(`The key “${key}” already exists.`) : error;
     });
     go(linkTo({ new: null, key }));
     onChange();
@@ -108,7 +108,7 @@ function EditKey({ base, onEnd }: { readonly base: KeyEntry; readonly onEnd: () 
       await putKey(base.key, value, revision);
       onEnd();
     } catch (error) {
-      if (!hasStatus(error, CONFLICT, 404)) throw error;
+      if (!hasStatus(error, PRECONDITION_FAILED, 404)) throw error;
       const current = await readKey(base.key, AbortSignal.timeout(10_000));
       setConflict({ current });
       const change = current === null ? 'deleted this key.' : 'changed this key. Its value is now:';
@@ -143,7 +143,9 @@ export function KeyDetail({
     value: entry,
     error,
     refresh,
-  } = usePolled<KeyEntry | null>(name, POLL_MS, (signal, previous) => readKey(name, signal, previous));
+  } = usePolled<KeyEntry | null>(name, POLL_INTERVAL_MS, (signal, previous) =>
+    readKey(name, signal, previous),
+  );
   const [editing, setEditing] = useState<KeyEntry | null>(null);
   const [deleting, setDeleting] = useState<KeyEntry | null>(null);
   const isDisabled = !entry || !allows(scope, 'write', name);
@@ -156,7 +158,7 @@ export function KeyDetail({
   };
   const remove = async (): Promise<void> => {
     await deleteKey(name, deleting!.revision).catch((failure: unknown) => {
-      throw hasStatus(failure, CONFLICT)
+      throw hasStatus(failure, PRECONDITION_FAILED)
         ? new Error('Not deleted: another client has changed this key.')
         : failure;
     });

@@ -11,7 +11,7 @@ import { type KeyPage, type KeySummary, readKeys } from './api.ts';
 import { Changes } from './changes.tsx';
 import { KeyDetail, NewKey } from './key-detail.tsx';
 
-const POLL_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** A folder is a row without a summary. */
 type Row = Partial<KeySummary> & { readonly key: string };
@@ -68,14 +68,17 @@ function Breadcrumbs({ directory }: { readonly directory: string }) {
 
 /** The gateway pages forwards only, so this remembers the page before each cursor. */
 function CursorPager({ after, next }: { readonly after: string; readonly next: string | null }) {
-  const [before] = useState(new Map<string, string>());
+  const [previousCursors] = useState(new Map<string, string>());
   const forward = (): void => {
-    before.set(next!, after);
+    previousCursors.set(next!, after);
     go(linkTo({ after: next }));
   };
   return (
     <div class="pager">
-      <Button isDisabled={after === ''} onClick={() => go(linkTo({ after: before.get(after) || null }))}>
+      <Button
+        isDisabled={after === ''}
+        onClick={() => go(linkTo({ after: previousCursors.get(after) || null }))}
+      >
         Previous
       </Button>
       <Button isDisabled={next === null} onClick={forward}>
@@ -98,14 +101,14 @@ export function KeysPage({
   const selected = parameters.get('key');
   const isAllowed = isInScope(scope, prefix);
   const id = JSON.stringify([query, prefixes]);
-  // Above the token's scope, its prefixes are the only folders.
-  const allowed = {
+  // If the prefix is outside the token's scope, show the token's own prefixes as the only folders.
+  const scopeFolders = {
     keys: [],
     folders: prefixes?.filter((item) => item.startsWith(prefix)) ?? [],
     next: null,
   };
-  const page = usePolled<Omit<KeyPage, 'revision'>>(id, POLL_MS, async (signal) =>
-    isAllowed ? readKeys(query, signal) : allowed,
+  const page = usePolled<Omit<KeyPage, 'revision'>>(id, POLL_INTERVAL_MS, async (signal) =>
+    isAllowed ? readKeys(query, signal) : scopeFolders,
   );
   const directory = prefix.slice(0, prefix.lastIndexOf('/') + 1);
   const empty = query.contains === '' ? 'No key has this prefix.' : 'No key or value contains this.';

@@ -55,7 +55,7 @@ const JOB_COLUMNS: Column<Job>[] = [
   },
 ];
 
-const More = ({ length = 0 }: { readonly length: number | undefined }) =>
+const OmittedNote = ({ length = 0 }: { readonly length: number | undefined }) =>
   length > ROWS_MAX ? <p class="note">And {formatCount(length - ROWS_MAX)} more.</p> : null;
 
 export function ElectionsAndJobs() {
@@ -72,7 +72,7 @@ export function ElectionsAndJobs() {
           stacks
           empty="No periodic job has run."
         />
-        <More length={jobs?.length} />
+        <OmittedNote length={jobs?.length} />
         <Problem text={error} />
       </Card>
       <Card title="Elections">
@@ -83,7 +83,7 @@ export function ElectionsAndJobs() {
           keyOf={({ name }) => name}
           empty="No client election has a leader."
         />
-        <More length={value?.elections.length} />
+        <OmittedNote length={value?.elections.length} />
       </Card>
     </div>
   );

@@ -11,7 +11,7 @@ import { type Column, Table } from '../table.tsx';
 import { Badge, Button, Confirm, Detail, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
 import { ElectionsAndJobs } from './elections-and-jobs.tsx';
 
-const POLL_MS = 700;
+const POLL_INTERVAL_MS = 700;
 
 type Holder = ListedLock['holders'][number];
 
@@ -76,7 +76,7 @@ async function readLock(name: string, signal: AbortSignal): Promise<ListedLock |
 }
 
 function LockDetail({ name }: { readonly name: string }) {
-  const { value: lock } = usePolled(name, POLL_MS, (signal) => readLock(name, signal));
+  const { value: lock } = usePolled(name, POLL_INTERVAL_MS, (signal) => readLock(name, signal));
   const queue = lock?.queue?.map((waiter, at) => ({ ...waiter, position: at + 1 })) ?? [];
   const columns: Column<(typeof queue)[number]>[] = [
     { title: 'Waiter', cell: nameOf },
@@ -127,7 +127,9 @@ export function LocksPage({
   const scope = session.type === 'signed-in' ? session.scope : null;
   const query = { contains: parameters.get('search') ?? '', skip: wholeNumber(parameters.get('skip')) };
   const id = JSON.stringify(query);
-  const { value, error } = usePolled(id, POLL_MS, (signal) => readAgent<LockPage>('locks', query, signal));
+  const { value, error } = usePolled(id, POLL_INTERVAL_MS, (signal) =>
+    readAgent<LockPage>('locks', query, signal),
+  );
   const [releasing, setReleasing] = useState<ListedLock | null>(null);
   const selected = parameters.get('lock');
   const action: Column<ListedLock> = {

@@ -9,7 +9,7 @@ import { type Column, Table } from '../table.tsx';
 import { Badge, Detail, Facts, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
 import { type Log, Records } from './records.tsx';
 
-const POLL_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 const PAGE_ROWS = 50;
 
 function describeRetention({ keep }: Log): string {
@@ -70,13 +70,13 @@ interface ViewProps {
 function OneLog({ logs, consumers, parameters }: ViewProps) {
   const name = parameters.get('log')!;
   const log = logs.value?.find((item) => item.log === name);
-  const absence =
+  const placeholder =
     logs.value === undefined ? 'Loading …' : 'This log does not exist, or the API token cannot read it.';
   return (
     <div class="split">
       {log === undefined ? (
         <section aria-label="Records">
-          <p class="empty">{absence}</p>
+          <p class="empty">{placeholder}</p>
         </section>
       ) : (
         <Records log={log} from={parameters.has('from') ? wholeNumber(parameters.get('from')) : null} />
@@ -102,12 +102,12 @@ function LogList({ logs, consumers, parameters }: ViewProps) {
   const skip = wholeNumber(parameters.get('skip'));
   const order = parameters.get('order') ?? 'size';
   const consumersOf = (log: string) => consumers?.get(log) ?? [];
-  const weight = ({ log, bytes }: Log): number =>
+  const sortKey = ({ log, bytes }: Log): number =>
     order === 'lag' ? Math.max(-1, ...consumersOf(log).map(({ lag }) => lag)) : order === 'size' ? bytes : 0;
   // The gateway sorts by name, which the stable sort keeps among equals.
-  const found = logs.value
+  const matchingLogs = logs.value
     ?.filter(({ log }) => log.toLowerCase().includes(search.toLowerCase()))
-    .sort((a, b) => weight(b) - weight(a));
+    .sort((a, b) => sortKey(b) - sortKey(a));
   return (
     <section aria-label="Log list">
       <div class="toolbar">
@@ -123,13 +123,13 @@ function LogList({ logs, consumers, parameters }: ViewProps) {
             </option>
           ))}
         </select>
-        <Pager skip={skip} size={PAGE_ROWS} total={found?.length ?? 0} />
+        <Pager skip={skip} size={PAGE_ROWS} total={matchingLogs?.length ?? 0} />
       </div>
       <Table
         key={`${skip} ${order} ${search}`}
         label="Logs"
         columns={logColumns(consumersOf)}
-        rows={found?.slice(skip, skip + PAGE_ROWS)}
+        rows={matchingLogs?.slice(skip, skip + PAGE_ROWS)}
         keyOf={({ log }) => log}
         empty={search === '' ? 'There are no logs.' : 'No log has such a name.'}
       />
@@ -138,7 +138,9 @@ function LogList({ logs, consumers, parameters }: ViewProps) {
 }
 
 export function LogsPage({ parameters }: { readonly parameters: URLSearchParams }) {
-  const logs = usePolled('logs', POLL_MS, (signal) => readGateway<readonly Log[]>('logs', {}, signal));
+  const logs = usePolled('logs', POLL_INTERVAL_MS, (signal) =>
+    readGateway<readonly Log[]>('logs', {}, signal),
+  );
   const recipes = useRecipes();
   const consumers = new Map<string, Consumer[]>();
   for (const consumer of recipes.value?.consumers ?? [])

@@ -11,7 +11,7 @@ export interface RecordText {
   readonly text: string;
   readonly isBinary: boolean;
   readonly bytes: number;
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
 }
 
 /** Control characters other than tab and line endings. */
@@ -26,7 +26,7 @@ export function recordText({ data, encoding }: LogRecord, lengthMax: number): Re
       text: data.slice(0, lengthMax).replace(/\n$/, ''),
       isBinary: false,
       bytes: utf8.length,
-      isCut: data.length > lengthMax,
+      isTruncated: data.length > lengthMax,
     };
   const bytes = binary?.length ?? utf8.length;
   const shown = Array.from(
@@ -34,5 +34,5 @@ export function recordText({ data, encoding }: LogRecord, lengthMax: number): Re
     (_, at) => binary?.charCodeAt(at) ?? utf8[at]!,
   );
   const text = shown.map((byte) => byte.toString(16).padStart(2, '0')).join(' ');
-  return { text, isBinary: true, bytes, isCut: bytes > lengthMax };
+  return { text, isBinary: true, bytes, isTruncated: bytes > lengthMax };
 }

@@ -18,9 +18,9 @@ export interface Log {
   readonly keep?: { readonly bytes?: number; readonly ageMs?: number };
 }
 
-const POLL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 const PAGE_RECORDS_MAX = 50;
-/** A page of large records has fewer of them. */
+/** The target size of a page. If the records are large, a page has fewer than PAGE_RECORDS_MAX. */
 const PAGE_BYTES = 2_000_000;
 const PREVIEW_LENGTH = 256;
 
@@ -43,28 +43,28 @@ async function readTail(
   previous: readonly LogRecord[] = [],
 ): Promise<readonly LogRecord[]> {
   const [last] = await readRecords(log, { last: 1 }, signal);
-  const known = previous.at(-1);
-  if (last?.offset === known?.offset && last?.data === known?.data) return previous;
+  const previousLast = previous.at(-1);
+  if (last?.offset === previousLast?.offset && last?.data === previousLast?.data) return previous;
   return readRecords(log, { last: size }, signal);
 }
 
 function RecordRow({ record }: { readonly record: LogRecord }) {
-  const [isWhole, setWhole] = useState(false);
-  const { text, isBinary, bytes, isCut } = useMemo(
-    () => recordText(record, isWhole ? Number.POSITIVE_INFINITY : PREVIEW_LENGTH),
-    [record.data, isWhole],
+  const [isExpanded, setExpanded] = useState(false);
+  const { text, isBinary, bytes, isTruncated } = useMemo(
+    () => recordText(record, isExpanded ? Number.POSITIVE_INFINITY : PREVIEW_LENGTH),
+    [record.data, isExpanded],
   );
   return (
     <li>
       <span class="soft">{formatCount(record.offset)}</span>
       <pre>
         {text}
-        {isCut && ' …'}
+        {isTruncated && ' …'}
       </pre>
       <small>
         {isBinary && <Badge>hex</Badge>} {formatBytes(bytes)}
-        {(isCut || isWhole) && (
-          <Button onClick={() => setWhole(!isWhole)}>{isWhole ? 'Show less' : 'Show all'}</Button>
+        {(isTruncated || isExpanded) && (
+          <Button onClick={() => setExpanded(!isExpanded)}>{isExpanded ? 'Show less' : 'Show all'}</Button>
         )}
       </small>
     </li>
@@ -81,16 +81,18 @@ export function Records({ log, from }: { readonly log: Log; readonly from: numbe
   const first = from === null ? null : Math.max(from, start);
   const { value, error } = usePolled<readonly LogRecord[]>(
     `${first} ${size}`,
-    POLL_MS,
+    POLL_INTERVAL_MS,
     async (signal, previous) => {
       if (first === null) return readTail(name, size, signal, previous);
       return previous?.length === size ? previous : readRecords(name, { from: first, limit: size }, signal);
     },
   );
-  // New records would move the rows under the pointer.
-  const [held, setHeld] = useState<readonly LogRecord[] | undefined>();
+  // The page is frozen while the pointer is over it, because new records would move the rows.
+  const [frozenRecords, setFrozenRecords] = useState<readonly LogRecord[] | undefined>();
   const records =
-    (first === null && held?.some(({ data }) => data.length > PREVIEW_LENGTH) ? held : value) ?? [];
+    (first === null && frozenRecords?.some(({ data }) => data.length > PREVIEW_LENGTH)
+      ? frozenRecords
+      : value) ?? [];
   const shownFrom = first ?? records[0]?.offset ?? count;
   const show = (offset: number | null): void => go(linkTo({ from: offset }));
   const jump = (event: Event): void => {
@@ -98,7 +100,11 @@ export function Records({ log, from }: { readonly log: Log; readonly from: numbe
     show(Number(new FormData(event.currentTarget as HTMLFormElement).get('offset')));
   };
   const status =
-    first !== null ? null : records === held && held !== value ? 'paused under the pointer' : 'following';
+    first !== null
+      ? null
+      : records === frozenRecords && frozenRecords !== value
+        ? 'paused under the pointer'
+        : 'following';
   return (
     <Card title="Records, newest first" actions={status && <Badge tone="good">{status}</Badge>}>
       <div class="toolbar">
@@ -124,8 +130,8 @@ export function Records({ log, from }: { readonly log: Log; readonly from: numbe
       <ol
         class="records"
         aria-label="Records"
-        onPointerEnter={() => setHeld(value)}
-        onPointerLeave={() => setHeld(undefined)}
+        onPointerEnter={() => setFrozenRecords(value)}
+        onPointerLeave={() => setFrozenRecords(undefined)}
       >
         {records.toReversed().map((record) => (
           <RecordRow key={record.offset} record={record} />

@@ -9,7 +9,7 @@ import { readAgent } from '../session.ts';
 import { usePolled } from '../state.ts';
 import { Card } from '../widgets.tsx';
 
-const POLL_MS = 3_000;
+const POLL_INTERVAL_MS = 3_000;
 /** The charts use the shortest period that covers the agent's history, so that they are legible soon after its start. */
 const PERIODS_SECONDS = [60, 180, 360, 900];
 const CHANGES_SHOWN = 3;
@@ -91,7 +91,7 @@ function Leaders({
 }
 
 export function Charts() {
-  const { value } = usePolled('history', POLL_MS, (signal) =>
+  const { value } = usePolled('history', POLL_INTERVAL_MS, (signal) =>
     readAgent<{ samples: readonly TrendSample[] }>('history', {}, signal),
   );
   const samples = value?.samples ?? [];

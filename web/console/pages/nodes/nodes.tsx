@@ -12,10 +12,10 @@ import { type Column, Table } from '../table.tsx';
 import { Badge, Card, Problem } from '../widgets.tsx';
 import { Charts } from './charts.tsx';
 
-const POLL_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 const UNKNOWN = '–';
-/** The alerts use the same threshold. */
-const LIMIT_WARNING = 0.8;
+/** A table is highlighted above this fraction of its limit. The alerts use the same threshold. */
+const LIMIT_WARNING_FRACTION = 0.8;
 const TABLES_IN_BYTES = ['values', 'idempotency-keys'];
 const TONES: Readonly<Record<string, string>> = {
   leader: 'accent',
@@ -31,8 +31,8 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
     const vitals = details?.vitals[node.id];
     return (vitals && format(vitals)) ?? UNKNOWN;
   };
-  const live: typeof vital = (format) => (node) => (isUp(node) ? vital(format)(node) : UNKNOWN);
-  const committed = Math.max(...view.nodes.map(({ commitIndex }) => commitIndex));
+  const liveVital: typeof vital = (format) => (node) => (isUp(node) ? vital(format)(node) : UNKNOWN);
+  const highestCommitIndex = Math.max(...view.nodes.map(({ commitIndex }) => commitIndex));
   const throttling = (node: NodeView) => {
     const conditions = details?.vitals[node.id]?.throttled;
     return conditions?.length ? (
@@ -55,12 +55,12 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
       cell: (node) => (isUp(node) ? (healthProblem(node) ?? 'healthy') : (healthProblem(node) ?? UNKNOWN)),
     },
     { title: 'Version', cell: vital(({ version }) => version) },
-    { title: 'Uptime', kind: 'number', cell: live(({ uptimeMs }) => formatSpan(uptimeMs)) },
+    { title: 'Uptime', kind: 'number', cell: liveVital(({ uptimeMs }) => formatSpan(uptimeMs)) },
     {
       title: 'Lag, entries',
       kind: 'number',
       cell: (node) =>
-        node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, committed - node.commitIndex)),
+        node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, highestCommitIndex - node.commitIndex)),
     },
     {
       title: 'Disk used',
@@ -75,7 +75,7 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
     {
       title: 'fsync',
       kind: 'number',
-      cell: live(({ fsyncMs }) => (fsyncMs === null ? 'idle' : formatDuration(fsyncMs))),
+      cell: liveVital(({ fsyncMs }) => (fsyncMs === null ? 'idle' : formatDuration(fsyncMs))),
     },
     {
       title: 'Temperature',
@@ -94,7 +94,7 @@ function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
           const format = TABLES_IN_BYTES.includes(table) ? formatBytes : formatCount;
           const name = table.replace('-', ' ');
           return (
-            <li key={table} class={used > limit * LIMIT_WARNING ? 'high' : ''}>
+            <li key={table} class={used > limit * LIMIT_WARNING_FRACTION ? 'high' : ''}>
               <span>{name}</span>
               <small>
                 {format(used)} of {format(limit)} · {percent(used / limit)}
@@ -141,11 +141,13 @@ function Alerts({ alerts, grafana }: Pick<NodesView, 'alerts' | 'grafana'>) {
 
 export function NodesPage() {
   const view = useCell(latestView);
-  const { value, error } = usePolled('nodes', POLL_MS, (signal) => readAgent<NodesView>('nodes', {}, signal));
+  const { value, error } = usePolled('nodes', POLL_INTERVAL_MS, (signal) =>
+    readAgent<NodesView>('nodes', {}, signal),
+  );
   const [aligner] = useState(() => new LogAligner());
   const nodes = useMemo(() => aligner.align(view?.nodes ?? [], performance.now()), [view]);
   if (view === null) return <p class="empty">Loading …</p>;
-  const reference = value?.vitals[view.leader ?? view.node] ?? value?.vitals[view.node];
+  const referenceVitals = value?.vitals[view.leader ?? view.node] ?? value?.vitals[view.node];
   return (
     <>
       <section aria-label="Node list">
@@ -162,7 +164,7 @@ export function NodesPage() {
       <Charts />
       {value && (
         <div class="split even">
-          <Limits limits={reference?.limits ?? []} />
+          <Limits limits={referenceVitals?.limits ?? []} />
           <Alerts alerts={value.alerts} grafana={value.grafana} />
         </div>
       )}
