@@ -45,21 +45,21 @@ export async function runAgent(context: Context): Promise<number> {
   // Lock the directory before reverting anything in it, so that another running agent's faults are left alone.
   const directory = await makeOwn(config.directory, logger);
   const server = await openLocalServer({ address: config.server, keyFile: config.keyFile });
-  const others = new OtherAgents(config.node, config.agents);
-  const guarded = new GuardedInjector({
+  const otherAgents = new OtherAgents(config.node, config.agents);
+  const guardedInjector = new GuardedInjector({
     entry: context.entry,
     directory: config.directory,
     clock: nodeClock,
     logger,
   });
-  await guarded.clearLeftovers();
+  await guardedInjector.clearLeftovers();
   const secret: Secret | null =
     config.token === null ? null : { token: config.token, allowClearText: config.sendToken };
   const nodeFaults = new NodeFaults({
     node: config.node,
     server,
-    others,
-    guarded,
+    otherAgents,
+    guardedInjector,
     clock: nodeClock,
     secret,
     kernel: async () => (server.status === null ? null : kernelTarget(server.status, config.interface)),
@@ -74,7 +74,7 @@ export async function runAgent(context: Context): Promise<number> {
     node: config.node,
     clock: nodeClock,
     server,
-    others,
+    otherAgents,
     url: () => (address === null ? null : `http://${address}`),
     faults: async () => {
       const faults = await nodeFaults.list();
@@ -82,8 +82,18 @@ export async function runAgent(context: Context): Promise<number> {
       return faults;
     },
   });
-  const parts = { config, server, others, secret, nodeFaults, faultValues, recorder, watch, pi };
-  const http = new AgentServer(agentRoutes(parts), logger);
+  const components = {
+    config,
+    server,
+    others: otherAgents,
+    secret,
+    nodeFaults,
+    faultValues,
+    recorder,
+    watch,
+    pi,
+  };
+  const http = new AgentServer(agentRoutes(components), logger);
   address = await listen(http, config);
   await watch.start();
   await endFaults(nodeFaults, logger);
@@ -96,7 +106,7 @@ export async function runAgent(context: Context): Promise<number> {
   manager.stopping();
   watch.stop();
   await endFaults(nodeFaults, logger);
-  await guarded.close();
+  await guardedInjector.close();
   await http.close();
   await server.close();
   await removePidFile();

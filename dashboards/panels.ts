@@ -131,7 +131,7 @@ function override(matcher: string, options: string, property: string, value: obj
   return { matcher: { id: matcher, options }, properties: [{ id: property, value }] };
 }
 
-function complete(panel: Panel, spec: PanelSpec, style: PanelStyle): SizedPanel {
+function buildPanel(panel: Panel, spec: PanelSpec, style: PanelStyle): SizedPanel {
   const defaults = fieldConfig(
     spec,
     { ...panel.fieldConfig?.defaults.custom, ...style.custom },
@@ -189,7 +189,7 @@ export function timeSeries(
     axisWidth: spec.axisWidth ?? AXIS_WIDTH,
     ...(spec.softMax === undefined ? {} : { axisSoftMax: spec.softMax }),
   };
-  return complete(new TimeSeries().build(), spec, {
+  return buildPanel(new TimeSeries().build(), spec, {
     options: { legend: LEGEND, tooltip: { mode: 'multi', sort: 'desc' } },
     custom,
     colorMode: 'palette-classic',
@@ -207,7 +207,7 @@ export function timeSeries(
 export function stat(
   spec: PanelSpec & Required<Pick<PanelSpec, 'noData'>> & { readonly show?: 'value' | 'name' },
 ): SizedPanel {
-  return complete(new Stat().build(), spec, {
+  return buildPanel(new Stat().build(), spec, {
     options: {
       colorMode: 'background',
       graphMode: 'none',
@@ -224,7 +224,7 @@ export function stat(
 
 /** A row for each series, coloured by its state over time. */
 export function stateTimeline(spec: PanelSpec): SizedPanel {
-  return complete(new StateTimeline().build(), spec, {
+  return buildPanel(new StateTimeline().build(), spec, {
     options: {
       legend: { ...LEGEND, showLegend: false },
       showValue: 'auto',
@@ -241,7 +241,7 @@ export function stateTimeline(spec: PanelSpec): SizedPanel {
 
 /** A heatmap of a histogram's buckets. */
 export function heatmap(spec: PanelSpec): SizedPanel {
-  return complete(new Heatmap().build(), spec, {
+  return buildPanel(new Heatmap().build(), spec, {
     options: {
       yAxis: { unit: spec.unit, axisWidth: spec.axisWidth ?? AXIS_WIDTH },
       color: { mode: 'scheme', scheme: 'Oranges', exponent: 0.5, steps: 64, reverse: false },
@@ -256,11 +256,11 @@ export function heatmap(spec: PanelSpec): SizedPanel {
 /** The newest value for each pair of `row` and `column`. Both are labels. */
 export function matrix(spec: PanelSpec & { readonly row: string; readonly column: string }): SizedPanel {
   const { row, column } = spec;
-  const names = `${row}\\${column}`;
+  const rowHeaderField = `${row}\\${column}`;
   const title = `${row} → ${column}`;
-  const sorted = (field: string): DataTransformerConfig => ({ id: 'sortBy', options: { sort: [{ field }] } });
+  const sortBy = (field: string): DataTransformerConfig => ({ id: 'sortBy', options: { sort: [{ field }] } });
   // A missing pair gets an empty, uncoloured cell.
-  return complete(
+  return buildPanel(
     new Table().build(),
     { noData: ['', 'transparent'], ...spec },
     {
@@ -273,13 +273,13 @@ export function matrix(spec: PanelSpec & { readonly row: string; readonly column
       format: PromQueryFormat.Table,
       transformations: [
         // Prometheus returns the newest values in any order, and the columns would appear in that order.
-        sorted(column),
+        sortBy(column),
         {
           id: 'groupingToMatrix',
           options: { rowField: row, columnField: column, valueField: 'Value', emptyValue: 'null' },
         },
-        sorted(names),
-        { id: 'organize', options: { renameByName: { [names]: title } } },
+        sortBy(rowHeaderField),
+        { id: 'organize', options: { renameByName: { [rowHeaderField]: title } } },
       ],
     },
   );

@@ -20,10 +20,10 @@ const READY_MS_MAX = 1_500;
 export interface AboutOptions {
   readonly version: string;
   readonly isOpen: boolean;
-  readonly numbers: GatewayMetrics;
+  readonly metrics: GatewayMetrics;
 }
 
-const PYTHON = { type: 'text/x-python' };
+const PYTHON_CONTENT = { type: 'text/x-python' };
 
 function pythonClient(version: string): Reply {
   const text =
@@ -31,21 +31,21 @@ function pythonClient(version: string): Reply {
       ? BRAMBLE_PY
       : readFileSync(new URL('../agent/gateway/bramble.py', import.meta.url), 'utf8');
   const body = text.replace(/^__version__ = .*$/m, `__version__ = ${JSON.stringify(version)}`);
-  return { status: 200, headers: { 'content-type': contentTypeOf(PYTHON) }, body };
+  return { status: 200, headers: { 'content-type': contentTypeOf(PYTHON_CONTENT) }, body };
 }
 
-const PAGE: Form = { word: 'html', type: 'text/html', help: 'a page for a browser' };
+const HTML_FORM: Form = { name: 'html', type: 'text/html', help: 'a page for a browser' };
 
 function index(call: Call, routes: readonly Route[], version: string): Reply {
   // Links are relative, so that they also work under a proxy's path prefix.
-  const linked = routes.filter(({ method, path }) => method === 'GET' && /^\/[^{]+$/.test(path));
-  if (call.form() !== PAGE) {
-    const links = Object.fromEntries(linked.map(({ id, path }) => [id, path.slice(1)]));
+  const linkedRoutes = routes.filter(({ method, path }) => method === 'GET' && /^\/[^{]+$/.test(path));
+  if (call.form() !== HTML_FORM) {
+    const links = Object.fromEntries(linkedRoutes.map(({ id, path }) => [id, path.slice(1)]));
     return json(Index, { name: 'bramble gateway', version, links });
   }
   const rows = routes.map((route) => {
     const path = route.path.replace('+', '');
-    const target = linked.includes(route) ? `<a href="${path.slice(1)}">${path}</a>` : path;
+    const target = linkedRoutes.includes(route) ? `<a href="${path.slice(1)}">${path}</a>` : path;
     return `<tr><td>${route.method}<td><code>${target}</code><td>${route.summary}`;
   });
   const body = `<!doctype html>
@@ -56,25 +56,25 @@ function index(call: Call, routes: readonly Route[], version: string): Reply {
 ${rows.join('\n')}
 </table>
 `;
-  return { status: 200, headers: { 'content-type': contentTypeOf(PAGE) }, body };
+  return { status: 200, headers: { 'content-type': contentTypeOf(HTML_FORM) }, body };
 }
 
 /** Concurrent checks share one read, so that clients without an API token cannot load the servers. */
 function readiness(): Route['run'] {
-  let reading: Promise<boolean> | null = null;
+  let pendingRead: Promise<boolean> | null = null;
   return async ({ client, parts }) => {
-    reading ??= client.kv
+    pendingRead ??= client.kv
       .get('ready')
       .then(
         () => true,
         () => false,
       )
       .finally(() => {
-        reading = null;
+        pendingRead = null;
       });
     const timeout = Promise.withResolvers<boolean>();
     const timer = parts.clock.after(READY_MS_MAX, () => timeout.resolve(false));
-    const ready = await Promise.race([reading, timeout.promise]);
+    const ready = await Promise.race([pendingRead, timeout.promise]);
     timer.cancel();
     if (!ready) throw problem('unreachable', 'No leader responds to this gateway');
     return json(Readiness, { ready });
@@ -85,8 +85,8 @@ const PUBLIC_GET = { method: 'GET', right: null, parameters: [] } as const;
 
 /** `others` are the remaining routes, which the index and the description list. */
 export function aboutRoutes(
-  others: readonly Route[],
-  { version, isOpen, numbers }: AboutOptions,
+  serviceRoutes: readonly Route[],
+  { version, isOpen, metrics }: AboutOptions,
 ): readonly Route[] {
   let description: Reply | null = null;
   const routes: readonly Route[] = [
@@ -96,10 +96,13 @@ export function aboutRoutes(
       path: '/',
       summary: 'List the routes',
       details: 'A browser gets a page.',
-      forms: [{ word: 'json', type: 'application/json', help: 'links by operation', schema: Index }, PAGE],
+      forms: [
+        { name: 'json', type: 'application/json', help: 'links by operation', schema: Index },
+        HTML_FORM,
+      ],
       hasFallbackForm: true,
       responses: { 200: { help: 'The index' } },
-      run: async (call) => index(call, [...others, ...routes], version),
+      run: async (call) => index(call, [...serviceRoutes, ...routes], version),
     },
     {
       ...PUBLIC_GET,
@@ -109,7 +112,7 @@ export function aboutRoutes(
       details: 'The description derives from the schemas that validate requests.',
       responses: { 200: { help: 'The description', schema: Description } },
       run: async () =>
-        (description ??= json(Description, openApi([...others, ...routes], { version, isOpen }))),
+        (description ??= json(Description, openApi([...serviceRoutes, ...routes], { version, isOpen }))),
     },
     {
       ...PUBLIC_GET,
@@ -117,7 +120,7 @@ export function aboutRoutes(
       path: '/v1/bramble.py',
       summary: 'Get the Python client',
       details: 'One file without dependencies, in the version that matches this gateway.',
-      responses: { 200: { help: 'The file', ...PYTHON, schema: Text } },
+      responses: { 200: { help: 'The file', ...PYTHON_CONTENT, schema: Text } },
       run: async () => pythonClient(version),
     },
     {
@@ -129,12 +132,12 @@ export function aboutRoutes(
       responses: { 200: { help: 'The reasons of the gateway and of the servers', schema: ProblemTable } },
       run: async () => json(ProblemTable, problemTable()),
     },
-    ...healthRoutes(version, numbers),
+    ...healthRoutes(version, metrics),
   ];
   return routes;
 }
 
-function healthRoutes(version: string, numbers: GatewayMetrics): readonly Route[] {
+function healthRoutes(version: string, metrics: GatewayMetrics): readonly Route[] {
   return [
     {
       ...PUBLIC_GET,
@@ -143,7 +146,7 @@ function healthRoutes(version: string, numbers: GatewayMetrics): readonly Route[
       summary: 'Check that the gateway runs',
       details: 'Responds even if no server is available. The counters reset when the gateway restarts.',
       responses: { 200: { help: 'Its version and its counters', schema: Status } },
-      run: async () => json(Status, { version, numbers: numbers.all() }),
+      run: async () => json(Status, { version, numbers: metrics.all() }),
     },
     {
       ...PUBLIC_GET,

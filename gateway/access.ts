@@ -10,7 +10,7 @@
 import { FORWARDED_BY_AGENT } from '../http/forwarded.ts';
 import type { Request } from './messages.ts';
 import { Origins } from './origins.ts';
-import { type OwnReason, type Problem, problem } from './problem.ts';
+import { type GatewayReason, type Problem, problem } from './problem.ts';
 import { ANONYMOUS, type Principal, type Right, type Tokens } from './tokens.ts';
 
 export interface AccessOptions {
@@ -23,7 +23,7 @@ export interface AccessOptions {
   readonly allowedOrigins?: readonly string[];
 }
 
-type Head = Pick<Request, 'headers' | 'host'>;
+type RequestHead = Pick<Request, 'headers' | 'host'>;
 
 export class Access {
   readonly #options: AccessOptions;
@@ -36,10 +36,10 @@ export class Access {
   }
 
   /** Returns the request's principal, or throws a Problem. `right` is null for public routes. */
-  admit(head: Head, right: Right | null): Principal {
+  admit(head: RequestHead, right: Right | null): Principal {
     this.origins.check(head);
     const { tokens, isOpen = tokens === null, isOwnName } = this.#options;
-    if (isOpen && head.host !== null && !isOwnName(head.host)) throw otherHost(head.host);
+    if (isOpen && head.host !== null && !isOwnName(head.host)) throw unknownHostProblem(head.host);
     if (tokens === null || right === null) return ANONYMOUS;
     const authorization = head.headers.authorization ?? '';
     const principal =
@@ -82,10 +82,10 @@ const BEARER = 'Bearer realm="bramble"';
  */
 const CHALLENGES = ['Basic realm="bramble", charset="UTF-8"', BEARER];
 
-const unauthorized = (reason: OwnReason, detail: string, challenges: string[]): Problem =>
+const unauthorized = (reason: GatewayReason, detail: string, challenges: string[]): Problem =>
   problem(reason, detail, { 'www-authenticate': challenges });
 
-function otherHost(host: string): Problem {
+function unknownHostProblem(host: string): Problem {
   const name = JSON.stringify(host.slice(0, 200));
   const detail = `This gateway does not accept the host name ${name}; use its address, or start it with --host-names`;
   return problem('other-host', detail);

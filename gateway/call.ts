@@ -35,8 +35,8 @@ export interface CallOptions {
   readonly route: RouteSpec;
   readonly request: Request;
   /** The path's parameters, percent-encoded. */
-  readonly names: Readonly<Record<string, string>>;
-  readonly parts: Components;
+  readonly pathParameters: Readonly<Record<string, string>>;
+  readonly components: Components;
   readonly principal: Principal;
 }
 
@@ -55,11 +55,11 @@ export class Call {
   readonly principal: Principal;
 
   /** Throws a Problem if the request does not match the route, or names something outside the principal's scope. */
-  constructor({ route, request, names, parts, principal }: CallOptions) {
+  constructor({ route, request, pathParameters, components, principal }: CallOptions) {
     this.#route = route;
     this.request = request;
-    this.parts = parts;
-    this.client = parts.client;
+    this.parts = components;
+    this.client = components.client;
     this.principal = principal;
     this.#query = parseQuery(route, request.query);
     checkHeaders(route, request);
@@ -70,10 +70,10 @@ export class Call {
           ? request.headers[name.toLowerCase()]?.toString()
           : location === 'query'
             ? this.#query.get(name)
-            : percentDecode(names[name] as string);
-      const named = text ?? (parameter.names === 'prefix' ? '' : undefined);
-      if (parameter.names !== undefined && named !== undefined)
-        this.checkScope(named, parameter.names === 'name' ? 'name' : 'key');
+            : percentDecode(pathParameters[name] as string);
+      const scopedName = text ?? (parameter.scopeKind === 'prefix' ? '' : undefined);
+      if (parameter.scopeKind !== undefined && scopedName !== undefined)
+        this.checkScope(scopedName, parameter.scopeKind === 'name' ? 'name' : 'key');
       if (text !== undefined || parameter.isRequired) this.#values.set(name, validate(schema, text, name));
     }
   }
@@ -96,10 +96,10 @@ export class Call {
     const { body, bodyHint, bodyIgnoredWith, method, path } = this.#route;
     const isIgnored = bodyIgnoredWith !== undefined && this.get(bodyIgnoredWith) !== undefined;
     const bytesMax = body?.bytesMax ?? (isIgnored ? IGNORED_BODY_BYTES_MAX : 0);
-    const read = await this.request.body(bytesMax);
-    if (read !== null) {
-      checkDigests(this.request.headers, read);
-      this.#body = read;
+    const receivedBody = await this.request.body(bytesMax);
+    if (receivedBody !== null) {
+      checkDigests(this.request.headers, receivedBody);
+      this.#body = receivedBody;
     } else if (bytesMax > 0) throw problem('too-large', `The body has more than ${bytesMax} bytes`);
     else
       throw badRequest(`${method} ${path.replace('+', '')} takes no body${bodyHint ? `; ${bodyHint}` : ''}`);
@@ -119,21 +119,21 @@ export class Call {
   reauthorize(access: Access): void {
     const principal = access.admit(this.request, this.#route.right);
     // An open gateway would otherwise continue the request as anonymous.
-    if (!principal.isNamed) throw problem('token-unknown', 'The API token was revoked');
+    if (!principal.isAuthenticated) throw problem('token-unknown', 'The API token was revoked');
     for (const [name, kind] of this.#checkedNames) checkScope(principal, name, kind);
   }
 
   /** Returns the response format selected by the `as` parameter, or else by the `Accept` header. */
   form(): Form {
     const { forms = [], hasFallbackForm } = this.#route;
-    const word = this.#query.get('as');
+    const formName = this.#query.get('as');
     const found =
-      word === undefined
+      formName === undefined
         ? (negotiate(forms, this.request.headers.accept) ?? (hasFallbackForm ? forms[0] : undefined))
-        : forms.find((form) => form.word === word);
+        : forms.find((form) => form.name === formName);
     if (found !== undefined) return found;
-    const declared = forms.map((form) => `${form.word} (${form.type})`).join(', ');
-    const wanted = word === undefined ? 'Accept matches no form' : `as is ${quoteInput(word)}`;
+    const declared = forms.map((form) => `${form.name} (${form.type})`).join(', ');
+    const wanted = formName === undefined ? 'Accept matches no form' : `as is ${quoteInput(formName)}`;
     throw problem('not-acceptable', `${wanted}; the forms are ${declared}`);
   }
 }
@@ -156,8 +156,8 @@ function parseQuery({ parameters, forms }: RouteSpec, query: string): ReadonlyMa
     const [head = '', ...rest] = pair.split('=');
     const name = percentDecode(head);
     if (!declared.includes(name)) {
-      const others = declared.length === 0 ? 'it takes none' : `known are ${declared.join(', ')}`;
-      throw badRequest(`The parameter ${quoteInput(name)} is unknown here; ${others}`);
+      const hint = declared.length === 0 ? 'it takes none' : `known are ${declared.join(', ')}`;
+      throw badRequest(`The parameter ${quoteInput(name)} is unknown here; ${hint}`);
     }
     if (values.has(name)) throw badRequest(`The parameter ${name} is given more than once`);
     values.set(name, percentDecode(rest.join('=')));

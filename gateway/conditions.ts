@@ -61,8 +61,8 @@ export function onlyRevision({ ifMatch, ifNoneMatch }: Conditions): number | nul
 /** Applies the conditions of a GET to its successful response. */
 export function conditionalRead(request: Request, outcome: Outcome): Outcome {
   const { etag, vary } = outcome.headers ?? {};
-  const failed = failedCondition(conditionsOf(request), Number(etag?.slice(1, -1)));
-  if (failed === null) return outcome;
-  if (failed === 'If-Match') throw conditionFailed(failed);
+  const failedHeader = failedCondition(conditionsOf(request), Number(etag?.slice(1, -1)));
+  if (failedHeader === null) return outcome;
+  if (failedHeader === 'If-Match') throw conditionFailed(failedHeader);
   return { status: 304, headers: { ...(etag && { etag }), ...(vary && { vary }) } };
 }

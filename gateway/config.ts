@@ -89,11 +89,13 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
     tokensFile: tokensFile ?? optionalTokensFile,
     certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
     hostNames: settings.list('host-names') ?? [],
-    allowedOrigins: (settings.list('allow-origin') ?? []).map((item) => originOf(item, tokensFile !== null)),
+    allowedOrigins: (settings.list('allow-origin') ?? []).map((item) =>
+      parseOrigin(item, tokensFile !== null),
+    ),
   };
 }
 
-function originOf(text: string, hasTokens: boolean): string {
+function parseOrigin(text: string, hasTokens: boolean): string {
   if (text === '*') {
     if (hasTokens) return text;
     throw badConfiguration('--allow-origin * needs --tokens: otherwise every web page could read and write');

@@ -34,14 +34,14 @@ function methodsOf(matching: readonly CompiledRoute[]): string {
 export class Dispatcher {
   readonly #routes: readonly CompiledRoute[];
   readonly #access: Access;
-  readonly #parts: Components;
+  readonly #components: Components;
   /** The requests in flight that have an API token. They are authorized again when the token file changes. */
   readonly #calls = new Set<Call>();
 
-  constructor(routes: readonly Route[], access: Access, parts: Components) {
+  constructor(routes: readonly Route[], access: Access, components: Components) {
     this.#routes = routes.map(compile);
     this.#access = access;
-    this.#parts = parts;
+    this.#components = components;
   }
 
   /** The headers for every response to this request, including errors. */
@@ -93,9 +93,9 @@ export class Dispatcher {
     // A link on any web page may open the index, because it reveals no user data.
     const isLink = route.path === '/' && request.headers['sec-fetch-mode'] === 'navigate';
     const principal = this.#access.admit(isLink ? { host: request.host, headers: {} } : request, route.right);
-    const names = pattern.exec(request.path)?.groups ?? {};
-    const call = new Call({ route, request, names, parts: this.#parts, principal });
-    if (principal.isNamed && !request.signal.aborted) {
+    const pathParameters = pattern.exec(request.path)?.groups ?? {};
+    const call = new Call({ route, request, pathParameters, components: this.#components, principal });
+    if (principal.isAuthenticated && !request.signal.aborted) {
       this.#calls.add(call);
       request.signal.addEventListener('abort', () => this.#calls.delete(call));
     }

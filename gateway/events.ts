@@ -12,8 +12,8 @@ import { EVENTS } from './parameters.ts';
 import type { StreamWriter } from './stream-writer.ts';
 
 /** The interval of keep-alive comments. Proxies close a connection that is idle for half a minute or more. */
-const COMMENT_EVERY_MS = 10_000;
-const COMMENT = ':\n\n';
+const KEEP_ALIVE_INTERVAL_MS = 10_000;
+const KEEP_ALIVE_COMMENT = ':\n\n';
 const RETRY_MS = 1_000;
 
 export interface ServerEvent {
@@ -34,13 +34,13 @@ export function eventText({ name, id, data }: ServerEvent): string {
 export function eventStream(clock: Clock, send: (writer: StreamWriter) => Promise<void>): Stream {
   return {
     headers: { 'content-type': contentTypeOf(EVENTS) },
-    filler: COMMENT,
+    filler: KEEP_ALIVE_COMMENT,
     async stream(writer) {
       await writer.write(`retry: ${RETRY_MS}\n\n`);
-      let timer = clock.after(COMMENT_EVERY_MS, comment);
-      function comment(): void {
-        writer.pushIfDrained(COMMENT);
-        timer = clock.after(COMMENT_EVERY_MS, comment);
+      let timer = clock.after(KEEP_ALIVE_INTERVAL_MS, sendKeepAlive);
+      function sendKeepAlive(): void {
+        writer.pushIfDrained(KEEP_ALIVE_COMMENT);
+        timer = clock.after(KEEP_ALIVE_INTERVAL_MS, sendKeepAlive);
       }
       try {
         await send(writer);

@@ -11,7 +11,7 @@ import type { Clock } from 'bramble';
 import { readBody, sendReply } from '../http/messages.ts';
 import type { Download, Headers, Reply, Request, Stream } from './messages.ts';
 import { badRequest, Problem, problem } from './problem.ts';
-import { ReaderGone, type SlowReaders, StreamWriter } from './stream-writer.ts';
+import { ClientDisconnected, type SlowReaders, StreamWriter } from './stream-writer.ts';
 import { quoteInput } from './validation.ts';
 
 /** The limit on the total size of all request bodies in flight. A request that exceeds it gets 503. */
@@ -23,16 +23,16 @@ const CHUNK_BYTES = 65_536;
  * When to probe a half-closed connection. If the client is gone, the first write causes a TCP reset and the second one
  * fails.
  */
-const PROBES_AFTER_MS = [0, 200];
-const DISCONNECTED = new ReaderGone();
+const PROBE_DELAYS_MS = [0, 200];
+const DISCONNECTED = new ClientDisconnected();
 
 /** Disables MIME sniffing and caching. */
 const COMMON_HEADERS = { 'x-content-type-options': 'nosniff', 'cache-control': 'no-store' };
 
 /** State shared by all exchanges of one server. */
-export interface Shared {
+export interface SharedState {
   readonly clock: Clock;
-  readonly slow: SlowReaders;
+  readonly slowReaders: SlowReaders;
   /** The bytes of all request bodies that are being read. */
   bodiesBytes: number;
 }
@@ -40,14 +40,14 @@ export interface Shared {
 export class Exchange {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
-  readonly #shared: Shared;
+  readonly #shared: SharedState;
   readonly #headers: Headers;
   readonly #closed = new AbortController();
   readonly #halfClosed = new AbortController();
-  #hasBegun = false;
+  #hasHandlerStarted = false;
 
   /** `headers` are added to every response. */
-  constructor(request: IncomingMessage, response: ServerResponse, shared: Shared, headers: Headers) {
+  constructor(request: IncomingMessage, response: ServerResponse, shared: SharedState, headers: Headers) {
     this.#request = request;
     this.#response = response;
     this.#shared = shared;
@@ -59,7 +59,7 @@ export class Exchange {
     response.on('close', () => {
       socket.off('end', onEnd);
       const { code = '' } = (socket.errored ?? {}) as NodeJS.ErrnoException;
-      this.#closed.abort(/TIMEDOUT|UNREACH/.test(code) ? new ReaderGone(true) : DISCONNECTED);
+      this.#closed.abort(/TIMEDOUT|UNREACH/.test(code) ? new ClientDisconnected(true) : DISCONNECTED);
     });
   }
 
@@ -71,8 +71,8 @@ export class Exchange {
    * Aborts the request because invalid HTTP follows it, such as a body longer than its Content-Length. Returns false if
    * the handler has already started or responded.
    */
-  withdraw(reason: Problem): boolean {
-    if (!this.#hasBegun && !this.#response.headersSent) {
+  abortAsMalformed(reason: Problem): boolean {
+    if (!this.#hasHandlerStarted && !this.#response.headersSent) {
       this.#closed.abort(reason);
       return true;
     }
@@ -94,7 +94,7 @@ export class Exchange {
       path: path || '/',
       query: query.join('?'),
       headers,
-      repeated: Object.keys(headersDistinct).filter((name) => headersDistinct[name]?.length !== 1),
+      repeatedHeaders: Object.keys(headersDistinct).filter((name) => headersDistinct[name]?.length !== 1),
       host: absolute?.[1] ?? headers.host ?? null,
       peer: socket.remoteAddress ?? '',
       signal: this.#closed.signal,
@@ -110,16 +110,16 @@ export class Exchange {
     // Send 100 Continue only now, so that a client does not upload a body that its headers already rule out.
     if (headers.expect !== undefined && httpVersion !== '1.0') this.#response.writeContinue();
     let size = 0;
-    const refuse = (partBytes: number): Error | null => {
+    const checkChunk = (partBytes: number): Error | null => {
       size += partBytes;
       this.#shared.bodiesBytes += partBytes;
       const isOverLimit = size > bytesMax || this.#shared.bodiesBytes > BODIES_BYTES_MAX;
       return isOverLimit ? problem('too-busy', 'Too many large requests are in flight') : null;
     };
     try {
-      const body = await readBody(this.#request, refuse, badRequest);
+      const body = await readBody(this.#request, checkChunk, badRequest);
       this.#closed.signal.throwIfAborted();
-      this.#hasBegun = true;
+      this.#hasHandlerStarted = true;
       return body;
     } catch (error) {
       if (size > bytesMax) return null;
@@ -145,22 +145,22 @@ export class Exchange {
    */
   async prepare(download: Download): Promise<Reply | Stream> {
     const { headers } = download;
-    let pieces = coalesceChunks(download.pieces());
-    const first = (await pieces.next()).value ?? Buffer.alloc(0);
+    let chunks = coalesceChunks(download.chunks());
+    const first = (await chunks.next()).value ?? Buffer.alloc(0);
     if (first.length < CHUNK_BYTES) return { status: 200, headers, body: first };
-    const sending = (extraHeaders: Headers, start: readonly Uint8Array[]): Stream => ({
+    const streamWith = (extraHeaders: Headers, start: readonly Uint8Array[]): Stream => ({
       headers: { ...headers, ...extraHeaders },
       filler: '',
       async stream(writer) {
-        for (const piece of start) await writer.write(piece);
-        for await (const piece of pieces) await writer.write(piece);
+        for (const chunk of start) await writer.write(chunk);
+        for await (const chunk of chunks) await writer.write(chunk);
       },
     });
-    if (this.#request.httpVersion !== '1.0') return sending({}, [first]);
+    if (this.#request.httpVersion !== '1.0') return streamWith({}, [first]);
     let length = first.length;
-    for await (const piece of pieces) length += piece.length;
-    pieces = coalesceChunks(download.pieces());
-    return sending({ 'content-length': String(length) }, []);
+    for await (const chunk of chunks) length += chunk.length;
+    chunks = coalesceChunks(download.chunks());
+    return streamWith({ 'content-length': String(length) }, []);
   }
 
   /** Rejects if the stream fails while the client is still connected. */
@@ -170,23 +170,24 @@ export class Exchange {
     response.writeHead(200, this.#withCommonHeaders({ 'x-accel-buffering': 'no', ...stream.headers }));
     if (this.#request.method === 'HEAD') return void response.end();
     response.flushHeaders();
-    const writer = new StreamWriter(response, this.#shared.clock, this.#shared.slow, onHolding);
+    const writer = new StreamWriter(response, this.#shared.clock, this.#shared.slowReaders, onHolding);
     whenAborted(this.#closed.signal, () => writer.end(this.#closed.signal.reason));
     whenAborted(this.#halfClosed.signal, () => this.#afterHalfClose(stream, writer));
     try {
       await stream.stream(writer);
       response.end();
     } catch (error) {
-      const wasRead = !writer.signal.aborted;
+      const wasConnected = !writer.signal.aborted;
       writer.destroy();
-      if (wasRead) throw error;
+      if (wasConnected) throw error;
     } finally {
       // A cancelled stream does not wait for a client that has stopped reading.
-      if (writer.signal.reason instanceof Problem) this.#shared.clock.after(1_000, () => this.#cutOff());
+      if (writer.signal.reason instanceof Problem)
+        this.#shared.clock.after(1_000, () => this.#destroyIfUnfinished());
     }
   }
 
-  #cutOff(): void {
+  #destroyIfUnfinished(): void {
     if (!this.#response.writableFinished) this.#response.destroy();
   }
 
@@ -194,7 +195,7 @@ export class Exchange {
     const { clock } = this.#shared;
     if (filler === undefined) writer.end();
     else if (filler !== '')
-      for (const ms of PROBES_AFTER_MS) clock.after(ms, () => writer.pushIfDrained(filler));
+      for (const ms of PROBE_DELAYS_MS) clock.after(ms, () => writer.pushIfDrained(filler));
   }
 }
 
@@ -216,13 +217,13 @@ function checkHead({ headers, httpVersion, url = '' }: IncomingMessage): void {
   }
 }
 
-/** Every piece but the last has at least CHUNK_BYTES. */
+/** Every chunk but the last has at least CHUNK_BYTES. */
 async function* coalesceChunks(
-  pieces: ReturnType<Download['pieces']>,
+  chunks: ReturnType<Download['chunks']>,
 ): AsyncGenerator<Uint8Array, undefined> {
   let parts: Uint8Array[] = [];
   let bytes = 0;
-  for await (const part of pieces) {
+  for await (const part of chunks) {
     parts.push(part);
     bytes += part.length;
     if (bytes < CHUNK_BYTES) continue;

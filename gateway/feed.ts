@@ -24,10 +24,10 @@ export class Feed<Item> {
   readonly #source: Source<Item>;
   readonly #stopped = new AbortController();
   readonly #gap = new AbortController();
-  readonly #waiting = new Set<() => void>();
+  readonly #waiters = new Set<() => void>();
   #items: Item[] = [];
   #bytes = 0;
-  #followers = 0;
+  #followerCount = 0;
   #hasEnded = false;
 
   constructor(source: Source<Item>) {
@@ -39,16 +39,16 @@ export class Feed<Item> {
     iterate: (after: Item | null) => AsyncIterable<Item>,
     signal: AbortSignal,
   ): AsyncGenerator<Item, void, undefined> {
-    if (this.#followers++ === 0 && !this.#hasEnded) void this.#run();
+    if (this.#followerCount++ === 0 && !this.#hasEnded) void this.#run();
     try {
       for (let last: Item | null = null; ; ) {
         for await (const item of iterate(last)) {
           yield item;
           last = item;
-          if (this.#has(item)) break;
+          if (this.#isBuffered(item)) break;
         }
         if (last === null) return;
-        while (this.#has(last)) {
+        while (this.#isBuffered(last)) {
           signal.throwIfAborted();
           const next = this.#after(last);
           if (next === null) await this.#nextChange(signal);
@@ -59,7 +59,7 @@ export class Feed<Item> {
         }
       }
     } finally {
-      if (--this.#followers === 0) this.#stopped.abort();
+      if (--this.#followerCount === 0) this.#stopped.abort();
     }
   }
 
@@ -91,20 +91,20 @@ export class Feed<Item> {
   #add(item: Item): void {
     this.#items.push(item);
     this.#bytes += this.#source.bytes(item);
-    let dropped = 0;
-    while (this.#bytes > BUFFER_BYTES_MAX && dropped < this.#items.length - 1) {
-      this.#bytes -= this.#source.bytes(this.#items[dropped++] as Item);
+    let droppedCount = 0;
+    while (this.#bytes > BUFFER_BYTES_MAX && droppedCount < this.#items.length - 1) {
+      this.#bytes -= this.#source.bytes(this.#items[droppedCount++] as Item);
     }
-    if (dropped > 0) this.#items.splice(0, dropped);
+    if (droppedCount > 0) this.#items.splice(0, droppedCount);
     this.#wake();
   }
 
   #wake(): void {
-    for (const wake of [...this.#waiting]) wake();
+    for (const wake of [...this.#waiters]) wake();
   }
 
   /** Whether the buffer reaches back to this item, and therefore contains all later ones. */
-  #has(item: Item): boolean {
+  #isBuffered(item: Item): boolean {
     const [oldest] = this.#items;
     return oldest !== undefined && this.#source.position(oldest) <= this.#source.position(item);
   }
@@ -123,11 +123,11 @@ export class Feed<Item> {
   #nextChange(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
-        this.#waiting.delete(wake);
+        this.#waiters.delete(wake);
         signal.removeEventListener('abort', wake);
         resolve();
       };
-      this.#waiting.add(wake);
+      this.#waiters.add(wake);
       signal.addEventListener('abort', wake);
     });
   }

@@ -34,9 +34,9 @@ const SINGLE_VALUED = /^(host|authorization|content-type|idempotency-key|last-ev
 
 export function checkHeaders(
   route: RouteSpec,
-  { headers, repeated }: Pick<Request, 'headers' | 'repeated'>,
+  { headers, repeatedHeaders }: Pick<Request, 'headers' | 'repeatedHeaders'>,
 ): void {
-  const duplicate = repeated.find((name) => SINGLE_VALUED.test(name));
+  const duplicate = repeatedHeaders.find((name) => SINGLE_VALUED.test(name));
   if (duplicate !== undefined) throw badRequest(`The header ${duplicate} is given more than once`);
   // A read has no effect, so it tolerates headers meant for writes. conditions.ts evaluates its conditions.
   if (route.method === 'GET') return;
@@ -52,12 +52,12 @@ export function checkHeaders(
     );
   }
   for (const name of Object.keys(headers)) {
-    const dashed = name.replaceAll('_', '-');
-    if (!SEMANTIC_HEADERS.has(dashed) && !dashed.startsWith('bramble-')) continue;
+    const dashedName = name.replaceAll('_', '-');
+    if (!SEMANTIC_HEADERS.has(dashedName) && !dashedName.startsWith('bramble-')) continue;
     if (isHonoured(route, name, headers)) continue;
     const supported = route.parameters.filter((item) => item.in === 'header').map((item) => item.name);
-    const others = supported.length === 0 ? '' : `; it takes ${supported.join(', ')}`;
-    const refusal = `cannot honour the header ${SEMANTIC_HEADERS.get(name) ?? quoteInput(name)}${others}`;
+    const hint = supported.length === 0 ? '' : `; it takes ${supported.join(', ')}`;
+    const refusal = `cannot honour the header ${SEMANTIC_HEADERS.get(name) ?? quoteInput(name)}${hint}`;
     throw badRequest(`${route.method} ${route.path.replace('+', '')} ${refusal}`);
   }
 }
@@ -65,7 +65,7 @@ export function checkHeaders(
 function isHonoured(route: RouteSpec, name: string, headers: Request['headers']): boolean {
   // Bramble-Client only names the client in lock listings, so ignoring it changes no result.
   if (name === 'bramble-client') return true;
-  if (name === 'idempotency-key' && route.isRepeatable) return true;
+  if (name === 'idempotency-key' && route.isIdempotent) return true;
   // RFC 9110, section 13.1.4: If-Unmodified-Since is ignored if the request has If-Match.
   if (name === 'if-unmodified-since') return headers['if-match'] !== undefined;
   return route.parameters.some((item) => item.in === 'header' && item.name.toLowerCase() === name);

@@ -3,19 +3,19 @@
 import type { KvChange } from 'bramble';
 import * as z from 'zod';
 import type { Call } from './call.ts';
-import { jsonArray, jsonLine, mapped } from './collections.ts';
+import { jsonArray, jsonLine, mapAsync } from './collections.ts';
 import { eventStream, eventText, retryDuringOutage } from './events.ts';
 import { memoize } from './feed.ts';
 import type { Outcome } from './messages.ts';
 import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest } from './problem.ts';
 import type { Route } from './route.ts';
-import { decimal, Entry, KeyEventId, Prefix, Whole } from './schemas.ts';
+import { decimal, Entry, KeyEventId, NonNegativeInteger, Prefix } from './schemas.ts';
 import type { StreamWriter } from './stream-writer.ts';
 import { validate } from './validation.ts';
 
-const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'prefix' });
-const SINCE = inQuery('since', decimal(Whole), 'For events: begin after this revision.');
+const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { scopeKind: 'prefix' });
+const SINCE = inQuery('since', decimal(NonNegativeInteger), 'For events: begin after this revision.');
 /** A prefix that no real key has. Listing it is a cheap way to learn the current revision. */
 const UNUSED_PREFIX = '\uffff';
 const LAST_EVENT_ID = lastEventId(KeyEventId);
@@ -31,12 +31,12 @@ async function list(call: Call): Promise<Outcome> {
   const { revision, entries } = await call.client.kv.snapshot(prefix, {
     stale: call.get(STALE),
     signal,
-    onProgress: (bytes) => call.parts.listings.count(signal, bytes),
+    onProgress: (bytes) => call.parts.listings.account(signal, bytes),
   });
-  const items = () => mapped(entries, toEntry);
+  const items = () => mapAsync(entries, toEntry);
   return {
     headers: { 'content-type': form.type, 'bramble-revision': String(revision) },
-    pieces: () => (form === LINES ? mapped(items(), jsonLine) : jsonArray(items())),
+    chunks: () => (form === LINES ? mapAsync(items(), jsonLine) : jsonArray(items())),
   };
 }
 
@@ -72,18 +72,18 @@ async function watch(
 
 /** Sends the keys in the order of their revisions, so that a client can resume among them. Returns their revision. */
 async function sendAll({ client, parts }: Call, prefix: string, writer: StreamWriter): Promise<number> {
-  const sent = new AbortController();
+  const finished = new AbortController();
   try {
     const { revision, entries } = await client.kv.snapshot(prefix, {
       signal: writer.signal,
-      onProgress: (bytes) => parts.listings.count(sent.signal, bytes),
+      onProgress: (bytes) => parts.listings.account(finished.signal, bytes),
     });
     for (const entry of entries.toSorted((left, right) => left.revision - right.revision)) {
       await writer.write(changeBytes(entry));
     }
     return revision;
   } finally {
-    sent.abort();
+    finished.abort();
   }
 }
 
@@ -132,7 +132,7 @@ export const KEY_LIST_ROUTES: readonly Route[] = [
     right: 'read',
     parameters: [PREFIX, SINCE, LAST_EVENT_ID, STALE],
     forms: [
-      { word: 'json', type: 'application/json', help: 'one JSON array', schema: z.array(Entry) },
+      { name: 'json', type: 'application/json', help: 'one JSON array', schema: z.array(Entry) },
       LINES,
       EVENTS,
     ],

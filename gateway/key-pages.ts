@@ -5,7 +5,7 @@ import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
 import { inQuery } from './parameters.ts';
 import { json, type Route } from './route.ts';
-import { decimal, KeyPage, Positive, Prefix, Switch, Text } from './schemas.ts';
+import { decimal, KeyPage, PositiveInteger, Prefix, Switch, Text } from './schemas.ts';
 
 const LIMIT_DEFAULT = 100;
 const LIMIT_MAX = 1_000;
@@ -16,20 +16,20 @@ const READS_MAX = 32;
  * The number of keys that a search requests per read. It is the servers' maximum; they return fewer if the values are
  * large.
  */
-const SEARCH_READ_KEYS = 4_096;
+const SEARCH_KEYS_PER_READ = 4_096;
 /**
  * The number of keys per read when grouping by folder. It is small because all but the first key of a folder are
  * discarded.
  */
-const FOLDERS_READ_KEYS = 32;
+const FOLDER_KEYS_PER_READ = 32;
 /** Sorts after every character, so that a cursor skips a folder. */
 const LAST_CHARACTER = '\uffff';
 
-const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'prefix' });
+const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { scopeKind: 'prefix' });
 const AFTER = inQuery('after', Text, 'The field `next` of the previous page.');
 const LIMIT = inQuery(
   'limit',
-  decimal(Positive.max(LIMIT_MAX, `at most ${LIMIT_MAX}`)),
+  decimal(PositiveInteger.max(LIMIT_MAX, `at most ${LIMIT_MAX}`)),
   `At most this many keys and folders; ${LIMIT_DEFAULT} by default.`,
 );
 const CONTAINS = inQuery('contains', Text, 'Only keys whose name or value contains this, in any case.');
@@ -40,9 +40,10 @@ type Page = z.output<typeof KeyPage>;
 async function browse(call: Call): Promise<Reply> {
   const prefix = call.get(PREFIX) ?? '';
   const limit = call.get(LIMIT) ?? LIMIT_DEFAULT;
-  const wanted = call.get(CONTAINS)?.toLowerCase() ?? '';
+  const searchText = call.get(CONTAINS)?.toLowerCase() ?? '';
   const hasFolders = call.get(FOLDERS) === true;
-  const readKeys = wanted !== '' ? SEARCH_READ_KEYS : hasFolders ? FOLDERS_READ_KEYS : limit + 1;
+  const keysPerRead =
+    searchText !== '' ? SEARCH_KEYS_PER_READ : hasFolders ? FOLDER_KEYS_PER_READ : limit + 1;
   const keys: Page['keys'][number][] = [];
   const folders: string[] = [];
   let cursor = call.get(AFTER) ?? '';
@@ -51,13 +52,16 @@ async function browse(call: Call): Promise<Reply> {
     json(KeyPage, { revision: revision ?? 0, keys, folders, next });
   for (let reads = 0; reads < READS_MAX; reads++) {
     call.request.signal.throwIfAborted();
-    const page = await call.client.kv.page(prefix, cursor, readKeys);
+    const page = await call.client.kv.page(prefix, cursor, keysPerRead);
     revision ??= page.revision;
     for (const { value, ...entry } of page.entries) {
       const { key } = entry;
       const folder = hasFolders ? key.slice(0, key.indexOf('/', prefix.length) + 1) : '';
-      const isListed = folder !== '' && cursor.startsWith(folder + LAST_CHARACTER);
-      if (!isListed && (key.toLowerCase().includes(wanted) || value.toLowerCase().includes(wanted))) {
+      const isFolderListed = folder !== '' && cursor.startsWith(folder + LAST_CHARACTER);
+      if (
+        !isFolderListed &&
+        (key.toLowerCase().includes(searchText) || value.toLowerCase().includes(searchText))
+      ) {
         if (keys.length + folders.length === limit) return reply(cursor);
         if (folder === '') keys.push({ ...entry, ...summaryOf(value) });
         else {

@@ -7,7 +7,7 @@ import { conditionFailed, conditionsOf, etagOf, failedCondition, onlyRevision } 
 import { checkCharset } from './headers.ts';
 import type { Reply } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
-import { inHeader, inPath, inQuery, STALE, WRITE, writeOptionsOf } from './parameters.ts';
+import { inHeader, inPath, inQuery, STALE, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
 import { badRequest, problem, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import type { Form } from './route-spec.ts';
@@ -36,7 +36,7 @@ const ATTEMPTS_MAX = 100;
  */
 const WRITE_ONLY_INCREMENT_MAX = 2 ** 32;
 
-const KEY = inPath('key', Key, 'The key. It may contain slashes.', { names: 'key' });
+const KEY = inPath('key', Key, 'The key. It may contain slashes.', { scopeKind: 'key' });
 const IF_MATCH = inHeader(
   'If-Match',
   Text,
@@ -65,10 +65,10 @@ const TTL = inQuery(
 );
 const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It may be negative.');
 
-const TEXT: Form = { word: 'text', type: 'text/plain', help: 'the value alone' };
+const TEXT: Form = { name: 'text', type: 'text/plain', help: 'the value alone' };
 /** Libraries such as axios accept JSON and text alike, and their programs expect the value. */
 const JSON_FORM: Form = {
-  word: 'json',
+  name: 'json',
   type: 'application/json',
   help: 'the key, its value and its revision',
   schema: Entry,
@@ -99,7 +99,7 @@ function decodeValue({ request, body }: Call): string {
  * Runs a write under the request's conditions. The servers can compare against only one revision. For other conditions,
  * the gateway reads the key and writes with compare-and-swap on that revision.
  */
-async function conditionally<T>(
+async function writeConditionally<T>(
   call: Call,
   write: (options: WriteOptions & PutOptions) => Promise<T>,
 ): Promise<T> {
@@ -110,8 +110,8 @@ async function conditionally<T>(
   const { ifMatch, ifNoneMatch } = conditions;
   if (ifMatch === null && ifNoneMatch === null) return write(options);
   if (ifMatch?.length === 0) throw conditionFailed(IF_MATCH.name);
-  const only = onlyRevision(conditions);
-  if (only !== null) return write({ ...options, ifRevision: only });
+  const requiredRevision = onlyRevision(conditions);
+  if (requiredRevision !== null) return write({ ...options, ifRevision: requiredRevision });
   // A retry could read a different revision, and the servers would treat it as a different request.
   if (options.sender !== undefined) {
     throw badRequest(
@@ -120,8 +120,8 @@ async function conditionally<T>(
   }
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const ifRevision = (await call.client.kv.get(call.required(KEY)))?.revision ?? 0;
-    const failed = failedCondition(conditions, ifRevision);
-    if (failed !== null) throw conditionFailed(failed);
+    const failedHeader = failedCondition(conditions, ifRevision);
+    if (failedHeader !== null) throw conditionFailed(failedHeader);
     try {
       return await write({ ...options, ifRevision });
     } catch (error) {
@@ -137,24 +137,24 @@ const lifetimeOf = (call: Call): PutOptions => ({ bound: call.get(BOUND), ttlMs:
 async function put(call: Call): Promise<Reply> {
   const key = call.required(KEY);
   const value = decodeValue(call);
-  const { revision } = await conditionally(call, (options) =>
+  const { revision } = await writeConditionally(call, (options) =>
     call.client.kv.put(key, value, { ...options, ...lifetimeOf(call) }),
   );
   return json(KeyRevision, { key, revision }, { headers: { etag: etagOf(revision) } });
 }
 
 /** Throws if this increment could reveal the value to an API token without the read right. */
-export function checkIncrement(call: Call, by: number): void {
-  if (Math.abs(by) > WRITE_ONLY_INCREMENT_MAX)
+export function checkIncrement(call: Call, increment: number): void {
+  if (Math.abs(increment) > WRITE_ONLY_INCREMENT_MAX)
     checkRight(call.principal, 'read', `, so it adds at most ±${WRITE_ONLY_INCREMENT_MAX}`);
 }
 
 async function add(call: Call): Promise<Reply> {
   const key = call.required(KEY);
-  const by = call.get(ADD) ?? 1;
-  checkIncrement(call, by);
-  const { value, revision } = await conditionally(call, (options) =>
-    call.client.kv.add(key, by, { ...options, ...lifetimeOf(call) }),
+  const increment = call.get(ADD) ?? 1;
+  checkIncrement(call, increment);
+  const { value, revision } = await writeConditionally(call, (options) =>
+    call.client.kv.add(key, increment, { ...options, ...lifetimeOf(call) }),
   );
   const sum = { key, value: call.may('read') ? value : null, revision };
   return json(Sum, sum, { headers: { etag: etagOf(revision) } });
@@ -162,7 +162,7 @@ async function add(call: Call): Promise<Reply> {
 
 async function remove(call: Call): Promise<Reply> {
   const key = call.required(KEY);
-  const { revision } = await conditionally(call, (options) => call.client.kv.delete(key, options));
+  const { revision } = await writeConditionally(call, (options) => call.client.kv.delete(key, options));
   return json(KeyRevision, { key, revision });
 }
 
@@ -194,7 +194,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Set a key',
     details: 'The body becomes the value: text in UTF-8. The status is 200 even if the key is new.',
     right: 'write',
-    parameters: [...KEY_AND_CONDITIONS, BOUND, TTL, ...WRITE],
+    parameters: [...KEY_AND_CONDITIONS, BOUND, TTL, ...WRITE_PARAMETERS],
     body: {
       help: 'The value',
       bytesMax: VALUE_BODY_BYTES_MAX,
@@ -211,7 +211,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Add to a number',
     details: 'An absent key counts as 0. 412 if the value is not an integer. To store a value, use PUT.',
     right: 'write',
-    parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, ...WRITE],
+    parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, ...WRITE_PARAMETERS],
     bodyHint: 'use PUT to store a value, or ?add=N to add to a number',
     bodyIgnoredWith: ADD,
     responses: { 200: { help: 'The new value', schema: Sum, headers: ETAG } },
@@ -224,7 +224,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Delete a key',
     details: '404 if the key does not exist.',
     right: 'write',
-    parameters: [...KEY_AND_CONDITIONS, ...WRITE],
+    parameters: [...KEY_AND_CONDITIONS, ...WRITE_PARAMETERS],
     responses: { 200: { help: 'The key and the revision of its deletion', schema: KeyRevision } },
     run: remove,
   },

@@ -24,7 +24,7 @@ export class LeaseAcquires {
   }
 
   /** Resolves when all acquires of disconnected clients have finished. */
-  async abandoned(lease: string): Promise<void> {
+  async waitForAbandoned(lease: string): Promise<void> {
     const abandonedAcquires = [...(this.#inFlight.get(lease) ?? [])].filter(({ isDisconnected }) =>
       isDisconnected(),
     );

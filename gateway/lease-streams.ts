@@ -18,13 +18,13 @@ export class LeaseStreams {
   /** The open streams of each lease, the oldest first. */
   readonly #streams = new Map<string, readonly symbol[]>();
   #timer: Timer;
-  #tickedAt: number;
+  #lastTickAt: number;
   #stall = { from: 0, until: Number.NEGATIVE_INFINITY };
 
   /** Ticks even without streams, because a request may arrive and be abandoned during a stall. */
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#tickedAt = clock.now();
+    this.#lastTickAt = clock.now();
     this.#timer = clock.after(TICK_MS, () => this.#tick());
   }
 
@@ -33,11 +33,11 @@ export class LeaseStreams {
     const stream = Symbol();
     this.#streams.set(lease, [...(this.#streams.get(lease) ?? []), stream]);
     return () => {
-      const open = this.#streams.get(lease) ?? [];
-      const others = open.filter((item) => item !== stream);
+      const openStreams = this.#streams.get(lease) ?? [];
+      const others = openStreams.filter((item) => item !== stream);
       if (others.length === 0) this.#streams.delete(lease);
       else this.#streams.set(lease, others);
-      return open.at(-1) === stream;
+      return openStreams.at(-1) === stream;
     };
   }
 
@@ -46,18 +46,18 @@ export class LeaseStreams {
   }
 
   /** The earliest time at which a connection that is seen closing now may have broken. */
-  brokeAt(): number {
+  earliestDisconnectAt(): number {
     const now = this.#detectStall();
     return now - this.#stall.until < BACKLOG_MS ? this.#stall.from : now;
   }
 
   #detectStall(): number {
     const now = this.#clock.now();
-    if (now - this.#tickedAt > STALL_MS) {
-      const isSame = this.#tickedAt - this.#stall.until < STALL_MS;
-      this.#stall = { from: isSame ? this.#stall.from : this.#tickedAt, until: now };
+    if (now - this.#lastTickAt > STALL_MS) {
+      const continuesStall = this.#lastTickAt - this.#stall.until < STALL_MS;
+      this.#stall = { from: continuesStall ? this.#stall.from : this.#lastTickAt, until: now };
     }
-    this.#tickedAt = now;
+    this.#lastTickAt = now;
     return now;
   }
 

@@ -9,22 +9,22 @@
 
 import { CODES, type Lease as LeaseState, RefusedError } from 'bramble';
 import type { Call } from './call.ts';
-import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
+import { lockStream, untilAborted, waitBeforeHeaders } from './lock-lines.ts';
 import type { Reply, Stream } from './messages.ts';
 import { CLIENT, holderOptions, inPath, inQuery, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
 import { asIndefinite, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
-import { decimal, duration, Lease, LeaseName, LockName, Positive, ReleasedLease } from './schemas.ts';
-import { ReaderGone } from './stream-writer.ts';
+import { decimal, duration, Lease, LeaseName, LockName, PositiveInteger, ReleasedLease } from './schemas.ts';
+import { ClientDisconnected } from './stream-writer.ts';
 
 /** The maximum wait of one acquire call. The next call keeps the same position in the queue. */
-const WAIT_MS = 10_000;
+const WAIT_MS_MAX = 10_000;
 /** If a request arrives on a connection that is already closed, the client may have left this long ago. */
-const ABANDONED_MS = 30_000;
-const WAIT_OVER = new Error('The wait is over');
+const PROXY_DELAY_MS = 30_000;
+const WAIT_EXPIRED = new Error('The wait is over');
 
 const LEASE = inPath('lease', LeaseName, '32 hexadecimal digits that the client chooses, a secret.');
-const LOCK = inQuery('lock', LockName, 'The name of the lock.', { names: 'name', isRequired: true });
+const LOCK = inQuery('lock', LockName, 'The name of the lock.', { scopeKind: 'name', isRequired: true });
 const WAIT = inQuery(
   'wait',
   duration(),
@@ -32,7 +32,7 @@ const WAIT = inQuery(
 );
 const TOKEN = inQuery(
   'token',
-  decimal(Positive),
+  decimal(PositiveInteger),
   'Renew only the grant with this fencing token; otherwise 409.',
 );
 
@@ -47,46 +47,53 @@ export async function holdByLease(call: Call, { lock, lease, waitMs }: LeaseStre
   const options = { lease, once: true, ...lockOptionsOf(call) };
   const openedAt = clock.now();
   const deadline = openedAt + (waitMs ?? Number.POSITIVE_INFINITY);
-  const isNewest = leaseStreams.attach(lease);
+  const unregisterStream = leaseStreams.attach(lease);
   /**
    * Unregisters the stream, and releases the lease if the wait expired or the client disconnected. After any other
    * failure the lease stays, because it may hold another lock, or this lock through another stream.
    */
-  const detach = async (cause: unknown, brokeAt = clock.now()): Promise<void> => {
-    const shouldRelease = cause === WAIT_OVER || (cause instanceof ReaderGone && !cause.isUnresponsive);
-    if (!isNewest() || !shouldRelease || stopping.aborted) return;
-    await client.leases.releaseUnlessRenewed(lease, clock.now() - brokeAt).catch(() => {});
+  const detach = async (cause: unknown, disconnectedAt = clock.now()): Promise<void> => {
+    const shouldRelease =
+      cause === WAIT_EXPIRED || (cause instanceof ClientDisconnected && !cause.isUnresponsive);
+    if (!unregisterStream() || !shouldRelease || stopping.aborted) return;
+    await client.leases.releaseUnlessRenewed(lease, clock.now() - disconnectedAt).catch(() => {});
   };
-  const waitIsOver = () =>
+  const waitExpiredProblem = () =>
     refused(CODES.notHolder, 'wait-cancelled', `Cannot acquire lock "${lock}": the wait is over`);
 
-  const first = client.leases.acquire(lock, { ...options, waitMs: 0 });
+  const firstAttempt = client.leases.acquire(lock, { ...options, waitMs: 0 });
   try {
-    await beforeHead(clock, first);
-    if (waitMs === 0 && (await first).token === null) throw WAIT_OVER;
+    await waitBeforeHeaders(clock, firstAttempt);
+    if (waitMs === 0 && (await firstAttempt).token === null) throw WAIT_EXPIRED;
   } catch (error) {
     await detach(error);
-    throw error === WAIT_OVER ? waitIsOver() : error;
+    throw error === WAIT_EXPIRED ? waitExpiredProblem() : error;
   }
   return lockStream(lock, clock, async (lines, { signal }) => {
     // A proxy may deliver a request long after its client has given up on it.
-    let brokeAt = signal.aborted ? Math.min(leaseStreams.brokeAt(), openedAt - ABANDONED_MS) : undefined;
+    let disconnectedAt = signal.aborted
+      ? Math.min(leaseStreams.earliestDisconnectAt(), openedAt - PROXY_DELAY_MS)
+      : undefined;
     signal.addEventListener('abort', () => {
-      brokeAt = leaseStreams.brokeAt();
+      disconnectedAt = leaseStreams.earliestDisconnectAt();
     });
     try {
       lines.setState('waiting');
-      let state = await first;
+      let state = await firstAttempt;
       while (state.token === null) {
-        const leftMs = deadline - clock.now();
-        if (leftMs <= 0) throw WAIT_OVER;
-        state = await client.leases.acquire(lock, { ...options, signal, waitMs: Math.min(WAIT_MS, leftMs) });
+        const remainingMs = deadline - clock.now();
+        if (remainingMs <= 0) throw WAIT_EXPIRED;
+        state = await client.leases.acquire(lock, {
+          ...options,
+          signal,
+          waitMs: Math.min(WAIT_MS_MAX, remainingMs),
+        });
       }
       lines.setState('leased', { token: state.token, ttlMs: state.ttlMs });
       await untilAborted(signal);
     } catch (error) {
-      await detach(error, brokeAt);
-      throw error === WAIT_OVER ? waitIsOver() : error;
+      await detach(error, disconnectedAt);
+      throw error === WAIT_EXPIRED ? waitExpiredProblem() : error;
     }
   });
 }
@@ -98,15 +105,15 @@ async function acquire(call: Call): Promise<Reply> {
   const lease = call.required(LEASE);
   const options = { lease, ...lockOptionsOf(call) };
   const { signal, halfClosed } = call.request;
-  const waitMs = Math.min(WAIT_MS, call.get(WAIT) ?? WAIT_MS);
+  const waitMs = Math.min(WAIT_MS_MAX, call.get(WAIT) ?? WAIT_MS_MAX);
   const { leases } = call.client;
   const lock = call.required(LOCK);
   // A client that has half-closed the connection may have given up and released the lease. The gateway therefore
   // neither waits nor reacquires a lease that has ended. The half-close may be visible only after the first round trip.
   if (halfClosed.aborted)
     return leaseReply(await leases.acquire(lock, { ...options, waitMs: 0, once: true }));
-  const ending = AbortSignal.any([signal, halfClosed]);
-  const attempt = (once: boolean) => leases.acquire(lock, { ...options, waitMs, signal: ending, once });
+  const clientGone = AbortSignal.any([signal, halfClosed]);
+  const attempt = (once: boolean) => leases.acquire(lock, { ...options, waitMs, signal: clientGone, once });
   // Reacquire only a lease that had ended before this request, not one that ends while the request waits.
   const reacquire = (error: Error) =>
     error.cause instanceof RefusedError && error.cause.reason === 'lease-used'
@@ -115,7 +122,7 @@ async function acquire(call: Call): Promise<Reply> {
   try {
     return leaseReply(await attempt(true).catch(reacquire));
   } catch (error) {
-    if (!ending.aborted || error !== ending.reason) throw error;
+    if (!clientGone.aborted || error !== clientGone.reason) throw error;
     if (signal.aborted) throw asIndefinite(error);
     return leaseReply(await leases.renew(lease).catch((cause) => Promise.reject(asIndefinite(cause))));
   }
@@ -139,12 +146,12 @@ async function renew(call: Call): Promise<Reply> {
 
 async function release(call: Call): Promise<Reply> {
   const lease = call.required(LEASE);
-  await call.parts.leaseAcquires.abandoned(lease);
+  await call.parts.leaseAcquires.waitForAbandoned(lease);
   await call.client.leases.release(lease);
   return json(ReleasedLease, { lease });
 }
 
-const COMMON = { path: '/v1/leases/{lease}', right: 'write', isRepeatable: true } as const;
+const ROUTE_DEFAULTS = { path: '/v1/leases/{lease}', right: 'write', isRepeatable: true } as const;
 const HELD_OR_WAITING = {
   200: { help: 'The lease holds the lock', schema: Lease },
   202: { help: 'The lease waits for the lock, and `token` is null', schema: Lease },
@@ -152,7 +159,7 @@ const HELD_OR_WAITING = {
 
 export const LEASE_ROUTES: readonly Route[] = [
   {
-    ...COMMON,
+    ...ROUTE_DEFAULTS,
     id: 'acquireLease',
     method: 'PUT',
     summary: 'Acquire a lock by a lease, without a connection',
@@ -163,7 +170,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     run: trackedAcquire,
   },
   {
-    ...COMMON,
+    ...ROUTE_DEFAULTS,
     id: 'renewLease',
     method: 'POST',
     summary: 'Renew a lease',
@@ -174,7 +181,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     run: renew,
   },
   {
-    ...COMMON,
+    ...ROUTE_DEFAULTS,
     id: 'releaseLease',
     method: 'DELETE',
     summary: 'Release a lease, or end its wait',

@@ -9,25 +9,26 @@ import { problem } from './problem.ts';
  * The limit on the total size of the large listings in flight. A request that exceeds it gets 503, unless it is the
  * oldest.
  */
-const BYTES_MAX = 64 * 1_048_576;
+const TOTAL_BYTES_MAX = 64 * 1_048_576;
 /** A listing up to this size is neither counted nor refused. */
-const SMALL_BYTES = 262_144;
+const SMALL_LISTING_BYTES_MAX = 262_144;
 
 export class Listings {
   /** The size of each large listing, keyed by its request's signal, oldest first. */
-  readonly #large = new Map<AbortSignal, number>();
+  readonly #largeListings = new Map<AbortSignal, number>();
 
   /**
    * Accounts for a listing until the signal aborts. Throws if the total is too large, except for the oldest listing,
    * which may have any size.
    */
-  count(signal: AbortSignal, bytes: number): void {
-    if (bytes <= SMALL_BYTES || signal.aborted) return;
-    if (!this.#large.has(signal)) signal.addEventListener('abort', () => this.#large.delete(signal));
-    this.#large.set(signal, bytes);
-    const [oldest] = this.#large.keys();
-    const total = [...this.#large.values()].reduce((sum, item) => sum + item, 0);
-    if (total > BYTES_MAX && signal !== oldest)
+  account(signal: AbortSignal, bytes: number): void {
+    if (bytes <= SMALL_LISTING_BYTES_MAX || signal.aborted) return;
+    if (!this.#largeListings.has(signal))
+      signal.addEventListener('abort', () => this.#largeListings.delete(signal));
+    this.#largeListings.set(signal, bytes);
+    const [oldest] = this.#largeListings.keys();
+    const total = [...this.#largeListings.values()].reduce((sum, item) => sum + item, 0);
+    if (total > TOTAL_BYTES_MAX && signal !== oldest)
       throw problem('too-busy', 'Too many large listings are in flight');
   }
 }

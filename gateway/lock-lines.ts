@@ -6,11 +6,11 @@ import { jsonText, type Stream } from './messages.ts';
 import { LINES } from './parameters.ts';
 import { problemOf } from './problem.ts';
 import type { LockLine } from './schemas.ts';
-import { ReaderGone, type StreamWriter } from './stream-writer.ts';
+import { ClientDisconnected, type StreamWriter } from './stream-writer.ts';
 
-const LINE_EVERY_MS = 1_000;
+const HEARTBEAT_INTERVAL_MS = 1_000;
 /** How long the response headers wait for the servers' first reply, so that a refusal can set the HTTP status. */
-const HEAD_MS_MAX = 1_000;
+const HEADERS_DELAY_MS_MAX = 1_000;
 
 type Line = z.output<typeof LockLine>;
 
@@ -34,20 +34,20 @@ export class LockStatusWriter {
   /** Writes a line for the new state with the extra fields, then repeats the state as a heartbeat. */
   setState(state: Line['state'], fields: Omit<Line, 'lock' | 'state'> = {}): void {
     this.#state = state;
-    if (state === 'held' || state === 'leased') this.#writer.holdsLock();
+    if (state === 'held' || state === 'leased') this.#writer.markHoldingLock();
     this.#writer.push(this.#line(fields));
-    this.#repeat();
+    this.#scheduleHeartbeat();
   }
 
   stop(): void {
     this.#timer?.cancel();
   }
 
-  #repeat(): void {
+  #scheduleHeartbeat(): void {
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(LINE_EVERY_MS, () => {
+    this.#timer = this.#clock.after(HEARTBEAT_INTERVAL_MS, () => {
       this.#writer.pushIfDrained(this.#line({}));
-      this.#repeat();
+      this.#scheduleHeartbeat();
     });
   }
 
@@ -70,7 +70,7 @@ export function lockStream(
         await hold(lines, writer);
       } catch (error) {
         const state = lines.state === 'held' ? 'lost' : 'refused';
-        if (!(error instanceof ReaderGone)) lines.setState(state, { problem: problemOf(error).body });
+        if (!(error instanceof ClientDisconnected)) lines.setState(state, { problem: problemOf(error).body });
       } finally {
         lines.stop();
       }
@@ -79,9 +79,12 @@ export function lockStream(
 }
 
 /** Waits briefly for one of the promises to settle. A longer delay would make the client consider the gateway dead. */
-export async function beforeHead(clock: Clock, ...promises: readonly Promise<unknown>[]): Promise<void> {
+export async function waitBeforeHeaders(
+  clock: Clock,
+  ...promises: readonly Promise<unknown>[]
+): Promise<void> {
   const timeout = Promise.withResolvers<void>();
-  const timer = clock.after(HEAD_MS_MAX, timeout.resolve);
+  const timer = clock.after(HEADERS_DELAY_MS_MAX, timeout.resolve);
   await Promise.race([...promises, timeout.promise]).finally(() => timer.cancel());
 }
 

@@ -13,16 +13,27 @@ import * as z from 'zod';
 import { isInScope } from './access.ts';
 import type { Call } from './call.ts';
 import { holdByLease } from './leases.ts';
-import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
+import { lockStream, untilAborted, waitBeforeHeaders } from './lock-lines.ts';
 import type { Reply, Stream } from './messages.ts';
 import { inPath, inQuery, LINES, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
 import { json, type Route } from './route.ts';
-import { decimal, duration, LeaseName, Lock, LockLine, LockName, Positive, ReleasedLock } from './schemas.ts';
+import {
+  decimal,
+  duration,
+  LeaseName,
+  Lock,
+  LockLine,
+  LockName,
+  PositiveInteger,
+  ReleasedLock,
+} from './schemas.ts';
 
 const LOCK = inPath('lock', LockName, 'The name of the lock. It may contain slashes and colons.', {
-  names: 'name',
+  scopeKind: 'name',
 });
-const ONLY = inQuery('name', LockName, 'Only this lock, without `client` and `slots`.', { names: 'name' });
+const NAME_FILTER = inQuery('name', LockName, 'Only this lock, without `client` and `slots`.', {
+  scopeKind: 'name',
+});
 const WAIT = inQuery(
   'wait',
   duration(),
@@ -36,7 +47,7 @@ const LEASE = inQuery(
 
 const UP_TO_TOKEN = inQuery(
   'up-to-token',
-  decimal(Positive),
+  decimal(PositiveInteger),
   'Release only the holders whose fencing token is at most this; 409 if all holders have a higher one. Needs cluster version 5.',
 );
 
@@ -55,7 +66,7 @@ async function holdLock(call: Call): Promise<Stream> {
     signal,
     onQueued: queued.resolve,
   });
-  await (waitMs === 0 ? acquiring : beforeHead(clock, acquiring, queued.promise));
+  await (waitMs === 0 ? acquiring : waitBeforeHeaders(clock, acquiring, queued.promise));
   return lockStream(lock, clock, async (lines, writer) => {
     untilAborted(writer.signal).catch((reason) => disconnected.abort(reason));
     if (waitMs !== 0) lines.setState('waiting');
@@ -89,7 +100,7 @@ const toLockJson = ({ lock, grants, waiters }: LockInfo): z.output<typeof Lock> 
 });
 
 async function list(call: Call): Promise<Reply> {
-  const name = call.get(ONLY);
+  const name = call.get(NAME_FILTER);
   const { locks: table } = call.client;
   const locks = name === undefined ? await table.list() : [(await table.find(name)) ?? []].flat();
   return json(Locks, locks.filter(({ lock }) => isInScope(call.principal, lock)).map(toLockJson));
@@ -110,7 +121,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     details:
       '`remainingMs` is the remaining lease time on the leader’s clock. The first in `queue` gets the lock next.',
     right: 'read',
-    parameters: [ONLY],
+    parameters: [NAME_FILTER],
     responses: { 200: { help: 'The locks in the order of their names', schema: Locks } },
     run: list,
   },
@@ -123,7 +134,7 @@ export const LOCK_ROUTES: readonly Route[] = [
       'The response has one JSON line immediately, and then one per second. `state` is `waiting`, `held`, `lost` or `refused`, and with a lease `leased` in place of `held`. Only the line that grants has `token`: send it with writes as `Bramble-Token`. `lost` and `refused` have a `problem`, and end the response. To release the lock, close the connection.',
     right: 'write',
     parameters: [LOCK, WAIT, LEASE, ...LOCK_OPTIONS],
-    isRepeatable: true,
+    isIdempotent: true,
     responses: {
       200: { help: 'Lines, until the lock or the connection ends', type: LINES.type, schema: LockLine },
     },

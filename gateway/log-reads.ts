@@ -4,7 +4,7 @@ import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
 import * as z from 'zod';
 import { recordJson, recordLine } from '../core/cli/index.ts';
 import type { Call } from './call.ts';
-import { jsonArray, jsonLine, mapped } from './collections.ts';
+import { jsonArray, jsonLine, mapAsync } from './collections.ts';
 import { eventStream, eventText, retryDuringOutage } from './events.ts';
 import { memoize } from './feed.ts';
 import { LOG } from './logs.ts';
@@ -14,13 +14,17 @@ import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
 import type { Route } from './route.ts';
 import type { Form } from './route-spec.ts';
-import { decimal, LogEntry, RecordEventId, Switch, Whole } from './schemas.ts';
+import { decimal, LogEntry, NonNegativeInteger, RecordEventId, Switch } from './schemas.ts';
 import type { StreamWriter } from './stream-writer.ts';
 
-const FROM = inQuery('from', decimal(Whole), 'The offset of the first record.');
-const LAST = inQuery('last', decimal(Whole), 'Begin this many records before the end; 0: only new ones.');
+const FROM = inQuery('from', decimal(NonNegativeInteger), 'The offset of the first record.');
+const LAST = inQuery(
+  'last',
+  decimal(NonNegativeInteger),
+  'Begin this many records before the end; 0: only new ones.',
+);
 const LAST_EVENT_ID = lastEventId(RecordEventId);
-const LIMIT = inQuery('limit', decimal(Whole), 'At most this many records.');
+const LIMIT = inQuery('limit', decimal(NonNegativeInteger), 'At most this many records.');
 const FOLLOW = inQuery(
   'follow',
   Switch,
@@ -28,13 +32,13 @@ const FOLLOW = inQuery(
 );
 
 const TEXT: Form = {
-  word: 'text',
+  name: 'text',
   type: 'text/plain',
   help: 'each record, and a newline unless it ends in one',
 };
-const BYTES: Form = { word: 'bytes', type: 'application/octet-stream', help: 'the raw records' };
+const BYTES: Form = { name: 'bytes', type: 'application/octet-stream', help: 'the raw records' };
 const ARRAY: Form = {
-  word: 'json',
+  name: 'json',
   type: 'application/json',
   help: 'one JSON array',
   schema: z.array(LogEntry),
@@ -61,7 +65,7 @@ const ENCODERS = new Map<Form, (record: LogRecord) => Uint8Array>([
 ]);
 
 /** The start of a read. The first record is fetched before the headers are sent, so that an error gets its status. */
-interface Start {
+interface ReadStart {
   readonly first: readonly LogRecord[];
   /** The position after `first`. */
   readonly cursor: string;
@@ -70,17 +74,17 @@ interface Start {
 }
 
 /** Returns the position after `Last-Event-ID`, or undefined if the request has none. */
-function resumedAt(call: Call): { readonly offset: number; readonly from: number | string } | undefined {
+function resumePosition(call: Call): { readonly offset: number; readonly from: number | string } | undefined {
   const id = call.get(LAST_EVENT_ID);
   if (!id) return undefined;
   const offset = Number.parseInt(id, 10) + 1;
   return { offset, from: id.includes('@') ? `${offset}${identityOf(id)}` : offset };
 }
 
-async function startOf(call: Call): Promise<Start> {
+async function startOf(call: Call): Promise<ReadStart> {
   const log = call.required(LOG);
   const stale = call.get(STALE);
-  const resumed = resumedAt(call);
+  const resumed = resumePosition(call);
   const last = resumed === undefined ? call.get(LAST) : undefined;
   const from = resumed?.from ?? call.get(FROM);
   const limit = Math.min(1, call.get(LIMIT) ?? 1);
@@ -94,16 +98,16 @@ async function startOf(call: Call): Promise<Start> {
 }
 
 /** Yields all records after a cursor, including future ones. */
-function following(
+function followLog(
   { client, parts }: Call,
   log: string,
   cursor: string,
   signal: AbortSignal,
 ): AsyncIterable<LogRecord> {
-  async function* tail(start: string, until: AbortSignal): AsyncGenerator<LogRecord> {
+  async function* tail(start: string, stopSignal: AbortSignal): AsyncGenerator<LogRecord> {
     for (let from = start; ; ) {
       const records = (): AsyncGenerator<LogRecord, void> =>
-        client.tail(log, { from, follow: true, signal: until, onOutage: () => {} });
+        client.tail(log, { from, follow: true, signal: stopSignal, onOutage: () => {} });
       try {
         for await (const record of records()) {
           yield record;
@@ -111,7 +115,7 @@ function following(
         }
       } catch (error) {
         if (!(error instanceof UnavailableError)) throw error;
-        await retryDuringOutage(parts.clock, until, () => client.read(log, { from, limit: 0 }));
+        await retryDuringOutage(parts.clock, stopSignal, () => client.read(log, { from, limit: 0 }));
       }
     }
   }
@@ -119,9 +123,9 @@ function following(
   const feed = parts.feeds.getOrCreate<LogRecord>(`log ${log}${identity}`, {
     position: ({ offset }) => offset,
     bytes: ({ data }) => data.length,
-    async *newItems(ending) {
+    async *newItems(feedSignal) {
       const { count } = await client.read(log, { from: cursor, limit: 0 });
-      yield* tail(`${count}${identity}`, ending);
+      yield* tail(`${count}${identity}`, feedSignal);
     },
   });
   return feed.follow((after) => tail(after?.cursor ?? cursor, signal), signal);
@@ -129,27 +133,27 @@ function following(
 
 async function* recordsOf(
   call: Call,
-  start: Start,
+  start: ReadStart,
   follow: boolean,
   signal: AbortSignal,
 ): AsyncGenerator<LogRecord> {
   const log = call.required(LOG);
   const { first, cursor, remaining } = start;
   const limit = (call.get(LIMIT) ?? Number.POSITIVE_INFINITY) - first.length;
-  let left = follow ? limit : Math.min(limit, remaining);
+  let remainingCount = follow ? limit : Math.min(limit, remaining);
   yield* first;
-  if (left === 0) return;
+  if (remainingCount === 0) return;
   const records = follow
-    ? following(call, log, cursor, signal)
+    ? followLog(call, log, cursor, signal)
     : call.client.tail(log, { from: cursor, signal, stale: call.get(STALE) });
   for await (const record of records) {
     yield record;
-    if (--left === 0) return;
+    if (--remainingCount === 0) return;
   }
   throw new RefusedError(`Cannot read "${log}": it ended early`, CODES.unavailable, 'none');
 }
 
-async function send(call: Call, form: Form, start: Start, writer: StreamWriter): Promise<void> {
+async function send(call: Call, form: Form, start: ReadStart, writer: StreamWriter): Promise<void> {
   const encode = ENCODERS.get(form) as (record: LogRecord) => Uint8Array;
   for await (const record of recordsOf(call, start, call.get(FOLLOW) ?? true, writer.signal)) {
     await writer.write(encode(record));
@@ -165,7 +169,7 @@ async function readEvents(call: Call): Promise<Stream> {
   return eventStream(clock, async (writer) => {
     const start = initial ?? (await retryDuringOutage(clock, writer.signal, () => startOf(call)));
     // Without an id, a client that reconnects before its first record would count `last` from a later end.
-    const isRelative = call.get(LAST) !== undefined && resumedAt(call) === undefined;
+    const isRelative = call.get(LAST) !== undefined && resumePosition(call) === undefined;
     if (isRelative && start.first.length === 0) await writer.write(eventText({ id: idBefore(start.cursor) }));
     await send(call, EVENTS, start, writer);
   });
@@ -187,7 +191,7 @@ async function read(call: Call): Promise<Outcome> {
   const encode = ENCODERS.get(form);
   return {
     headers,
-    pieces: () => (encode ? mapped(records(), encode) : jsonArray(mapped(records(), entryOf))),
+    chunks: () => (encode ? mapAsync(records(), encode) : jsonArray(mapAsync(records(), entryOf))),
   };
 }
 

@@ -13,7 +13,7 @@ import {
   inPath,
   inQuery,
   STALE,
-  WRITE,
+  WRITE_PARAMETERS,
   writeOptionsOf,
 } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
@@ -24,27 +24,31 @@ import {
   CreatedLog,
   DeletedLog,
   decimal,
-  Keep,
   LockName,
   Log,
   longDuration,
   Name,
+  NonNegativeInteger,
+  RetentionLimit,
   Switch,
-  Whole,
 } from './schemas.ts';
 import { sizeRefusal } from './transactions.ts';
 
-export const LOG = inPath('log', Name, 'The name of the log.', { names: 'name' });
-const GUARD = inQuery('guard', LockName, 'A lock: only its holder can append.', { names: 'name' });
-const KEEP_BYTES = inQuery('keep-bytes', decimal(Keep), 'Retention: the log keeps at most this many bytes.');
+export const LOG = inPath('log', Name, 'The name of the log.', { scopeKind: 'name' });
+const GUARD = inQuery('guard', LockName, 'A lock: only its holder can append.', { scopeKind: 'name' });
+const KEEP_BYTES = inQuery(
+  'keep-bytes',
+  decimal(RetentionLimit),
+  'Retention: the log keeps at most this many bytes.',
+);
 const KEEP_AGE = inQuery(
   'keep-age',
-  longDuration(Keep),
+  longDuration(RetentionLimit),
   'Retention: records are deleted after this time, such as `24h`. Time without a leader does not count.',
 );
 const KEEP_ALL = inQuery('keep-all', Switch, 'Removes the retention limits of an existing log.');
 const IF_ABSENT = inHeader('If-None-Match', z.enum(['*'], '*'), '`*`: 412 if the log exists.');
-const BEFORE = inQuery('before', decimal(Whole), 'Delete only the records below this offset.');
+const BEFORE = inQuery('before', decimal(NonNegativeInteger), 'Delete only the records below this offset.');
 
 const Logs = z.array(Log);
 
@@ -79,7 +83,10 @@ const hasReason = (error: unknown, reason: string): error is RefusedError =>
  * Compares the existing log with the request. Returns `other` if the log is missing or has another guard, and
  * `retention` if only its retention differs.
  */
-async function compare(call: Call, keep: KeepOptions | undefined): Promise<'other' | 'same' | 'retention'> {
+async function compareWithExisting(
+  call: Call,
+  keep: KeepOptions | undefined,
+): Promise<'other' | 'same' | 'retention'> {
   const existing = (await call.client.logs.list()).find(({ name }) => name === call.required(LOG));
   if (existing === undefined || existing.guard !== (call.get(GUARD) ?? null)) return 'other';
   const isSame =
@@ -97,14 +104,14 @@ async function create(call: Call): Promise<Reply> {
   const log = call.required(LOG);
   const guard = call.get(GUARD);
   const keep = retentionOptions(call);
-  const once = idempotencyOptions(call);
+  const idempotency = idempotencyOptions(call);
   const reply = (status: number): Reply => json(CreatedLog, { log, guard: guard ?? null }, { status });
   const mayChangeRetention =
-    keep !== undefined && once.sender !== undefined && call.may('administer') && !call.get(IF_ABSENT);
+    keep !== undefined && idempotency.sender !== undefined && call.may('administer') && !call.get(IF_ABSENT);
   let isRetry = false;
-  if (mayChangeRetention && (await compare(call, keep)) === 'retention') {
+  if (mayChangeRetention && (await compareWithExisting(call, keep)) === 'retention') {
     try {
-      await logs.keep(log, keep, once);
+      await logs.keep(log, keep, idempotency);
       return reply(200);
     } catch (error) {
       if (!hasReason(error, 'key-of-another-request')) throw error;
@@ -112,18 +119,18 @@ async function create(call: Call): Promise<Reply> {
     }
   }
   try {
-    await logs.create(log, { guard, keep: call.get(KEEP_ALL) ? undefined : keep, ...once });
+    await logs.create(log, { guard, keep: call.get(KEEP_ALL) ? undefined : keep, ...idempotency });
     return reply(201);
   } catch (error) {
     if (mayChangeRetention && hasReason(error, 'key-of-another-request')) {
-      await logs.keep(log, keep, once);
+      await logs.keep(log, keep, idempotency);
       return reply(200);
     }
     if (!hasReason(error, 'log-exists')) throw error;
     if (call.get(IF_ABSENT)) throw refused(CODES.comparisonFailed, error.reason, error.message, 412);
-    const found = await compare(call, keep);
-    if (found === 'other') throw error;
-    if (found === 'retention' && !isRetry) {
+    const comparison = await compareWithExisting(call, keep);
+    if (comparison === 'other') throw error;
+    if (comparison === 'retention' && !isRetry) {
       // A lower limit deletes records, as a trim does.
       checkRight(call.principal, 'administer', `: log "${log}" exists, and has another retention`);
       await logs.keep(log, keep ?? {});
@@ -185,7 +192,7 @@ export const LOG_ROUTES: readonly Route[] = [
     details:
       'The body becomes one record of 1 byte to 1 MiB. The response comes when a majority has it on disk.',
     right: 'write',
-    parameters: [LOG, ...WRITE],
+    parameters: [LOG, ...WRITE_PARAMETERS],
     body: {
       help: 'The record',
       bytesMax: RECORD_BYTES_MAX,

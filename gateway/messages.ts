@@ -15,7 +15,7 @@ export interface Request {
   readonly query: string;
   readonly headers: IncomingMessage['headers'];
   /** The names of headers that occur more than once. */
-  readonly repeated: readonly string[];
+  readonly repeatedHeaders: readonly string[];
   /** The host by which the client reached this gateway, or null if the request names none. */
   readonly host: string | null;
   /** The address of the client, or of its proxy. */
@@ -34,7 +34,7 @@ export interface Request {
 export interface Download {
   readonly headers: Headers;
   /** Yields the same bytes at each call. */
-  pieces(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  chunks(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
 /** A response that continues until the client disconnects. */

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { Route } from './route.ts';
-import type { Form, Parameter, ResponseRow } from './route-spec.ts';
+import type { Form, Parameter, ResponseSpec } from './route-spec.ts';
 import { Bytes, ProblemDetails, Switch } from './schemas.ts';
 
 type JsonSchema = Record<string, unknown>;
@@ -16,17 +16,17 @@ const PROBLEM = {
 class Components {
   readonly schemas: Record<string, unknown> = {};
 
-  of(schema: z.ZodType): JsonSchema {
+  convert(schema: z.ZodType): JsonSchema {
     // Wrap the schema in an object, so that zod emits a named schema as a `$ref`.
     const converted = z.toJSONSchema(z.object({ schema }), { io: 'input' });
-    const { properties, $defs } = JSON.parse(JSON.stringify(converted, forGenerators));
+    const { properties, $defs } = JSON.parse(JSON.stringify(converted, simplifyForGenerators));
     Object.assign(this.schemas, $defs);
     return properties.schema;
   }
 }
 
 /** Rewrites what zod emits in the form that code generators handle best. */
-function forGenerators(key: string, value: unknown): unknown {
+function simplifyForGenerators(key: string, value: unknown): unknown {
   if (key === '$ref') return String(value).replace('#/$defs/', '#/components/schemas/');
   if (key === 'readOnly' || key === 'propertyNames' || (key === 'id' && typeof value === 'string'))
     return undefined;
@@ -46,33 +46,33 @@ function parameterOf(parameter: Parameter, components: Components): object {
     description: help,
     ...((isRequired || location === 'path') && { required: true }),
     ...(schema === Switch && { allowEmptyValue: true }),
-    schema: components.of(schema),
+    schema: components.convert(schema),
   };
 }
 
 function formParameter(forms: readonly Form[]): object {
-  const descriptions = forms.map(({ word, help }) => `\`${word}\`: ${help}`).join('. ');
+  const descriptions = forms.map(({ name, help }) => `\`${name}\`: ${help}`).join('. ');
   return {
     name: 'as',
     in: 'query',
     description: `The form of the response, in place of the header Accept. ${descriptions}.`,
-    schema: { type: 'string', enum: forms.map(({ word }) => word) },
+    schema: { type: 'string', enum: forms.map(({ name }) => name) },
   };
 }
 
-function responseOf(row: ResponseRow, forms: readonly Form[], components: Components): object {
+function responseOf(row: ResponseSpec, forms: readonly Form[], components: Components): object {
   const { help, schema, type = 'application/json', headers = {} } = row;
   const content = (schema === undefined ? forms : [{ type, schema }]).map((form) => {
     const fallback = form.type === 'application/octet-stream' ? Bytes : z.string();
-    return [form.type, { schema: components.of(form.schema ?? fallback) }];
+    return [form.type, { schema: components.convert(form.schema ?? fallback) }];
   });
-  const described = Object.entries(headers).map(([name, description]) => [
+  const headerEntries = Object.entries(headers).map(([name, description]) => [
     name,
     { description, schema: { type: 'string' } },
   ]);
   return {
     description: help,
-    ...(described.length > 0 && { headers: Object.fromEntries(described) }),
+    ...(headerEntries.length > 0 && { headers: Object.fromEntries(headerEntries) }),
     ...(content.length > 0 && { content: Object.fromEntries(content) }),
   };
 }
@@ -86,7 +86,7 @@ function operationOf(route: Route, isOpen: boolean, components: Components): obj
   ]);
   const content = Object.entries(body?.content ?? {}).map(([type, schema]) => [
     type,
-    { schema: components.of(schema) },
+    { schema: components.convert(schema) },
   ]);
   const problem = responseOf(
     { help: PROBLEM.description, type: PROBLEM.type, schema: ProblemDetails },

@@ -4,7 +4,8 @@ import type { Headers, Request } from './messages.ts';
 import { problem } from './problem.ts';
 import { quoteInput } from './validation.ts';
 
-const EXPOSED = 'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision, Bramble-After';
+const EXPOSED_HEADERS =
+  'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision, Bramble-After';
 
 /** Returns an origin's host and port in the form of a `Host` header, or null if it is not an HTTP origin. */
 function hostOf(origin: string): string | null {
@@ -12,12 +13,12 @@ function hostOf(origin: string): string | null {
 }
 
 export class Origins {
-  readonly #allowed: readonly string[];
+  readonly #allowedOrigins: readonly string[];
   readonly #isProxyName: (host: string) => boolean;
 
   /** `allowed` may contain `*`. `isProxyName` tells whether a proxy may serve the gateway under a host name. */
-  constructor(allowed: readonly string[], isProxyName: (host: string) => boolean) {
-    this.#allowed = allowed;
+  constructor(allowedOrigins: readonly string[], isProxyName: (host: string) => boolean) {
+    this.#allowedOrigins = allowedOrigins;
     this.#isProxyName = isProxyName;
   }
 
@@ -28,12 +29,12 @@ export class Origins {
       if (site === undefined || site === 'same-origin' || site === 'none') return;
       throw problem('foreign-origin', 'A web page of another site may neither read nor write here');
     }
-    const page = hostOf(origin);
-    if (this.#isAllowed(origin) || (page !== null && page === host?.toLowerCase())) return;
+    const pageHost = hostOf(origin);
+    if (this.#isAllowed(origin) || (pageHost !== null && pageHost === host?.toLowerCase())) return;
     // A proxy may replace Host. A page can set neither of these headers without a preflight, which it would fail.
-    const forwarded = String(headers['x-forwarded-host']).split(',')[0]?.trim().toLowerCase();
-    const isSame = site === undefined ? page === forwarded : site === 'same-origin';
-    if (page !== null && isSame && this.#isProxyName(page)) return;
+    const forwardedHost = String(headers['x-forwarded-host']).split(',')[0]?.trim().toLowerCase();
+    const isSameOrigin = site === undefined ? pageHost === forwardedHost : site === 'same-origin';
+    if (pageHost !== null && isSameOrigin && this.#isProxyName(pageHost)) return;
     const advice = 'start the gateway with --allow-origin to allow it';
     throw problem(
       'foreign-origin',
@@ -42,13 +43,13 @@ export class Origins {
   }
 
   responseHeaders({ origin }: Request['headers']): Headers {
-    if (this.#allowed.length === 0) return {};
+    if (this.#allowedOrigins.length === 0) return {};
     if (origin === undefined || !this.#isAllowed(origin)) return { vary: 'Origin' };
     // Only explicitly listed origins may use the browser's stored credentials.
-    const allowOrigin: Headers = this.#allowed.includes(origin)
+    const allowOrigin: Headers = this.#allowedOrigins.includes(origin)
       ? { 'access-control-allow-origin': origin, 'access-control-allow-credentials': 'true' }
       : { 'access-control-allow-origin': '*' };
-    return { vary: 'Origin', 'access-control-expose-headers': EXPOSED, ...allowOrigin };
+    return { vary: 'Origin', 'access-control-expose-headers': EXPOSED_HEADERS, ...allowOrigin };
   }
 
   preflightHeaders(headers: Request['headers'], methods: string): Headers {
@@ -61,6 +62,6 @@ export class Origins {
   }
 
   #isAllowed(origin: string): boolean {
-    return this.#allowed.includes(origin) || this.#allowed.includes('*');
+    return this.#allowedOrigins.includes(origin) || this.#allowedOrigins.includes('*');
   }
 }

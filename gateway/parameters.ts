@@ -14,7 +14,7 @@ import {
   Fence,
   IdempotencyKey,
   LockTtlMs,
-  Positive,
+  PositiveInteger,
   Slots,
   Switch,
   Text,
@@ -26,7 +26,7 @@ const parameterIn =
     name: string,
     schema: z.ZodType<T>,
     help: string,
-    options: Pick<Parameter, 'names' | 'isRequired'> = {},
+    options: Pick<Parameter, 'scopeKind' | 'isRequired'> = {},
   ): Parameter<T> => ({ name, in: location, schema, help, ...options });
 
 export const inPath = parameterIn('path');
@@ -62,16 +62,16 @@ const CLIENT_IDS = [
   inQuery('client-id', ClientId, 'The same as `Bramble-Client-Id`.'),
 ];
 const SEQUENCES = [
-  inHeader('Bramble-Sequence', decimal(Positive), SEQUENCE_HELP),
-  inQuery('sequence', decimal(Positive), 'The same as `Bramble-Sequence`.'),
+  inHeader('Bramble-Sequence', decimal(PositiveInteger), SEQUENCE_HELP),
+  inQuery('sequence', decimal(PositiveInteger), 'The same as `Bramble-Sequence`.'),
 ];
 
 /** The parameters that `idempotencyOptions` reads. */
 export const IDEMPOTENCY_PARAMETERS: readonly Parameter[] = [IDEMPOTENCY_KEY, ...CLIENT_IDS, ...SEQUENCES];
 /** The parameters that `writeOptionsOf` reads. */
-export const WRITE: readonly Parameter[] = [TOKEN, ...IDEMPOTENCY_PARAMETERS];
+export const WRITE_PARAMETERS: readonly Parameter[] = [TOKEN, ...IDEMPOTENCY_PARAMETERS];
 
-function oneOf<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefined {
+function consistentValue<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefined {
   const values = new Set(parameters.flatMap((parameter) => call.get(parameter) ?? []));
   if (values.size > 1) throw badRequest(`${parameters.map(({ name }) => name).join(' and ')} differ`);
   return [...values][0] as T | undefined;
@@ -82,16 +82,16 @@ function oneOf<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefine
  * through another proxy.
  */
 export const ownerOf = ({ principal }: Call): string =>
-  principal.isNamed ? `token ${principal.name}` : 'anybody';
+  principal.isAuthenticated ? `token ${principal.name}` : 'anybody';
 
 /** Returns the write's idempotency options, which are empty if the request has none. */
 export function idempotencyOptions(call: Call): OnceOptions {
   const key = call.get(IDEMPOTENCY_KEY);
-  const clientId = oneOf(call, CLIENT_IDS);
-  const sequence = oneOf(call, SEQUENCES);
+  const clientId = consistentValue(call, CLIENT_IDS);
+  const sequence = consistentValue(call, SEQUENCES);
   if (clientId === undefined && sequence === undefined) {
     if (key === undefined) return {};
-    const sender = call.principal.isNamed ? ownerOf(call) : call.request.peer;
+    const sender = call.principal.isAuthenticated ? ownerOf(call) : call.request.peer;
     return { idempotencyKey: storedKey(call, key), sender };
   }
   if (clientId === undefined || sequence === undefined) {
@@ -105,10 +105,12 @@ export function idempotencyOptions(call: Call): OnceOptions {
 function storedKey({ principal }: Call, header: string): string {
   // The header may be a quoted string, as in structured fields (RFC 9651).
   const key = header.replace(/^"(.*)"$/, '$1');
-  if (!principal.isNamed) return key;
+  if (!principal.isAuthenticated) return key;
   if (key === '') throw badRequest(`${IDEMPOTENCY_KEY.name} is empty`);
-  const named = `${encodeURIComponent(principal.name)} ${key}`;
-  return IdempotencyKey.safeParse(named).success ? named : createHash('sha256').update(named).digest('hex');
+  const prefixedKey = `${encodeURIComponent(principal.name)} ${key}`;
+  return IdempotencyKey.safeParse(prefixedKey).success
+    ? prefixedKey
+    : createHash('sha256').update(prefixedKey).digest('hex');
 }
 
 function fenceOf(call: Call): FenceOptions {
@@ -134,12 +136,12 @@ export const CLIENT = inHeader(
 
 /** Returns the client name shown in lock listings. It always includes the API token's name, which cannot be spoofed. */
 export function holderOptions(call: Call): HolderOptions {
-  const { name, isNamed } = call.principal;
+  const { name, isAuthenticated } = call.principal;
   const clientName = utf8Header(call.get(CLIENT) ?? '');
-  if (!isNamed) return { holder: clientName || programOf(call) || undefined };
-  const room = Math.max(0, CLIENT_NAME_CHARACTERS_MAX - [...` (${name})`].length);
-  const start = [...clientName].slice(0, room).join('');
-  return { holder: start === '' ? name : `${start} (${name})` };
+  if (!isAuthenticated) return { holder: clientName || programOf(call) || undefined };
+  const charactersMax = Math.max(0, CLIENT_NAME_CHARACTERS_MAX - [...` (${name})`].length);
+  const truncatedName = [...clientName].slice(0, charactersMax).join('');
+  return { holder: truncatedName === '' ? name : `${truncatedName} (${name})` };
 }
 
 /** Node decodes the bytes of a header as Latin-1, and most programs send UTF-8. */
@@ -190,9 +192,9 @@ export const lastEventId = (schema: z.ZodType<string>): Parameter<string> =>
   );
 
 export const EVENTS: Form = {
-  word: 'events',
+  name: 'events',
   type: 'text/event-stream',
   help: 'server-sent events, until the client leaves',
 };
 
-export const LINES: Form = { word: 'jsonl', type: 'application/x-ndjson', help: 'one JSON object per line' };
+export const LINES: Form = { name: 'jsonl', type: 'application/x-ndjson', help: 'one JSON object per line' };

@@ -21,7 +21,7 @@ import type { Headers } from './messages.ts';
 import type { ProblemDetails, ProblemTable } from './schemas.ts';
 
 /** The gateway's own reasons, besides those of the servers. */
-export const OWN_REASONS = {
+export const GATEWAY_REASONS = {
   'bad-request': { status: 400, title: 'The request cannot be understood' },
   'token-missing': { status: 401, title: 'A token is needed' },
   'token-unknown': { status: 401, title: 'The token is unknown' },
@@ -43,7 +43,7 @@ export const OWN_REASONS = {
   internal: { status: 500, title: 'Internal gateway error' },
 } as const satisfies Readonly<Record<string, { readonly status: number; readonly title: string }>>;
 
-export type OwnReason = keyof typeof OWN_REASONS;
+export type GatewayReason = keyof typeof GATEWAY_REASONS;
 
 const STATUS_OF_CODE: Readonly<Record<Code, number>> = {
   [CODES.done]: 200,
@@ -84,9 +84,9 @@ export class Problem extends Error {
 }
 
 /** A refusal of the gateway itself: nothing was sent to the servers. */
-export function problem(reason: OwnReason, detail: string, headers: Headers = {}): Problem {
+export function problem(reason: GatewayReason, detail: string, headers: Headers = {}): Problem {
   const mayHaveHappened = reason === 'outcome-unknown' || reason === 'internal';
-  return new Problem({ ...OWN_REASONS[reason], detail, code: null, reason, mayHaveHappened }, headers);
+  return new Problem({ ...GATEWAY_REASONS[reason], detail, code: null, reason, mayHaveHappened }, headers);
 }
 
 export const badRequest = (detail: string): Problem => problem('bad-request', detail);
@@ -133,8 +133,8 @@ export function asIndefinite(error: unknown): Problem {
 
 /** The body of `GET /v1/problems`: every reason that a problem can have. */
 export function problemTable(): z.output<typeof ProblemTable> {
-  const own = Object.entries(OWN_REASONS).map(([reason, row]) => ({ reason, ...row }));
+  const gatewayReasons = Object.entries(GATEWAY_REASONS).map(([reason, row]) => ({ reason, ...row }));
   const codes = Object.values(CODES).map((code) => ({ ...codeRow(code), status: STATUS_OF_CODE[code] }));
   const reasons = REASONS.filter((reason) => reason !== 'none');
-  return { ofTheGateway: own, codesOfTheServers: codes, reasonsOfTheServers: reasons };
+  return { ofTheGateway: gatewayReasons, codesOfTheServers: codes, reasonsOfTheServers: reasons };
 }

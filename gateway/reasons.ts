@@ -1,8 +1,8 @@
 /** What a user should do about each of the gateway's own reasons (problem.ts), for the manual's error reference. */
 
-import type { OwnReason } from './problem.ts';
+import type { GatewayReason } from './problem.ts';
 
-export const OWN_REASON_ADVICE: Readonly<Record<OwnReason, string>> = {
+export const OWN_REASON_ADVICE: Readonly<Record<GatewayReason, string>> = {
   'bad-request': 'Correct the parameter, header or field that `detail` names.',
   'token-missing': 'Send an API token as `Authorization: Bearer TOKEN`.',
   'token-unknown': 'Check that this gateway’s token file has the API token. It may have been revoked.',

@@ -14,12 +14,12 @@ export interface Parameter<T = unknown> {
   /**
    * If set, the value must be in the API token's scope. It names a log or lock (`name`), a key, or a prefix of keys.
    */
-  readonly names?: 'name' | 'key' | 'prefix';
+  readonly scopeKind?: 'name' | 'key' | 'prefix';
 }
 
 /** A representation of a response. The client selects one by name with `?as=`, or by media type with `Accept`. */
 export interface Form {
-  readonly word: string;
+  readonly name: string;
   readonly type: string;
   readonly help: string;
   /** The schema of the response body. The default is a string. */
@@ -28,7 +28,7 @@ export interface Form {
   readonly losesTies?: true;
 }
 
-export interface ResponseRow {
+export interface ResponseSpec {
   readonly help: string;
   /** The schema of the body. If absent, the route's `forms` describe the body; a 304 has none. */
   readonly schema?: z.ZodType;
@@ -65,11 +65,11 @@ export interface RouteSpec {
   /** The body is ignored if the request has this parameter. */
   readonly bodyIgnoredWith?: Parameter;
   /** A retry has no further effect, so an `Idempotency-Key` is honoured without being stored. */
-  readonly isRepeatable?: true;
+  readonly isIdempotent?: true;
   /** The available response formats. The first is the default. */
   readonly forms?: readonly Form[];
   /** A request whose `Accept` matches no form gets the default, not a 406. */
   readonly hasFallbackForm?: true;
   /** The responses other than problems, by status. */
-  readonly responses: Readonly<Record<number, ResponseRow>>;
+  readonly responses: Readonly<Record<number, ResponseSpec>>;
 }

@@ -38,7 +38,7 @@ import type { Route } from './route.ts';
 import { GatewayServer } from './server.ts';
 import { TOKEN_ROUTE } from './token-route.ts';
 import { Tokens } from './tokens.ts';
-import { BATCH_ROUTES } from './transactions.ts';
+import { TRANSACTION_ROUTES } from './transactions.ts';
 
 /** How often the certificate files are checked for a renewal. */
 const CERTIFICATE_POLL_MS = 60_000;
@@ -51,12 +51,12 @@ const CLOSE_MS_MAX = 2_000;
 export async function runGateway(context: Context): Promise<number> {
   const config = readGatewayConfig(context);
   const logger = createLogger({ node: 'gateway' });
-  const stopRequested = whenStopAsked();
+  const stopRequested = whenStopRequested();
   const { isOpen } = config;
   const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, logger);
   const certificate = config.certificate === null ? null : readCertificate(config.certificate);
   const client = await openClient(config, logger);
-  const numbers = new GatewayMetrics();
+  const metrics = new GatewayMetrics();
   const stopping = new AbortController();
   const access = new Access({
     tokens,
@@ -64,7 +64,7 @@ export async function runGateway(context: Context): Promise<number> {
     isOwnName: ownNamesOf(config),
     allowedOrigins: config.allowedOrigins,
   });
-  const routes = allRoutes({ version: context.version, isOpen, numbers });
+  const routes = allRoutes({ version: context.version, isOpen, metrics });
   const leaseStreams = new LeaseStreams(nodeClock);
   context.onEnd(() => leaseStreams.close());
   const dispatcher = new Dispatcher(routes, access, {
@@ -76,14 +76,14 @@ export async function runGateway(context: Context): Promise<number> {
     leaseStreams,
     stopping: stopping.signal,
   });
-  const server = new GatewayServer({ dispatcher, clock: nodeClock, logger, numbers, certificate });
+  const server = new GatewayServer({ dispatcher, clock: nodeClock, logger, metrics, certificate });
   const address = await listen(server, config);
-  const reloading =
+  const tokenReloadTimer =
     tokens === null
       ? undefined
       : setInterval(() => tokens.reload() && dispatcher.reauthorize(), TOKENS_POLL_MS);
   const stopCertificateReload =
-    config.certificate === null ? () => {} : followCertificate(config.certificate, server, logger);
+    config.certificate === null ? () => {} : watchCertificate(config.certificate, server, logger);
   if (isOpen && !isLoopback(config.host)) {
     logger.log('warn', `Every machine that reaches ${address} can read and write: no token is needed`);
   }
@@ -95,7 +95,7 @@ export async function runGateway(context: Context): Promise<number> {
   manager.stopping();
   stopping.abort();
   stopCertificateReload();
-  clearInterval(reloading);
+  clearInterval(tokenReloadTimer);
   await server.close();
   await Promise.race([client.close(), new Promise<void>((end) => nodeClock.after(CLOSE_MS_MAX, end))]);
   return EXIT.fine;
@@ -109,7 +109,7 @@ export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Ro
     ...KEY_PAGE_ROUTES,
     ...LOG_ROUTES,
     ...LOG_READ_ROUTES,
-    ...BATCH_ROUTES,
+    ...TRANSACTION_ROUTES,
     ...LOCK_ROUTES,
     ...LEASE_ROUTES,
     ...recipeRoutes(),
@@ -131,25 +131,25 @@ const isLoopback = (host: string): boolean =>
   host === '::1' || host === 'localhost' || host.startsWith('127.');
 
 async function listen(server: GatewayServer, { host, port, certificate }: GatewayConfig): Promise<string> {
-  const shown = host.includes(':') ? `[${host}]` : host;
+  const urlHost = host.includes(':') ? `[${host}]` : host;
   try {
-    const { port: actual } = await server.listen(host, port);
-    return `${certificate === null ? 'http' : 'https'}://${shown}:${actual}`;
+    const { port: boundPort } = await server.listen(host, port);
+    return `${certificate === null ? 'http' : 'https'}://${urlHost}:${boundPort}`;
   } catch (error) {
-    throw cannotListen(`${shown}:${port}`, error);
+    throw cannotListen(`${urlHost}:${port}`, error);
   }
 }
 
 /** Reloads the certificate when it changes, until the returned function is called. */
-function followCertificate(files: CertificateFiles, server: GatewayServer, logger: Logger): () => void {
-  let before = JSON.stringify(readCertificate(files));
+function watchCertificate(files: CertificateFiles, server: GatewayServer, logger: Logger): () => void {
+  let loadedJson = JSON.stringify(readCertificate(files));
   const timer = setInterval(() => {
     try {
       const certificate = readCertificate(files);
-      const now = JSON.stringify(certificate);
-      if (now === before) return;
-      server.renew(certificate);
-      before = now;
+      const currentJson = JSON.stringify(certificate);
+      if (currentJson === loadedJson) return;
+      server.replaceCertificate(certificate);
+      loadedJson = currentJson;
       logger.log('info', `Loaded the new certificate from ${files.certFile}`);
     } catch (error) {
       logger.log('error', `Keeping the previous certificate: ${(error as Error).message}`);
@@ -159,7 +159,7 @@ function followCertificate(files: CertificateFiles, server: GatewayServer, logge
 }
 
 /** Resolves when shutdown is requested, to the cause: a signal's name, or `parent gone`. */
-function whenStopAsked(): Promise<string> {
+function whenStopRequested(): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve(name));
     watchParentPipe(() => resolve('parent gone'));

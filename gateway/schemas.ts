@@ -24,35 +24,38 @@ import {
 
 // --- values ----------------------------------------------------------------------------------------------------------
 
-const matching = (pattern: RegExp, message: string) => z.string(message).regex(pattern, message);
+const stringMatching = (pattern: RegExp, message: string) => z.string(message).regex(pattern, message);
 
 /** KEY_PATTERN without Unicode classes and escapes, which the regular expressions of Python or Go lack. */
 const KEY_CHARACTERS = '^[^\\x00-\\x1f\\x7f-\\x9f\u2028\u2029\\[\\]]*$';
 
-const keyOf = (minLength: number) =>
+const keySchema = (minLength: number) =>
   z
     .string('bad-key')
     .refine((text) => KEY_PATTERN.test(text) || (text === '' && minLength === 0), 'bad-key')
     .meta({ pattern: KEY_CHARACTERS, minLength, maxLength: KEY_CHARACTERS_MAX });
 
-export const Key = keyOf(1);
-export const Prefix = keyOf(0);
-export const Name = matching(NAME_PATTERN, 'bad-name');
-export const LockName = matching(LOCK_NAME_PATTERN, 'bad-name of a lock');
-export const LeaseName = matching(/^[0-9a-f]{32}$/, 'malformed');
-export const IdempotencyKey = matching(/^[\x20-\x7e]{1,255}$/, 'bad-idempotency-key');
-export const ClientId = matching(/^[1-9][0-9]{0,21}$/, 'the digits that POST /v1/clients returned');
+export const Key = keySchema(1);
+export const Prefix = keySchema(0);
+export const Name = stringMatching(NAME_PATTERN, 'bad-name');
+export const LockName = stringMatching(LOCK_NAME_PATTERN, 'bad-name of a lock');
+export const LeaseName = stringMatching(/^[0-9a-f]{32}$/, 'malformed');
+export const IdempotencyKey = stringMatching(/^[\x20-\x7e]{1,255}$/, 'bad-idempotency-key');
+export const ClientId = stringMatching(/^[1-9][0-9]{0,21}$/, 'the digits that POST /v1/clients returned');
 /** The name of the lock ends at the last colon. */
-export const Fence = matching(/^[A-Za-z0-9._:/-]{1,64}:[0-9]{1,16}$/, 'LOCK:TOKEN, such as files:17').meta({
+export const Fence = stringMatching(
+  /^[A-Za-z0-9._:/-]{1,64}:[0-9]{1,16}$/,
+  'LOCK:TOKEN, such as files:17',
+).meta({
   examples: ['files:17'],
 });
-export const EntityTags = matching(
+export const EntityTags = stringMatching(
   /^(\*|[ \t,]*((W\/)?"[!#-~\x80-\xff]*"[ \t,]*)+)$/,
   '* or entity tags in double quotes',
 );
 /** Values of `Last-Event-ID`. An empty value counts as absent. */
-export const KeyEventId = matching(/^[0-9]{0,16}$/, 'a revision');
-export const RecordEventId = matching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
+export const KeyEventId = stringMatching(/^[0-9]{0,16}$/, 'a revision');
+export const RecordEventId = stringMatching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
 export const Text = z.string('a string');
 export const Bytes = Text.meta({ format: 'binary' });
 /** `maxLength` is only documentation: the client library checks the size in bytes. */
@@ -64,10 +67,10 @@ export const Value = Text.meta({ maxLength: VALUE_BYTES_MAX });
 const integer = (message: string) => z.int(message).meta({ format: 'int64' });
 
 export const Signed = integer('a whole number');
-export const Whole = integer('a whole number from 0').min(0, 'a whole number from 0');
-export const Positive = integer('a whole number from 1').min(1, 'a whole number from 1');
+export const NonNegativeInteger = integer('a whole number from 0').min(0, 'a whole number from 0');
+export const PositiveInteger = integer('a whole number from 1').min(1, 'a whole number from 1');
 export const Slots = integer('a whole number').min(1, 'bad-slots').max(SLOTS_MAX, 'bad-slots');
-export const Keep = integer('bad-keep').min(1, 'bad-keep');
+export const RetentionLimit = integer('bad-keep').min(1, 'bad-keep');
 export const LockTtlMs = integer('bad-ttl').min(1, 'bad-ttl').max(TTL_MAX_MS, 'bad-ttl');
 export const KeyTtlMs = integer('bad-ttl').min(1, 'bad-ttl').max(KEY_TTL_MAX_MS, 'bad-ttl');
 const Flag = z.boolean('true or false');
@@ -83,7 +86,7 @@ export const Switch = z.preprocess((text) => {
 }, Flag);
 
 const timeSpan = (units: string, form: string, parse: (text: string) => number | null) =>
-  matching(new RegExp(`^[0-9]{1,10}(\\.[0-9]{1,6})?(${units})$`), form)
+  stringMatching(new RegExp(`^[0-9]{1,10}(\\.[0-9]{1,6})?(${units})$`), form)
     .meta({ examples: ['10s'] })
     .refine((text) => parse(text) !== null, form)
     .transform((text) => parse(text) as number);
@@ -100,7 +103,9 @@ export const longDuration = (milliseconds: z.ZodType<number, number>) =>
 
 // --- transactions ----------------------------------------------------------------------------------------------------
 
-const ifRevision = Whole.optional().describe('Only if the key has this revision; 0: only if it is absent.');
+const ifRevision = NonNegativeInteger.optional().describe(
+  'Only if the key has this revision; 0: only if it is absent.',
+);
 const keyOptions = {
   ifRevision,
   bound: Flag.optional().describe('The key is deleted when the grant in `Bramble-Token` ends.'),
@@ -141,10 +146,10 @@ export const Writes = z.array(Write).min(1).max(BATCH_WRITES_MAX);
 const int64 = Signed;
 const text = z.string();
 const mode = z.enum(['exclusive', 'shared']).meta({ id: 'LockMode' });
-const named = <Shape extends z.ZodRawShape>(id: string, shape: Shape) => z.object(shape).meta({ id });
+const namedObject = <Shape extends z.ZodRawShape>(id: string, shape: Shape) => z.object(shape).meta({ id });
 const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).readonly();
 
-export const ProblemDetails = named('Problem', {
+export const ProblemDetails = namedObject('Problem', {
   type: text,
   title: text,
   status: z.int().min(400).max(599),
@@ -154,16 +159,16 @@ export const ProblemDetails = named('Problem', {
   mayHaveHappened: z.boolean().describe('False: the request certainly had no effect.'),
 });
 
-export const Entry = named('Entry', { key: text, value: text, revision: int64 });
-export const KeyPage = named('KeyPage', {
+export const Entry = namedObject('Entry', { key: text, value: text, revision: int64 });
+export const KeyPage = namedObject('KeyPage', {
   revision: int64.describe('The revision at which the page begins. Events `since` it miss no change.'),
   keys: listOf(
-    named('KeySummary', {
+    namedObject('KeySummary', {
       key: text,
       revision: int64,
       bytes: int64.describe('The size of the value.'),
       preview: text.describe('The beginning of the value.'),
-      owner: named('KeyOwner', { lock: text, token: int64 })
+      owner: namedObject('KeyOwner', { lock: text, token: int64 })
         .optional()
         .describe('The grant that owns an ephemeral key.'),
     }),
@@ -171,31 +176,31 @@ export const KeyPage = named('KeyPage', {
   folders: listOf(text),
   next: text.nullable().describe('Pass it as `after` for the next page. Null on the last page.'),
 });
-export const KeyRevision = named('KeyRevision', { key: text, revision: int64 });
-export const Sum = named('Sum', {
+export const KeyRevision = namedObject('KeyRevision', { key: text, revision: int64 });
+export const Sum = namedObject('Sum', {
   key: text,
   value: int64.nullable().describe('Null if the API token may not read.'),
   revision: int64,
 });
-export const Results = named('Results', {
+export const Results = namedObject('Results', {
   results: listOf(int64.nullable()).describe(
     'For each operation its revision, its offset or its sum. A sum is null if the API token may not read.',
   ),
 });
 
 const guard = text.nullable();
-export const CreatedLog = named('CreatedLog', { log: text, guard });
-export const DeletedLog = named('DeletedLog', { log: text, before: int64.optional() });
-export const Appended = named('Appended', { log: text, offset: int64 });
-export const Log = named('Log', {
+export const CreatedLog = namedObject('CreatedLog', { log: text, guard });
+export const DeletedLog = namedObject('DeletedLog', { log: text, before: int64.optional() });
+export const Appended = namedObject('Appended', { log: text, offset: int64 });
+export const Log = namedObject('Log', {
   log: text,
   guard,
   start: int64.describe('The oldest retained offset.'),
   count: int64.describe('The offset of the next record.'),
   bytes: int64,
-  keep: named('Retention', { bytes: int64.optional(), ageMs: int64.optional() }).optional(),
+  keep: namedObject('Retention', { bytes: int64.optional(), ageMs: int64.optional() }).optional(),
 });
-export const LogEntry = named('LogRecord', {
+export const LogEntry = namedObject('LogRecord', {
   log: text,
   offset: int64,
   data: text,
@@ -203,10 +208,10 @@ export const LogEntry = named('LogRecord', {
 });
 
 const client = text.optional().describe('The name of the client, if the leader knows it.');
-export const Lock = named('Lock', {
+export const Lock = namedObject('Lock', {
   lock: text,
   holders: listOf(
-    named('LockHolder', {
+    namedObject('LockHolder', {
       token: int64,
       mode,
       slots: int64.optional(),
@@ -216,10 +221,10 @@ export const Lock = named('Lock', {
     }),
   ),
   waiters: int64,
-  queue: listOf(named('LockWaiter', { mode, client })),
+  queue: listOf(namedObject('LockWaiter', { mode, client })),
 });
-export const ReleasedLock = named('ReleasedLock', { lock: text });
-export const LockLine = named('LockLine', {
+export const ReleasedLock = namedObject('ReleasedLock', { lock: text });
+export const LockLine = namedObject('LockLine', {
   lock: text,
   state: z.enum(['waiting', 'held', 'leased', 'lost', 'refused']),
   token: int64.optional(),
@@ -227,30 +232,36 @@ export const LockLine = named('LockLine', {
   ttlMs: int64.optional(),
   problem: ProblemDetails.optional(),
 });
-export const Lease = named('Lease', {
+export const Lease = namedObject('Lease', {
   lease: text,
   lock: text,
   token: int64.nullable().describe('The fencing token; null while the lease waits.'),
   ttlMs: int64,
   remainingMs: z.number(),
 });
-export const ReleasedLease = named('ReleasedLease', { lease: text });
-export const IssuedClientId = named('IssuedClientId', { clientId: text });
+export const ReleasedLease = namedObject('ReleasedLease', { lease: text });
+export const IssuedClientId = namedObject('IssuedClientId', { clientId: text });
 
-export const TokenScope = named('TokenScope', {
+export const TokenScope = namedObject('TokenScope', {
   name: text,
   may: listOf(text),
   prefixes: listOf(text).nullable().describe('Null if the token reaches all names.'),
 });
 
-export const Status = named('Status', { version: text, numbers: z.record(text, z.number()) });
-export const Readiness = named('Readiness', { ready: z.boolean() });
-export const Index = named('Index', { name: text, version: text, links: z.record(text, text) });
+export const Status = namedObject('Status', { version: text, numbers: z.record(text, z.number()) });
+export const Readiness = namedObject('Readiness', { ready: z.boolean() });
+export const Index = namedObject('Index', { name: text, version: text, links: z.record(text, text) });
 export const Description = z.record(text, z.unknown());
-export const ProblemTable = named('ProblemTable', {
-  ofTheGateway: listOf(named('GatewayReason', { reason: text, status: int64, title: text })),
+export const ProblemTable = namedObject('ProblemTable', {
+  ofTheGateway: listOf(namedObject('GatewayReason', { reason: text, status: int64, title: text })),
   codesOfTheServers: listOf(
-    named('ServerCode', { code: int64, name: text, definite: z.boolean(), meaning: text, status: int64 }),
+    namedObject('ServerCode', {
+      code: int64,
+      name: text,
+      definite: z.boolean(),
+      meaning: text,
+      status: int64,
+    }),
   ),
   reasonsOfTheServers: listOf(text),
 });

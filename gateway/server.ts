@@ -13,7 +13,7 @@ import type { Clock, Logger } from 'bramble';
 import type { State } from '../http/connections.ts';
 import { type Certificate, HEADER_BYTES_MAX, HttpServer } from '../http/server.ts';
 import type { Dispatcher } from './dispatch.ts';
-import { Exchange, type Shared } from './exchange.ts';
+import { Exchange, type SharedState } from './exchange.ts';
 import { jsonText, type Reply, type Stream } from './messages.ts';
 import type { GatewayMetrics } from './metrics.ts';
 import { badRequest, type Problem, problem, problemOf } from './problem.ts';
@@ -33,25 +33,31 @@ const TCP_KEEP_ALIVE_MS = 10_000;
 /** How long a client has to read the error response to a malformed request. */
 const LINGER_MS = 2_000;
 
-const COUNTED = ['requests.ok', 'requests.refused', 'requests.unknown', 'streams', 'connections_refused'];
+const COUNTER_NAMES = [
+  'requests.ok',
+  'requests.refused',
+  'requests.unknown',
+  'streams',
+  'connections_refused',
+];
 
 export interface ServerOptions {
   readonly dispatcher: Pick<Dispatcher, 'run' | 'headersFor'>;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly numbers: GatewayMetrics;
+  readonly metrics: GatewayMetrics;
   /** Null for plain HTTP. */
   readonly certificate: Certificate | null;
 }
 
 export class GatewayServer extends HttpServer {
   readonly #options: ServerOptions;
-  readonly #shared: Shared;
+  readonly #shared: SharedState;
   /** The current exchange of each connection. */
   readonly #exchanges = new WeakMap<Socket, Exchange>();
 
   constructor(options: ServerOptions) {
-    const { certificate, numbers, clock } = options;
+    const { certificate, metrics, clock } = options;
     super({
       node: {
         headersTimeout: HEADERS_MS_MAX,
@@ -65,10 +71,10 @@ export class GatewayServer extends HttpServer {
       certificate,
       connectionsMax: CONNECTIONS_MAX,
       pipelinedMax: PIPELINED_MAX,
-      onEvicted: () => numbers.count('connections_refused'),
+      onEvicted: () => metrics.count('connections_refused'),
     });
     this.#options = options;
-    this.#shared = { clock, slow: new SlowReaders(), bodiesBytes: 0 };
+    this.#shared = { clock, slowReaders: new SlowReaders(), bodiesBytes: 0 };
     const { server } = this;
     // A client that half-closes after its request still gets the response (RFC 9112, section 9.6). With TLS, this starts
     // only after the handshake, because until then nothing would close the other half.
@@ -79,13 +85,13 @@ export class GatewayServer extends HttpServer {
       server.on(event, (request, response) => server.emit('request', request, response));
     }
     // Initialize the counters, so that Prometheus sees their first increment.
-    for (const name of COUNTED) numbers.add(name, 0);
-    numbers.registerGauge('connections', () => this.connectionCount);
-    numbers.registerGauge('readers_cut', () => this.#shared.slow.cut);
+    for (const name of COUNTER_NAMES) metrics.add(name, 0);
+    metrics.registerGauge('connections', () => this.connectionCount);
+    metrics.registerGauge('readers_cut', () => this.#shared.slowReaders.disconnectedCount);
   }
 
   /** Replaces the certificate for new connections. Open connections are not affected. */
-  renew(certificate: Certificate): void {
+  replaceCertificate(certificate: Certificate): void {
     (this.server as SecureServer).setSecureContext(certificate);
   }
 
@@ -94,7 +100,7 @@ export class GatewayServer extends HttpServer {
     response: ServerResponse,
     setState: (state: State) => void,
   ): Promise<void> {
-    const { dispatcher, numbers, logger } = this.#options;
+    const { dispatcher, metrics, logger } = this.#options;
     const { socket } = request;
     const exchange = new Exchange(request, response, this.#shared, dispatcher.headersFor(request.headers));
     this.#exchanges.set(socket, exchange);
@@ -104,27 +110,27 @@ export class GatewayServer extends HttpServer {
       setState('answering');
       return exchange.reply(outcome);
     }
-    numbers.add('streams', 1);
+    metrics.add('streams', 1);
     try {
       await exchange.stream(outcome, () => setState('holding'));
     } catch (error) {
       logger.log('warn', `A stream ended early: ${(error as Error).message}`);
     } finally {
-      numbers.add('streams', -1);
+      metrics.add('streams', -1);
     }
   }
 
   async #outcomeOf(exchange: Exchange): Promise<Reply | Stream> {
-    const { dispatcher, numbers, logger } = this.#options;
+    const { dispatcher, metrics, logger } = this.#options;
     try {
       const outcome = await dispatcher.run(exchange.request());
-      const prepared = 'pieces' in outcome ? await exchange.prepare(outcome) : outcome;
-      numbers.count('requests.ok');
+      const prepared = 'chunks' in outcome ? await exchange.prepare(outcome) : outcome;
+      metrics.count('requests.ok');
       return prepared;
     } catch (error) {
       const { body, headers } = problemOf(error);
       if (!exchange.isClosed) {
-        numbers.count(body.mayHaveHappened ? 'requests.unknown' : 'requests.refused');
+        metrics.count(body.mayHaveHappened ? 'requests.unknown' : 'requests.refused');
         if (body.reason === 'internal') logger.log('error', `A request failed: ${(error as Error).stack}`);
       }
       const type = { 'content-type': 'application/problem+json' };
@@ -135,12 +141,13 @@ export class GatewayServer extends HttpServer {
   protected onClientError(error: NodeJS.ErrnoException, socket: Socket): void {
     // The parser reports an error for each further chunk of a request that it has rejected.
     if (socket.writableEnded) return;
-    const isLate = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
-    const isHttp = isLate || error.code?.startsWith('HPE_') === true;
+    const isTimeout = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
+    const isHttpError = isTimeout || error.code?.startsWith('HPE_') === true;
     // A client that opened its connection in advance would mistake an error for the response to its first request.
-    if (!isHttp || !socket.writable || (isLate && socket.bytesRead === 0)) return void socket.destroy();
-    const refusal = problemOfUnreadable(error);
-    if (this.#exchanges.get(socket)?.withdraw(refusal) === false) return;
+    if (!isHttpError || !socket.writable || (isTimeout && socket.bytesRead === 0))
+      return void socket.destroy();
+    const refusal = problemOfClientError(error);
+    if (this.#exchanges.get(socket)?.abortAsMalformed(refusal) === false) return;
     const { body } = refusal;
     endWithProblem(socket, body.status, `${jsonText(body)}\n`);
     const linger = this.#options.clock.after(LINGER_MS, () => socket.destroy());
@@ -160,7 +167,7 @@ function endWithProblem(socket: Socket, status: number, body: string): void {
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
 }
 
-function problemOfUnreadable({ code, message }: NodeJS.ErrnoException): Problem {
+function problemOfClientError({ code, message }: NodeJS.ErrnoException): Problem {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return problem('too-slow', 'The request did not arrive in time');
   if (code === 'HPE_HEADER_OVERFLOW') {
     return problem('head-too-large', `The head of the request has more than ${HEADER_BYTES_MAX} bytes`);

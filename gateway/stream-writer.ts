@@ -12,7 +12,7 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from 'bramble';
-import { breakOff } from '../http/messages.ts';
+import { abortResponse } from '../http/messages.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
 /** A reader that accepts no data for this many seconds is disconnected. */
@@ -20,11 +20,11 @@ const STALLED_CHECKS_MAX = 20;
 /** Replaces STALLED_CHECKS_MAX while more than BUFFERED_BYTES_MAX is buffered. */
 const PRESSURE_CHECKS_MAX = 2;
 /** The limit on the output that is buffered for all slow readers together. */
-const BEHIND_BYTES_MAX = 96 * 1_048_576;
+const BUFFERED_BYTES_MAX = 96 * 1_048_576;
 
 /** The client disconnected, or was disconnected for being too slow. */
-export class ReaderGone extends Error {
-  override readonly name = 'ReaderGone';
+export class ClientDisconnected extends Error {
+  override readonly name = 'ClientDisconnected';
   /** True if the connection timed out, in which case it broke long before the gateway noticed. */
   readonly isUnresponsive: boolean;
 
@@ -37,29 +37,29 @@ export class ReaderGone extends Error {
 /** Tracks the clients that have not yet read what was written to them. */
 export class SlowReaders {
   /** The bytes buffered for each client. */
-  readonly #behind = new Map<StreamWriter, number>();
+  readonly #bufferedBytesByWriter = new Map<StreamWriter, number>();
   #bytes = 0;
   /** How many clients were disconnected for being too slow. */
-  cut = 0;
+  disconnectedCount = 0;
 
   add(writer: StreamWriter, bytes: number): void {
     this.remove(writer);
-    this.#behind.set(writer, bytes);
+    this.#bufferedBytesByWriter.set(writer, bytes);
     this.#bytes += bytes;
   }
 
   get isUnderPressure(): boolean {
-    return this.#bytes > BEHIND_BYTES_MAX;
+    return this.#bytes > BUFFERED_BYTES_MAX;
   }
 
   remove(writer: StreamWriter): void {
-    this.#bytes -= this.#behind.get(writer) ?? 0;
-    this.#behind.delete(writer);
+    this.#bytes -= this.#bufferedBytesByWriter.get(writer) ?? 0;
+    this.#bufferedBytesByWriter.delete(writer);
   }
 
-  cutOff(writer: StreamWriter): void {
+  disconnect(writer: StreamWriter): void {
     this.remove(writer);
-    this.cut += 1;
+    this.disconnectedCount += 1;
     writer.destroy();
   }
 }
@@ -67,24 +67,24 @@ export class SlowReaders {
 export class StreamWriter {
   readonly #response: ServerResponse;
   readonly #clock: Clock;
-  readonly #slow: SlowReaders;
+  readonly #slowReaders: SlowReaders;
   readonly #closed = new AbortController();
   /** Call this once the connection holds a lock, so that it is evicted last at the connection limit. */
-  readonly holdsLock: () => void;
+  readonly markHoldingLock: () => void;
 
-  constructor(response: ServerResponse, clock: Clock, slow: SlowReaders, onHolding = (): void => {}) {
-    this.holdsLock = onHolding;
+  constructor(response: ServerResponse, clock: Clock, slowReaders: SlowReaders, onHolding = (): void => {}) {
+    this.markHoldingLock = onHolding;
     this.#response = response;
     this.#clock = clock;
-    this.#slow = slow;
+    this.#slowReaders = slowReaders;
     response.on('close', () => this.end());
     // The client may have disconnected before the response started.
     if (response.destroyed) this.end();
   }
 
   /** Aborts `signal`. The connection stays open, so `push` can still send a last line with the reason. */
-  end(reason: unknown = new ReaderGone()): void {
-    this.#slow.remove(this);
+  end(reason: unknown = new ClientDisconnected()): void {
+    this.#slowReaders.remove(this);
     this.#closed.abort(reason);
   }
 
@@ -94,15 +94,15 @@ export class StreamWriter {
   }
 
   /** Writes a chunk, and resolves when the client can take the next one. */
-  async write(piece: string | Uint8Array): Promise<void> {
+  async write(chunk: string | Uint8Array): Promise<void> {
     this.signal.throwIfAborted();
-    if (this.#response.write(piece)) return;
-    this.#slow.add(this, this.#response.writableLength);
+    if (this.#response.write(chunk)) return;
+    this.#slowReaders.add(this, this.#response.writableLength);
     let checks = 0;
     const check = (): void => {
       checks += 1;
-      if (checks >= (this.#slow.isUnderPressure ? PRESSURE_CHECKS_MAX : STALLED_CHECKS_MAX))
-        this.#slow.cutOff(this);
+      if (checks >= (this.#slowReaders.isUnderPressure ? PRESSURE_CHECKS_MAX : STALLED_CHECKS_MAX))
+        this.#slowReaders.disconnect(this);
       else timer = this.#clock.after(CHECK_INTERVAL_MS, check);
     };
     let timer: Timer = this.#clock.after(CHECK_INTERVAL_MS, check);
@@ -110,7 +110,7 @@ export class StreamWriter {
       await once(this.#response, 'drain', { signal: this.signal }).catch(() => this.signal.throwIfAborted());
     } finally {
       timer.cancel();
-      this.#slow.remove(this);
+      this.#slowReaders.remove(this);
     }
   }
 
@@ -125,6 +125,6 @@ export class StreamWriter {
   }
 
   destroy(): void {
-    breakOff(this.#response);
+    abortResponse(this.#response);
   }
 }

@@ -17,7 +17,7 @@ import { parseEntries, parseTokens, RIGHTS, type Right, readTokensFile, type Tok
 
 /** How often a command tries to lock the file while another command is editing it. */
 const LOCK_ATTEMPTS = 100;
-const LOCK_PAUSE_MS = 50;
+const LOCK_RETRY_INTERVAL_MS = 50;
 
 const pathOf = ({ settings, folder }: Context): string =>
   fromFolder(folder, settings.text('tokens') as string);
@@ -29,9 +29,9 @@ export async function createToken(context: Context): Promise<number> {
     throw wrongUsage('bramble gateway token: NAME must not be empty or have control characters');
   }
   const may = settings.list('may') as readonly Right[];
-  const invalid = may.find((right) => !RIGHTS.includes(right));
-  if (invalid !== undefined) {
-    throw wrongUsage(`bramble gateway token: --may has "${invalid}"; it takes ${RIGHTS.join(', ')}`);
+  const invalidRight = may.find((right) => !RIGHTS.includes(right));
+  if (invalidRight !== undefined) {
+    throw wrongUsage(`bramble gateway token: --may has "${invalidRight}"; it takes ${RIGHTS.join(', ')}`);
   }
   const prefixes = settings.list('prefixes');
   const token = randomBytes(24).toString('base64url');
@@ -79,28 +79,28 @@ async function edit(
   change: (entries: Map<string, TokenEntry>) => void,
 ): Promise<void> {
   const path = fs.existsSync(configuredPath) ? fs.realpathSync(configuredPath) : configuredPath;
-  const temporary = `${path}.new`;
-  const file = await openExclusively(temporary);
+  const temporaryPath = `${path}.new`;
+  const file = await openExclusively(temporaryPath);
   try {
-    const old = fs.statSync(path, { throwIfNoEntry: false });
+    const oldStats = fs.statSync(path, { throwIfNoEntry: false });
     const entries =
-      old === undefined ? new Map<string, TokenEntry>() : parseEntries(readTokensFile(path), path);
+      oldStats === undefined ? new Map<string, TokenEntry>() : parseEntries(readTokensFile(path), path);
     change(entries);
     const text = `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`;
     parseTokens(text, path);
     fs.writeFileSync(file, text);
-    if (old !== undefined) {
-      if (process.getuid?.() === 0) fs.fchownSync(file, old.uid, old.gid);
-      fs.fchmodSync(file, old.mode & 0o660);
+    if (oldStats !== undefined) {
+      if (process.getuid?.() === 0) fs.fchownSync(file, oldStats.uid, oldStats.gid);
+      fs.fchmodSync(file, oldStats.mode & 0o660);
     }
     fs.fsyncSync(file);
   } catch (error) {
-    fs.rmSync(temporary);
+    fs.rmSync(temporaryPath);
     throw error;
   } finally {
     fs.closeSync(file);
   }
-  fs.renameSync(temporary, path);
+  fs.renameSync(temporaryPath, path);
 }
 
 async function openExclusively(path: string): Promise<number> {
@@ -111,7 +111,7 @@ async function openExclusively(path: string): Promise<number> {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code !== 'EEXIST') throw badConfiguration(`Cannot write the tokens: ${message}`);
     }
-    await sleep(LOCK_PAUSE_MS);
+    await sleep(LOCK_RETRY_INTERVAL_MS);
   }
   throw badConfiguration(
     `Cannot write the tokens: ${path} exists. Delete it if no other command is editing them`,

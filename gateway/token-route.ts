@@ -6,8 +6,8 @@ import { problem } from './problem.ts';
 import { json, type Route } from './route.ts';
 import { TokenScope } from './schemas.ts';
 
-async function describe({ principal: { isNamed, name, may, prefixes } }: Call): Promise<Reply> {
-  if (isNamed) return json(TokenScope, { name, may, prefixes });
+async function describe({ principal: { isAuthenticated, name, may, prefixes } }: Call): Promise<Reply> {
+  if (isAuthenticated) return json(TokenScope, { name, may, prefixes });
   const detail = 'This gateway is open, and knows only the API tokens in its --optional-tokens';
   throw problem('token-unknown', detail, { 'www-authenticate': 'Bearer realm="bramble"' });
 }

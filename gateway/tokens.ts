@@ -20,7 +20,7 @@ export type Right = (typeof RIGHTS)[number];
 export interface Principal {
   readonly name: string;
   /** Whether the client presented a known API token. False for the anonymous principal. */
-  readonly isNamed: boolean;
+  readonly isAuthenticated: boolean;
   /** The principal's rights. */
   readonly may: readonly Right[];
   /** The name prefixes that the principal is limited to, or null for all names. */
@@ -28,7 +28,7 @@ export interface Principal {
 }
 
 /** The principal of a request that needs no API token. */
-export const ANONYMOUS: Principal = { name: 'anybody', isNamed: false, may: RIGHTS, prefixes: null };
+export const ANONYMOUS: Principal = { name: 'anybody', isAuthenticated: false, may: RIGHTS, prefixes: null };
 
 /** A client could guess a shorter token. */
 const TOKEN_CHARACTERS_MIN = 16;
@@ -45,17 +45,18 @@ const digest = (token: string): string => createHash('sha256').update(token).dig
 function problemWith(entry: Partial<TokenEntry> | null): string | null {
   if (typeof entry !== 'object' || entry === null) return 'must be an object with "token"';
   const { token, may, prefixes, ...others } = entry;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) return `has an unknown field "${unknown}"; known are token, may and prefixes`;
+  const [unknownField] = Object.keys(others);
+  if (unknownField !== undefined)
+    return `has an unknown field "${unknownField}"; known are token, may and prefixes`;
   if (typeof token !== 'string' || token.length < TOKEN_CHARACTERS_MIN || /[^\x21-\x7e]/.test(token)) {
     return `needs a "token" of at least ${TOKEN_CHARACTERS_MIN} visible ASCII characters`;
   }
   if (may !== undefined && !(Array.isArray(may) && may.every((right) => RIGHTS.includes(right)))) {
     return `has "may", which must be a list of ${RIGHTS.join(', ')}`;
   }
-  const isPrefixes =
+  const arePrefixesValid =
     Array.isArray(prefixes) && prefixes.length > 0 && prefixes.every((item) => typeof item === 'string');
-  if (prefixes !== undefined && !isPrefixes) return 'has "prefixes", which must be a list of strings';
+  if (prefixes !== undefined && !arePrefixesValid) return 'has "prefixes", which must be a list of strings';
   return null;
 }
 
@@ -81,8 +82,8 @@ export function parseEntries(text: string, path: string): Map<string, TokenEntry
     throw badConfiguration(`The tokens in ${path} must be one JSON object, by name`);
   }
   for (const [name, value] of Object.entries(json)) {
-    const wrong = problemWith(value);
-    if (wrong !== null) throw badConfiguration(`The token "${name}" in ${path} ${wrong}`);
+    const entryProblem = problemWith(value);
+    if (entryProblem !== null) throw badConfiguration(`The token "${name}" in ${path} ${entryProblem}`);
   }
   return new Map(Object.entries(json));
 }
@@ -97,7 +98,7 @@ export function parseTokens(text: string, path: string): ReadonlyMap<string, Pri
     if (duplicate !== undefined) {
       throw badConfiguration(`The tokens "${duplicate.name}" and "${name}" in ${path} are the same`);
     }
-    principals.set(id, { name, isNamed: true, may, prefixes });
+    principals.set(id, { name, isAuthenticated: true, may, prefixes });
   }
   return principals;
 }

@@ -8,7 +8,7 @@ import type { Call } from './call.ts';
 import { checkCharset } from './headers.ts';
 import { checkIncrement } from './keys.ts';
 import type { Reply } from './messages.ts';
-import { ownerOf, WRITE, writeOptionsOf } from './parameters.ts';
+import { ownerOf, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import { IssuedClientId, Results, WRITES, type Write as WriteSchema, Writes } from './schemas.ts';
@@ -20,20 +20,20 @@ const BODY_BYTES_MAX = 4 * 1_048_576;
 const KINDS = Object.keys(WRITES) as (keyof typeof WRITES)[];
 
 /** Selects the schema by the operation's kind, so that an error names a field and not five alternatives. */
-function parseWrite(call: Call, input: unknown, at: number): Write {
-  const what = `Write ${at + 1}`;
+function parseWrite(call: Call, input: unknown, index: number): Write {
+  const label = `Write ${index + 1}`;
   const fields = typeof input === 'object' && input !== null ? input : {};
   const kind = KINDS.find((item) => item in fields);
-  if (kind === undefined) throw badRequest(`${what} must be an object with one of ${KINDS.join(', ')}`);
-  const write = validate<z.output<typeof WriteSchema>>(WRITES[kind], input, what);
+  if (kind === undefined) throw badRequest(`${label} must be an object with one of ${KINDS.join(', ')}`);
+  const write = validate<z.output<typeof WriteSchema>>(WRITES[kind], input, label);
   call.checkScope(Reflect.get(write, kind), kind === 'append' ? 'name' : 'key');
   if ('add' in write) checkIncrement(call, write.by ?? 1);
   if ('cas' in write && write.expect !== null)
     checkRight(call.principal, 'read', ', so it cannot compare values');
   if (!('append' in write)) return write;
   const { append, data, encoding } = write;
-  if (data === '') throw sizeRefusal(`${what}: a record has at least 1 byte`);
-  return { append, data: encoding === undefined ? data : fromBase64(data, what) };
+  if (data === '') throw sizeRefusal(`${label}: a record has at least 1 byte`);
+  return { append, data: encoding === undefined ? data : fromBase64(data, label) };
 }
 
 /**
@@ -44,7 +44,7 @@ export const sizeRefusal = (detail: string) => refused(CODES.badRequest, 'bad-si
 /**
  * Accepts both base64 alphabets, with or without padding and line breaks. Node would silently skip invalid characters.
  */
-function fromBase64(text: string, what: string): Buffer {
+function fromBase64(text: string, label: string): Buffer {
   const bytes = Buffer.from(text, 'base64');
   const digits = text
     .replace(/\s/g, '')
@@ -52,7 +52,7 @@ function fromBase64(text: string, what: string): Buffer {
     .replaceAll('+', '-')
     .replaceAll('/', '_');
   if (bytes.length > 0 && bytes.toString('base64url') === digits) return bytes;
-  throw badRequest(`${what}: data is not valid base64`);
+  throw badRequest(`${label}: data is not valid base64`);
 }
 
 function parseJsonBody({ request, body }: Call): unknown {
@@ -64,16 +64,16 @@ function parseJsonBody({ request, body }: Call): unknown {
   }
 }
 
-async function writeAll(call: Call): Promise<Reply> {
+async function runTransaction(call: Call): Promise<Reply> {
   const input = parseJsonBody(call);
   if (!Array.isArray(input)) throw badRequest('The body must be a JSON array of writes');
   if (input.length === 0 || input.length > BATCH_WRITES_MAX) {
     throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}`);
   }
-  const writes = input.map((item, at) => parseWrite(call, item, at));
+  const writes = input.map((item, index) => parseWrite(call, item, index));
   const { results } = await call.client.write(writes, writeOptionsOf(call));
-  const isHidden = (at: number): boolean => !call.may('read') && 'add' in (writes[at] as Write);
-  return json(Results, { results: results.map((result, at) => (isHidden(at) ? null : result)) });
+  const isHidden = (index: number): boolean => !call.may('read') && 'add' in (writes[index] as Write);
+  return json(Results, { results: results.map((result, index) => (isHidden(index) ? null : result)) });
 }
 
 async function newClient(call: Call): Promise<Reply> {
@@ -81,7 +81,7 @@ async function newClient(call: Call): Promise<Reply> {
   return json(IssuedClientId, { clientId }, { status: 201 });
 }
 
-export const BATCH_ROUTES: readonly Route[] = [
+export const TRANSACTION_ROUTES: readonly Route[] = [
   {
     id: 'write',
     method: 'POST',
@@ -90,10 +90,10 @@ export const BATCH_ROUTES: readonly Route[] = [
     details:
       'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied.',
     right: 'write',
-    parameters: WRITE,
+    parameters: WRITE_PARAMETERS,
     body: { help: 'The writes', bytesMax: BODY_BYTES_MAX, content: { 'application/json': Writes } },
     responses: { 200: { help: 'The result of each write', schema: Results } },
-    run: writeAll,
+    run: runTransaction,
   },
   {
     id: 'createClientId',
@@ -104,7 +104,7 @@ export const BATCH_ROUTES: readonly Route[] = [
       'Send the id and a sequence number with each write. The cluster executes each number once, and keeps the responses to the newest ones. An older number is refused with `sequence-too-old`, and an expired id with `client-id-unknown`. Only the API token that got the id can use it. Needs cluster version 5.',
     right: 'write',
     parameters: [],
-    isRepeatable: true,
+    isIdempotent: true,
     responses: { 201: { help: 'The id', schema: IssuedClientId } },
     run: newClient,
   },

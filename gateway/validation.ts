@@ -21,22 +21,22 @@ const RULES: Readonly<Record<string, string>> = {
 };
 
 /** Validates input. Throws a Problem that names the input (`inputName`) and the invalid field. */
-export function validate<T>(schema: z.ZodType<T>, input: unknown, what: string): T {
+export function validate<T>(schema: z.ZodType<T>, input: unknown, inputName: string): T {
   const result = schema.safeParse(input);
   if (result.success) return result.data;
   const { issues } = result.error;
   // A misspelt field causes two issues, an unknown field and a missing one. Report the unknown field.
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? (issues[0] as z.core.$ZodIssue);
-  throw problemOfIssue(issue, input, what);
+  throw problemOfIssue(issue, input, inputName);
 }
 
-function problemOfIssue(issue: z.core.$ZodIssue, input: unknown, what: string): Problem {
+function problemOfIssue(issue: z.core.$ZodIssue, input: unknown, inputName: string): Problem {
   if (issue.code === 'unrecognized_keys') {
-    return badRequest(`${what} has the unknown field ${quoteInput(issue.keys[0])}`);
+    return badRequest(`${inputName} has the unknown field ${quoteInput(issue.keys[0])}`);
   }
   const [field] = issue.path;
   const value = field === undefined ? input : Reflect.get(input as object, field);
-  const subject = field === undefined ? what : `${what}: ${String(field)}`;
+  const subject = field === undefined ? inputName : `${inputName}: ${String(field)}`;
   const rule = RULES[issue.message];
   const detail = `${subject} is ${quoteInput(value)}; it must be ${rule ?? issue.message}`;
   const [reason = ''] = issue.message.split(' ');

@@ -13,7 +13,7 @@
 export type State = 'idle' | 'working' | 'answering' | 'holding';
 
 interface Entry {
-  readonly from: string;
+  readonly address: string;
   readonly state: State;
 }
 
@@ -24,10 +24,10 @@ const RESERVED_FRACTION = 1 / 8;
 export class Connections<Connection> {
   /** In the order in which their states last changed. */
   readonly #entries = new Map<Connection, Entry>();
-  readonly #max: number;
+  readonly #connectionsMax: number;
 
-  constructor(max = CONNECTIONS_MAX) {
-    this.#max = max;
+  constructor(connectionsMax = CONNECTIONS_MAX) {
+    this.#connectionsMax = connectionsMax;
   }
 
   get size(): number {
@@ -35,9 +35,9 @@ export class Connections<Connection> {
   }
 
   /** Adds a connection. Returns the connection to evict, which may be the new one, or null if there is room. */
-  add(connection: Connection, from: string): Connection | null {
-    this.#entries.set(connection, { from, state: 'idle' });
-    return this.#entries.size <= this.#max ? null : this.#victim(connection, from);
+  add(connection: Connection, address: string): Connection | null {
+    this.#entries.set(connection, { address, state: 'idle' });
+    return this.#entries.size <= this.#connectionsMax ? null : this.#victim(connection, address);
   }
 
   remove(connection: Connection): void {
@@ -56,24 +56,24 @@ export class Connections<Connection> {
     this.#entries.set(connection, { ...entry, state });
   }
 
-  #victim(newest: Connection, from: string): Connection {
+  #victim(newest: Connection, address: string): Connection {
     const all = [...this.#entries];
-    const others = all.filter(([, { state }]) => state !== 'holding');
-    const candidates = others.length > this.#max * RESERVED_FRACTION ? others : all;
-    const busiest = mostFrequent(candidates.map(([, entry]) => entry.from));
+    const withoutLock = all.filter(([, { state }]) => state !== 'holding');
+    const candidates = withoutLock.length > this.#connectionsMax * RESERVED_FRACTION ? withoutLock : all;
+    const busiestAddress = mostFrequent(candidates.map(([, entry]) => entry.address));
     const fromBusiest = candidates.filter(
-      ([candidate, entry]) => entry.from === busiest && candidate !== newest,
+      ([candidate, entry]) => entry.address === busiestAddress && candidate !== newest,
     );
     const first = (state: State): Connection | undefined =>
       fromBusiest.find(([, entry]) => entry.state === state)?.[0];
     // A busy connection is evicted only for a new connection from another address. Otherwise the new one is refused.
-    const busy = busiest === from ? undefined : (first('working') ?? first('holding'));
+    const busy = busiestAddress === address ? undefined : (first('working') ?? first('holding'));
     return first('idle') ?? first('answering') ?? busy ?? newest;
   }
 }
 
 function mostFrequent(addresses: readonly string[]): string {
   const counts = new Map<string, number>();
-  for (const from of addresses) counts.set(from, (counts.get(from) ?? 0) + 1);
-  return [...counts].reduce((most, candidate) => (candidate[1] > most[1] ? candidate : most))[0];
+  for (const address of addresses) counts.set(address, (counts.get(address) ?? 0) + 1);
+  return [...counts].reduce((best, candidate) => (candidate[1] > best[1] ? candidate : best))[0];
 }

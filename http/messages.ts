@@ -34,19 +34,19 @@ export function sendReply(response: ServerResponse, reply: Reply, clock: Clock, 
  */
 export async function readBody(
   request: IncomingMessage,
-  refuse: (partBytes: number) => Error | null,
-  truncated: (why: string) => Error,
+  checkChunk: (partBytes: number) => Error | null,
+  truncationError: (why: string) => Error,
 ): Promise<Buffer> {
   const parts: Buffer[] = [];
   let refusal: Error | null = null;
   try {
     for await (const part of request.iterator({ destroyOnReturn: false })) {
-      refusal = refuse((part as Buffer).length);
+      refusal = checkChunk((part as Buffer).length);
       if (refusal !== null) break;
       parts.push(part as Buffer);
     }
   } catch (error) {
-    throw truncated(`The body is incomplete: ${(error as Error).message}`);
+    throw truncationError(`The body is incomplete: ${(error as Error).message}`);
   }
   if (refusal !== null) throw refusal;
   return Buffer.concat(parts);
@@ -56,7 +56,7 @@ export async function readBody(
  * Aborts a response so that the client sees an error. Over HTTP/1.0, an orderly close would look like the end of a body
  * of unknown length, so the connection is reset. Over TLS, the missing closure alert signals the error.
  */
-export function breakOff(response: ServerResponse): void {
+export function abortResponse(response: ServerResponse): void {
   const { socket, req: request } = response;
   const canReset = socket?.writable && !(socket instanceof TLSSocket) && !response.writableEnded;
   if (canReset && request.httpVersion === '1.0') socket.resetAndDestroy();

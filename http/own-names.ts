@@ -36,16 +36,20 @@ function normalizeHost(host: string): string {
 
 /** Returns a predicate for whether a `Host` header refers to this server. */
 export function ownNames({ node, addresses, extraNames }: OwnNamesOptions): (host: string) => boolean {
-  const machine = hostname().toLowerCase();
-  const short = [node, machine.replace(/\..*/, '')];
-  const fixed = new Set([...short, machine, ...[...addresses, ...extraNames].map(normalizeHost)]);
+  const machineName = hostname().toLowerCase();
+  const shortNames = [node, machineName.replace(/\..*/, '')];
+  const fixedNames = new Set([
+    ...shortNames,
+    machineName,
+    ...[...addresses, ...extraNames].map(normalizeHost),
+  ]);
   return (host) => {
     const name = normalizeHost(host);
-    if (isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost') || fixed.has(name))
+    if (isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost') || fixedNames.has(name))
       return true;
     // Reads the domains each time, because a machine may start before it knows its network.
     return ['local', ...searchDomains()].some((domain) =>
-      short.some((shortName) => name === `${shortName}.${normalizeHost(domain)}`),
+      shortNames.some((shortName) => name === `${shortName}.${normalizeHost(domain)}`),
     );
   };
 }

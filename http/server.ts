@@ -13,7 +13,7 @@ import {
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { Connections, type State } from './connections.ts';
-import { breakOff } from './messages.ts';
+import { abortResponse } from './messages.ts';
 
 export const HEADER_BYTES_MAX = 16_384;
 
@@ -38,7 +38,7 @@ export interface HttpServerOptions {
 interface Pipeline {
   count: number;
   /** Resolves when the response to the newest request is complete. */
-  last: Promise<void>;
+  lastResponseDone: Promise<void>;
   /** The response that is being produced. */
   current: ServerResponse | null;
 }
@@ -63,7 +63,7 @@ export abstract class HttpServer {
       : createServer(node);
     this.#options = options;
     this.#connections = new Connections(connectionsMax);
-    this.server.on('connection', (socket: Socket) => this.#connected(socket));
+    this.server.on('connection', (socket: Socket) => this.#onConnection(socket));
     this.server.on('request', (request, response) => void this.#enqueue(request, response));
     this.server.on('clientError', (error, socket) => this.onClientError(error, socket as Socket));
   }
@@ -100,7 +100,7 @@ export abstract class HttpServer {
     await closed;
   }
 
-  #connected(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     socket.on('error', () => {});
     const victim = this.#connections.add(socket, socket.remoteAddress ?? '');
     const endpoints = endpointsOf(socket);
@@ -118,19 +118,23 @@ export abstract class HttpServer {
 
   #drop(socket: Socket): void {
     const response = this.#pipelines.get(socket)?.current;
-    if (response) breakOff(response);
+    if (response) abortResponse(response);
     socket.destroy();
   }
 
   async #enqueue(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const socket = this.#sockets.get(endpointsOf(request.socket));
     if (socket === undefined) return void request.socket.destroy();
-    const pipeline = this.#pipelines.get(socket) ?? { count: 0, last: Promise.resolve(), current: null };
+    const pipeline = this.#pipelines.get(socket) ?? {
+      count: 0,
+      lastResponseDone: Promise.resolve(),
+      current: null,
+    };
     this.#pipelines.set(socket, pipeline);
     // Bound the memory of queued requests.
     if (pipeline.count > (this.#options.pipelinedMax ?? 0)) return void socket.destroy();
-    const before = pipeline.count++ === 0 ? null : pipeline.last;
-    pipeline.last = new Promise((resolve) => {
+    const previousResponse = pipeline.count++ === 0 ? null : pipeline.lastResponseDone;
+    pipeline.lastResponseDone = new Promise((resolve) => {
       response.on('close', () => {
         pipeline.count -= 1;
         pipeline.current = null;
@@ -140,7 +144,7 @@ export abstract class HttpServer {
     });
     response.on('error', () => {});
     // RFC 9112, section 9.3.2: pipelined writes run in order.
-    if (before !== null) await before;
+    if (previousResponse !== null) await previousResponse;
     if (!request.socket.writable) return;
     pipeline.current = response;
     this.#connections.setState(socket, 'working');

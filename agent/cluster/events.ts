@@ -50,8 +50,8 @@ function leaderEvents(before: ClusterView, after: ClusterView): EventDetails[] {
   if (before.leader === after.leader) return [];
   // Include the faults that have just ended, because one of them may have caused the leader change.
   const ended = before.faults.filter((fault) => !after.faults.some(({ id }) => id === fault.id));
-  const withEnded = { ...after, faults: [...after.faults, ...ended] };
-  const cause = before.leader === null ? '' : ` (${leaderLossCauses(before.leader, withEnded)})`;
+  const viewWithEndedFaults = { ...after, faults: [...after.faults, ...ended] };
+  const cause = before.leader === null ? '' : ` (${leaderLossCauses(before.leader, viewWithEndedFaults)})`;
   if (after.leader === null) return [event('no-leader', before.leader, `no leader${cause}`)];
   return [event('leader', after.leader, `${after.leader} is leader, term ${after.term}${cause}`)];
 }
@@ -66,13 +66,13 @@ function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): s
   const leaderFaults = mergeSplits(faults.filter(affectsLeader)).map(describeFault);
   const health = nodes.find((node) => node.id === id)?.health ?? 'ok';
   const omitHealth = leaderFaults.length > 0 || health === 'ok' || health === 'no leader';
-  const stopped = faults.filter(
+  const stoppingFaults = faults.filter(
     (fault) => !affectsLeader(fault) && STOPPING_KINDS.includes(fault.kind) && fault.peer === null,
   );
   const causes = [
     ...leaderFaults,
     ...(omitHealth ? [] : [`${id}: ${health}`]),
-    ...(leader === null ? [...stopped.map(describeFault), ...quorumLoss(nodes)] : []),
+    ...(leader === null ? [...stoppingFaults.map(describeFault), ...quorumLoss(nodes)] : []),
   ];
   // With no known cause: a healthy leader on a busy machine can miss its heartbeats, which the agent cannot distinguish
   // from a leadership transfer.
@@ -81,18 +81,19 @@ function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): s
 
 function quorumLoss(nodes: readonly NodeView[]): string[] {
   const voters = nodes.filter(({ voter }) => voter);
-  const responding = voters.filter(({ role }) => role !== 'unknown').length;
+  const respondingCount = voters.filter(({ role }) => role !== 'unknown').length;
   // Count only if every voter has an agent, because a server without a leader does not know which peers are up.
-  if (responding > voters.length / 2 || voters.some(({ agent }) => agent === null)) return [];
-  return [`${responding} of ${voters.length} servers responding`];
+  if (respondingCount > voters.length / 2 || voters.some(({ agent }) => agent === null)) return [];
+  return [`${respondingCount} of ${voters.length} servers responding`];
 }
 
 /** A node is reported as down after this long without a response. That tolerates a few missed polls. */
-const LOST_MS = 2_500;
+const NODE_DOWN_AFTER_MS = 2_500;
 
 function nodeEvents(before: ClusterView, after: ClusterView): EventDetails[] {
   // A node that has never responded does not count as lost.
-  const isLost = (heardMsAgo: number | null) => (heardMsAgo === null ? null : heardMsAgo >= LOST_MS);
+  const isLost = (heardMsAgo: number | null) =>
+    heardMsAgo === null ? null : heardMsAgo >= NODE_DOWN_AFTER_MS;
   const lostBefore = new Map(before.nodes.map((node) => [node.id, isLost(node.heardMsAgo)]));
   return after.nodes.flatMap(({ id, heardMsAgo }) => {
     const lost = isLost(heardMsAgo);
@@ -108,8 +109,10 @@ function memberEvents(before: ClusterView, after: ClusterView): EventDetails[] {
     return ids.join(', ');
   };
   const previous = voters(before);
-  const now = voters(after);
-  return previous === '' || now === '' || previous === now ? [] : [event('members', null, `voters: ${now}`)];
+  const current = voters(after);
+  return previous === '' || current === '' || previous === current
+    ? []
+    : [event('members', null, `voters: ${current}`)];
 }
 
 function faultEvents(earlier: readonly FaultView[], later: readonly FaultView[]): EventDetails[] {

@@ -10,7 +10,7 @@ import { badRequest, conflict, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
 
 /** The lab reports every second. A request that it has not collected by this time is dropped. */
-const PENDING_MS_MAX = 5_000;
+const PENDING_TIMEOUT_MS = 5_000;
 
 export interface HolderPausesOptions {
   readonly clock: Clock;
@@ -33,7 +33,7 @@ export class HolderPauses {
   }
 
   async request(body: unknown): Promise<{ readonly lock: string }> {
-    const { clock, secret, localScenario, others } = this.#options;
+    const { clock, secret, localScenario, others: otherAgents } = this.#options;
     const { lock } = (body ?? {}) as { readonly lock?: unknown };
     if (typeof lock !== 'string') throw badRequest('The body must be { "lock": NAME }');
     if (canPause(localScenario(), lock)) {
@@ -41,7 +41,7 @@ export class HolderPauses {
       this.#pending = { lock, at: clock.now() };
       return { lock };
     }
-    const remote = others().find(({ scenario }) => canPause(scenario, lock));
+    const remote = otherAgents().find(({ scenario }) => canPause(scenario, lock));
     if (remote === undefined) {
       throw notFound(
         `Cannot pause the holder of lock ${JSON.stringify(lock.slice(0, 200))}: no lab client with that lock can be paused now`,
@@ -52,7 +52,7 @@ export class HolderPauses {
   }
 
   get #isPending(): boolean {
-    return this.#pending !== null && this.#options.clock.now() - this.#pending.at < PENDING_MS_MAX;
+    return this.#pending !== null && this.#options.clock.now() - this.#pending.at < PENDING_TIMEOUT_MS;
   }
 
   /** Removes and returns the lock of the pending request, or null if there is none. */

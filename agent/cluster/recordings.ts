@@ -13,14 +13,14 @@ import { fault, list, number, readJson, text } from '../collectors/read-json.ts'
 import { type AgedReport, FRESH_MS } from './view.ts';
 
 /** The minimum time between the end of one build and the start of the next. */
-const PAUSE_MS = 500;
+const BUILD_GAP_MS = 500;
 /** Allows for the other agent waiting a second for its server, and BUILD_GAP_MS after its previous build. */
 const RESPONSE_TIMEOUT_MS = 8_000;
 /** The size limit of another agent's recording. That of a busy leader in a cluster of nine fits. */
-const RECORD_BYTES_MAX = 16 * 1_048_576;
+const RECORDING_BYTES_MAX = 16 * 1_048_576;
 
 /** An array of numbers, checked without a schema call per item because a recording has hundreds of thousands. */
-const numbers = z.custom<number[]>((value) => Array.isArray(value) && value.every(Number.isFinite));
+const numberArray = z.custom<number[]>((value) => Array.isArray(value) && value.every(Number.isFinite));
 const span = { fromMs: number, untilMs: z.nullable(number) };
 const recording = z.object({
   servers: list(
@@ -30,7 +30,7 @@ const recording = z.object({
       fromMs: number,
       untilMs: number,
       states: list(z.object({ atMs: number, role: text, term: number, leader: text, votedFor: text })),
-      series: list(z.object({ way: text, peer: text, message: text, notes: numbers })),
+      series: list(z.object({ way: text, peer: text, message: text, notes: numberArray })),
       silences: list(z.object(span)),
       faults: list(z.object({ ...span, fault })),
     }),
@@ -44,23 +44,23 @@ export interface RecordingsOptions {
 }
 
 /** Coalesces concurrent calls: callers share the next result of `build`, and runs never overlap. */
-function coalesce(clock: Clock, make: () => Promise<Recording>): () => Promise<Uint8Array> {
-  let next: Promise<Uint8Array> | null = null;
-  let last: Promise<unknown> = Promise.resolve();
-  let freeAtMs = Number.NEGATIVE_INFINITY;
+function coalesce(clock: Clock, build: () => Promise<Recording>): () => Promise<Uint8Array> {
+  let nextResult: Promise<Uint8Array> | null = null;
+  let previousBuild: Promise<unknown> = Promise.resolve();
+  let nextBuildAtMs = Number.NEGATIVE_INFINITY;
   const run = async (): Promise<Uint8Array> => {
-    await last;
-    const waitMs = freeAtMs - clock.now();
+    await previousBuild;
+    const waitMs = nextBuildAtMs - clock.now();
     if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve));
-    next = null;
-    const result = make().then((value) => Buffer.from(`${JSON.stringify(value)}\n`));
-    const pause = (): void => {
-      freeAtMs = clock.now() + PAUSE_MS;
+    nextResult = null;
+    const result = build().then((value) => Buffer.from(`${JSON.stringify(value)}\n`));
+    const startGap = (): void => {
+      nextBuildAtMs = clock.now() + BUILD_GAP_MS;
     };
-    last = result.then(pause, pause);
+    previousBuild = result.then(startGap, startGap);
     return result;
   };
-  return () => (next ??= run());
+  return () => (nextResult ??= run());
 }
 
 export class Recordings {
@@ -80,11 +80,11 @@ export class Recordings {
   }
 
   async #gather(): Promise<Recording> {
-    const { local, others } = this.#options;
-    const requests = others().flatMap(({ report: { node }, msAgo }) =>
+    const { local, others: otherAgents } = this.#options;
+    const requests = otherAgents().flatMap(({ report: { node }, msAgo }) =>
       node.agent === null || msAgo >= FRESH_MS ? [] : [this.#fetchRecording(node.id, node.agent)],
     );
-    return { servers: (await Promise.all([local(), ...requests])).filter((one) => one !== null) };
+    return { servers: (await Promise.all([local(), ...requests])).filter((server) => server !== null) };
   }
 
   /** Returns null if the agent is unresponsive or runs an earlier release. */
@@ -96,7 +96,7 @@ export class Recordings {
         signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
       });
       const receivedAtMs = clock.now();
-      const [server] = (recording.parse(await readJson(response, RECORD_BYTES_MAX)) as Recording).servers;
+      const [server] = (recording.parse(await readJson(response, RECORDING_BYTES_MAX)) as Recording).servers;
       if (server?.node !== node) return null;
       // The other agent may wait before it reads its recording, but it responds immediately afterwards.
       const otherMs = server.clockMs;

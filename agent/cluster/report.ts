@@ -19,7 +19,7 @@ export interface ReportInput {
   readonly status: ServerStatus | null;
   readonly isResponsive: boolean;
   readonly heardMsAgo: number | null;
-  readonly recent: MetricsWindow;
+  readonly recentMetrics: MetricsWindow;
   readonly locks: readonly LockView[] | null;
   /** Null if the server runs an earlier release. */
   readonly incidents: readonly IncidentView[] | null;
@@ -29,9 +29,9 @@ export interface ReportInput {
 
 export function nodeReport(input: ReportInput): NodeReport {
   const { status, isResponsive } = input;
-  const numbers = new StatusMetrics(status);
+  const metrics = new StatusMetrics(status);
   return {
-    node: nodeView(input, numbers),
+    node: nodeView(input, metrics),
     cluster: status?.cluster ?? '',
     // The last known leader of an unresponsive server is stale.
     leader: isResponsive ? (status?.leader ?? null) : null,
@@ -48,8 +48,8 @@ export function nodeReport(input: ReportInput): NodeReport {
     locks: input.locks,
     faults: input.faults,
     scenario: input.scenario,
-    leaseExpiries: numbers.get('grant.expired') ?? 0,
-    lateAppendsRefused: numbers.get('append.refused') ?? 0,
+    leaseExpiries: metrics.get('grant.expired') ?? 0,
+    lateAppendsRefused: metrics.get('append.refused') ?? 0,
     ...(input.incidents === null ? {} : { incidents: input.incidents }),
     committedPerSecond: committedPerSecond(input),
   };
@@ -59,14 +59,14 @@ export function nodeReport(input: ReportInput): NodeReport {
 const COMMIT_RATE_WINDOW_MS = 900;
 
 /** Counts the proposals that this leader committed. The commit index is unsuitable: it jumps during catch-up. */
-function committedPerSecond({ status, node, isResponsive, recent }: ReportInput): number | null {
-  if (!isResponsive || status?.leader !== node || !recent.hasRate) return null;
-  return roundToHundredths(recent.perSecond('proposals.committed', COMMIT_RATE_WINDOW_MS));
+function committedPerSecond({ status, node, isResponsive, recentMetrics }: ReportInput): number | null {
+  if (!isResponsive || status?.leader !== node || !recentMetrics.hasRate) return null;
+  return roundToHundredths(recentMetrics.perSecond('proposals.committed', COMMIT_RATE_WINDOW_MS));
 }
 
-function nodeView(input: ReportInput, numbers: StatusMetrics): NodeView {
+function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
   const { status, isResponsive } = input;
-  const own = status?.members.find((member) => member.id === status.node);
+  const ownMember = status?.members.find((member) => member.id === status.node);
   const health = isResponsive
     ? (status?.health ?? 'ok')
     : status === null
@@ -74,15 +74,15 @@ function nodeView(input: ReportInput, numbers: StatusMetrics): NodeView {
       : 'not responding';
   return {
     id: input.node,
-    address: own?.address ?? input.serverAddress,
+    address: ownMember?.address ?? input.serverAddress,
     agent: input.url,
-    role: isResponsive ? (own?.role ?? 'unknown') : 'unknown',
-    voter: own?.voter ?? false,
+    role: isResponsive ? (ownMember?.role ?? 'unknown') : 'unknown',
+    voter: ownMember?.voter ?? false,
     term: status?.term ?? 0,
-    lastIndex: numbers.get('last_index') ?? 0,
-    commitIndex: numbers.get('commit_index') ?? 0,
-    appliedIndex: numbers.get('applied_index') ?? 0,
-    snapshotIndex: numbers.get('snapshot_index') ?? 0,
+    lastIndex: metrics.get('last_index') ?? 0,
+    commitIndex: metrics.get('commit_index') ?? 0,
+    appliedIndex: metrics.get('applied_index') ?? 0,
+    snapshotIndex: metrics.get('snapshot_index') ?? 0,
     health,
     heardMsAgo: input.heardMsAgo === null ? null : Math.round(input.heardMsAgo),
   };
@@ -99,21 +99,21 @@ const UNREACHABLE_MS = 1_000;
  */
 const PARTITIONED_MS = 2_000;
 
-function links({ status, node, isResponsive, recent }: ReportInput): PeerReport[] {
-  const numbers = recent.latest;
-  const others = (status?.members ?? []).filter((member) => member.id !== node);
-  return others.map(({ id }) => {
-    const received = recent.increase(`peer_received.${id}`);
-    const lost = recent.increase(`peer_lost.${id}`);
-    const silentMs = numbers.get(`peer_silent_ms.${id}`);
+function links({ status, node, isResponsive, recentMetrics }: ReportInput): PeerReport[] {
+  const metrics = recentMetrics.latest;
+  const peers = (status?.members ?? []).filter((member) => member.id !== node);
+  return peers.map(({ id }) => {
+    const received = recentMetrics.increase(`peer_received.${id}`);
+    const lost = recentMetrics.increase(`peer_lost.${id}`);
+    const silentMs = metrics.get(`peer_silent_ms.${id}`);
     // The server counts datagrams lost in a partition only after it heals, up to 8 s later on a quiet link. Those
     // losses do not describe the current state of the link.
-    const wasPartitioned = recent.highest(`peer_silent_ms.${id}`) >= PARTITIONED_MS;
+    const wasPartitioned = recentMetrics.highest(`peer_silent_ms.${id}`) >= PARTITIONED_MS;
     const hears = isResponsive && silentMs !== null && silentMs < UNREACHABLE_MS;
     return {
       peer: id,
-      roundTripMs: hears ? roundToHundredths(numbers.get(`peer_round_trip_ms.${id}`)) : null,
-      sentPerSecond: isResponsive ? (roundToHundredths(recent.perSecond(`peer_sent.${id}`)) ?? 0) : 0,
+      roundTripMs: hears ? roundToHundredths(metrics.get(`peer_round_trip_ms.${id}`)) : null,
+      sentPerSecond: isResponsive ? (roundToHundredths(recentMetrics.perSecond(`peer_sent.${id}`)) ?? 0) : 0,
       lossInward: !isResponsive || wasPartitioned || received + lost === 0 ? null : lost / (received + lost),
       hears,
     };

@@ -35,7 +35,7 @@ export class Timeline {
   /** The most recent events of FREQUENT_KINDS, and those of all other kinds. Both lists are oldest first. */
   #frequent: readonly StoredEvent[] = [];
   #infrequent: readonly StoredEvent[] = [];
-  #next = 1;
+  #nextId = 1;
 
   constructor(now: () => number) {
     this.#now = now;
@@ -43,7 +43,7 @@ export class Timeline {
 
   add(items: readonly EventDetails[]): TimelineEvent[] {
     if (items.length === 0) return [];
-    const added = items.map((event) => ({ id: this.#next++, at: this.#now(), event }));
+    const added = items.map((event) => ({ id: this.#nextId++, at: this.#now(), event }));
     this.#frequent = [...this.#frequent, ...added.filter(isFrequent)].slice(-EVENTS_MAX);
     this.#infrequent = [...this.#infrequent, ...added.filter((entry) => !isFrequent(entry))].slice(
       -EVENTS_MAX,
@@ -53,7 +53,7 @@ export class Timeline {
 
   /** Returns the events after `id`. An id that has not been issued yet predates a restart, so it yields all events. */
   after(id: number): TimelineEvent[] {
-    const from = id >= this.#next ? 0 : id;
+    const from = id >= this.#nextId ? 0 : id;
     return [...this.#frequent, ...this.#infrequent]
       .filter((entry) => entry.id > from)
       .sort((entry, other) => entry.id - other.id)

@@ -5,7 +5,7 @@ import type { TrendSample } from '../console/api.ts';
 
 const RETENTION_MS = 15 * 60_000;
 /** The minimum time between samples. It is slightly below the poll interval, so that an early poll is not skipped. */
-const SAMPLE_EVERY_MS = 900;
+const SAMPLE_INTERVAL_MS_MIN = 900;
 
 export class Trend {
   readonly samples: TrendSample[] = [];
@@ -15,7 +15,8 @@ export class Trend {
     reports: readonly NodeReport[],
   ): void {
     const last = this.samples.at(-1);
-    if (last !== undefined && clockMs - last.clockMs < SAMPLE_EVERY_MS && last.leader === leader) return;
+    if (last !== undefined && clockMs - last.clockMs < SAMPLE_INTERVAL_MS_MIN && last.leader === leader)
+      return;
     const isLeaderReporting = nodes.some(({ id, role }) => id === leader && role === 'leader');
     const vitals = isLeaderReporting ? reports.find(({ node }) => node.id === leader)?.vitals : undefined;
     const commitIndex = Math.max(0, ...nodes.map((node) => node.commitIndex));

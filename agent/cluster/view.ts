@@ -26,7 +26,7 @@ export const FRESH_MS = 3_000;
  * Agents are polled every second. If a node's report is older than this, a peer that still reaches the node has newer
  * information about it.
  */
-const LATE_MS = 1_200;
+const REPORT_LATE_MS = 1_200;
 /**
  * A scenario reports to one agent, and fails over to another within this time. Until then, the view keeps the
  * scenario's last report.
@@ -34,13 +34,13 @@ const LATE_MS = 1_200;
 const SCENARIO_FAILOVER_MS = 10_000;
 
 /** `others` are the latest reports of the other agents, whatever their age. */
-export function clusterView(own: NodeReport, others: readonly AgedReport[]): ClusterView {
-  const reports = [{ report: own, msAgo: 0 }, ...others];
-  const fresh = reports.filter(({ msAgo }) => msAgo < FRESH_MS).map(({ report }) => report);
-  const newest = authoritativeReport(fresh);
-  const nodes = nodeViews(reports, fresh, newest);
-  const scenarios = fresh.flatMap(({ scenario }) => scenario ?? []);
-  const leader = fresh.find(({ node }) => node.id === newest.leader);
+export function clusterView(own: NodeReport, otherReports: readonly AgedReport[]): ClusterView {
+  const reports = [{ report: own, msAgo: 0 }, ...otherReports];
+  const freshReports = reports.filter(({ msAgo }) => msAgo < FRESH_MS).map(({ report }) => report);
+  const authoritative = authoritativeReport(freshReports);
+  const nodes = nodeViews(reports, freshReports, authoritative);
+  const scenarios = freshReports.flatMap(({ scenario }) => scenario ?? []);
+  const leader = freshReports.find(({ node }) => node.id === authoritative.leader);
   const lastWithScenario = reports.find(
     ({ report, msAgo }) => report.scenario !== null && msAgo < SCENARIO_FAILOVER_MS,
   );
@@ -51,14 +51,14 @@ export function clusterView(own: NodeReport, others: readonly AgedReport[]): Clu
     null;
   return {
     node: own.node.id,
-    cluster: fresh.find(({ cluster }) => cluster !== '')?.cluster ?? '',
-    leader: newest.leader,
-    term: newest.term,
+    cluster: freshReports.find(({ cluster }) => cluster !== '')?.cluster ?? '',
+    leader: authoritative.leader,
+    term: authoritative.term,
     nodes,
-    links: linkViews(nodes, fresh),
+    links: linkViews(nodes, freshReports),
     locks: (leader?.locks ?? []).map((lock) => withPause(lock, scenario)),
     // Without a leader nothing is committed.
-    committedPerSecond: newest.leader === null ? 0 : (leader?.committedPerSecond ?? null),
+    committedPerSecond: authoritative.leader === null ? 0 : (leader?.committedPerSecond ?? null),
     faults: reports.flatMap(unexpiredFaults),
     scenario,
   };
@@ -103,10 +103,10 @@ function authoritativeReport(reports: readonly NodeReport[]): NodeReport {
 
 function nodeViews(
   reports: readonly AgedReport[],
-  fresh: readonly NodeReport[],
-  newest: NodeReport,
+  freshReports: readonly NodeReport[],
+  authoritative: NodeReport,
 ): NodeView[] {
-  const members = new Map(newest.members.map((member) => [member.id, member]));
+  const members = new Map(authoritative.members.map((member) => [member.id, member]));
   const own = reports[0]?.report.node.id;
   const nodes = new Map<string, NodeView>();
   for (const { report, msAgo } of reports) {
@@ -114,7 +114,8 @@ function nodeViews(
     // Omit nodes that have left the cluster, except the local node.
     if (members.size > 0 && !members.has(node.id) && node.id !== own) continue;
     const reportedMsAgo = node.heardMsAgo === null ? null : Math.round(node.heardMsAgo + msAgo);
-    const witness = msAgo < LATE_MS ? undefined : fresh.find((one) => hears(one, node.id));
+    const witness =
+      msAgo < REPORT_LATE_MS ? undefined : freshReports.find((other) => receivesFrom(other, node.id));
     const heardMsAgo = witness === undefined ? reportedMsAgo : witness.node.heardMsAgo;
     const isStale = msAgo >= FRESH_MS;
     const overrides = isStale ? ({ role: 'unknown', health: 'agent not responding' } as const) : {};
@@ -122,22 +123,22 @@ function nodeViews(
     const voter = members.get(node.id)?.voter ?? node.voter;
     nodes.set(node.id, { ...node, voter, heardMsAgo, ...overrides });
   }
-  for (const member of newest.members) {
-    if (!nodes.has(member.id)) nodes.set(member.id, inferNodeView(member, newest));
+  for (const member of authoritative.members) {
+    if (!nodes.has(member.id)) nodes.set(member.id, inferNodeView(member, authoritative));
   }
   return [...nodes.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-const hears = ({ links }: NodeReport, id: string): boolean =>
+const receivesFrom = ({ links }: NodeReport, id: string): boolean =>
   links.some((link) => link.peer === id && link.hears);
 
 /**
  * Infers the state of a node without a known agent from another server's status. The leader knows the state of all
  * members; a follower knows only who the leader is.
  */
-function inferNodeView(member: MemberView, newest: NodeReport): NodeView {
+function inferNodeView(member: MemberView, authoritative: NodeReport): NodeView {
   const { id, address, role, voter, commitIndex, reachable } = member;
-  const { node, leader, term } = newest;
+  const { node, leader, term } = authoritative;
   const base = { id, address, voter, term, agent: null, snapshotIndex: 0 };
   if (leader !== node.id) {
     const { commitIndex, heardMsAgo } = node;
@@ -163,20 +164,21 @@ function inferNodeView(member: MemberView, newest: NodeReport): NodeView {
   };
 }
 
-function linkViews(nodes: readonly NodeView[], fresh: readonly NodeReport[]): LinkView[] {
-  const reports = new Map(fresh.map((report) => [report.node.id, report]));
+function linkViews(nodes: readonly NodeView[], freshReports: readonly NodeReport[]): LinkView[] {
+  const reports = new Map(freshReports.map((report) => [report.node.id, report]));
   const linkAt = (at: string, peer: string) => reports.get(at)?.links.find((link) => link.peer === peer);
   const pairs = nodes.flatMap(({ id: from }) =>
     nodes.filter(({ id }) => id !== from).map(({ id: to }) => ({ from, to })),
   );
   return pairs.flatMap(({ from, to }) => {
-    const start = linkAt(from, to);
-    if (start === undefined) return [];
+    const senderLink = linkAt(from, to);
+    if (senderLink === undefined) return [];
     // Only the receiver can measure packet loss.
-    const end = linkAt(to, from);
-    const lossIfNothingArrives = start.sentPerSecond > 0 ? 1 : null;
-    const loss = end === undefined ? null : end.hears ? end.lossInward : lossIfNothingArrives;
-    const { roundTripMs, sentPerSecond, hears } = start;
-    return [{ from, to, roundTripMs, sentPerSecond, loss, reachable: hears }];
+    const receiverLink = linkAt(to, from);
+    const lossIfNothingArrives = senderLink.sentPerSecond > 0 ? 1 : null;
+    const loss =
+      receiverLink === undefined ? null : receiverLink.hears ? receiverLink.lossInward : lossIfNothingArrives;
+    const { roundTripMs, sentPerSecond, hears: receivesFrom } = senderLink;
+    return [{ from, to, roundTripMs, sentPerSecond, loss, reachable: receivesFrom }];
   });
 }

@@ -22,12 +22,12 @@ const LIVE_POLL_INTERVAL_MS = 300;
  * An agent with a connected console flags each of its requests as live. One such request speeds up polling for this
  * long.
  */
-const LIVE_FOR_MS = 2_000;
+const LIVE_DURATION_MS = 2_000;
 const SENSORS_INTERVAL_MS = 5_000;
 /** How long the view shows a scenario that has ended. */
-const SCENARIO_MS_MAX = 600_000;
+const ENDED_SCENARIO_RETENTION_MS = 600_000;
 /** A running scenario reports every second. After this long without a report, it is considered dead. */
-const SCENARIO_SILENT_MS_MAX = 15_000;
+const SCENARIO_REPORT_TIMEOUT_MS = 15_000;
 
 export interface Listener {
   view(view: TimedView): void;
@@ -38,7 +38,7 @@ export interface WatchOptions {
   readonly node: string;
   readonly clock: Clock;
   readonly server: LocalServer;
-  readonly others: OtherAgents;
+  readonly otherAgents: OtherAgents;
   /** This agent's own URL, used if the list of agents does not contain it. */
   readonly url: () => string | null;
   /** Returns the faults that are active on this node. */
@@ -54,11 +54,11 @@ export class Watch {
   readonly #options: WatchOptions;
   readonly #listeners = new Set<Listener>();
   #faults: readonly FaultView[] = [];
-  #faultsAt = 0;
-  #observations = 0;
+  #faultsObservedAt = 0;
+  #observationCount = 0;
   #sensorsDueAt = 0;
   #scenario: { readonly view: ScenarioView; readonly at: number } | null = null;
-  #last: Observation | null = null;
+  #lastObservation: Observation | null = null;
   #liveUntil = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
   #polling: Promise<void> | null = null;
@@ -83,7 +83,7 @@ export class Watch {
   /** Called when another agent signals that it has a connected console. */
   keepLive(): void {
     const wasLive = this.#live;
-    this.#liveUntil = this.#options.clock.now() + LIVE_FOR_MS;
+    this.#liveUntil = this.#options.clock.now() + LIVE_DURATION_MS;
     if (!wasLive) this.#schedule();
   }
 
@@ -98,7 +98,7 @@ export class Watch {
     if (this.#scenario === null) return null;
     const { view, at } = this.#scenario;
     const isInProgress = view.state === 'running' || view.state === 'checking';
-    const maxMs = isInProgress ? SCENARIO_SILENT_MS_MAX : SCENARIO_MS_MAX;
+    const maxMs = isInProgress ? SCENARIO_REPORT_TIMEOUT_MS : ENDED_SCENARIO_RETENTION_MS;
     if (this.#options.clock.now() - at > maxMs) this.#scenario = null;
     return this.#scenario?.view ?? null;
   }
@@ -109,18 +109,18 @@ export class Watch {
   }
 
   report(): NodeReport {
-    const { node, server, others, url, pi } = this.#options;
+    const { node, server, otherAgents, url, pi } = this.#options;
     const report = nodeReport({
       node,
       serverAddress: server.address,
-      url: others.ownUrl ?? url(),
+      url: otherAgents.ownUrl ?? url(),
       status: server.status,
       isResponsive: server.isResponsive,
       heardMsAgo: server.heardMsAgo,
-      recent: server.recent,
+      recentMetrics: server.recent,
       locks: server.locks,
       incidents: server.incidents,
-      faults: ageFaults(this.#faults, this.#options.clock.now() - this.#faultsAt),
+      faults: ageFaults(this.#faults, this.#options.clock.now() - this.#faultsObservedAt),
       scenario: this.scenario,
     });
     if (server.status === null || pi === undefined) return report;
@@ -128,7 +128,7 @@ export class Watch {
   }
 
   view(): TimedView {
-    const view = clusterView(this.report(), this.#options.others.latestReports);
+    const view = clusterView(this.report(), this.#options.otherAgents.latestReports);
     return { ...view, clockMs: Math.round(this.#options.clock.now()) };
   }
 
@@ -137,19 +137,19 @@ export class Watch {
    * caller read-your-writes. A full poll follows in the background.
    */
   async faultsChanged(): Promise<void> {
-    await Promise.all([this.#observeFaults(), this.#options.others.pollResponsive(FRESH_MS)]);
+    await Promise.all([this.#observeFaults(), this.#options.otherAgents.pollResponsive(FRESH_MS)]);
     this.#notify();
     void this.poll();
   }
 
   /** If observations overlap, the one that started last wins, so a stale result cannot hide a change. */
   async #observeFaults(): Promise<void> {
-    const number = ++this.#observations;
+    const sequence = ++this.#observationCount;
     const faults = await this.#options.faults();
-    if (number !== this.#observations) return;
+    if (sequence !== this.#observationCount) return;
     this.#faults = faults;
     this.#options.recorder?.observe(faults);
-    this.#faultsAt = this.#options.clock.now();
+    this.#faultsObservedAt = this.#options.clock.now();
   }
 
   /** Polls immediately, and resolves when the poll is complete. */
@@ -166,7 +166,7 @@ export class Watch {
   }
 
   async #pollAll(): Promise<void> {
-    const { server, others } = this.#options;
+    const { server, otherAgents } = this.#options;
     do {
       this.#pollAgain = false;
       const serverPoll = this.#pollServer();
@@ -174,7 +174,11 @@ export class Watch {
       this.#pollSensors();
       // Do not wait for an unresponsive server: the others may elect a leader in the meantime.
       const isUnresponsive = server.status !== null && !server.isResponsive;
-      await Promise.all([isUnresponsive ? null : serverPoll, others.poll(this.#live), this.#observeFaults()]);
+      await Promise.all([
+        isUnresponsive ? null : serverPoll,
+        otherAgents.poll(this.#live),
+        this.#observeFaults(),
+      ]);
       this.#notify();
     } while (this.#pollAgain && !this.#stopped);
   }
@@ -196,10 +200,13 @@ export class Watch {
 
   #notify(): void {
     const view = this.view();
-    const reports = [this.report(), ...this.#options.others.latestReports.map(({ report }) => report)];
-    const now = { view, reports };
-    const events = this.#last === null ? [] : this.timeline.add(eventsBetween(this.#last, now));
-    this.#last = now;
+    const reports = [this.report(), ...this.#options.otherAgents.latestReports.map(({ report }) => report)];
+    const observation = { view, reports };
+    const events =
+      this.#lastObservation === null
+        ? []
+        : this.timeline.add(eventsBetween(this.#lastObservation, observation));
+    this.#lastObservation = observation;
     this.trend.observe(view, reports);
     for (const listener of this.#listeners) {
       listener.view(view);
@@ -210,8 +217,8 @@ export class Watch {
   #schedule(): void {
     this.#timer?.cancel();
     if (this.#stopped || this.#polling !== null) return;
-    const everyMs = this.#live ? LIVE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
-    this.#timer = this.#options.clock.after(everyMs, () => void this.poll());
+    const intervalMs = this.#live ? LIVE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+    this.#timer = this.#options.clock.after(intervalMs, () => void this.poll());
   }
 
   stop(): void {

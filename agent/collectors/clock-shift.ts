@@ -1,6 +1,6 @@
 /** Estimates the offset between another process's monotonic clock and the local one. */
 
-export interface Reading {
+export interface ClockReading {
   readonly sentAtMs: number;
   /** The other process's clock at the time of its response. */
   readonly otherMs: number;
@@ -11,7 +11,7 @@ export interface Reading {
  * Returns the offset to add to the other clock's times. The previous offset is kept if it is consistent with the
  * reading, so processes that share a machine's clock keep their exact times.
  */
-export function clockShift({ sentAtMs, otherMs, receivedAtMs }: Reading, previousShiftMs = 0): number {
-  const fits = sentAtMs <= otherMs + previousShiftMs && otherMs + previousShiftMs <= receivedAtMs;
-  return fits ? previousShiftMs : (sentAtMs + receivedAtMs) / 2 - otherMs;
+export function clockShift({ sentAtMs, otherMs, receivedAtMs }: ClockReading, previousShiftMs = 0): number {
+  const isConsistent = sentAtMs <= otherMs + previousShiftMs && otherMs + previousShiftMs <= receivedAtMs;
+  return isConsistent ? previousShiftMs : (sentAtMs + receivedAtMs) / 2 - otherMs;
 }

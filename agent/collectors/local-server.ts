@@ -17,17 +17,17 @@ const CLUSTER_TIMEOUT_MS = 2_000;
 /** The most locks that a ClusterView shows. */
 const LOCKS_MAX = 100;
 /** The window for packet loss and rates. */
-const RECENT_MS = 5_000;
+const METRICS_WINDOW_MS = 5_000;
 /** Limits the lock incidents in a report, which other agents fetch every second. */
 const INCIDENTS_MAX = 20;
-const INCIDENT_MS_MAX = 10_000;
+const INCIDENT_AGE_MS_MAX = 10_000;
 
 type Security = { readonly insecure: true } | { readonly keyFile: string; readonly observer: true };
 
 export class LocalServer {
   readonly address: string;
   readonly client: Client;
-  readonly recent = new MetricsWindow(RECENT_MS);
+  readonly recent = new MetricsWindow(METRICS_WINDOW_MS);
   readonly tokenAges = new TokenAges();
   /** The server's latest status, or null if it has never responded. */
   status: ServerStatus | null = null;
@@ -38,7 +38,7 @@ export class LocalServer {
   /** Null if the server runs an earlier release. */
   incidents: readonly IncidentView[] | null = [];
   /** The server's incident count at the time of the last fetch. */
-  #incidentsCounted = 0;
+  #incidentCountAtFetch = 0;
   #lastResponseAt: number | null = null;
   readonly #security: Security;
   #clusterClient: Promise<Client> | null = null;
@@ -80,9 +80,10 @@ export class LocalServer {
       if (status === null) throw new Error(servers[0]?.problem ?? 'no response');
       this.#lastResponseAt = nodeClock.now();
       this.recent.add(status, this.#lastResponseAt);
-      const issued = this.recent.latest.get('tokens_issued');
+      const tokensIssued = this.recent.latest.get('tokens_issued');
       // A server without a leader may be behind.
-      if (issued !== null && status.leader !== null) this.tokenAges.observe(issued, this.#lastResponseAt);
+      if (tokensIssued !== null && status.leader !== null)
+        this.tokenAges.observe(tokensIssued, this.#lastResponseAt);
       const locks = status.leader === status.node ? await (pendingLocks ?? this.#fetchLocks()) : null;
       await this.#fetchIncidents(status);
       this.status = status;
@@ -102,22 +103,22 @@ export class LocalServer {
 
   /** Fetches new incidents if the server's count has changed. */
   async #fetchIncidents(status: ServerStatus): Promise<void> {
-    const numbers = new StatusMetrics(status);
-    const counted = (numbers.get('grant.expired') ?? 0) + (numbers.get('append.refused') ?? 0);
+    const metrics = new StatusMetrics(status);
+    const incidentCount = (metrics.get('grant.expired') ?? 0) + (metrics.get('append.refused') ?? 0);
     // A restarted server counts from 0 and has no incidents.
-    if (counted < this.#incidentsCounted) this.incidents = [];
-    if (counted === this.#incidentsCounted) return;
+    if (incidentCount < this.#incidentCountAtFetch) this.incidents = [];
+    if (incidentCount === this.#incidentCountAtFetch) return;
     try {
       const previous = this.incidents ?? [];
       const fetched = await this.client.locks.incidents(previous.at(-1)?.number ?? 0);
       // Skip old incidents, such as those from before the agent started.
-      const recent = fetched.filter(({ msAgo }) => msAgo < INCIDENT_MS_MAX);
+      const recent = fetched.filter(({ msAgo }) => msAgo < INCIDENT_AGE_MS_MAX);
       this.incidents = [...previous, ...recent.map(incidentView)].slice(-INCIDENTS_MAX);
     } catch (error) {
       if (!(error instanceof RefusedError)) return;
       this.incidents = null;
     }
-    this.#incidentsCounted = counted;
+    this.#incidentCountAtFetch = incidentCount;
   }
 
   async close(): Promise<void> {

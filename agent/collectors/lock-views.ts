@@ -21,16 +21,16 @@ export function lockView({ lock, grants, waiters }: LockInfo, waitersMax: number
   return {
     name: lock,
     mode: grants[0]?.mode ?? 'exclusive',
-    holders: grants.map(({ session, token, remainingMs, ...party }) => ({
+    holders: grants.map(({ session, token, remainingMs, ...requester }) => ({
       session,
       token,
       remainingMs,
-      ...identityOf(party),
+      ...identityOf(requester),
     })),
     waiters: waiters.length,
     queue: waiters
       .slice(0, waitersMax)
-      .map(({ session, mode, ...party }) => ({ session, mode, ...identityOf(party) })),
+      .map(({ session, mode, ...requester }) => ({ session, mode, ...identityOf(requester) })),
   };
 }
 

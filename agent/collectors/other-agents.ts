@@ -21,7 +21,7 @@ interface ReceivedReport {
 }
 
 export class OtherAgents {
-  readonly #self: string;
+  readonly #ownNode: string;
   #urls: readonly string[];
   readonly #reports = new Map<string, ReceivedReport>();
   #lastSequence = 0;
@@ -29,8 +29,8 @@ export class OtherAgents {
   ownUrl: string | null = null;
 
   /** `addresses` may contain this agent's own. */
-  constructor(self: string, addresses: readonly string[]) {
-    this.#self = self;
+  constructor(ownNode: string, addresses: readonly string[]) {
+    this.#ownNode = ownNode;
     this.#urls = addresses.map((address) => `http://${address}`);
   }
 
@@ -54,7 +54,7 @@ export class OtherAgents {
       const response = await fetch(`${url}/api/node${live ? '?live=1' : ''}`, { signal });
       if (response.status === MISDIRECTED) return await this.#useAddress(url);
       const report = await readReport(response);
-      if (report.node.id === this.#self) this.ownUrl = url;
+      if (report.node.id === this.#ownNode) this.ownUrl = url;
       else if (sequence > (this.#reports.get(url)?.sequence ?? 0)) {
         this.#reports.set(url, { report: withAgentUrl(report, url), at: nodeClock.now(), sequence });
       }
@@ -65,9 +65,9 @@ export class OtherAgents {
 
   /** If an agent refuses requests under its host name, later requests go to its numeric address. */
   async #useAddress(url: string): Promise<void> {
-    const numeric = await byAddress(url);
-    if (numeric !== null)
-      this.#urls = this.#urls.map((candidate) => (candidate === url ? numeric : candidate));
+    const numericUrl = await byAddress(url);
+    if (numericUrl !== null)
+      this.#urls = this.#urls.map((candidate) => (candidate === url ? numericUrl : candidate));
   }
 
   get latestReports(): AgedReport[] {

@@ -14,15 +14,15 @@ import { readThrottled } from '../../core/cli/index.ts';
 const CONDITIONS = ['under-voltage', 'frequency-capped', 'throttled', 'temperature-limit'] as const;
 const SINCE_BOOT_SHIFT = 16;
 
-const MODEL = 'proc/device-tree/model';
-const MOUNTS = 'proc/self/mounts';
-const TEMPERATURE = 'sys/class/thermal/thermal_zone0/temp';
-const UPTIME = 'proc/uptime';
+const MODEL_PATH = 'proc/device-tree/model';
+const MOUNTS_PATH = 'proc/self/mounts';
+const TEMPERATURE_PATH = 'sys/class/thermal/thermal_zone0/temp';
+const UPTIME_PATH = 'proc/uptime';
 /** If this agent starts later than this after boot, another agent may have run before it. */
-const BOOT_SECONDS_MAX = 300;
+const FIRST_AGENT_UPTIME_SECONDS_MAX = 300;
 /** The firmware's boot partition, and the data directory of the Debian package. */
-const BOOT = '/boot/firmware';
-const DATA = '/var/lib/bramble';
+const BOOT_PATH = '/boot/firmware';
+const DATA_PATH = '/var/lib/bramble';
 
 export interface PiHealth {
   readonly info: { readonly model: string; readonly boot: string; readonly data: string } | null;
@@ -38,7 +38,7 @@ export const NO_PI: PiHealth = { info: null, throttled: [] };
 export class Pi {
   readonly #root: string;
   /** For each condition: whether it was active at the last poll, whether it has occurred since boot, and its count. */
-  readonly #times = new Map<string, { now: boolean; happened: boolean; times: number }>();
+  readonly #times = new Map<string, { now: boolean; hasOccurred: boolean; times: number }>();
   health: PiHealth = NO_PI;
   /** The processor's temperature, which other machines have too. Null without a sensor. */
   celsius: number | null = null;
@@ -49,35 +49,40 @@ export class Pi {
   }
 
   async poll(): Promise<void> {
-    const model = (await this.#read(MODEL))?.replace(/\0/g, '').trim() ?? null;
+    const model = (await this.#read(MODEL_PATH))?.replace(/\0/g, '').trim() ?? null;
     const bits = await readThrottled(this.#root);
-    const mounts = parseMounts((await this.#read(MOUNTS)) ?? '');
+    const mounts = parseMounts((await this.#read(MOUNTS_PATH)) ?? '');
     const info = model?.startsWith('Raspberry Pi')
       ? {
           model,
-          boot: mediumOf(BOOT, mounts),
-          data: mediumOf(DATA, mounts),
+          boot: mediumOf(BOOT_PATH, mounts),
+          data: mediumOf(DATA_PATH, mounts),
         }
       : null;
-    const millidegrees = Number.parseInt((await this.#read(TEMPERATURE)) ?? '', 10);
+    const millidegrees = Number.parseInt((await this.#read(TEMPERATURE_PATH)) ?? '', 10);
     this.celsius = Number.isNaN(millidegrees) ? null : millidegrees / 1_000;
-    const isFirst = Number.parseFloat((await this.#read(UPTIME)) ?? '0') < BOOT_SECONDS_MAX;
-    this.health = { info, throttled: bits === null ? [] : this.#count(bits, isFirst) };
+    const isFirstAgent =
+      Number.parseFloat((await this.#read(UPTIME_PATH)) ?? '0') < FIRST_AGENT_UPTIME_SECONDS_MAX;
+    this.health = { info, throttled: bits === null ? [] : this.#count(bits, isFirstAgent) };
   }
 
   /**
    * `isFirstAgent` is true for the first agent after boot. Only that agent counts the conditions that occurred before it
    * started; a later one would report them as new.
    */
-  #count(bits: number, isFirst: boolean): PiHealth['throttled'] {
+  #count(bits: number, isFirstAgent: boolean): PiHealth['throttled'] {
     return CONDITIONS.map((condition, bit) => {
       const now = (bits & (1 << bit)) !== 0;
-      const happened = (bits & (1 << (bit + SINCE_BOOT_SHIFT))) !== 0;
-      const previous = this.#times.get(condition) ?? { now: false, happened: happened && !isFirst, times: 0 };
+      const hasOccurred = (bits & (1 << (bit + SINCE_BOOT_SHIFT))) !== 0;
+      const previous = this.#times.get(condition) ?? {
+        now: false,
+        hasOccurred: hasOccurred && !isFirstAgent,
+        times: 0,
+      };
       // A condition that started and ended between two polls is visible in its since-boot bit.
-      const wasRaised = (now && !previous.now) || (happened && !previous.happened);
+      const wasRaised = (now && !previous.now) || (hasOccurred && !previous.hasOccurred);
       const times = previous.times + Number(wasRaised);
-      this.#times.set(condition, { now, happened: happened || previous.happened, times });
+      this.#times.set(condition, { now, hasOccurred: hasOccurred || previous.hasOccurred, times });
       return { condition, now, times };
     });
   }
@@ -105,12 +110,17 @@ function parseMounts(text: string): Mount[] {
  * Returns the type of storage medium behind a path. eMMC has the same device name as an SD card and is reported as one.
  */
 function mediumOf(path: string, mounts: readonly Mount[]): string {
-  const within = mounts.filter((mount) => mount.path === '/' || `${path}/`.startsWith(`${mount.path}/`));
+  const containingMounts = mounts.filter(
+    (mount) => mount.path === '/' || `${path}/`.startsWith(`${mount.path}/`),
+  );
   // The longest mount point that holds the path. If two mounts share one, the later mount covers the earlier.
-  const device = within.reduce((best, mount) => (mount.path.length >= best.path.length ? mount : best), {
-    device: '',
-    path: '',
-  }).device;
+  const device = containingMounts.reduce(
+    (best, mount) => (mount.path.length >= best.path.length ? mount : best),
+    {
+      device: '',
+      path: '',
+    },
+  ).device;
   if (device.startsWith('/dev/mmcblk')) return 'sd-card';
   if (device.startsWith('/dev/nvme')) return 'nvme';
   if (device.startsWith('/dev/sd')) return 'usb';

@@ -27,8 +27,8 @@ export class Recorder {
   readonly #ring = new TraceRing();
   /** The server's start time, which changes when it restarts. `#nextSequence` is the number of its next trace event. */
   #startedAtMs: number | null = null;
-  #next = 0;
-  #shiftMs = 0;
+  #nextSequence = 0;
+  #clockOffsetMs = 0;
   /** Set to the server's uptime if it does not support tracing. The agent retries only after the server restarts. */
   #legacyUptimeMs: number | null = null;
   #fetching: Promise<void> | null = null;
@@ -73,19 +73,22 @@ export class Recorder {
   async #fetchPage(): Promise<boolean> {
     const { clock, server } = this.#options;
     const sentAtMs = clock.now();
-    const page = await server.client.raftNotes(this.#next);
-    this.#shiftMs = clockShift({ sentAtMs, otherMs: page.nowMs, receivedAtMs: clock.now() }, this.#shiftMs);
+    const page = await server.client.raftNotes(this.#nextSequence);
+    this.#clockOffsetMs = clockShift(
+      { sentAtMs, otherMs: page.nowMs, receivedAtMs: clock.now() },
+      this.#clockOffsetMs,
+    );
     if (page.startedAtMs !== this.#startedAtMs) {
       this.#startedAtMs = page.startedAtMs;
       this.#ring.markOutage();
-      const isFromStart = this.#next === 0;
-      this.#next = 0;
+      const isFromStart = this.#nextSequence === 0;
+      this.#nextSequence = 0;
       if (!isFromStart) return true;
     }
     if (page.skipped) this.#ring.reset();
-    this.#ring.add(page.notes, this.#shiftMs);
-    this.#next = page.next;
-    if (!page.more) this.#ring.markComplete(page.nowMs + this.#shiftMs);
+    this.#ring.add(page.notes, this.#clockOffsetMs);
+    this.#nextSequence = page.next;
+    if (!page.more) this.#ring.markComplete(page.nowMs + this.#clockOffsetMs);
     return page.more;
   }
 }

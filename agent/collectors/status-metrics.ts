@@ -27,7 +27,7 @@ export class StatusMetrics {
 interface Sample {
   readonly at: number;
   readonly uptimeMs: number;
-  readonly numbers: StatusMetrics;
+  readonly metrics: StatusMetrics;
 }
 
 /** How many windows of samples are retained for `highest`. */
@@ -45,7 +45,7 @@ export class MetricsWindow {
   add(status: Pick<ServerStatus, 'metrics' | 'uptimeMs'>, at: number): void {
     const { uptimeMs } = status;
     if ((this.#samples.at(-1)?.uptimeMs ?? 0) > uptimeMs) this.#samples = [];
-    this.#samples.push({ at, uptimeMs, numbers: new StatusMetrics(status) });
+    this.#samples.push({ at, uptimeMs, metrics: new StatusMetrics(status) });
     while ((this.#samples[1]?.at ?? at) < at - WINDOWS_RETAINED * this.#windowMs) this.#samples.shift();
   }
 
@@ -56,18 +56,18 @@ export class MetricsWindow {
   }
 
   get latest(): StatusMetrics {
-    return this.#samples.at(-1)?.numbers ?? new StatusMetrics(null);
+    return this.#samples.at(-1)?.metrics ?? new StatusMetrics(null);
   }
 
   /** The increase of a counter within the window. */
   increase(name: string, windowMs?: number): number {
-    const first = this.#first(windowMs)?.numbers.get(name) ?? 0;
+    const first = this.#first(windowMs)?.metrics.get(name) ?? 0;
     return Math.max(0, (this.latest.get(name) ?? 0) - first);
   }
 
   /** The maximum of a metric over three windows, or 0 if it is missing. */
   highest(name: string): number {
-    return Math.max(0, ...this.#samples.map(({ numbers }) => numbers.get(name) ?? 0));
+    return Math.max(0, ...this.#samples.map(({ metrics }) => metrics.get(name) ?? 0));
   }
 
   /** The rate of a counter, or 0 if there is only one sample. `windowMs` overrides the default window. */

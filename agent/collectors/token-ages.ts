@@ -6,7 +6,7 @@
 import type { LockAge } from '../console/api.ts';
 
 /** After a longer gap between observations, a token may have been issued at any time in the gap. */
-const GAP_MS = 5_000;
+const OBSERVATION_GAP_MS = 5_000;
 const MARKS_MAX = 2_000;
 /** When marks are merged, every age stays accurate to this fraction of itself. */
 const PRECISION = 0.02;
@@ -24,29 +24,29 @@ export class TokenAges {
 
   /** Records that `token` is the highest token issued so far. */
   observe(token: number, atMs: number): void {
-    const isAfterGap = atMs - this.#observedAtMs > GAP_MS;
+    const isAfterGap = atMs - this.#observedAtMs > OBSERVATION_GAP_MS;
     this.#observedAtMs = atMs;
     if (token <= (this.#marks.at(-1)?.token ?? -1)) return;
     this.#marks.push({ token, atMs, isAfterGap });
-    if (this.#marks.length > MARKS_MAX) this.#thin(atMs);
+    if (this.#marks.length > MARKS_MAX) this.#mergeMarks(atMs);
   }
 
   /** Merges each mark into the next one that is kept, if their ages are close. */
-  #thin(nowMs: number): void {
-    const kept: Mark[] = [];
+  #mergeMarks(nowMs: number): void {
+    const retained: Mark[] = [];
     for (const mark of this.#marks.toReversed()) {
-      const next = kept.at(-1);
-      if (next === undefined || next.atMs - mark.atMs > (nowMs - next.atMs) * PRECISION) kept.push(mark);
-      else if (mark.isAfterGap) kept[kept.length - 1] = { ...next, isAfterGap: true };
+      const next = retained.at(-1);
+      if (next === undefined || next.atMs - mark.atMs > (nowMs - next.atMs) * PRECISION) retained.push(mark);
+      else if (mark.isAfterGap) retained[retained.length - 1] = { ...next, isAfterGap: true };
     }
-    this.#marks = kept.reverse();
+    this.#marks = retained.reverse();
   }
 
   /** Returns the age of the grant with this token, or null before the first observation. */
   of(token: number, nowMs: number): LockAge | null {
     if (this.#marks.length === 0) return null;
     const mark = this.#marks.find((item) => item.token >= token);
-    if (mark === undefined) return { ms: 0, isLowerBound: nowMs - this.#observedAtMs > GAP_MS };
+    if (mark === undefined) return { ms: 0, isLowerBound: nowMs - this.#observedAtMs > OBSERVATION_GAP_MS };
     return { ms: Math.round(nowMs - mark.atMs), isLowerBound: mark.isAfterGap };
   }
 }

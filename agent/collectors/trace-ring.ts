@@ -8,10 +8,10 @@
 import type { RaftNote } from 'bramble';
 import type { FaultView, RecordedSeries, RecordedSpan, RecordedState, ServerRecording } from '../api.ts';
 
-export const RECORDED_MS = 180_000;
+export const RECORDING_WINDOW_MS = 180_000;
 /** Array elements per message in a series. */
-const WIDTH = 4;
-/** A server traces 4,500 samples per series in RECORDED_MS, plus a few after each state change. */
+const NUMBERS_PER_MESSAGE = 4;
+/** A server traces 4,500 samples per series in RECORDING_WINDOW_MS, plus a few after each state change. */
 const SERIES_MESSAGES_MAX = 6_000;
 /** Enough for twelve message types, in both directions, with ten peers. */
 const SERIES_MAX = 240;
@@ -24,14 +24,14 @@ interface ActiveFault {
   readonly fault: FaultView;
   readonly fromMs: number;
   /** When the fault expires. */
-  readonly dueMs: number;
+  readonly expiresAtMs: number;
 }
 
 export class TraceRing {
   #states: RecordedState[] = [];
   readonly #series = new Map<string, Series>();
   #silences: RecordedSpan[] = [];
-  #active = new Map<string, ActiveFault>();
+  #activeFaults = new Map<string, ActiveFault>();
   #endedFaults: ServerRecording['faults'] = [];
   #fromMs: number | null = null;
   #completeUntilMs: number | null = null;
@@ -40,7 +40,7 @@ export class TraceRing {
     return this.#silences.at(-1)?.untilMs === null;
   }
 
-  /** Appends trace events. `shiftMs` converts their times to the agent's clock. */
+  /** Appends trace events. `clockOffsetMs` converts their times to the agent's clock. */
   add(notes: readonly RaftNote[], shiftMs: number): void {
     for (const note of notes) {
       const atMs = note.atMs + shiftMs;
@@ -62,7 +62,7 @@ export class TraceRing {
   markComplete(atMs: number): void {
     if (this.isInOutage) this.#silences.push({ ...(this.#silences.pop() as RecordedSpan), untilMs: atMs });
     this.#completeUntilMs = atMs;
-    this.#trim(atMs - RECORDED_MS);
+    this.#trim(atMs - RECORDING_WINDOW_MS);
   }
 
   /** Starts an outage: the server is unresponsive, or has restarted since its last response. */
@@ -82,29 +82,30 @@ export class TraceRing {
 
   /** Records the currently active faults. */
   observe(faults: readonly FaultView[], nowMs: number): void {
-    const before = this.#active;
-    this.#active = new Map(
+    const before = this.#activeFaults;
+    this.#activeFaults = new Map(
       faults.map((fault) => {
         const fromMs = before.get(fault.id)?.fromMs ?? nowMs;
-        return [fault.id, { fault, fromMs, dueMs: nowMs + Math.max(0, fault.expiresInMs) }];
+        return [fault.id, { fault, fromMs, expiresAtMs: nowMs + Math.max(0, fault.expiresInMs) }];
       }),
     );
-    const ended = [...before.values()].filter(({ fault }) => !this.#active.has(fault.id));
+    const ended = [...before.values()].filter(({ fault }) => !this.#activeFaults.has(fault.id));
     if (ended.length === 0) return;
-    const spans = ended.map(({ fault, fromMs, dueMs }) => ({
+    const spans = ended.map(({ fault, fromMs, expiresAtMs }) => ({
       fault,
       fromMs,
-      untilMs: Math.min(nowMs, dueMs),
+      untilMs: Math.min(nowMs, expiresAtMs),
     }));
     this.#endedFaults = [...this.#endedFaults, ...spans].slice(-SPANS_MAX);
   }
 
   #trim(oldestMs: number): void {
     for (const [key, { notes }] of this.#series) {
-      let old = Math.max(0, notes.length - WIDTH * SERIES_MESSAGES_MAX);
-      while (old < notes.length && (notes[old] as number) < oldestMs) old += WIDTH;
-      if (old === notes.length) this.#series.delete(key);
-      else if (old > 0) notes.splice(0, old);
+      let expiredLength = Math.max(0, notes.length - NUMBERS_PER_MESSAGE * SERIES_MESSAGES_MAX);
+      while (expiredLength < notes.length && (notes[expiredLength] as number) < oldestMs)
+        expiredLength += NUMBERS_PER_MESSAGE;
+      if (expiredLength === notes.length) this.#series.delete(key);
+      else if (expiredLength > 0) notes.splice(0, expiredLength);
     }
     // Keep the newest expired state: it is the state at the start of the recording.
     const current = this.#states.findLastIndex(({ atMs }) => atMs <= oldestMs);
@@ -113,7 +114,7 @@ export class TraceRing {
   }
 
   read(node: string, clockMs: number): ServerRecording {
-    const oldestMs = clockMs - RECORDED_MS;
+    const oldestMs = clockMs - RECORDING_WINDOW_MS;
     this.#trim(oldestMs);
     // Rounds to the microsecond, since a message on one machine takes only about 100 µs.
     const relative = (ms: number): number => Math.round((ms - clockMs) * 1_000) / 1_000;
@@ -125,7 +126,7 @@ export class TraceRing {
           fromMs: relative(span.fromMs),
           untilMs: span.untilMs === null ? null : relative(span.untilMs),
         }));
-    const active = Array.from(this.#active.values(), ({ fault, fromMs }) => ({
+    const activeFaults = Array.from(this.#activeFaults.values(), ({ fault, fromMs }) => ({
       fault,
       fromMs,
       untilMs: null,
@@ -138,10 +139,12 @@ export class TraceRing {
       states: this.#states.map((state) => ({ ...state, atMs: relative(state.atMs) })),
       series: Array.from(this.#series.values(), (series) => ({
         ...series,
-        notes: series.notes.map((number, at) => (at % WIDTH === 0 ? relative(number) : number)),
+        notes: series.notes.map((number, at) => (at % NUMBERS_PER_MESSAGE === 0 ? relative(number) : number)),
       })),
       silences: spans(this.#silences),
-      faults: spans([...this.#endedFaults, ...active]).sort((span, other) => span.fromMs - other.fromMs),
+      faults: spans([...this.#endedFaults, ...activeFaults]).sort(
+        (span, other) => span.fromMs - other.fromMs,
+      ),
     };
   }
 }

@@ -20,7 +20,7 @@ const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];
 const byId = (a: FaultView, b: FaultView): number => (a.id < b.id ? -1 : 1);
 
 /** Maps the API fields in the agents' error messages to the flags that the user typed. */
-const FLAGS: Readonly<Record<string, string>> = {
+const FLAG_BY_FIELD: Readonly<Record<string, string>> = {
   delayMs: '--delay',
   jitterMs: '--jitter',
   percent: '--percent',
@@ -33,7 +33,7 @@ const FLAGS: Readonly<Record<string, string>> = {
 };
 
 /** Units to append to numbers in error messages, for flags that require one. */
-const UNITS: Readonly<Record<string, string>> = {
+const UNIT_BY_FIELD: Readonly<Record<string, string>> = {
   delayMs: 'ms',
   jitterMs: 'ms',
   ttlSeconds: 's',
@@ -42,10 +42,10 @@ const UNITS: Readonly<Record<string, string>> = {
 
 export function withFlagNames(error: unknown): unknown {
   if (!(error instanceof CommandError)) return error;
-  const unit = UNITS[/"(\w+)"/.exec(error.message)?.[1] ?? ''] ?? '';
+  const unit = UNIT_BY_FIELD[/"(\w+)"/.exec(error.message)?.[1] ?? ''] ?? '';
   const message = error.message
     .replace(/(?<![\w.-])\d+(?:\.\d+)?(?![\w.])/g, (number) => `${number}${unit}`)
-    .replace(/"(\w+)"/g, (quoted, field) => FLAGS[field] ?? quoted);
+    .replace(/"(\w+)"/g, (quoted, field) => FLAG_BY_FIELD[field] ?? quoted);
   return new CommandError(message, error.exit);
 }
 
@@ -54,9 +54,12 @@ interface Faults {
 }
 
 /** Returns the faults on nodes whose agents are unlisted or unresponsive, according to the first agent in `found`. */
-async function remoteFaults(agents: AgentsClient, found: readonly Agent[]): Promise<readonly FaultView[]> {
-  const { faults } = await agents.request<Faults>(`${found[0]?.url}/api/faults`);
-  return faults.filter((fault) => !found.some(({ node }) => node === fault.node));
+async function remoteFaults(
+  agents: AgentsClient,
+  responsiveAgents: readonly Agent[],
+): Promise<readonly FaultView[]> {
+  const { faults } = await agents.request<Faults>(`${responsiveAgents[0]?.url}/api/faults`);
+  return faults.filter((fault) => !responsiveAgents.some(({ node }) => node === fault.node));
 }
 
 async function print({ output, settings }: Context, faults: readonly FaultView[]): Promise<void> {
@@ -87,10 +90,10 @@ export const FAULT_LIST: Command = {
   examples: ['bramble fault list', 'bramble fault list --json'],
   async run(context) {
     const agents = openAgents(context);
-    const found = await agents.find();
-    const pending = found.map(({ url }) => agents.request<Faults>(`${url}/api/faults?here=1`));
+    const responsiveAgents = await agents.find();
+    const pending = responsiveAgents.map(({ url }) => agents.request<Faults>(`${url}/api/faults?here=1`));
     const faults = (await Promise.all(pending)).flatMap((response) => response.faults);
-    faults.push(...(await remoteFaults(agents, found)));
+    faults.push(...(await remoteFaults(agents, responsiveAgents)));
     if (faults.length > 0) await print(context, [...mergeSplits(faults)].sort(byId));
     else if (!context.settings.switch('json')) context.output.message('No active faults.');
     return EXIT.fine;
@@ -98,7 +101,7 @@ export const FAULT_LIST: Command = {
 };
 
 /** Parses a rate as tc(8) writes it: `1mbit`, `500kbit`. */
-function kilobits(text: string): number {
+function parseKilobits(text: string): number {
   const match = /^(\d+(?:\.\d+)?)(kbit|mbit|gbit)$/.exec(text);
   if (match === null)
     throw wrongUsage(`--rate is ${JSON.stringify(text)}; expected a rate such as 500kbit or 1mbit`);
@@ -126,7 +129,7 @@ function readRequest({ positionals, settings }: Context): FaultRequest {
     ...optional('delayMs', settings.number('delay')),
     ...optional('jitterMs', settings.number('jitter')),
     ...optional('percent', percentText === null ? null : percent(percentText)),
-    ...optional('kilobitsPerSecond', rate === null ? null : kilobits(rate)),
+    ...optional('kilobitsPerSecond', rate === null ? null : parseKilobits(rate)),
   };
 }
 
@@ -192,7 +195,7 @@ export const FAULT_ADD: Command = {
   async run(context) {
     const request = readRequest(context);
     const agents = openAgents(context);
-    const { url } = await agents.for(request.node ?? null);
+    const { url } = await agents.agentFor(request.node ?? null);
     const pending = agents.request<FaultView>(`${url}/api/faults`, 'POST', request);
     const fault = await pending.catch((error: unknown) => {
       throw withFlagNames(error);
@@ -226,12 +229,15 @@ export const FAULT_CLEAR: Command = {
     const agents = openAgents(context);
     const id = context.positionals[0];
     if (id === undefined) {
-      const found = await agents.find();
-      await Promise.all(found.map(({ url }) => agents.request(`${url}/api/faults?here=1`, 'DELETE')));
-      const remaining = await remoteFaults(agents, found);
-      if (remaining.length > 0) assertCleared(await agents.request(`${found[0]?.url}/api/faults`, 'DELETE'));
+      const responsiveAgents = await agents.find();
+      await Promise.all(
+        responsiveAgents.map(({ url }) => agents.request(`${url}/api/faults?here=1`, 'DELETE')),
+      );
+      const remaining = await remoteFaults(agents, responsiveAgents);
+      if (remaining.length > 0)
+        assertCleared(await agents.request(`${responsiveAgents[0]?.url}/api/faults`, 'DELETE'));
     } else {
-      const { url } = await agents.for(id.slice(0, Math.max(0, id.lastIndexOf('-'))));
+      const { url } = await agents.agentFor(id.slice(0, Math.max(0, id.lastIndexOf('-'))));
       await agents.request(`${url}/api/faults/${encodeURIComponent(id)}`, 'DELETE');
     }
     if (context.settings.switch('json')) await context.output.json({ id: id ?? null, cleared: true });

@@ -37,9 +37,9 @@ export class AgentsClient {
       this.#addresses.map(async (address): Promise<Agent | null> => {
         let url = `http://${address}`;
         let report = await this.#fetch(`${url}/api/node`, 'GET').catch(() => null);
-        const numeric = report?.status === MISDIRECTED ? await byAddress(url) : null;
-        if (numeric !== null) {
-          url = numeric;
+        const numericUrl = report?.status === MISDIRECTED ? await byAddress(url) : null;
+        if (numericUrl !== null) {
+          url = numericUrl;
           report = await this.#fetch(`${url}/api/node`, 'GET').catch(() => null);
         }
         const node = ((await report?.json().catch(() => null)) as NodeReport | null)?.node?.id;
@@ -56,7 +56,7 @@ export class AgentsClient {
   }
 
   /** Returns the node's agent, or else any other agent, which forwards the request. */
-  async for(node: string | null): Promise<Agent> {
+  async agentFor(node: string | null): Promise<Agent> {
     const agents = await this.find();
     return agents.find((agent) => agent.node === node) ?? (agents[0] as Agent);
   }

@@ -60,7 +60,7 @@ export async function runGuard(context: Context): Promise<number> {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve());
     const lines = createInterface({ input: process.stdin });
     lines.on('line', (line) => {
-      void guard.handle(JSON.parse(line) as GuardRequest).then((answer) => context.output.json(answer));
+      void guard.handle(JSON.parse(line) as GuardRequest).then((response) => context.output.json(response));
     });
     lines.on('close', () => resolve());
   });
@@ -81,7 +81,7 @@ class Guard {
   #queue: Promise<unknown> = Promise.resolve();
   readonly #kernel = { tc: new RoutingInjector(), nft: new NftInjector() };
   readonly #packets = new Map<string, PacketCount>();
-  #routesAt = 0;
+  #routesCheckedAt = 0;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -101,7 +101,7 @@ class Guard {
       if (request.type === 'add') refused = await this.#add(request.fault);
       if (request.type === 'list') await this.#followRoutes();
       if (request.type === 'end') await this.#end(({ id }) => id === request.id);
-      const faults = await this.#observed();
+      const faults = await this.#listActive();
       return { number, faults, ...(refused === null ? {} : { refused }) };
     });
   }
@@ -109,7 +109,7 @@ class Guard {
   async #add(fault: GuardedFault): Promise<string | null> {
     this.#faults = [...this.#faults, fault];
     await this.#save();
-    this.#arm();
+    this.#scheduleExpiry();
     try {
       await this.#apply(fault);
       return null;
@@ -124,20 +124,20 @@ class Guard {
       this.#faults = this.#faults.filter(({ id }) => id !== fault.id);
       if (fault.kind === 'kill') await releaseHold(this.#directory);
       await this.#save();
-      this.#arm();
+      this.#scheduleExpiry();
       return reason;
     }
   }
 
   async #followRoutes(): Promise<void> {
     const now = nodeClock.now();
-    if (now < this.#routesAt + ROUTE_CHECK_INTERVAL_MS) return;
-    this.#routesAt = now;
+    if (now < this.#routesCheckedAt + ROUTE_CHECK_INTERVAL_MS) return;
+    this.#routesCheckedAt = now;
     const persist = async (moved: readonly NetworkFault[]): Promise<void> => {
       this.#faults = this.#faults.map((fault) => moved.find(({ id }) => id === fault.id) ?? fault);
       await this.#save();
     };
-    await this.#kernel.tc.follow(this.#faultsFor('tc'), persist).catch((error: Error) => {
+    await this.#kernel.tc.followRoutes(this.#faultsFor('tc'), persist).catch((error: Error) => {
       const next = { do: 'retrying' };
       this.#logger.log(
         'error',
@@ -151,24 +151,24 @@ class Guard {
     const ended = this.#faults.filter(matches);
     if (ended.length === 0) return;
     this.#faults = this.#faults.filter((fault) => !matches(fault));
-    const stuck = await this.#undo(ended);
+    const unreverted = await this.#undo(ended);
     // Mark a fault that could not be reverted as overdue, even if it was cleared early, so that it is retried.
     const now = nodeClock.now();
-    const overdue = stuck.map((fault) => ({ ...fault, endsAt: Math.min(fault.endsAt, now) }));
+    const overdue = unreverted.map((fault) => ({ ...fault, endsAt: Math.min(fault.endsAt, now) }));
     this.#faults = [...this.#faults, ...overdue];
     for (const { id } of ended) this.#packets.delete(id);
     await this.#save();
-    this.#arm(stuck.length === 0 ? 0 : RETRY_MS);
+    this.#scheduleExpiry(unreverted.length === 0 ? 0 : RETRY_MS);
   }
 
   /** Reverts the faults, and returns those for which that failed. */
   async #undo(ended: readonly GuardedFault[]): Promise<GuardedFault[]> {
-    const stuck: GuardedFault[] = [];
+    const unreverted: GuardedFault[] = [];
     const attempt = async (faults: readonly GuardedFault[], work: () => Promise<void>): Promise<void> => {
       try {
         if (faults.length > 0) await work();
       } catch (error) {
-        stuck.push(...faults);
+        unreverted.push(...faults);
         const ids = faults.map(({ id }) => id).join(', ');
         this.#logger.log('error', `Cannot end ${ids}: ${(error as Error).message}`, {
           do: 'retrying',
@@ -189,10 +189,10 @@ class Guard {
         else if (isSameProcess(target)) signal(target.pid, 'SIGCONT');
       });
     }
-    return stuck;
+    return unreverted;
   }
 
-  #arm(notBeforeMs = 0): void {
+  #scheduleExpiry(notBeforeMs = 0): void {
     this.#timer?.cancel();
     this.#timer = null;
     if (this.#faults.length === 0) return;
@@ -211,7 +211,7 @@ class Guard {
     const { kind, target, endsAt } = fault;
     if (target.type === 'network') {
       const backend = fault.hand === 'nft' ? 'nft' : 'tc';
-      const idle = fault.hand === 'tc' ? this.#kernel.tc.idle(fault as NetworkFault) : null;
+      const idle = fault.hand === 'tc' ? this.#kernel.tc.idleReason(fault as NetworkFault) : null;
       if (idle !== null) throw new Error(idle);
       return this.#kernel[backend].apply(this.#faultsFor(backend));
     }
@@ -223,17 +223,17 @@ class Guard {
     if (kind === 'pause') await whenStopped(pid);
   }
 
-  async #observed(): Promise<GuardResponse['faults']> {
-    const seen: (GuardedFault & { packets: number | null })[] = [];
+  async #listActive(): Promise<GuardResponse['faults']> {
+    const activeFaults: (GuardedFault & { packets: number | null })[] = [];
     for (const backend of KERNEL_BACKENDS) {
       const faults = this.#faultsFor(backend);
       // A failed query, for example on an overloaded machine, must not end the faults.
       const counts = await this.#kernel[backend].packets(faults).catch(() => new Map<string, null>());
       // A partition that the kernel has expired has ended, regardless of the local deadline.
       const active = faults.filter(({ id }) => backend === 'tc' || counts.get(id) !== null);
-      seen.push(
+      activeFaults.push(
         ...active.map((fault) => {
-          const idle = backend === 'tc' ? this.#kernel.tc.idle(fault) : null;
+          const idle = backend === 'tc' ? this.#kernel.tc.idleReason(fault) : null;
           const packets = this.#count(fault.id, counts.get(fault.id));
           return { ...fault, packets, ...(idle === null ? {} : { idle }) };
         }),
@@ -246,9 +246,9 @@ class Guard {
       const hasEnded =
         fault.kind === 'pause' &&
         (hasExited(pid) || !isSameProcess(fault.target) || (await isStopped(pid)) === false);
-      if (!hasEnded) seen.push({ ...fault, packets: null });
+      if (!hasEnded) activeFaults.push({ ...fault, packets: null });
     }
-    return seen;
+    return activeFaults;
   }
 
   /** Returns a monotonic packet count. The kernel resets its counters whenever a related fault starts or ends. */
@@ -291,8 +291,10 @@ class Guard {
       this.#timer?.cancel();
       await sleep(RETRY_MS);
       // The next agent may have reverted these faults already, in which case the state file is now its own.
-      const written = parseState(await readFile(join(this.#directory, STATE_FILE), 'utf8').catch(() => ''));
-      if (!this.#faults.some(({ id }) => written?.faults.some((fault) => fault.id === id))) return;
+      const persistedState = parseState(
+        await readFile(join(this.#directory, STATE_FILE), 'utf8').catch(() => ''),
+      );
+      if (!this.#faults.some(({ id }) => persistedState?.faults.some((fault) => fault.id === id))) return;
     }
   }
 }

@@ -26,7 +26,10 @@ interface Guard {
   readonly child: ChildProcess;
   /** False until the guard's first response. */
   isReady: boolean;
-  readonly waiting: Map<number, { resolve(response: GuardResponse): void; reject(error: Error): void }>;
+  readonly pendingRequests: Map<
+    number,
+    { resolve(response: GuardResponse): void; reject(error: Error): void }
+  >;
 }
 
 export interface GuardedInjectorOptions {
@@ -42,13 +45,13 @@ export class GuardedInjector {
   readonly #options: GuardedInjectorOptions;
   #guard: Guard | null = null;
   #faults: GuardResponse['faults'] = [];
-  #number = 1;
+  #nextRequestNumber = 1;
   /** The number of `add` calls in flight. They keep the guard alive although it has no faults yet. */
-  #adding = 0;
+  #addsInFlight = 0;
   #idleTimer: Timer | null = null;
   /** Resolves when a dead guard's faults are reverted. New faults wait for it, so that they are not reverted too. */
   #clearing: Promise<void> = Promise.resolve();
-  #retry: Timer | null = null;
+  #retryTimer: Timer | null = null;
   #isClosed = false;
 
   constructor(options: GuardedInjectorOptions) {
@@ -62,7 +65,7 @@ export class GuardedInjector {
       logger.log('error', `Cannot revert leftover faults: ${error.message}`, { do: 'retrying' });
       // The next agent reverts them at startup.
       if (this.#isClosed) return;
-      this.#retry = clock.after(RETRY_MS, () => {
+      this.#retryTimer = clock.after(RETRY_MS, () => {
         // A guard that started in the meantime has reverted them, and owns any faults that are active now.
         if (this.#guard === null) this.#clearing = this.clearLeftovers();
       });
@@ -74,13 +77,13 @@ export class GuardedInjector {
    * because its startup may take longer than a short fault.
    */
   async add(fault: Omit<GuardedFault, 'endsAt'>, ttlMs: number): Promise<FaultView> {
-    this.#adding++;
+    this.#addsInFlight++;
     this.#cancelIdleTimer();
     const response = await this.#clearing
       .then(() => this.#send({ type: 'list' }))
       .then(() => this.#send({ type: 'add', fault: { ...fault, endsAt: this.#options.clock.now() + ttlMs } }))
       .finally(() => {
-        this.#adding--;
+        this.#addsInFlight--;
       });
     const active = response.faults.find(({ id }) => id === fault.id);
     if (response.refused !== undefined || active === undefined) {
@@ -109,13 +112,13 @@ export class GuardedInjector {
 
   async #send(body: RequestBody): Promise<GuardResponse> {
     const guard = this.#guard ?? this.#start();
-    const request: GuardRequest = { number: this.#number++, ...body };
+    const request: GuardRequest = { number: this.#nextRequestNumber++, ...body };
     const response = await new Promise<GuardResponse>((resolve, reject) => {
-      guard.waiting.set(request.number, { resolve, reject });
+      guard.pendingRequests.set(request.number, { resolve, reject });
       guard.child.stdin?.write(`${JSON.stringify(request)}\n`);
     });
     this.#faults = response.faults;
-    if (response.faults.length > 0 || this.#adding > 0) this.#cancelIdleTimer();
+    if (response.faults.length > 0 || this.#addsInFlight > 0) this.#cancelIdleTimer();
     else if (this.#guard === guard)
       this.#idleTimer ??= this.#options.clock.after(IDLE_TIMEOUT_MS, () => this.#release(guard));
     return response;
@@ -133,25 +136,26 @@ export class GuardedInjector {
       stdio: ['pipe', 'pipe', 'inherit'],
       detached: true,
     });
-    const guard: Guard = { child, isReady: false, waiting: new Map() };
+    const guard: Guard = { child, isReady: false, pendingRequests: new Map() };
     this.#guard = guard;
     child.stdin?.on('error', () => {});
     if (child.stdout !== null) {
       createInterface({ input: child.stdout }).on('line', (line) => {
         const response = JSON.parse(line) as GuardResponse;
         guard.isReady = true;
-        guard.waiting.get(response.number)?.resolve(response);
-        guard.waiting.delete(response.number);
+        guard.pendingRequests.get(response.number)?.resolve(response);
+        guard.pendingRequests.delete(response.number);
       });
     }
-    const onExit = (how: string): void => {
-      for (const { reject } of guard.waiting.values()) reject(new Error(`the guard exited (${how})`));
-      guard.waiting.clear();
+    const onExit = (cause: string): void => {
+      for (const { reject } of guard.pendingRequests.values())
+        reject(new Error(`the guard exited (${cause})`));
+      guard.pendingRequests.clear();
       if (this.#guard !== guard) return;
       this.#cancelIdleTimer();
       this.#guard = null;
       this.#faults = [];
-      logger.log('error', 'the fault guard exited; reverting its faults', { how });
+      logger.log('error', 'the fault guard exited; reverting its faults', { how: cause });
       this.#clearing = this.clearLeftovers();
     };
     child.on('error', (error) => onExit(error.message));
@@ -169,7 +173,7 @@ export class GuardedInjector {
   /** Resolves when the guard has reverted all faults and exited. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#retry?.cancel();
+    this.#retryTimer?.cancel();
     const guard = this.#guard;
     if (guard === null) return;
     const onExit = new Promise<void>((resolve) => guard.child.on('exit', () => resolve()));

@@ -9,8 +9,8 @@ const POLL_INTERVAL_MS = 500;
 export async function runHold(context: Context): Promise<number> {
   const directory = fromFolder(context.folder, context.settings.text('data') as string);
   for (;;) {
-    const leftMs = await heldForMs(directory);
-    if (leftMs === 0) return EXIT.fine;
-    await new Promise<void>((resolve) => nodeClock.after(Math.min(leftMs, POLL_INTERVAL_MS), resolve));
+    const remainingMs = await heldForMs(directory);
+    if (remainingMs === 0) return EXIT.fine;
+    await new Promise<void>((resolve) => nodeClock.after(Math.min(remainingMs, POLL_INTERVAL_MS), resolve));
   }
 }

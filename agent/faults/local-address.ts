@@ -36,10 +36,10 @@ export function routeDevice(own: string, peer = neighbourOf(own)): { readonly na
 
 /** Returns an adjacent address that is not local. */
 function neighbourOf(own: string): string {
-  const [, head = '', last = '', port = ''] = /^(.*[.:])([\da-f]+)(\]?:\d+)$/.exec(own) ?? [];
-  const radix = head.includes('.') ? 10 : 16;
-  const near = [1, 2, 3].map(
-    (bits) => `${head}${(Number.parseInt(last, radix) ^ bits).toString(radix)}${port}`,
+  const [, prefix = '', lastGroup = '', port = ''] = /^(.*[.:])([\da-f]+)(\]?:\d+)$/.exec(own) ?? [];
+  const radix = prefix.includes('.') ? 10 : 16;
+  const neighbours = [1, 2, 3].map(
+    (bits) => `${prefix}${(Number.parseInt(lastGroup, radix) ^ bits).toString(radix)}${port}`,
   );
-  return near.find((address) => !isLocalAddress(address)) ?? own;
+  return neighbours.find((address) => !isLocalAddress(address)) ?? own;
 }

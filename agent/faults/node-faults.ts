@@ -31,15 +31,15 @@ import { callRemoteAgent, type RemoteRequest } from './remote-agent.ts';
 import { serverProcess } from './server-process.ts';
 
 /** Only agents that responded within this time are contacted. */
-const RESPONSIVE_MS = 3_000;
+const RESPONSIVE_WITHIN_MS = 3_000;
 /** How long after a fault expires the agent remembers which two-sided partition (split) it belongs to. */
 const SPLIT_GRACE_MS = 60_000;
 
 export interface NodeFaultsOptions {
   readonly node: string;
   readonly server: LocalServer;
-  readonly others: OtherAgents;
-  readonly guarded: GuardedInjector;
+  readonly otherAgents: OtherAgents;
+  readonly guardedInjector: GuardedInjector;
   readonly clock: Clock;
   /** Returns the sockets and devices for kernel faults, or null if the kernel cannot inject them. */
   readonly kernel: () => Promise<NetworkTarget | null>;
@@ -70,12 +70,12 @@ export class NodeFaults {
 
   /** Returns the faults that are active on this node. */
   async list(): Promise<readonly FaultView[]> {
-    const { server, guarded } = this.#options;
+    const { server, guardedInjector } = this.#options;
     if (server.isResponsive) {
       const active = await server.client.faults.list().catch(() => null);
       if (active !== null) this.#cacheServerFaults(await this.#flushPendingClears(active));
     }
-    return [...this.#serverFaults, ...(await guarded.list())];
+    return [...this.#serverFaults, ...(await guardedInjector.list())];
   }
 
   async #flushPendingClears(active: readonly ServerFaultStatus[]): Promise<readonly ServerFaultStatus[]> {
@@ -98,9 +98,9 @@ export class NodeFaults {
   /** The faults that the server injects itself. An unresponsive server has either expired them on time or exited. */
   get #serverFaults(): readonly FaultView[] {
     const { views, at } = this.#serverFaultCache;
-    const sinceMs = Math.round(this.#options.clock.now() - at);
+    const cacheAgeMs = Math.round(this.#options.clock.now() - at);
     return views
-      .map((view) => ({ ...view, expiresInMs: view.expiresInMs - sinceMs }))
+      .map((view) => ({ ...view, expiresInMs: view.expiresInMs - cacheAgeMs }))
       .filter(({ id, expiresInMs }) => expiresInMs > 0 && !this.#pendingClears.has(id));
   }
 
@@ -128,7 +128,7 @@ export class NodeFaults {
     return this.#options.server.status?.members.map(({ id }) => id) ?? [];
   }
 
-  #noServer(id: string): Error {
+  #unknownServerError(id: string): Error {
     return notFound(`There is no server ${id}; there are ${this.#members.join(', ') || 'none known'}`);
   }
 
@@ -139,9 +139,10 @@ export class NodeFaults {
     if (typeof fault === 'string') throw badRequest(fault);
     if (fault.node !== node) return this.#forward(fault.node, { method: 'POST', path: '', body });
     const active = await this.list();
-    const obstacle = conflict(fault, active);
-    if (obstacle !== null) throw conflictProblem('cannot-be-combined', obstacle);
-    if (fault.peer !== null && !this.#members.includes(fault.peer)) throw this.#noServer(fault.peer);
+    const conflictMessage = conflict(fault, active);
+    if (conflictMessage !== null) throw conflictProblem('cannot-be-combined', conflictMessage);
+    if (fault.peer !== null && !this.#members.includes(fault.peer))
+      throw this.#unknownServerError(fault.peer);
     const id = `${node}-${randomCode()}`;
     const { place, tc } = FAULT_KINDS[fault.kind];
     if (place === 'process') return this.#signal(id, fault);
@@ -155,7 +156,7 @@ export class NodeFaults {
     const { sides, ttlSeconds } = request;
     const split = { id: `split-${randomCode()}`, sides };
     const unknownNode = sides.flat().find((id) => !this.#members.includes(id));
-    if (unknownNode !== undefined) throw this.#noServer(unknownNode);
+    if (unknownNode !== undefined) throw this.#unknownServerError(unknownNode);
     const results = await Promise.allSettled(cutsOf(split, ttlSeconds).map((cut) => this.add(cut)));
     const started = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     const failed = results.find((result) => result.status === 'rejected');
@@ -165,9 +166,9 @@ export class NodeFaults {
   }
 
   /** Clears all link cuts of a two-sided partition, on all nodes with a known agent. */
-  async #heal(id: string): Promise<void> {
-    const elsewhere = this.#options.others.latestReports.flatMap(({ report }) => report.faults);
-    const cuts = [...(await this.list()), ...elsewhere].filter(({ split }) => split?.id === id);
+  async #clearSplit(id: string): Promise<void> {
+    const remoteFaults = this.#options.otherAgents.latestReports.flatMap(({ report }) => report.faults);
+    const cuts = [...(await this.list()), ...remoteFaults].filter(({ split }) => split?.id === id);
     if (cuts.length === 0) throw notFound(`There is no fault ${id}`);
     const ended = await Promise.allSettled(cuts.map((cut) => this.#clearOne(cut.id)));
     const failed = ended.find((item) => item.status === 'rejected' && item.reason.status !== 404);
@@ -187,8 +188,8 @@ export class NodeFaults {
       if (!notAllowed || kind === undefined || (await this.#options.kernel()) === null) throw error;
     }
     const substitute: Fault = { ...fault, kind: kind as FaultKind };
-    const obstacle = conflict(substitute, active);
-    if (obstacle !== null) throw conflictProblem('cannot-be-combined', obstacle);
+    const conflictMessage = conflict(substitute, active);
+    if (conflictMessage !== null) throw conflictProblem('cannot-be-combined', conflictMessage);
     return this.#network(id, substitute);
   }
 
@@ -226,8 +227,11 @@ export class NodeFaults {
       for (const item of started) await this.clear(item.id).catch(() => {});
       return this.#fallBackToServer(id, fault, `${reasons}${(failed.reason as Error).message}`);
     }
-    const [first, ...others] = started as [FaultView, ...FaultView[]];
-    this.#rememberParts(first.id, { ids: others.map((item) => item.id), ttlMs: fault.ttlSeconds * 1_000 });
+    const [first, ...otherAgents] = started as [FaultView, ...FaultView[]];
+    this.#rememberParts(first.id, {
+      ids: otherAgents.map((item) => item.id),
+      ttlMs: fault.ttlSeconds * 1_000,
+    });
     return first;
   }
 
@@ -240,9 +244,9 @@ export class NodeFaults {
     if (ids.length > 0) this.#parts.set(id, { ids, endsAt: now + ttlMs });
   }
 
-  #guard(id: string, fault: Fault, by: Pick<GuardedFault, 'hand' | 'target'>): Promise<FaultView> {
+  #guard(id: string, fault: Fault, injection: Pick<GuardedFault, 'hand' | 'target'>): Promise<FaultView> {
     const { ttlSeconds, ...rest } = fault;
-    return this.#options.guarded.add({ ...rest, id, ...by }, ttlSeconds * 1_000);
+    return this.#options.guardedInjector.add({ ...rest, id, ...injection }, ttlSeconds * 1_000);
   }
 
   /** Falls back to the server's transport after the kernel has rejected the fault. */
@@ -257,24 +261,24 @@ export class NodeFaults {
 
   async #signal(id: string, fault: Fault): Promise<FaultView> {
     const { server, node } = this.#options;
-    const cannot = (code: string, why: string) =>
+    const failure = (code: string, why: string) =>
       conflictProblem(code, `Cannot ${fault.kind} ${node}: ${why}`);
     // The PID is valid only if it is current and belongs to this machine.
     await server.poll();
-    if (!server.isResponsive) throw cannot('server-silent', 'its server is not responding');
+    if (!server.isResponsive) throw failure('server-silent', 'its server is not responding');
     if (!isLocalAddress(server.address))
-      throw cannot('server-elsewhere', `${server.address} is another machine`);
-    const numbers = new StatusMetrics(server.status);
-    const target = serverProcess(numbers);
-    if (typeof target === 'string') throw cannot('not-possible', target);
-    if (fault.kind === 'kill' && numbers.get('supervised') !== 1) {
-      throw cannot(
+      throw failure('server-elsewhere', `${server.address} is another machine`);
+    const metrics = new StatusMetrics(server.status);
+    const target = serverProcess(metrics);
+    if (typeof target === 'string') throw failure('not-possible', target);
+    if (fault.kind === 'kill' && metrics.get('supervised') !== 1) {
+      throw failure(
         'not-supervised',
         'nothing would restart it (the server must run under systemd or in the lab)',
       );
     }
     const view = await this.#guard(id, fault, { hand: 'process', target }).catch((error: Error) => {
-      throw cannot('not-possible', error.message);
+      throw failure('not-possible', error.message);
     });
     server.markUnresponsive();
     return view;
@@ -305,22 +309,22 @@ export class NodeFaults {
 
   /** Clears one fault on any node, including all its parts. */
   async clear(id: string): Promise<void> {
-    if (isSplitId(id)) return this.#heal(id);
+    if (isSplitId(id)) return this.#clearSplit(id);
     const parts = this.#parts.get(id)?.ids ?? [];
     this.#parts.delete(id);
-    const [own] = await Promise.allSettled([
+    const [ownResult] = await Promise.allSettled([
       this.#clearOne(id),
       // The other parts may have expired already, so their errors are ignored.
       ...parts.map((part) => this.#clearOne(part)),
     ]);
-    if (own?.status === 'rejected') throw own.reason;
+    if (ownResult?.status === 'rejected') throw ownResult.reason;
   }
 
   async #clearOne(id: string): Promise<void> {
-    const { node, others } = this.#options;
+    const { node, otherAgents } = this.#options;
     const owner = id.slice(0, Math.max(0, id.lastIndexOf('-')));
     if (owner !== node) {
-      if (others.urlOf(owner) === null) throw notFound(`There is no fault ${id}`);
+      if (otherAgents.urlOf(owner) === null) throw notFound(`There is no fault ${id}`);
       await this.#forward(owner, { method: 'DELETE', path: `/${id}` });
       return;
     }
@@ -331,22 +335,24 @@ export class NodeFaults {
 
   /** Clears all faults on this node and, unless `here` is true, on all other nodes with a known agent. */
   async clearAll({ here }: { readonly here: boolean }): Promise<void> {
-    const { others } = this.#options;
+    const { otherAgents } = this.#options;
     const active = await this.list();
     // Clear pauses and kills first, because a stopped server cannot clear its own faults.
-    const order = [...active].sort((a, b) => Number(b.hand === 'process') - Number(a.hand === 'process'));
-    for (const fault of order) await this.#end(fault);
+    const orderedFaults = [...active].sort(
+      (a, b) => Number(b.hand === 'process') - Number(a.hand === 'process'),
+    );
+    for (const fault of orderedFaults) await this.#end(fault);
     if (here) return;
     // The faults of an unresponsive agent expire by themselves.
-    const nodes = others.latestReports
-      .filter(({ msAgo }) => msAgo < RESPONSIVE_MS)
+    const nodes = otherAgents.latestReports
+      .filter(({ msAgo }) => msAgo < RESPONSIVE_WITHIN_MS)
       .map(({ report }) => report.node.id);
     await Promise.all(nodes.map((node) => this.#forward(node, { method: 'DELETE', path: '?here=1' })));
   }
 
   async #end({ id, hand, kind }: FaultView): Promise<void> {
-    const { guarded, server, node } = this.#options;
-    if (hand !== 'transport' && hand !== 'disk') return guarded.end(id);
+    const { guardedInjector, server, node } = this.#options;
+    if (hand !== 'transport' && hand !== 'disk') return guardedInjector.end(id);
     if (!server.isResponsive) return void this.#pendingClears.add(id);
     try {
       const active = await server.client.faults.clear(id);
@@ -362,11 +368,11 @@ export class NodeFaults {
   }
 
   async #forward(node: string, request: RemoteRequest): Promise<FaultView> {
-    const { others, secret } = this.#options;
-    const url = others.urlOf(node);
+    const { otherAgents, secret } = this.#options;
+    const url = otherAgents.urlOf(node);
     if (url !== null)
       return callRemoteAgent({ node, url }, { ...request, path: `/api/faults${request.path}` }, secret);
-    if (this.#members.length > 0 && !this.#members.includes(node)) throw this.#noServer(node);
+    if (this.#members.length > 0 && !this.#members.includes(node)) throw this.#unknownServerError(node);
     throw notFound(`No agent of node ${node} has responded; add its address to this agent’s --agents`);
   }
 }

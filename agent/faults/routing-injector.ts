@@ -30,14 +30,16 @@ export class RoutingInjector extends TcInjector {
    * Moves the faults whose routes have changed. `persist` stores the devices of all faults. If the kernel rejects the
    * move, those faults have no effect until the next call retries it.
    */
-  async follow(
+  async followRoutes(
     faults: readonly NetworkFault[],
     persist: (faults: readonly NetworkFault[]) => Promise<void>,
   ): Promise<void> {
     const routed = this.#allRouted(faults);
     if (routed.every((fault, index) => fault === faults[index])) return;
-    const staying = routed.map((fault, index) => onUnchangedDevices(faults[index] as NetworkFault, fault));
-    await this.apply(staying);
+    const onOldDevices = routed.map((fault, index) =>
+      onUnchangedDevices(faults[index] as NetworkFault, fault),
+    );
+    await this.apply(onOldDevices);
     await persist(routed);
     const moved = routed.filter((fault, index) => fault !== faults[index]);
     for (const { id } of moved) this.#refusals.delete(id);
@@ -45,13 +47,13 @@ export class RoutingInjector extends TcInjector {
       await this.apply(routed);
     } catch (error) {
       for (const { id } of moved) this.#refusals.set(id, (error as Error).message);
-      await this.apply(staying);
-      await persist(staying);
+      await this.apply(onOldDevices);
+      await persist(onOldDevices);
     }
   }
 
   /** Returns why a fault has no effect on one of its peers, or null if it affects all of them. */
-  idle(fault: NetworkFault): string | null {
+  idleReason(fault: NetworkFault): string | null {
     const unrouted = targetPeers(fault).filter((node) => fault.target.devices[node] === undefined);
     if (unrouted.length === 0) return null;
     return this.#refusals.get(fault.id) ?? `this machine has no route to ${unrouted.join(', ')}`;
@@ -71,14 +73,16 @@ export class RoutingInjector extends TcInjector {
   #routed(fault: NetworkFault): NetworkFault {
     const { own, devices } = fault.target;
     if (own === undefined) return fault;
-    const found = targetPeers(fault).flatMap((node) => {
+    const currentDevices = targetPeers(fault).flatMap((node) => {
       const device = this.#lookUpDevice(own, fault.target.peers[node]);
       return device === null ? [] : [[node, device.name] as const];
     });
     const isSame =
-      found.length === targetPeers(fault).filter((node) => devices[node] !== undefined).length &&
-      found.every(([node, name]) => devices[node] === name);
-    return isSame ? fault : { ...fault, target: { ...fault.target, devices: Object.fromEntries(found) } };
+      currentDevices.length === targetPeers(fault).filter((node) => devices[node] !== undefined).length &&
+      currentDevices.every(([node, name]) => devices[node] === name);
+    return isSame
+      ? fault
+      : { ...fault, target: { ...fault.target, devices: Object.fromEntries(currentDevices) } };
   }
 }
 
@@ -96,8 +100,8 @@ function withDevice(fault: NetworkFault): NetworkFault[] {
 
 /** Restricts a fault to the devices that are the same before and after a route change. */
 function onUnchangedDevices(before: NetworkFault, after: NetworkFault): NetworkFault {
-  const both = Object.entries(after.target.devices).filter(
+  const unchangedDevices = Object.entries(after.target.devices).filter(
     ([node, device]) => before.target.devices[node] === device,
   );
-  return { ...after, target: { ...after.target, devices: Object.fromEntries(both) } };
+  return { ...after, target: { ...after.target, devices: Object.fromEntries(unchangedDevices) } };
 }

@@ -3,7 +3,7 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { findProgram } from '../../core/cli/index.ts';
 
-const TOOL_MS_MAX = 10_000;
+const TOOL_TIMEOUT_MS = 10_000;
 /** The tools run with network privileges, so the caller's PATH must not select them. */
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
@@ -14,7 +14,7 @@ export class ToolError extends Error {
 /** Resolves to the tool's stdout. Rejects with a ToolError that has the command and its error output. */
 export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], input = ''): Promise<string> {
   return new Promise((resolve, reject) => {
-    const options = { timeout: TOOL_MS_MAX, env: { PATH, LC_ALL: 'C' } };
+    const options = { timeout: TOOL_TIMEOUT_MS, env: { PATH, LC_ALL: 'C' } };
     const child = execFile(findProgram(tool, PATH) ?? tool, [...args], options, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       const cause =
@@ -34,13 +34,13 @@ export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], inpu
 export function queryToolSync(tool: 'ip', args: readonly string[]): string | null {
   try {
     return execFileSync(findProgram(tool, PATH) ?? tool, [...args], {
-      timeout: TOOL_MS_MAX,
+      timeout: TOOL_TIMEOUT_MS,
       env: { PATH, LC_ALL: 'C' },
       stdio: ['ignore', 'pipe', 'ignore'],
       encoding: 'utf8',
     });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ETIMEDOUT') return null;
-    throw new ToolError(`${tool} ${args.join(' ')}: timed out after ${TOOL_MS_MAX / 1_000} s`);
+    throw new ToolError(`${tool} ${args.join(' ')}: timed out after ${TOOL_TIMEOUT_MS / 1_000} s`);
   }
 }

@@ -8,8 +8,8 @@ import type { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 
 /** Returns an error message if no local process is certain to be the server. */
-export function serverProcess(numbers: StatusMetrics): ProcessTarget | string {
-  const pid = numbers.get('pid') ?? Number.NaN;
+export function serverProcess(metrics: StatusMetrics): ProcessTarget | string {
+  const pid = metrics.get('pid') ?? Number.NaN;
   // kill(2) treats 0 and negative PIDs as groups of processes, which the agent may be allowed to signal.
   if (!Number.isInteger(pid) || pid < 1) return `${pid} is not a valid server PID`;
   if (pid === 1)
@@ -17,11 +17,11 @@ export function serverProcess(numbers: StatusMetrics): ProcessTarget | string {
   const namespace = ownPidNamespace();
   // Only Linux has PID namespaces.
   if (namespace === null) return { type: 'process', pid };
-  const startTicks = numbers.get('process_start_ticks');
+  const startTicks = metrics.get('process_start_ticks');
   if (startTicks === null) {
     return 'its server runs an earlier release, which does not identify its process; restart it with this release';
   }
-  if (numbers.get('pid_namespace') !== namespace) {
+  if (metrics.get('pid_namespace') !== namespace) {
     return 'its server runs in another container; the agent and the server must share one PID namespace';
   }
   if (startOfProcess(pid) !== startTicks) return `process ${pid} is not its server`;

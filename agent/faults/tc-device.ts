@@ -16,7 +16,7 @@ import {
   type Qdisc,
   ROOT_HANDLE,
   rootOwner,
-  steps,
+  tcCommands,
 } from './plan/netem.ts';
 import type { runTool } from './run-tool.ts';
 
@@ -54,12 +54,12 @@ export class TcDevice {
       if (owner === 'bramble') await clearDevice(device, this.#run);
       this.#leaves = [];
     }
-    const wanted = leaves(faults);
+    const desiredLeaves = leaves(faults);
     try {
       // Another program may have replaced the root in the meantime, so this checks the owner first.
-      if (wanted.length === 0) await clearDevice(device, this.#run);
-      else for (const args of steps(device, this.#leaves, wanted)) await this.#run('tc', args);
-      this.#leaves = wanted;
+      if (desiredLeaves.length === 0) await clearDevice(device, this.#run);
+      else for (const args of tcCommands(device, this.#leaves, desiredLeaves)) await this.#run('tc', args);
+      this.#leaves = desiredLeaves;
     } catch (error) {
       this.#leaves = null;
       await clearDevice(device, this.#run);
@@ -80,8 +80,8 @@ export class TcDevice {
         const matching = qdiscs.filter(({ parent }) => parent !== undefined && bands.includes(parent));
         const sum = (count: (qdisc: QdiscStats) => number): number =>
           matching.reduce((all, qdisc) => all + count(qdisc), 0);
-        const counted = FAULT_KINDS[kind].tc?.counter ?? null;
-        return [id, counted === null ? null : sum((qdisc) => qdisc[counted])];
+        const counterName = FAULT_KINDS[kind].tc?.counter ?? null;
+        return [id, counterName === null ? null : sum((qdisc) => qdisc[counterName])];
       }),
     );
   }

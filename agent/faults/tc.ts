@@ -31,12 +31,12 @@ export class TcInjector {
       }
     }
     // If one device fails, the others must still be cleared.
-    const done = [...this.#devices].map(async ([device, tcDevice]) => {
+    const updates = [...this.#devices].map(async ([device, tcDevice]) => {
       const deviceFaults = faultsOnDevice(device, faults);
       await tcDevice.apply(deviceFaults);
       if (deviceFaults.length === 0) this.#devices.delete(device);
     });
-    const failed = (await Promise.allSettled(done)).find((result) => result.status === 'rejected');
+    const failed = (await Promise.allSettled(updates)).find((result) => result.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
   }
 

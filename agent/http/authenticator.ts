@@ -21,7 +21,7 @@ export class Authenticator {
   readonly #token: string | null;
   readonly #nonces: Nonces;
   /** Attempts are limited per address, so that a client guessing tokens cannot stop others from clearing a fault. */
-  readonly #buckets = new Map<string, { readonly left: number; readonly at: number }>();
+  readonly #buckets = new Map<string, { readonly attemptsLeft: number; readonly at: number }>();
   readonly #clock: Clock;
 
   /** If `token` is null, all mutating requests are refused. */
@@ -33,7 +33,7 @@ export class Authenticator {
 
   /** Throws unless the client knows the token. Failed attempts count towards the rate limit too. */
   async authenticate(request: Request): Promise<void> {
-    const { headers, from } = request;
+    const { headers, remoteAddress } = request;
     const token = this.#token;
     if (token === null) {
       throw unauthorized('no-token', 'This agent was started without --token-file: nothing can be changed');
@@ -46,7 +46,7 @@ export class Authenticator {
         'Changes need the header "authorization: Bearer TOKEN", or a proof of the token as the bramble program sends it';
       throw unauthorized('token-required', message, this.#nonces.issue());
     }
-    if (!this.#takeAttempt(from))
+    if (!this.#takeAttempt(remoteAddress))
       throw tooMany(`More than ${ATTEMPTS_PER_SECOND} changes per second; retry later`);
     const isValid =
       proof === null
@@ -86,14 +86,21 @@ export class Authenticator {
     return true;
   }
 
-  #takeAttempt(from: string): boolean {
+  #takeAttempt(remoteAddress: string): boolean {
     const now = this.#clock.now();
-    const bucket = this.#buckets.get(from) ?? { left: ATTEMPTS_BURST, at: now };
-    const left = Math.min(ATTEMPTS_BURST, bucket.left + ((now - bucket.at) / 1_000) * ATTEMPTS_PER_SECOND);
-    this.#buckets.set(from, { left: left < 1 ? left : left - 1, at: now });
-    const [first] = this.#buckets.keys();
-    if (this.#buckets.size > ADDRESSES_MAX && first !== undefined) this.#buckets.delete(first);
-    return left >= 1;
+    const bucket = this.#buckets.get(remoteAddress) ?? { attemptsLeft: ATTEMPTS_BURST, at: now };
+    const attemptsLeft = Math.min(
+      ATTEMPTS_BURST,
+      bucket.attemptsLeft + ((now - bucket.at) / 1_000) * ATTEMPTS_PER_SECOND,
+    );
+    this.#buckets.set(remoteAddress, {
+      attemptsLeft: attemptsLeft < 1 ? attemptsLeft : attemptsLeft - 1,
+      at: now,
+    });
+    const [oldestAddress] = this.#buckets.keys();
+    if (this.#buckets.size > ADDRESSES_MAX && oldestAddress !== undefined)
+      this.#buckets.delete(oldestAddress);
+    return attemptsLeft >= 1;
   }
 }
 

@@ -19,7 +19,7 @@ const READERS_MAX = 64;
 /** A subscriber with a larger backlog is disconnected. It reconnects and requests the events it missed. */
 const BACKLOG_BYTES_MAX = 1_048_576;
 /** A subscriber is also disconnected if it has not caught up for this long. */
-const BEHIND_MS_MAX = 20_000;
+const LAG_TIMEOUT_MS = 20_000;
 
 export class Events {
   readonly #watch: Watch;
@@ -36,13 +36,13 @@ export class Events {
   }
 
   /** `lastId` is the last event that the client has received, if any. `from` is the client's address. */
-  open(lastId: number | null, from: string): Stream {
+  open(lastId: number | null, address: string): Stream {
     const all = [...this.#readers.values()];
     if (all.flat().length >= READERS_MAX) {
       const busiest = all.reduce((longest, candidate) =>
         candidate.length > longest.length ? candidate : longest,
       );
-      if ((this.#readers.get(from)?.length ?? 0) + 1 >= busiest.length) {
+      if ((this.#readers.get(address)?.length ?? 0) + 1 >= busiest.length) {
         throw new ApiProblem(
           429,
           'too-many-readers',
@@ -51,17 +51,17 @@ export class Events {
       }
       busiest[0]?.destroy();
     }
-    return { stream: (response) => this.#follow(response, lastId, from) };
+    return { stream: (response) => this.#follow(response, lastId, address) };
   }
 
-  #forget(response: ServerResponse, from: string): void {
-    const remaining = (this.#readers.get(from) ?? []).filter((candidate) => candidate !== response);
-    if (remaining.length === 0) this.#readers.delete(from);
-    else this.#readers.set(from, remaining);
+  #removeReader(response: ServerResponse, address: string): void {
+    const remaining = (this.#readers.get(address) ?? []).filter((candidate) => candidate !== response);
+    if (remaining.length === 0) this.#readers.delete(address);
+    else this.#readers.set(address, remaining);
   }
 
-  #follow(response: ServerResponse, lastId: number | null, from: string): void {
-    this.#readers.set(from, [...(this.#readers.get(from) ?? []), response]);
+  #follow(response: ServerResponse, lastId: number | null, address: string): void {
+    this.#readers.set(address, [...(this.#readers.get(address) ?? []), response]);
     response.writeHead(200, {
       'content-type': EVENTS_TYPE,
       'cache-control': 'no-store',
@@ -75,7 +75,7 @@ export class Events {
     const write = (text: string): void => {
       if (response.writableLength > BACKLOG_BYTES_MAX) response.destroy();
       else if (response.write(text) === false) {
-        lagTimer ??= this.#clock.after(BEHIND_MS_MAX, () => response.destroy());
+        lagTimer ??= this.#clock.after(LAG_TIMEOUT_MS, () => response.destroy());
       }
     };
     const view = (value: TimedView): void => write(`event: view\ndata: ${JSON.stringify(value)}\n\n`);
@@ -91,7 +91,7 @@ export class Events {
     response.on('drain', cancelLagTimer);
     response.on('close', () => {
       cancelLagTimer();
-      this.#forget(response, from);
+      this.#removeReader(response, address);
       stop();
     });
   }

@@ -64,18 +64,18 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/api/paused-holder': { POST: 'Requests that the lab pause the holder of a lock.' },
 };
 /** These paths reveal no client names or data, so monitoring tools may use any host name. */
-const FOR_ANY_HOST = ['/metrics', '/healthz', '/readyz'];
-const ONE_FAULT = /^\/api\/faults\/([^/]+)$/;
+const ANY_HOST_PATHS = ['/metrics', '/healthz', '/readyz'];
+const SINGLE_FAULT_PATH = /^\/api\/faults\/([^/]+)$/;
 
 export function routes(options: RoutesOptions): Route {
   return async (request) => {
     const { method, path, host } = request;
-    const isOwn = host === null || FOR_ANY_HOST.includes(path) || options.isOwnName(host);
+    const isHostAccepted = host === null || ANY_HOST_PATHS.includes(path) || options.isOwnName(host);
     // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of the first
     // release sends the token with every request.
-    if (!isOwn && !(await options.authenticator.hasValidToken(request))) throw misdirected(host);
+    if (!isHostAccepted && !(await options.authenticator.hasValidToken(request))) throw misdirected(host);
     if (request.target.startsWith(`${GATEWAY_PATH}/`)) return options.gateway.forward(request);
-    const route = AGENT_ROUTES[ONE_FAULT.test(path) ? '/api/faults/{id}' : path];
+    const route = AGENT_ROUTES[SINGLE_FAULT_PATH.test(path) ? '/api/faults/{id}' : path];
     if (route === undefined) throw notFound(`There is no ${path}`);
     const methods = Object.keys(route).flatMap((name) => (name === 'GET' ? READ_METHODS : name));
     // Check the method first, so that an unsupported method gets 405 and not 401.
@@ -95,7 +95,7 @@ function misdirected(host: string): ApiProblem {
 
 async function handleRead(
   { watch, nodeFaults, recordings, events, inventory, metrics, console: page, playground }: RoutesOptions,
-  { method, path, query, headers, from }: Request,
+  { method, path, query, headers, remoteAddress }: Request,
 ): Promise<HttpResponse | Stream> {
   if (CONSOLE_PATHS.includes(path)) return page();
   switch (path) {
@@ -127,8 +127,11 @@ async function handleRead(
     case '/api/events': {
       // A HEAD request gets no stream, because its client would never read or close it.
       if (method === 'HEAD') return { status: 200, headers: { 'content-type': EVENTS_TYPE }, body: '' };
-      const last = Number(headers['last-event-id'] ?? query.get('after') ?? Number.NaN);
-      return events.open(Number.isSafeInteger(last) && last >= 0 ? last : null, from);
+      const lastEventId = Number(headers['last-event-id'] ?? query.get('after') ?? Number.NaN);
+      return events.open(
+        Number.isSafeInteger(lastEventId) && lastEventId >= 0 ? lastEventId : null,
+        remoteAddress,
+      );
     }
     default:
       throw notFound(`There is no ${path}`);
@@ -138,8 +141,8 @@ async function handleRead(
 /** The node is ready if its server responds, knows a leader, and has applied nearly all committed entries. */
 function readiness(watch: Watch): HttpResponse {
   const { node, leader } = watch.report();
-  const newest = Math.max(...watch.view().nodes.map(({ commitIndex }) => commitIndex));
-  const lag = newest - node.appliedIndex;
+  const highestCommitIndex = Math.max(...watch.view().nodes.map(({ commitIndex }) => commitIndex));
+  const lag = highestCommitIndex - node.appliedIndex;
   const problem =
     node.role === 'unknown'
       ? 'the server is not responding'
@@ -168,7 +171,7 @@ async function handleMutation(
     await watch.faultsChanged();
     return json(201, fault);
   }
-  const id = ONE_FAULT.exec(path)?.[1] ?? null;
+  const id = SINGLE_FAULT_PATH.exec(path)?.[1] ?? null;
   if (id === null) await nodeFaults.clearAll({ here: query.get('here') === '1' });
   else await nodeFaults.clear(id);
   await watch.faultsChanged();

@@ -16,9 +16,9 @@ import { HttpServer } from '../../http/server.ts';
 import { ApiProblem, badRequest } from './problem.ts';
 
 const BODY_BYTES_MAX = 65_536;
-const REQUEST_MS_MAX = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 /** How long a client has to read a response. The console's 100 kB page takes seconds on a slow connection. */
-const RESPONSE_MS_MAX = 20_000;
+const RESPONSE_TIMEOUT_MS = 20_000;
 const KEEP_ALIVE_MS = 15_000;
 
 export interface Request {
@@ -32,7 +32,7 @@ export interface Request {
   readonly query: URLSearchParams;
   readonly headers: IncomingMessage['headers'];
   /** The sender's address, without its port. */
-  readonly from: string;
+  readonly remoteAddress: string;
   /** The body; throws an ApiProblem if it is too large. */
   bytes(): Promise<Uint8Array>;
   /** The body as JSON; throws an ApiProblem if it is not JSON. */
@@ -66,7 +66,7 @@ export class AgentServer extends HttpServer {
   constructor(
     route: Route,
     logger: Logger,
-    { requestMsMax = REQUEST_MS_MAX, responseMsMax = RESPONSE_MS_MAX } = {},
+    { requestMsMax = REQUEST_TIMEOUT_MS, responseMsMax = RESPONSE_TIMEOUT_MS } = {},
   ) {
     super({
       node: { headersTimeout: requestMsMax, requestTimeout: requestMsMax, keepAliveTimeout: KEEP_ALIVE_MS },
@@ -109,7 +109,7 @@ export class AgentServer extends HttpServer {
         path: decodeURIComponent(url.pathname),
         query: url.searchParams,
         headers: request.headers,
-        from: request.socket.remoteAddress ?? '',
+        remoteAddress: request.socket.remoteAddress ?? '',
         bytes,
         json: async () => parseJson(await bytes()),
       });
@@ -132,11 +132,11 @@ async function readLimited(request: IncomingMessage): Promise<Buffer> {
   const tooLarge = new ApiProblem(413, 'too-large', `The body has more than ${BODY_BYTES_MAX} bytes`);
   if (Number(request.headers['content-length'] ?? 0) > BODY_BYTES_MAX) throw tooLarge;
   let size = 0;
-  const refuse = (partBytes: number): Error | null => {
+  const checkChunk = (partBytes: number): Error | null => {
     size += partBytes;
     return size > BODY_BYTES_MAX ? tooLarge : null;
   };
-  return readBody(request, refuse, badRequest);
+  return readBody(request, checkChunk, badRequest);
 }
 
 function parseJson(bytes: Buffer): unknown {

@@ -53,23 +53,23 @@ export class FaultValues {
       const tracked = this.#faults.get(fault.id);
       this.#count(fault, tracked?.fault.packets ?? 0);
       if (tracked === undefined) {
-        const fresh = {
+        const initialState = {
           isActive: true,
           lastActiveAt: nowMs,
           wasExported: false,
           scrapesLeft: SCRAPES_AFTER_END,
         };
-        this.#faults.set(fault.id, { fault, ...fresh });
+        this.#faults.set(fault.id, { fault, ...initialState });
       } else tracked.fault = fault;
     }
   }
 
-  #count(fault: FaultView, before: number): void {
+  #count(fault: FaultView, previousPackets: number): void {
     if (fault.packets === null) return;
     const { kind, peer } = labelsOf(fault);
     const key = `${kind} ${peer}`;
     const entry = this.#packets.get(key) ?? { labels: { kind, peer }, count: 0 };
-    entry.count += Math.max(0, fault.packets - before);
+    entry.count += Math.max(0, fault.packets - previousPackets);
     this.#packets.set(key, entry);
   }
 

@@ -77,8 +77,10 @@ function preparePkgHome(target: Target): string {
   if (!existsSync(binary)) {
     const staging = `${binary}.${process.pid}`;
     mkdirSync(dirname(binary), { recursive: true });
-    const stock = readFileSync(nodeBinary(target));
-    writeFileSync(staging, target.startsWith('linux') ? stripExecutable(stock) : stock, { mode: 0o755 });
+    const stockBinary = readFileSync(nodeBinary(target));
+    writeFileSync(staging, target.startsWith('linux') ? stripExecutable(stockBinary) : stockBinary, {
+      mode: 0o755,
+    });
     renameSync(staging, binary);
   }
   for (const marker of [`${binary}.ok`, archive, `${archive}.ok`]) writeFileSync(marker, '');

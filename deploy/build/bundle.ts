@@ -32,7 +32,7 @@ void start(${JSON.stringify(identity)});`;
 const OWN_URL = 'bundleUrl';
 
 /**
- * Returns the bundle. `environment`: variables that it sets at startup, overriding the host's. `isForNpm`: the bundle
+ * Returns the bundle. `environment`: variables that it sets at startup, overriding the host's. `isFile`: the bundle
  * is for the npm package, where the host's Node runs it from the file main.js.
  */
 export async function bundleProgram(

@@ -11,16 +11,16 @@ interface Manifest {
 }
 
 /** The root's development dependencies that the program or its pages contain. */
-const BUNDLED = ['@noble/hashes', 'libsodium', 'preact', 'uplot'];
+const BUNDLED_PACKAGES = ['@noble/hashes', 'libsodium', 'preact', 'uplot'];
 
 export function copyrightText(): string {
-  const node = join(dirname(nodeBinary(process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64')), '..');
+  const nodeFolder = join(dirname(nodeBinary(process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64')), '..');
   return [
     licenseSection('bramble', ROOT),
-    ...[...BUNDLED, ...collectDependencies('agent')]
+    ...[...BUNDLED_PACKAGES, ...collectDependencies('agent')]
       .sort()
       .map((name) => licenseSection(name, join(ROOT, 'node_modules', name))),
-    licenseSection('Node.js', node),
+    licenseSection('Node.js', nodeFolder),
   ].join('\n');
 }
 
@@ -41,6 +41,7 @@ function readManifest(folder: string): Manifest {
 /** A package's license text, or the name of its license if it has no license file. */
 function licenseSection(name: string, folder: string): string {
   const [file] = globSync(join(folder, '{LICENSE,LICENCE,license}*')).sort();
-  const terms = file === undefined ? (readManifest(folder).license ?? 'unknown') : readFileSync(file, 'utf8');
-  return `${name}\n${'='.repeat(name.length)}\n\n${terms.trim()}\n`;
+  const licenseText =
+    file === undefined ? (readManifest(folder).license ?? 'unknown') : readFileSync(file, 'utf8');
+  return `${name}\n${'='.repeat(name.length)}\n\n${licenseText.trim()}\n`;
 }

@@ -8,9 +8,9 @@
 
 const HEADER = { sectionTableOffset: 40, entrySize: 58, entryCount: 60, namesIndex: 62 } as const;
 const SECTION = { type: 4, flags: 8, offset: 24, size: 32, bytes: 64 } as const;
-const ALLOCATED = 2n;
-const NO_BITS = 8;
-const NO_SECTION = 0;
+const SHF_ALLOC = 2n;
+const SHT_NOBITS = 8;
+const SHT_NULL = 0;
 
 export function stripExecutable(file: Buffer): Buffer {
   if (file.readUInt32BE(0) !== 0x7f454c46 || file[4] !== 2 || file[5] !== 1) {
@@ -25,28 +25,28 @@ export function stripExecutable(file: Buffer): Buffer {
     const type = header.readUInt32LE(SECTION.type);
     const offset = Number(header.readBigUInt64LE(SECTION.offset));
     const size = Number(header.readBigUInt64LE(SECTION.size));
-    const loaded = type === NO_SECTION || (header.readBigUInt64LE(SECTION.flags) & ALLOCATED) !== 0n;
-    return { header, loaded, offset, end: type === NO_BITS ? offset : offset + size };
+    const isLoaded = type === SHT_NULL || (header.readBigUInt64LE(SECTION.flags) & SHF_ALLOC) !== 0n;
+    return { header, loaded: isLoaded, offset, end: type === SHT_NOBITS ? offset : offset + size };
   });
   const keptCount = sections.findLastIndex((section) => section.loaded) + 1;
   const end = Math.max(...sections.slice(0, keptCount).map((section) => section.end));
-  const names = sections[namesIndex];
-  const dropped = sections.slice(keptCount);
+  const nameTable = sections[namesIndex];
+  const droppedSections = sections.slice(keptCount);
   if (
-    names === undefined ||
+    nameTable === undefined ||
     sections.slice(0, keptCount).some((section) => !section.loaded) ||
-    dropped.some((section) => section.offset < end)
+    droppedSections.some((section) => section.offset < end)
   ) {
     throw new Error('Cannot strip: sections that are loaded do not come before all others');
   }
-  const nameBytes = file.subarray(names.offset, names.end);
+  const nameBytes = file.subarray(nameTable.offset, nameTable.end);
   const newTableOffset = Math.ceil((end + nameBytes.length) / 8) * 8;
   const padding = Buffer.alloc(newTableOffset - end - nameBytes.length);
-  names.header.writeBigUInt64LE(BigInt(end), SECTION.offset);
-  const start = Buffer.from(file.subarray(0, end));
-  start.writeBigUInt64LE(BigInt(newTableOffset), HEADER.sectionTableOffset);
-  start.writeUInt16LE(keptCount + 1, HEADER.entryCount);
-  start.writeUInt16LE(keptCount, HEADER.namesIndex);
-  const table = [...sections.slice(0, keptCount), names].map((section) => section.header);
-  return Buffer.concat([start, nameBytes, padding, ...table]);
+  nameTable.header.writeBigUInt64LE(BigInt(end), SECTION.offset);
+  const loadedPart = Buffer.from(file.subarray(0, end));
+  loadedPart.writeBigUInt64LE(BigInt(newTableOffset), HEADER.sectionTableOffset);
+  loadedPart.writeUInt16LE(keptCount + 1, HEADER.entryCount);
+  loadedPart.writeUInt16LE(keptCount, HEADER.namesIndex);
+  const table = [...sections.slice(0, keptCount), nameTable].map((section) => section.header);
+  return Buffer.concat([loadedPart, nameBytes, padding, ...table]);
 }

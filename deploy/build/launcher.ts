@@ -62,7 +62,10 @@ async function bundle(entry: string, plugins: Plugin[]): Promise<Uint8Array> {
     plugins,
   });
   // esbuild escapes non-ASCII characters everywhere except in regular expressions.
-  const escaped = (character: string): string =>
+  const escapeCharacter = (character: string): string =>
     `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return Buffer.from((result.outputFiles[0] as OutputFile).text.replace(/[^\0-\x7f]/g, escaped), 'latin1');
+  return Buffer.from(
+    (result.outputFiles[0] as OutputFile).text.replace(/[^\0-\x7f]/g, escapeCharacter),
+    'latin1',
+  );
 }

@@ -86,18 +86,19 @@ function signatureOffset(file: Buffer): number | null {
 
 function directoryProblem(file: Buffer, blob: number, signature: number): string | null {
   const field = (offset: number): number => file.readUInt32BE(blob + offset);
-  const [flags, hashes, pages, limit] = [field(12), field(16), field(28), field(32)];
+  const [flags, hashesOffset, pageCount, codeLimit] = [field(12), field(16), field(28), field(32)];
   const hashBytes = file.readUInt8(blob + 36);
   const pageBytes = 2 ** file.readUInt8(blob + 39);
   if (file.readUInt8(blob + 37) !== SHA_256) return 'its hashes are not SHA-256';
   if ((flags & AD_HOC) === 0) return 'it is not signed ad hoc';
-  if (limit !== signature || pages !== Math.ceil(limit / pageBytes))
+  if (codeLimit !== signature || pageCount !== Math.ceil(codeLimit / pageBytes))
     return 'its signature does not cover the whole file';
-  for (let page = 0; page < pages; page++) {
-    const content = file.subarray(page * pageBytes, Math.min(limit, (page + 1) * pageBytes));
-    const start = blob + hashes + page * hashBytes;
-    const sum = createHash('sha256').update(content).digest();
-    if (!sum.equals(file.subarray(start, start + hashBytes))) return `page ${page} does not match its hash`;
+  for (let page = 0; page < pageCount; page++) {
+    const content = file.subarray(page * pageBytes, Math.min(codeLimit, (page + 1) * pageBytes));
+    const start = blob + hashesOffset + page * hashBytes;
+    const digest = createHash('sha256').update(content).digest();
+    if (!digest.equals(file.subarray(start, start + hashBytes)))
+      return `page ${page} does not match its hash`;
   }
   return null;
 }

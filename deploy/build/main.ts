@@ -23,9 +23,13 @@ const { values } = readOptions(USAGE, {
   options: { arch: { type: 'string', multiple: true }, all: { type: 'boolean', default: false } },
 });
 const architectures = values.arch ?? ARCHITECTURES;
-const unknown = architectures.find((name) => !ARCHITECTURES.some((candidate) => candidate === name));
-if (unknown !== undefined) {
-  process.stderr.write(`Cannot build for ${unknown}: --arch must be one of ${ARCHITECTURES.join(', ')}\n`);
+const unknownArchitecture = architectures.find(
+  (name) => !ARCHITECTURES.some((candidate) => candidate === name),
+);
+if (unknownArchitecture !== undefined) {
+  process.stderr.write(
+    `Cannot build for ${unknownArchitecture}: --arch must be one of ${ARCHITECTURES.join(', ')}\n`,
+  );
   process.exit(2);
 }
 if (values.all && values.arch !== undefined) {

@@ -3,8 +3,8 @@
 import type { Identity } from './bundle.ts';
 
 /** FILE is replaced with the file name. */
-const INSTALL = '`sudo install FILE /usr/local/bin/bramble`';
-const UNTRIED = 'Never run on this platform.';
+const INSTALL_COMMAND = '`sudo install FILE /usr/local/bin/bramble`';
+const UNTESTED_NOTE = 'Never run on this platform.';
 
 /** The first pattern that matches a file name gives its description. */
 const PURPOSES: readonly (readonly [RegExp, string])[] = [
@@ -13,11 +13,14 @@ const PURPOSES: readonly (readonly [RegExp, string])[] = [
     'Raspberry Pi OS (64-bit) and Debian on ARM: `sudo apt install ./FILE`. Server, agent and units.',
   ],
   [/_amd64\.deb$/, 'Debian and Ubuntu on PCs: `sudo apt install ./FILE`. Server, agent and units.'],
-  [/linux-arm64$/, `Any 64-bit Linux on ARM with glibc 2.28 or later: ${INSTALL}.`],
-  [/linux-x64$/, `Any 64-bit Linux on a PC with glibc 2.28 or later, WSL2 included: ${INSTALL}.`],
-  [/macos-arm64$/, `Macs with Apple silicon, macOS 13.5 or later: ${INSTALL}. ${UNTRIED}`],
-  [/macos-x64$/, `Macs with an Intel processor, macOS 13.5 or later: ${INSTALL}. ${UNTRIED}`],
-  [/windows-x64\.exe$/, `Windows 10 or later: the client’s commands. Server and lab run in WSL2. ${UNTRIED}`],
+  [/linux-arm64$/, `Any 64-bit Linux on ARM with glibc 2.28 or later: ${INSTALL_COMMAND}.`],
+  [/linux-x64$/, `Any 64-bit Linux on a PC with glibc 2.28 or later, WSL2 included: ${INSTALL_COMMAND}.`],
+  [/macos-arm64$/, `Macs with Apple silicon, macOS 13.5 or later: ${INSTALL_COMMAND}. ${UNTESTED_NOTE}`],
+  [/macos-x64$/, `Macs with an Intel processor, macOS 13.5 or later: ${INSTALL_COMMAND}. ${UNTESTED_NOTE}`],
+  [
+    /windows-x64\.exe$/,
+    `Windows 10 or later: the client’s commands. Server and lab run in WSL2. ${UNTESTED_NOTE}`,
+  ],
   [/\.tgz$/, 'The library and the command for Node 20 or later: `npm install ./FILE`.'],
 ];
 

@@ -7,7 +7,7 @@ import { CommandError, EXIT } from '../../core/cli/index.ts';
 
 const POLL_INTERVAL_MS = 100;
 /** An agent that is unresponsive for longer than this fails the run. */
-const UNRESPONSIVE_MS_MAX = 30_000;
+const AGENT_OUTAGE_MS_MAX = 30_000;
 
 export class Agents {
   readonly #client: AgentsClient;
@@ -18,13 +18,13 @@ export class Agents {
 
   /** Resolves to the fault once it is active. */
   async inject(fault: FaultRequest & { readonly node: string }): Promise<FaultView> {
-    const { url } = await this.#client.for(fault.node);
+    const { url } = await this.#client.agentFor(fault.node);
     return this.#client.request(`${url}/api/faults`, 'POST', fault);
   }
 
   /** Clears a fault early. It is not an error if the fault has already ended. */
   async clear({ id, node }: Pick<FaultView, 'id' | 'node'>): Promise<void> {
-    const { url } = await this.#client.for(node);
+    const { url } = await this.#client.agentFor(node);
     await this.#client.request(`${url}/api/faults/${id}`, 'DELETE').catch((error: unknown) => {
       if (!(error instanceof CommandError && error.exit === EXIT.no)) throw error;
     });
@@ -35,7 +35,7 @@ export class Agents {
     let lastResponseAt = performance.now();
     while (!signal.aborted) {
       try {
-        const agent = await this.#client.for(node);
+        const agent = await this.#client.agentFor(node);
         // The node's own agent has the latest state; the others have only its last report.
         const query = agent.node === node ? '?here=1' : '';
         const { faults } = await this.#client.request<{ faults: readonly FaultView[] }>(
@@ -44,7 +44,7 @@ export class Agents {
         lastResponseAt = performance.now();
         if (!faults.some((fault) => fault.id === id)) return;
       } catch (error) {
-        if (!(error instanceof CommandError) || performance.now() - lastResponseAt > UNRESPONSIVE_MS_MAX)
+        if (!(error instanceof CommandError) || performance.now() - lastResponseAt > AGENT_OUTAGE_MS_MAX)
           throw error;
       }
       await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
@@ -57,7 +57,7 @@ export class Agents {
    */
   async report(scenario: ScenarioView): Promise<string | null> {
     try {
-      const { url } = await this.#client.for(null);
+      const { url } = await this.#client.agentFor(null);
       const { pause } = await this.#client.request<ScenarioResponse>(`${url}/api/scenario`, 'PUT', scenario);
       return pause ?? null;
     } catch (error) {

@@ -23,14 +23,14 @@ import type { Scenario } from './scenarios.ts';
 import { Stage, Stalled } from './stage.ts';
 import { NO_VIOLATIONS } from './summary.ts';
 
-const CLIENTS = 8;
+const CLIENT_COUNT = 8;
 /** The range of the random pause between a client's operations. */
-const PAUSE_MS = [20, 80] as const;
+const THINK_TIME_MS = [20, 80] as const;
 const REQUEST_TIMEOUT_MS = 20_000;
-const CHECK_MS_MAX = 30_000;
-const REPORT_EVERY_MS = 1_000;
+const CHECK_TIMEOUT_MS = 30_000;
+const REPORT_INTERVAL_MS = 1_000;
 /** Timeout for deleting the run's logs and keys. */
-const CLEANUP_MS_MAX = 5_000;
+const CLEANUP_TIMEOUT_MS = 5_000;
 /** A fault-free period before the first fault, as a baseline. */
 const BASELINE_MS = 1_000;
 
@@ -94,16 +94,16 @@ class Experiment {
     const watcher = new Watcher((event, text, fields) => this.#emit(event, text, fields));
     void watch({ access, watcher, signal: background.signal });
     const reporting = this.#reportPeriodically(background.signal);
-    const finish = new AbortController();
+    const stopWorkload = new AbortController();
     const workload = new Workload({
       access,
       history,
       names,
-      clients: CLIENTS,
-      title: 'chaos client',
-      pauseMs: PAUSE_MS,
+      clients: CLIENT_COUNT,
+      namePrefix: 'chaos client',
+      pauseMs: THINK_TIME_MS,
       seed: this.#options.seed,
-      signal: AbortSignal.any([finish.signal, signal]),
+      signal: AbortSignal.any([stopWorkload.signal, signal]),
     });
     try {
       await createLogs(access, names);
@@ -111,7 +111,7 @@ class Experiment {
       const problems = await this.#runRounds(history, watcher);
       this.#state = 'checking';
       this.#emit('checking', 'stopping the clients and reading the final state');
-      finish.abort();
+      stopWorkload.abort();
       await workload.ended();
       await readAll(this.#client, history, names);
       await history.close();
@@ -119,19 +119,19 @@ class Experiment {
       const result = await this.#verify(historyFile, names, problems);
       background.abort();
       await reporting;
-      await this.#conclude(result);
+      await this.#reportVerdict(result);
       return result;
     } finally {
-      finish.abort();
+      stopWorkload.abort();
       background.abort();
       signal.removeEventListener('abort', stop);
       await history.close();
-      await Promise.race([this.#cleanUp(), sleep(CLEANUP_MS_MAX, undefined, { ref: false })]);
+      await Promise.race([this.#cleanUp(), sleep(CLEANUP_TIMEOUT_MS, undefined, { ref: false })]);
     }
   }
 
   #names(): Names {
-    const name = (what: string): string => `${this.#prefix}${what}`;
+    const name = (suffix: string): string => `${this.#prefix}${suffix}`;
     return {
       locks: { [name('a')]: [name('a1'), name('a2')], [name('b')]: [name('b1')] },
       keys: ['colour', 'count', 'owner', 'place', 'size', 'state'].map(name),
@@ -171,20 +171,20 @@ class Experiment {
 
   async #verify(historyFile: string, names: Names, problems: readonly string[]): Promise<Result> {
     const { scenario, seed, inspect } = this.#options;
-    const verdict = await checkHistoryFile(historyFile, CHECK_MS_MAX);
+    const verdict = await checkHistoryFile(historyFile, CHECK_TIMEOUT_MS);
     const fileProblems = (await inspect?.(Object.values(names.locks).flat())) ?? [];
-    const all = [...problems, ...fileProblems];
+    const allProblems = [...problems, ...fileProblems];
     return {
       scenario,
       seed,
       verdict,
       nodes: this.#nodes,
-      clients: CLIENTS,
+      clients: CLIENT_COUNT,
       tally: this.#tally,
       eventLog: this.#eventLog,
       tookMs: this.#tally.now(),
-      problems: all,
-      passed: all.length === 0 && verdict.verdict === 'linearizable',
+      problems: allProblems,
+      passed: allProblems.length === 0 && verdict.verdict === 'linearizable',
     };
   }
 
@@ -228,13 +228,13 @@ class Experiment {
   async #reportPeriodically(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#report(0);
-      await sleep(REPORT_EVERY_MS, undefined, { signal }).catch(() => {});
+      await sleep(REPORT_INTERVAL_MS, undefined, { signal }).catch(() => {});
     }
   }
 
-  async #conclude({ passed, verdict, problems }: Result): Promise<void> {
-    const unknown = verdict.verdict === 'unknown' && problems.length === 0;
-    this.#state = passed ? 'passed' : unknown ? 'unknown' : 'failed';
+  async #reportVerdict({ passed, verdict, problems }: Result): Promise<void> {
+    const isInconclusive = verdict.verdict === 'unknown' && problems.length === 0;
+    this.#state = passed ? 'passed' : isInconclusive ? 'unknown' : 'failed';
     this.#text = passed
       ? NO_VIOLATIONS
       : [verdict.verdict, ...verdict.why, ...problems].join('; ').slice(0, 500);

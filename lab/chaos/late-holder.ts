@@ -12,7 +12,7 @@ import type { Emit } from '../clients/watch.ts';
 
 const WAIT_MS_MAX = 30_000;
 /** The exit code of `bramble lock` when it has lost its lock. */
-const LOCK_LOST = 75;
+const EXIT_LOCK_LOST = 75;
 
 export interface LateHolderOptions {
   readonly entry: string | null;
@@ -25,7 +25,7 @@ export interface LateHolderOptions {
   readonly emit: Emit;
   /** Called when the holder is paused. `onResumed` is called when it resumes. */
   readonly onPaused: () => void;
-  readonly onAwake: () => void;
+  readonly onResumed: () => void;
 }
 
 /** Resolves to a description of the violation, or to null if there was none. */
@@ -35,32 +35,38 @@ export async function pauseHolder(options: LateHolderOptions): Promise<string | 
   try {
     const staleToken = await holder.token;
     emit('fault', `the holder of a lock (token ${staleToken}) is paused for longer than its lease`);
-    const { awake } = holder.stop();
+    const { resumed } = holder.stop();
     options.onPaused();
     const successor = new RecordedClient(client, history);
-    const next = await successor.lock(lock, { waitMs: WAIT_MS_MAX });
-    emit('granted', `its lease has expired: the next client holds the lock (token ${next.token})`);
-    await successor.append(log, `next, token ${next.token}\n`, { token: { lock, token: next.token } });
-    await awake;
-    options.onAwake();
+    const nextGrant = await successor.lock(lock, { waitMs: WAIT_MS_MAX });
+    emit('granted', `its lease has expired: the next client holds the lock (token ${nextGrant.token})`);
+    await successor.append(log, `next, token ${nextGrant.token}\n`, {
+      token: { lock, token: nextGrant.token },
+    });
+    await resumed;
+    options.onResumed();
     const lateAppend = successor
       .renumbered()
       .append(log, `late, token ${staleToken}\n`, { token: { lock, token: staleToken } });
-    const refused = await lateAppend.then(
+    const refusal = await lateAppend.then(
       () => null,
       (error: unknown) => {
         if (error instanceof RefusedError) return error;
         throw error;
       },
     );
-    if (refused !== null)
-      emit('refused', `the first holder resumes; its late append is refused with code ${refused.code}`);
-    await successor.record({ op: 'release', key: lock, arg: { token: next.token } }, () => next.release());
-    const exit = await holder.exited;
-    if (refused === null) {
-      return `log ${log} accepted an append with token ${staleToken} although token ${next.token} held the lock`;
+    if (refusal !== null)
+      emit('refused', `the first holder resumes; its late append is refused with code ${refusal.code}`);
+    await successor.record({ op: 'release', key: lock, arg: { token: nextGrant.token } }, () =>
+      nextGrant.release(),
+    );
+    const exitCode = await holder.exited;
+    if (refusal === null) {
+      return `log ${log} accepted an append with token ${staleToken} although token ${nextGrant.token} held the lock`;
     }
-    return exit === LOCK_LOST ? null : `the paused holder exited with ${exit} instead of ${LOCK_LOST}`;
+    return exitCode === EXIT_LOCK_LOST
+      ? null
+      : `the paused holder exited with ${exitCode} instead of ${EXIT_LOCK_LOST}`;
   } finally {
     holder.end();
   }

@@ -8,14 +8,14 @@ import { humanDuration } from '../../core/cli/index.ts';
 import { DRAWING_STYLE, escaped, figure } from '../../sim/index.ts';
 import { reportTimeline } from './report-timeline.ts';
 import type { Result } from './result.ts';
-import { describeLongestStall, explainVerdict, operations, verdictLabel } from './summary.ts';
+import { describeLongestStall, describeOperations, explainVerdict, verdictLabel } from './summary.ts';
 
-const CLASSES = { PASSED: 'linearizable', FAILED: 'not-linearizable', UNKNOWN: 'unknown' } as const;
+const VERDICT_CLASSES = { PASSED: 'linearizable', FAILED: 'not-linearizable', UNKNOWN: 'unknown' } as const;
 
 export function report(result: Result): string {
   const { scenario, seed, verdict, problems, eventLog } = result;
   const label = verdictLabel(result);
-  const why = [...problems, ...verdict.why];
+  const explanations = [...problems, ...verdict.why];
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -27,15 +27,15 @@ export function report(result: Result): string {
 <body>
 <main>
 <header>
-<p class="verdict ${CLASSES[label]}">${label}</p>
+<p class="verdict ${VERDICT_CLASSES[label]}">${label}</p>
 <h1>${scenario.name}</h1>
 <p class="lead">${escaped(scenario.summary)}.</p>
 </header>
 <p>${escaped(explainVerdict(result))}</p>
-${why.length === 0 ? '' : `<section class="why">${why.map((item) => `<p>${escaped(item)}</p>`).join('\n')}</section>`}
+${explanations.length === 0 ? '' : `<section class="why">${explanations.map((item) => `<p>${escaped(item)}</p>`).join('\n')}</section>`}
 ${verdict.finding === null ? '' : `<h2>Conflicting operations</h2>\n${figure(verdict.finding)}`}
 <h2>The run</h2>
-<p>${escaped(operations(result))} ${escaped(describeLongestStall(result) ?? '')}</p>
+<p>${escaped(describeOperations(result))} ${escaped(describeLongestStall(result) ?? '')}</p>
 <figure><div class="scroll">${reportTimeline(result)}</div>
 <figcaption>Each row is a server: <span class="key leads"></span> leader, <span class="key silent"></span> unresponsive,
 <span class="key fault"></span> a fault, numbered as in the table${verdict.finding === null ? '' : ', ✗ the violation'}. The plot shows request latency
@@ -55,13 +55,13 @@ ${eventLog.entries.map(({ atMs, text }) => `<tr><td class="number">${seconds(atM
 
 function faultTable({ eventLog }: Result): string {
   if (eventLog.faults.length === 0) return '';
-  const rows = eventLog.faults.map(({ what, hand, fromMs, toMs, stillMs }, index) => {
-    const lasted = toMs === null ? '' : humanDuration(toMs - fromMs);
+  const rows = eventLog.faults.map(({ what, hand: backend, fromMs, toMs, stillMs }, index) => {
+    const duration = toMs === null ? '' : humanDuration(toMs - fromMs);
     const stall = stillMs === null ? '' : humanDuration(stillMs);
-    const by = hand === 'client' ? 'the client itself' : BACKEND_NAMES[hand];
+    const injectedBy = backend === 'client' ? 'the client itself' : BACKEND_NAMES[backend];
     return (
       `<tr><td class="number">${index + 1}</td><td class="number">${seconds(fromMs)}</td><td>${escaped(what)}</td>` +
-      `<td class="number">${lasted}</td><td>${by}</td><td class="number">${stall}</td></tr>`
+      `<td class="number">${duration}</td><td>${injectedBy}</td><td class="number">${stall}</td></tr>`
     );
   });
   return `<div class="scroll"><table class="faults"><thead><tr><th></th><th class="number">at</th><th>fault</th><th class="number">lasted</th><th>injected by</th><th class="number">write stall</th></tr></thead>

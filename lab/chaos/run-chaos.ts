@@ -16,7 +16,7 @@ import { agentsOf, cannotWrite, runScenario, type Target, targetOf } from './run
 import { SCENARIOS, scenarioNamed } from './scenarios.ts';
 
 const SEED_MAX = 1_000_000;
-const STATUS_MS_MAX = 10_000;
+const STATUS_TIMEOUT_MS = 10_000;
 
 export async function runChaos(context: Context): Promise<number> {
   const { settings, output, positionals } = context;
@@ -84,7 +84,7 @@ async function findTarget(context: Context): Promise<Target | null> {
 
 /** Expands the given servers to the addresses of all members. */
 async function withAllMembers(access: Target['access']): Promise<Target['access']> {
-  const client = await connectTo(access, STATUS_MS_MAX);
+  const client = await connectTo(access, STATUS_TIMEOUT_MS);
   try {
     const { members } = await client.status();
     return { ...access, servers: members.map(({ address }) => address) };

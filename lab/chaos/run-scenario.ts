@@ -63,19 +63,20 @@ export function cannotWrite(path: string) {
 export async function runScenario(context: Context, options: RunOptions): Promise<number> {
   const { target, stop, seed, scenario, emit } = options;
   const reportFile = options.reportFile === null ? null : resolve(context.folder, options.reportFile);
-  const temporary = options.historyFile === null ? makeTemporary('bramble-chaos-') : null;
+  const temporaryDirectory = options.historyFile === null ? makeTemporary('bramble-chaos-') : null;
   const historyFile = resolve(
     context.folder,
-    options.historyFile ?? join(temporary as string, 'history.jsonl'),
+    options.historyFile ?? join(temporaryDirectory as string, 'history.jsonl'),
   );
-  let keep = false;
+  let keepHistory = false;
   const cleanUp = (): void => {
-    if (temporary !== null && !keep) rmSync(temporary, { recursive: true, force: true });
+    if (temporaryDirectory !== null && !keepHistory)
+      rmSync(temporaryDirectory, { recursive: true, force: true });
   };
   const cancelCleanup = context.onEnd(cleanUp);
   try {
-    const chosen = scenario.name === 'random' ? ` (--seed ${seed})` : '';
-    emit('scenario', `${scenario.name}: ${scenario.summary}${chosen}`, { scenario: scenario.name, seed });
+    const seedNote = scenario.name === 'random' ? ` (--seed ${seed})` : '';
+    emit('scenario', `${scenario.name}: ${scenario.summary}${seedNote}`, { scenario: scenario.name, seed });
     const result = await experiment({
       ...options,
       access: target.access,
@@ -86,8 +87,10 @@ export async function runScenario(context: Context, options: RunOptions): Promis
       inspect: (logs) => compareFiles(target.servers, logs),
     });
     if (result === null) return stop.exit;
-    keep = !result.passed;
-    await print(context, result, { historyFile: keep || temporary === null ? historyFile : null });
+    keepHistory = !result.passed;
+    await print(context, result, {
+      historyFile: keepHistory || temporaryDirectory === null ? historyFile : null,
+    });
     if (reportFile !== null) await writeFile(reportFile, report(result)).catch(cannotWrite(reportFile));
     return { PASSED: EXIT.fine, FAILED: EXIT.no, UNKNOWN: EXIT.unknown }[verdictLabel(result)];
   } finally {
@@ -117,9 +120,9 @@ async function print(
     return;
   }
   const colours = { PASSED: 'green', FAILED: 'red', UNKNOWN: 'yellow' } as const;
-  const last = verdictLabel(result);
+  const label = verdictLabel(result);
   for (const line of summary(result)) {
-    await output.line(line === last ? output.colour(colours[last], line) : line);
+    await output.line(line === label ? output.colour(colours[label], line) : line);
   }
   if (historyFile !== null)
     output.message(`The history is in ${historyFile}; bramble check can visualize it.`);

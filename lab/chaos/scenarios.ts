@@ -48,10 +48,12 @@ export const SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       const leader = await stage.leader();
       // With two of three servers cut off, the third is alone as well.
-      const cut = [leader, ...stage.others(leader)].slice(0, Math.ceil(stage.nodes.length / 2));
-      await Promise.all(cut.map((node) => stage.inject({ kind: 'partition', node, ttlSeconds: 4 })));
+      const isolatedNodes = [leader, ...stage.otherNodes(leader)].slice(0, Math.ceil(stage.nodes.length / 2));
+      await Promise.all(
+        isolatedNodes.map((node) => stage.inject({ kind: 'partition', node, ttlSeconds: 4 })),
+      );
       await stage.waitUntilEnded();
-      await stage.recovered();
+      await stage.waitUntilRecovered();
     },
   ),
   scenario('flaky-link', 'The leader’s links lose, delay and reorder datagrams', async (stage) => {
@@ -65,7 +67,7 @@ export const SCENARIOS: readonly Scenario[] = [
     'A follower’s disk is slow, which clients should not notice; then the leader’s disk stalls, and it transfers leadership',
     async (stage) => {
       const leader = await stage.leader();
-      const [follower = leader] = stage.others(leader);
+      const [follower = leader] = stage.otherNodes(leader);
       await stage.runFault({ kind: 'slow-disk', node: follower, delayMs: 300, ttlSeconds: 3 });
       await stage.runFault({ kind: 'slow-disk', node: await stage.leader(), delayMs: 1_500, ttlSeconds: 4 });
     },
@@ -77,7 +79,7 @@ export const SCENARIOS: readonly Scenario[] = [
       const leader = await stage.leader();
       await stage.runFault({ kind: 'full-disk', node: leader, ttlSeconds: 3 });
       const next = await stage.leader();
-      const [follower = next] = stage.others(next);
+      const [follower = next] = stage.otherNodes(next);
       await stage.runFault({ kind: 'full-disk', node: follower, ttlSeconds: 3 });
     },
   ),
@@ -99,19 +101,19 @@ export const SCENARIOS: readonly Scenario[] = [
   ),
 ];
 
-const NETWORK = kindsWhere(({ place }) => place === 'network');
-const OTHERS = kindsWhere(({ place }) => place !== 'network');
+const NETWORK_KINDS = kindsWhere(({ place }) => place === 'network');
+const NON_NETWORK_KINDS = kindsWhere(({ place }) => place !== 'network');
 
 async function randomRound(stage: Stage): Promise<void> {
   const { random, nodes } = stage;
   const leader = await stage.leader();
-  const others = stage.others(leader);
+  const others = stage.otherNodes(leader);
   const targets = random.chance(0.6) ? [leader, ...others] : [...others, leader];
   for (const node of targets.slice(0, random.between(1, Math.min(3, nodes.length) + 1))) {
-    const kind = random.pick([...NETWORK, ...OTHERS]);
-    const peer = random.chance(0.5) ? null : random.pick([...stage.others(node), null]);
+    const kind = random.pick([...NETWORK_KINDS, ...NON_NETWORK_KINDS]);
+    const peer = random.chance(0.5) ? null : random.pick([...stage.otherNodes(node), null]);
     const direction = random.pick(['in', 'out', 'both'] as const);
-    const link = NETWORK.includes(kind) ? { peer, direction } : {};
+    const link = NETWORK_KINDS.includes(kind) ? { peer, direction } : {};
     const ttlSeconds = random.between(1, 5);
     await stage.inject({
       kind,
@@ -123,21 +125,21 @@ async function randomRound(stage: Stage): Promise<void> {
     await stage.idle(random.between(0, 1_000));
   }
   await stage.waitUntilEnded();
-  await stage.recovered();
+  await stage.waitUntilRecovered();
   await stage.idle(random.between(0, 1_000));
 }
 
 /** Every fault targets the leader, where it has the most impact. */
 async function smokeRound(stage: Stage): Promise<void> {
-  for (const kind of NETWORK) {
+  for (const kind of NETWORK_KINDS) {
     const node = await stage.leader();
-    const [peer = null] = stage.others(node);
+    const [peer = null] = stage.otherNodes(node);
     // A leader would hardly notice a partition from one follower alone.
     const linkAndTtl =
       kind === 'partition' ? { direction: 'in' as const, ttlSeconds: 2 } : { peer, ttlSeconds: 1 };
     await stage.runFault({ kind, node, ...linkAndTtl, ...FAULT_KINDS[kind].measures(0.5) });
   }
-  for (const kind of OTHERS) {
+  for (const kind of NON_NETWORK_KINDS) {
     const node = await stage.leader();
     await stage.runFault({ kind, node, ...FAULT_KINDS[kind].measures(0.1), ttlSeconds: 2 });
   }

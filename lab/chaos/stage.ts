@@ -20,9 +20,9 @@ import type { EventLog, FaultSpan } from './event-log.ts';
 import { pauseHolder } from './late-holder.ts';
 
 /** The cluster must recover within this time after its faults end. */
-const RECOVERY_MS_MAX = 60_000;
+const RECOVERY_TIMEOUT_MS = 60_000;
 /** How long a run waits for a healthy cluster before its first fault. A new cluster may still be starting. */
-const READY_MS_MAX = 20_000;
+const READY_TIMEOUT_MS = 20_000;
 const POLL_INTERVAL_MS = 50;
 const REQUEST_TIMEOUT_MS = 20_000;
 const DROP_RESPONSES_MS = 600;
@@ -57,7 +57,7 @@ interface ActiveFault {
   readonly id: string;
   readonly node: string;
   /** The latest time at which the fault expires, even if the run notices later. */
-  readonly endsMs: number;
+  readonly expiresAtMs: number;
   readonly span: FaultSpan;
 }
 
@@ -66,11 +66,11 @@ export class Stage {
   readonly problems: string[] = [];
   readonly #options: StageOptions;
   readonly #endMs: number;
-  readonly #injecting = new Set<Promise<unknown>>();
-  #active: readonly ActiveFault[] = [];
+  readonly #injectionsInFlight = new Set<Promise<unknown>>();
+  #activeFaults: readonly ActiveFault[] = [];
   /** The ids of ended faults from which the cluster has not yet recovered. */
   readonly #ended: string[] = [];
-  #holders = 0;
+  #nameCounter = 0;
 
   constructor(options: StageOptions) {
     this.#options = options;
@@ -90,7 +90,7 @@ export class Stage {
   }
 
   /** Returns all nodes except `node`, in random order. */
-  others(node: string): string[] {
+  otherNodes(node: string): string[] {
     return this.nodes
       .filter((other) => other !== node)
       .map((other) => ({ other, at: this.random.fraction() }))
@@ -106,8 +106,8 @@ export class Stage {
 
   /** Resolves when the fault is active. */
   inject(request: TimedFault): Promise<void> {
-    const injected = this.#inject(request).finally(() => this.#injecting.delete(injected));
-    this.#injecting.add(injected);
+    const injected = this.#inject(request).finally(() => this.#injectionsInFlight.delete(injected));
+    this.#injectionsInFlight.add(injected);
     return injected;
   }
 
@@ -121,41 +121,41 @@ export class Stage {
     emit('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000).replace('.0', '')}`, {
       fault: request,
     });
-    const endsMs = tally.now() + request.ttlSeconds * 1_000;
+    const expiresAtMs = tally.now() + request.ttlSeconds * 1_000;
     const span: FaultSpan = { what, node, hand: backend, fromMs, toMs: null, stillMs: null };
-    this.#active = [...this.#active, { id, node, endsMs, span }];
+    this.#activeFaults = [...this.#activeFaults, { id, node, expiresAtMs, span }];
     eventLog.faults.push(span);
   }
 
   /** Resolves when all injected faults have ended. */
   async waitUntilEnded(): Promise<void> {
     const { agents, signal, tally } = this.#options;
-    await Promise.all(this.#active.map((fault) => agents.waitUntilEnded(fault, signal)));
+    await Promise.all(this.#activeFaults.map((fault) => agents.waitUntilEnded(fault, signal)));
     signal.throwIfAborted();
-    for (const { span, endsMs } of this.#active) span.toMs = Math.min(endsMs, tally.now());
-    this.#ended.push(...this.#active.map(({ id }) => id));
-    this.#active = [];
+    for (const { span, expiresAtMs } of this.#activeFaults) span.toMs = Math.min(expiresAtMs, tally.now());
+    this.#ended.push(...this.#activeFaults.map(({ id }) => id));
+    this.#activeFaults = [];
   }
 
   /** Clears all faults, including those still being injected. */
   async clear(): Promise<void> {
     const { agents, tally } = this.#options;
-    await Promise.allSettled(this.#injecting);
-    const active = this.#active;
-    this.#active = [];
-    await Promise.all(active.map((fault) => agents.clear(fault)));
-    for (const { span } of active) span.toMs ??= tally.now();
+    await Promise.allSettled(this.#injectionsInFlight);
+    const activeFaults = this.#activeFaults;
+    this.#activeFaults = [];
+    await Promise.all(activeFaults.map((fault) => agents.clear(fault)));
+    for (const { span } of activeFaults) span.toMs ??= tally.now();
   }
 
   /**
    * Waits until all nodes respond, there is a leader, and a write is acknowledged. Resolves to null, or to the
    * condition that is still unmet after `withinMs`.
    */
-  async #healthy(withinMs: number): Promise<string | null> {
+  async #waitUntilHealthy(withinMs: number): Promise<string | null> {
     const { watcher, signal, tally } = this.#options;
     const sinceMs = performance.now();
     let write: 'none' | 'awaited' | 'acknowledged' = 'none';
-    const missing = (): string | null => {
+    const unmetCondition = (): string | null => {
       if (watcher.leader === null) return 'there is no leader';
       const unresponsive = watcher.unconfirmed(sinceMs);
       if (unresponsive.length > 0) return `${unresponsive.join(', ')} not responding`;
@@ -168,42 +168,43 @@ export class Stage {
       return write === 'acknowledged' ? null : 'no write is acknowledged';
     };
     for (;;) {
-      const found = missing();
-      if (found === null || performance.now() - sinceMs > withinMs) return found;
+      const unmet = unmetCondition();
+      if (unmet === null || performance.now() - sinceMs > withinMs) return unmet;
       await sleep(POLL_INTERVAL_MS, undefined, { signal });
     }
   }
 
   /** Waits for a healthy cluster: the run shows the effect of its faults only if nothing was wrong before. */
   async begin(): Promise<void> {
-    const missing = await this.#healthy(READY_MS_MAX);
-    if (missing !== null) throw new CommandError(`Cannot start the scenario: ${missing}`, EXIT.unreachable);
+    const unmetCondition = await this.#waitUntilHealthy(READY_TIMEOUT_MS);
+    if (unmetCondition !== null)
+      throw new CommandError(`Cannot start the scenario: ${unmetCondition}`, EXIT.unreachable);
   }
 
   /** Resolves when the cluster is as healthy as before the faults. */
-  async recovered(): Promise<void> {
+  async waitUntilRecovered(): Promise<void> {
     const { tally, eventLog, emit } = this.#options;
-    const missing = await this.#healthy(RECOVERY_MS_MAX);
-    if (missing !== null) {
-      throw new Stalled(`${humanDuration(RECOVERY_MS_MAX)} after the faults ended, ${missing}`);
+    const unmetCondition = await this.#waitUntilHealthy(RECOVERY_TIMEOUT_MS);
+    if (unmetCondition !== null) {
+      throw new Stalled(`${humanDuration(RECOVERY_TIMEOUT_MS)} after the faults ended, ${unmetCondition}`);
     }
     const recoveredFrom = eventLog.faults.filter(({ stillMs, toMs }) => stillMs === null && toMs !== null);
     if (recoveredFrom.length === 0) return;
     for (const span of recoveredFrom) span.stillMs = tally.longestStall(span.fromMs, span.toMs as number);
-    const longest = Math.max(...recoveredFrom.map(({ stillMs }) => stillMs as number));
+    const longestStallMs = Math.max(...recoveredFrom.map(({ stillMs }) => stillMs as number));
     const ended = this.#ended.splice(0);
     if (ended.length > 0) {
       const what = recoveredFrom.map((span) => span.what).join(', ');
-      eventLog.standstill = { ms: Math.round(longest), faults: ended, what };
+      eventLog.standstill = { ms: Math.round(longestStallMs), faults: ended, what };
     }
-    emit('over', `recovered; meanwhile ${describeStall(longest)}`);
+    emit('over', `recovered; meanwhile ${describeStall(longestStallMs)}`);
   }
 
   /** Injects one fault, and waits until it has ended and the cluster has recovered. */
   async runFault(request: TimedFault): Promise<void> {
     await this.inject(request);
     await this.waitUntilEnded();
-    await this.recovered();
+    await this.waitUntilRecovered();
   }
 
   async idle(durationMs: number): Promise<void> {
@@ -218,7 +219,7 @@ export class Stage {
   /** Pauses a lock's holder for longer than its lease. */
   async pauseHolder(): Promise<void> {
     const { client, prefix, signal } = this.#options;
-    const lock = `${prefix}late-${++this.#holders}`;
+    const lock = `${prefix}late-${++this.#nameCounter}`;
     await client.logs.create(lock, { guard: lock });
     let recordFaultEnd = (): void => {};
     const violation = await Promise.race([
@@ -229,7 +230,7 @@ export class Stage {
         onPaused: () => {
           recordFaultEnd = this.#recordClientFault('the holder of a lock paused', 'process');
         },
-        onAwake: () => recordFaultEnd(),
+        onResumed: () => recordFaultEnd(),
       }),
       aborted(signal).then(() => null),
     ]);
@@ -259,14 +260,14 @@ export class Stage {
   async loseReplies(): Promise<void> {
     const { access, history, prefix, emit, signal } = this.#options;
     let isDropping = false;
-    let lost = 0;
+    let droppedCount = 0;
     const loseArriving = (): boolean => {
-      if (isDropping) lost++;
+      if (isDropping) droppedCount++;
       return isDropping;
     };
     const client = await connectTo(access, REQUEST_TIMEOUT_MS, { loseArriving });
     const recorded = new RecordedClient(client, history);
-    const log = `${prefix}lost-${++this.#holders}`;
+    const log = `${prefix}lost-${++this.#nameCounter}`;
     await client.logs.create(log);
     try {
       for (let record = 1; record <= 3; record++) {
@@ -283,9 +284,9 @@ export class Stage {
         const { offset } = await appended;
         emit(
           'retried',
-          `${lost} responses to an append were lost; after retries, the record is at offset ${offset}`,
+          `${droppedCount} responses to an append were lost; after retries, the record is at offset ${offset}`,
         );
-        lost = 0;
+        droppedCount = 0;
       }
       await recorded.read(log, { from: 0, limit: 100 });
     } finally {

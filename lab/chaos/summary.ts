@@ -20,11 +20,11 @@ export function verdictLabel({ passed, verdict, problems }: Result): 'PASSED' | 
   return verdict.verdict === 'unknown' && problems.length === 0 ? 'UNKNOWN' : 'FAILED';
 }
 
-export function operations({ tally, clients, tookMs }: Result): string {
+export function describeOperations({ tally, clients, tookMs }: Result): string {
   const { ok, refused, unknown } = tally.counts;
-  const all = ok + refused + unknown;
+  const total = ok + refused + unknown;
   return (
-    `${all} operations by ${clients} clients in ${humanDuration(tookMs)}: ` +
+    `${total} operations by ${clients} clients in ${humanDuration(tookMs)}: ` +
     `${ok} done, ${refused} refused, ${unknown} with unknown outcome.`
   );
 }
@@ -42,7 +42,7 @@ export function summary(result: Result): string[] {
   const count = eventLog.faults.length;
   return [
     '',
-    operations(result),
+    describeOperations(result),
     ...(stall === null ? [] : [`${count === 1 ? 'One fault' : `${count} faults`}. ${stall}`]),
     explainVerdict(result),
     ...[...verdict.why, ...problems].map((why) => `  ${why}`),

@@ -24,10 +24,10 @@ export type HistoryLine = (Operation | LostLine) & {
 
 /** Rotates a history file. Returns the path of the old content, which the next rotation overwrites. */
 export function rotateHistory(historyFile: string): string {
-  const before = join(dirname(historyFile), 'history-before.jsonl');
-  renameSync(historyFile, before);
+  const previousFile = join(dirname(historyFile), 'history-before.jsonl');
+  renameSync(historyFile, previousFile);
   writeFileSync(historyFile, '');
-  return before;
+  return previousFile;
 }
 
 export class History extends HistoryRecorder {
@@ -73,7 +73,7 @@ export class History extends HistoryRecorder {
    * Streams the history so far, for a check that runs concurrently with the clients. Operations in flight are included
    * with an unknown outcome, because other clients may have seen their effects.
    */
-  async *soFar(): AsyncGenerator<Buffer | string> {
+  async *streamSoFar(): AsyncGenerator<Buffer | string> {
     const inFlight = Array.from(this.#inFlight, lineOf);
     const sizeBytes = this.#sizeBytes;
     await new Promise<void>((resolve) => {
@@ -90,10 +90,11 @@ export class History extends HistoryRecorder {
     await new Promise<void>((resolve) => this.#stream.end(resolve));
   }
 
-  #write(what: Operation | LostLine): void {
+  #write(entry: Operation | LostLine): void {
     if (this.#stream.writableEnded) return;
     const [earliest] = this.#inFlight;
-    const line: HistoryLine = earliest === undefined ? what : { ...what, underWaySinceNs: earliest.invokeNs };
+    const line: HistoryLine =
+      earliest === undefined ? entry : { ...entry, underWaySinceNs: earliest.invokeNs };
     const text = lineOf(line);
     this.#lines++;
     this.#sizeBytes += Buffer.byteLength(text);

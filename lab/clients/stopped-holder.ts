@@ -27,7 +27,7 @@ export class StoppedHolder {
   /** Resolves to its exit code. */
   readonly exited: Promise<number | null>;
   readonly #process: ChildProcess;
-  #alarm: ChildProcess | null = null;
+  #resumer: ChildProcess | null = null;
 
   constructor(options: StoppedHolderOptions) {
     const holder = startHolder(options);
@@ -43,19 +43,19 @@ export class StoppedHolder {
   }
 
   /** Pauses the process. `resumed` resolves when it runs again. */
-  stop(): { readonly awake: Promise<unknown> } {
+  stop(): { readonly resumed: Promise<unknown> } {
     const pid = this.#process.pid as number;
     const script = `sleep ${PAUSE_MS / 1_000}; kill -CONT ${pid}`;
-    const alarm = spawn('sh', ['-c', script], { stdio: 'ignore', detached: true });
-    this.#alarm = alarm;
-    const awake = new Promise((resolve) => alarm.on('exit', resolve));
+    const resumer = spawn('sh', ['-c', script], { stdio: 'ignore', detached: true });
+    this.#resumer = resumer;
+    const resumed = new Promise((resolve) => resumer.on('exit', resolve));
     process.kill(pid, 'SIGSTOP');
-    return { awake };
+    return { resumed };
   }
 
   end(): void {
     this.#process.kill('SIGKILL');
-    this.#alarm?.kill('SIGKILL');
+    this.#resumer?.kill('SIGKILL');
   }
 }
 

@@ -9,11 +9,11 @@ export interface Sample {
   readonly outcome: 'ok' | 'refused' | 'unknown';
 }
 
-const WRITES: readonly Operation['op'][] = ['append', 'put', 'cas', 'delete', 'release'];
+const WRITE_OPERATIONS: readonly Operation['op'][] = ['append', 'put', 'cas', 'delete', 'release'];
 
 /** Whether this line of the history acknowledges a write. */
 export function isAcknowledgedWrite(line: HistoryLine): boolean {
-  return line.op !== 'lost' && line.code === 0 && WRITES.includes(line.op);
+  return line.op !== 'lost' && line.code === 0 && WRITE_OPERATIONS.includes(line.op);
 }
 
 export class Tally {
@@ -21,7 +21,7 @@ export class Tally {
   readonly samples: Sample[] = [];
   readonly #startMs = monotonicMs();
   /** When each write was acknowledged, in milliseconds since the run began. */
-  readonly #writes: number[] = [];
+  readonly #writeTimesMs: number[] = [];
   #writeWaiters: { readonly sinceMs: number; resolve(): void }[] = [];
 
   /** Milliseconds since the run began. */
@@ -30,7 +30,7 @@ export class Tally {
   }
 
   /** Converts a nanosecond timestamp from the history to milliseconds since the run began. */
-  at(ns: string): number {
+  toRunMs(ns: string): number {
     return Number(ns) / 1e6 - this.#startMs;
   }
 
@@ -39,13 +39,13 @@ export class Tally {
     if (line.op === 'lost') return;
     const outcome = outcomeOf(line);
     this.counts[outcome]++;
-    const atMs = this.at(line.invokeNs);
+    const atMs = this.toRunMs(line.invokeNs);
     // An acquire's latency depends on other lock holders, so it does not measure the service.
     if (line.op === 'acquire') return;
-    const endMs = line.completeNs === null ? this.now() : this.at(line.completeNs);
+    const endMs = line.completeNs === null ? this.now() : this.toRunMs(line.completeNs);
     this.samples.push({ atMs, tookMs: endMs - atMs, outcome });
     if (!isAcknowledgedWrite(line)) return;
-    this.#writes.push(endMs);
+    this.#writeTimesMs.push(endMs);
     this.#writeWaiters = this.#writeWaiters.filter(({ sinceMs, resolve }) => {
       if (atMs < sinceMs) return true;
       resolve();
@@ -60,13 +60,13 @@ export class Tally {
 
   /** The longest time without an acknowledged write that overlaps [fromMs, toMs]. */
   longestStall(fromMs: number, toMs: number): number {
-    let longest = 0;
-    for (let index = 1; index < this.#writes.length; index++) {
-      const before = this.#writes[index - 1] as number;
-      const after = this.#writes[index] as number;
-      if (after >= fromMs && before <= toMs) longest = Math.max(longest, after - before);
+    let longestMs = 0;
+    for (let index = 1; index < this.#writeTimesMs.length; index++) {
+      const before = this.#writeTimesMs[index - 1] as number;
+      const after = this.#writeTimesMs[index] as number;
+      if (after >= fromMs && before <= toMs) longestMs = Math.max(longestMs, after - before);
     }
-    return longest;
+    return longestMs;
   }
 }
 

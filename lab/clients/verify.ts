@@ -9,7 +9,7 @@ import { HistoryReader, judge, type Verdict } from '../../sim/index.ts';
 /** The checker yields to the event loop this often, so that Ctrl-C is handled. */
 const YIELD_INTERVAL_MS = 50;
 /** How long a server may take to write the records that it has applied to its plain files. */
-const FILES_MS_MAX = 10_000;
+const FILES_TIMEOUT_MS = 10_000;
 
 export async function checkHistoryFile(path: string, timeoutMs: number): Promise<Verdict> {
   const reader = new HistoryReader();
@@ -33,14 +33,17 @@ export async function compareFiles(
   servers: readonly { readonly id: string; readonly dataDir: string }[],
   logs: readonly string[],
 ): Promise<string[]> {
-  const until = performance.now() + FILES_MS_MAX;
+  const deadline = performance.now() + FILES_TIMEOUT_MS;
   for (;;) {
     const problems = logs.flatMap((log) => {
-      const [first, ...others] = servers.map(({ id, dataDir }) => ({ id, bytes: contents(dataDir, log) }));
+      const [first, ...others] = servers.map(({ id, dataDir }) => ({
+        id,
+        bytes: readPlainFile(dataDir, log),
+      }));
       const different = others.filter((other) => first !== undefined && !other.bytes.equals(first.bytes));
       return different.map(({ id }) => `the plain file ${log} is not the same on ${first?.id} and ${id}`);
     });
-    if (problems.length === 0 || performance.now() > until) return problems;
+    if (problems.length === 0 || performance.now() > deadline) return problems;
     await sleep(100);
   }
 }
@@ -49,7 +52,7 @@ export async function compareFiles(
  * Returns the content of a log's plain file. It is empty if the file does not exist yet, since a server writes it
  * asynchronously.
  */
-function contents(dataDir: string, log: string): Buffer {
+function readPlainFile(dataDir: string, log: string): Buffer {
   try {
     return readFileSync(join(dataDir, 'files', log));
   } catch (error) {

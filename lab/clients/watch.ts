@@ -10,7 +10,7 @@ const REQUEST_TIMEOUT_MS = 1_000;
 
 export type Emit = (event: string, text: string, fields?: Readonly<Record<string, unknown>>) => void;
 
-interface View {
+interface PollResult {
   readonly id: string;
   readonly status: ServerStatus | null;
   /** When the request was sent, on the `performance` clock. */
@@ -21,8 +21,8 @@ interface View {
 export class Watcher {
   readonly #emit: Emit;
   /** The latest poll result of each server, by address. The status of an unresponsive server is null. */
-  readonly #views = new Map<string, View>();
-  readonly #lost = new Set<string>();
+  readonly #pollResults = new Map<string, PollResult>();
+  readonly #unresponsiveAddresses = new Set<string>();
   #leader: string | null = null;
   #term = 0;
 
@@ -36,32 +36,34 @@ export class Watcher {
   }
 
   /**
-   * Returns the servers that have not yet confirmed the current leader in response to a request sent after `sinceMs`.
+   * Returns the servers that have not yet confirmed the current leader in response to a request sent after `cacheAgeMs`.
    */
   unconfirmed(sinceMs: number): string[] {
-    return [...this.#views.values()].flatMap(({ id, status, sentAtMs }) => {
-      const isBack = status !== null && sentAtMs >= sinceMs && status.leader === this.#leader;
-      return isBack ? [] : [id];
+    return [...this.#pollResults.values()].flatMap(({ id, status, sentAtMs }) => {
+      const hasConfirmed = status !== null && sentAtMs >= sinceMs && status.leader === this.#leader;
+      return hasConfirmed ? [] : [id];
     });
   }
 
   /** Records the response to a request sent at `sentAtMs`. `status` is null after a timeout. */
   observe(address: string, status: ServerStatus | null, sentAtMs: number): void {
-    const before = this.#views.get(address);
+    const before = this.#pollResults.get(address);
     const id = status?.node ?? before?.id ?? address;
-    this.#views.set(address, { id, status, sentAtMs });
+    this.#pollResults.set(address, { id, status, sentAtMs });
     if (status === null && before?.status != null) {
-      this.#lost.add(address);
+      this.#unresponsiveAddresses.add(address);
       this.#emit('node-lost', `${id} is down`, { node: id });
     }
-    if (status !== null && this.#lost.delete(address)) {
+    if (status !== null && this.#unresponsiveAddresses.delete(address)) {
       this.#emit('node-back', `${id} is up`, { node: id });
     }
     this.#updateLeader();
   }
 
   #updateLeader(): void {
-    const statuses = [...this.#views.values()].flatMap(({ status }) => (status === null ? [] : [status]));
+    const statuses = [...this.#pollResults.values()].flatMap(({ status }) =>
+      status === null ? [] : [status],
+    );
     const term = Math.max(this.#term, ...statuses.map((status) => status.term));
     const leader = statuses.find((status) => status.term === term && status.leader !== null)?.leader ?? null;
     if (leader !== null && (leader !== this.#leader || term !== this.#term)) {

@@ -16,7 +16,7 @@ export interface WorkloadOptions {
   /** How many clients work at once. */
   readonly clients: number;
   /** Prefix of the client names, such as `lab client`. Each client's number is appended. */
-  readonly title: string;
+  readonly namePrefix: string;
   /** The range of the random pause between a client's operations, which keeps the machine responsive. */
   readonly pauseMs: readonly [number, number];
   /** Determines each client's operations and pauses. Their interleaving still depends on timing. */
@@ -36,9 +36,9 @@ export async function createLogs(
   timeoutMs = REQUEST_TIMEOUT_MS,
 ): Promise<void> {
   await using client = await connectTo(access, timeoutMs);
-  const present = new Set((await client.logs.list()).map((log) => log.name));
+  const existingLogs = new Set((await client.logs.list()).map((log) => log.name));
   for (const [guard, logs] of Object.entries(locks)) {
-    for (const log of logs) if (!present.has(log)) await client.logs.create(log, { guard });
+    for (const log of logs) if (!existingLogs.has(log)) await client.logs.create(log, { guard });
   }
 }
 
@@ -72,8 +72,8 @@ export class Workload {
   }
 
   async #work(number: number, prng: Prng): Promise<void> {
-    const { access, history, names, title, pauseMs, signal } = this.#options;
-    const client = await connectTo(access, REQUEST_TIMEOUT_MS, { name: `${title} ${number}` });
+    const { access, history, names, namePrefix, pauseMs, signal } = this.#options;
+    const client = await connectTo(access, REQUEST_TIMEOUT_MS, { name: `${namePrefix} ${number}` });
     try {
       const options = { client, recorder: history, names, mix: MIX, ends: this.#ends, prng };
       let worker = new Worker(options);

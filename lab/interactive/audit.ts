@@ -17,7 +17,7 @@ import type { History } from '../clients/history.ts';
 import { withoutOwnSettings } from '../local/child.ts';
 
 /** Delay between the last fault and the check, which lets requests sent during the fault complete. */
-const SETTLED_MS = 2_000;
+const CHECK_DELAY_MS = 2_000;
 /** The checker runs at a lower priority than the clients. */
 const NICE = 10;
 
@@ -51,7 +51,7 @@ export async function checkSoFar(
     setPriority(child.pid, NICE);
     const [output] = await Promise.all([
       text(child.stdout),
-      pipeline(Readable.from(history.soFar()), child.stdin),
+      pipeline(Readable.from(history.streamSoFar()), child.stdin),
     ]);
     return JSON.parse(output) as CheckResult;
   } catch {
@@ -63,12 +63,12 @@ export class Audit {
   readonly #checker: Checker;
   readonly #emit: (result: CheckResult, message: string) => void;
   #isCheckDue = false;
-  #disturbedAtMs = Number.NEGATIVE_INFINITY;
-  #seenAtMs = Number.NEGATIVE_INFINITY;
+  #lastFaultAtMs = Number.NEGATIVE_INFINITY;
+  #observedAtMs = Number.NEGATIVE_INFINITY;
   /** The leader and the unresponsive servers at the last observation. Null until the cluster is first healthy. */
-  #seen: string | null = null;
+  #clusterState: string | null = null;
   #runningCheck: Promise<void> | null = null;
-  #last: CheckResult | null = null;
+  #lastResult: CheckResult | null = null;
 
   constructor(checker: Checker, emit: (result: CheckResult, message: string) => void) {
     this.#checker = checker;
@@ -80,7 +80,7 @@ export class Audit {
    */
   get state(): 'settled' | 'due' | 'checking' | 'failed' {
     if (this.#runningCheck !== null) return 'checking';
-    if (this.#last?.verdict === 'not-linearizable') return 'failed';
+    if (this.#lastResult?.verdict === 'not-linearizable') return 'failed';
     return this.#isCheckDue ? 'due' : 'settled';
   }
 
@@ -94,30 +94,32 @@ export class Audit {
     nowMs: number,
   ): void {
     const unresponsive = nodes.filter(({ role }) => role === 'unknown').map(({ id }) => id);
-    const seen = [leader, ...unresponsive].join(' ');
+    const clusterState = [leader, ...unresponsive].join(' ');
     // The checker itself can stall a slow machine. Counting that as a fault would trigger checks forever.
-    const isChanged = this.#seen !== null && seen !== this.#seen && this.#runningCheck === null;
+    const isChanged =
+      this.#clusterState !== null && clusterState !== this.#clusterState && this.#runningCheck === null;
     const hasFault = faults.length > 0 || isChanged;
-    if ((leader !== null && unresponsive.length === 0) || this.#seen !== null) this.#seen = seen;
+    if ((leader !== null && unresponsive.length === 0) || this.#clusterState !== null)
+      this.#clusterState = clusterState;
     if (hasFault) {
       this.#isCheckDue = true;
-      if (this.#last?.verdict !== 'not-linearizable') this.#last = null;
+      if (this.#lastResult?.verdict !== 'not-linearizable') this.#lastResult = null;
     }
-    if (hasFault || leader === null || isScenarioRunning) this.#disturbedAtMs = nowMs;
-    this.#seenAtMs = nowMs;
+    if (hasFault || leader === null || isScenarioRunning) this.#lastFaultAtMs = nowMs;
+    this.#observedAtMs = nowMs;
   }
 
   /** Records a fault outside the cluster, such as a paused client. */
   recordClientFault(nowMs: number): void {
     this.#isCheckDue = true;
-    if (this.#last?.verdict !== 'not-linearizable') this.#last = null;
-    this.#disturbedAtMs = nowMs;
+    if (this.#lastResult?.verdict !== 'not-linearizable') this.#lastResult = null;
+    this.#lastFaultAtMs = nowMs;
   }
 
   /** Runs a check if one is due, and resolves when it is done. */
   async checkIfDue(): Promise<void> {
     // A fault counts as ended only once that was observed: the agent may be down, or the machine suspended.
-    const isDue = this.#isCheckDue && this.#seenAtMs - this.#disturbedAtMs >= SETTLED_MS;
+    const isDue = this.#isCheckDue && this.#observedAtMs - this.#lastFaultAtMs >= CHECK_DELAY_MS;
     if (isDue && this.#runningCheck === null) await this.#check();
   }
 
@@ -128,7 +130,7 @@ export class Audit {
   }
 
   #check(): Promise<void> {
-    if (this.#last?.verdict === 'not-linearizable') return Promise.resolve();
+    if (this.#lastResult?.verdict === 'not-linearizable') return Promise.resolve();
     this.#isCheckDue = false;
     this.#runningCheck = this.#runCheck().finally(() => {
       this.#runningCheck = null;
@@ -141,25 +143,25 @@ export class Audit {
     const result = first?.verdict === 'not-linearizable' ? await this.#checker() : first;
     if (result === null) return;
     // If another fault started in the meantime, this result is already outdated.
-    if (!this.#isCheckDue || result.verdict === 'not-linearizable') this.#last = result;
+    if (!this.#isCheckDue || result.verdict === 'not-linearizable') this.#lastResult = result;
     this.#emit(result, describeResult(result));
   }
 
   /** Returns the status for the console. `work` describes the workload. */
   report(work: string): Pick<ScenarioView, 'state' | 'text' | 'violations'> {
-    if (this.#last !== null) {
+    if (this.#lastResult !== null) {
       const states = { linearizable: 'passed', 'not-linearizable': 'failed', unknown: 'unknown' } as const;
-      const { verdict } = this.#last;
+      const { verdict } = this.#lastResult;
       const violations = verdict === 'not-linearizable' ? 1 : 0;
-      return { state: states[verdict], text: describeResult(this.#last), violations };
+      return { state: states[verdict], text: describeResult(this.#lastResult), violations };
     }
-    const next =
+    const checkStatus =
       this.#runningCheck !== null
         ? 'checking the history'
         : this.#isCheckDue
           ? 'the history will be checked when the fault ends'
           : 'the history is checked after each fault';
-    return { state: 'running', text: `${work}; ${next}`, violations: 0 };
+    return { state: 'running', text: `${work}; ${checkStatus}`, violations: 0 };
   }
 }
 

@@ -71,13 +71,13 @@ export class HolderPause {
         () => holder.token,
         (granted) => ({ token: granted }),
       );
-      const { awake } = holder.stop();
+      const { resumed } = holder.stop();
       this.paused = { lock, token, client: name };
       onChange();
-      await awake;
+      await resumed;
       this.paused = null;
       onChange();
-      if (!signal.aborted) await writeLate(access, history, { client, lock, log, token });
+      if (!signal.aborted) await appendWithStaleToken(access, history, { client, lock, log, token });
     } finally {
       this.paused = null;
       signal.removeEventListener('abort', end);
@@ -87,7 +87,7 @@ export class HolderPause {
 }
 
 /** Appends with the stale token, like a program that ignores its lease. The servers must refuse the write. */
-async function writeLate(
+async function appendWithStaleToken(
   access: Access,
   history: History,
   { client, lock, log, token }: { client: number; lock: string; log: string; token: number },

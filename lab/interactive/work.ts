@@ -19,11 +19,11 @@ import type { Lab } from '../local/with-lab.ts';
 import { Audit, checkSoFar } from './audit.ts';
 import { HolderPause } from './holder-pause.ts';
 
-const CLIENTS = 6;
+const CLIENT_COUNT = 6;
 /** The pause between a client's operations. It is long, because a lab may run in the background for days. */
-const PAUSE_MS = [50, 250] as const;
-const TITLE = 'lab client';
-const WORKLOAD_DESCRIPTION = `${CLIENTS} clients lock, append, read and change keys`;
+const THINK_TIME_MS = [50, 250] as const;
+const CLIENT_NAME_PREFIX = 'lab client';
+const WORKLOAD_DESCRIPTION = `${CLIENT_COUNT} clients lock, append, read and change keys`;
 /**
  * The history is rotated at this size if no check is outstanding. That is about 20 minutes of work, which takes a few
  * seconds to check.
@@ -34,13 +34,13 @@ const LINES_MAX = 1_000_000;
 /** Prefix of all lock, log and key names of the lab's clients. */
 const PREFIX = 'lab-';
 /** How often the lab reports the workload's status to the agents, and thus to the console. */
-const REPORT_MS = 1_000;
+const REPORT_INTERVAL_MS = 1_000;
 /** How often the lab prints the throughput. */
 const RATE_INTERVAL_MS = 10_000;
 /** How long the clients may take to finish their operations in flight. */
-const DRAIN_MS_MAX = 5_000;
+const DRAIN_TIMEOUT_MS = 5_000;
 /** Timeout of each request that prepares a new history. The clients continue meanwhile, but status reports pause. */
-const PREPARE_MS_MAX = 3_000;
+const PREPARE_TIMEOUT_MS = 3_000;
 
 /** Receives the workload's status. */
 export interface StatusBoard {
@@ -67,7 +67,7 @@ export interface WorkOptions {
  * not write to these names: their writes are not in the history, and would look like violations.
  */
 function namesOf(history: number): Names {
-  const name = (what: string): string => `${PREFIX}${history}-${what}`;
+  const name = (suffix: string): string => `${PREFIX}${history}-${suffix}`;
   return {
     locks: {
       [name('files')]: ['file_0', 'file_1', 'file_2', 'file_3'].map(name),
@@ -89,18 +89,18 @@ class Work {
   readonly #holderPause: HolderPause;
   #history: History;
   /** The number of the current history, starting at 1. */
-  #number = 1;
+  #historyNumber = 1;
   #lastRate = { operations: 0, atMs: performance.now() };
 
   constructor(options: WorkOptions) {
     this.#options = options;
-    const { lab, stop, hurry = stop, board } = options;
-    this.#history = this.#begin();
+    const { lab, stop, hurry: forceStop = stop, board } = options;
+    this.#history = this.#openHistory();
     this.#audit = new Audit(
-      () => checkSoFar(this.#history, lab.entry, hurry),
+      () => checkSoFar(this.#history, lab.entry, forceStop),
       ({ verdict }, message) => {
-        const where = verdict === 'linearizable' ? '' : `; bramble check ${lab.historyFile} shows more`;
-        lab.printer.emit('verdict', `checked: ${message}${where}`, { verdict });
+        const hint = verdict === 'linearizable' ? '' : `; bramble check ${lab.historyFile} shows more`;
+        lab.printer.emit('verdict', `checked: ${message}${hint}`, { verdict });
       },
     );
     board.audit = this.#audit;
@@ -108,7 +108,7 @@ class Work {
       access: lab.access,
       entry: lab.entry,
       signal: stop,
-      name: `${TITLE} ${CLIENTS + 1}`,
+      name: `${CLIENT_NAME_PREFIX} ${CLIENT_COUNT + 1}`,
       onChange: () => {
         this.#audit.recordClientFault(performance.now());
         void this.#report();
@@ -122,7 +122,7 @@ class Work {
     while (!stop.aborted) {
       await this.#untilReady();
       if (stop.aborted) break;
-      if (this.#number === 1) lab.printer.emit('workload', WORKLOAD_DESCRIPTION);
+      if (this.#historyNumber === 1) lab.printer.emit('workload', WORKLOAD_DESCRIPTION);
       await this.#runClients();
       if (stop.aborted) break;
       if (this.#audit.state === 'failed') return this.#holdVerdict();
@@ -134,13 +134,13 @@ class Work {
 
   /** Runs the outstanding check if the lab was stopped during a fault or before its verdict. */
   async #finalCheck(): Promise<void> {
-    const { lab, stop, hurry = stop } = this.#options;
-    if (hurry.aborted || !['due', 'checking'].includes(this.#audit.state)) return;
+    const { lab, stop, hurry: forceStop = stop } = this.#options;
+    if (forceStop.aborted || !['due', 'checking'].includes(this.#audit.state)) return;
     lab.printer.emit('checking', 'checking the history; press Ctrl-C again to skip the check');
     await this.#audit.finish();
   }
 
-  #begin(): History {
+  #openHistory(): History {
     return new History(this.#options.lab.historyFile, (line) => {
       if (line.op !== 'lost') this.#counts[outcomeOf(line)]++;
       if (isAcknowledgedWrite(line)) this.#options.board.recordWrite();
@@ -154,10 +154,10 @@ class Work {
   async #untilReady(): Promise<void> {
     const { lab, stop } = this.#options;
     for (let tries = 1; !stop.aborted; tries++) {
-      const problem = await this.#prepare(this.#number);
+      const problem = await this.#prepare(this.#historyNumber);
       if (problem === null) return;
       if (tries === 1) lab.printer.emit('workload', `the clients wait: ${problem.message}`);
-      await pause(REPORT_MS, stop);
+      await pause(REPORT_INTERVAL_MS, stop);
     }
   }
 
@@ -166,12 +166,12 @@ class Work {
    * keys of history N - 2. For history 1 it deletes those that an earlier lab left behind. Resolves to the error, or to
    * null on success.
    */
-  async #prepare(number: number): Promise<BrambleError | null> {
+  async #prepare(historyNumber: number): Promise<BrambleError | null> {
     const { access } = this.#options.lab;
     try {
-      if (number === 1) await removeAll(access, PREFIX, PREPARE_MS_MAX);
-      await createLogs(access, namesOf(number), PREPARE_MS_MAX);
-      if (number > 2) await removeAll(access, `${PREFIX}${number - 2}-`, PREPARE_MS_MAX);
+      if (historyNumber === 1) await removeAll(access, PREFIX, PREPARE_TIMEOUT_MS);
+      await createLogs(access, namesOf(historyNumber), PREPARE_TIMEOUT_MS);
+      if (historyNumber > 2) await removeAll(access, `${PREFIX}${historyNumber - 2}-`, PREPARE_TIMEOUT_MS);
       return null;
     } catch (error) {
       if (error instanceof BrambleError) return error;
@@ -186,16 +186,16 @@ class Work {
     const workload = new Workload({
       access: lab.access,
       history: this.#history,
-      names: namesOf(this.#number),
-      clients: CLIENTS,
-      title: TITLE,
-      pauseMs: PAUSE_MS,
-      seed: this.#number,
+      names: namesOf(this.#historyNumber),
+      clients: CLIENT_COUNT,
+      namePrefix: CLIENT_NAME_PREFIX,
+      pauseMs: THINK_TIME_MS,
+      seed: this.#historyNumber,
       signal: AbortSignal.any([stop, stopClients.signal]),
     });
     workload.start();
     while (!stop.aborted) {
-      await pause(REPORT_MS, stop);
+      await pause(REPORT_INTERVAL_MS, stop);
       if (stop.aborted) break;
       void this.#audit.checkIfDue();
       await this.#report();
@@ -203,12 +203,12 @@ class Work {
       if (!this.#isRotationDue() || this.#holderPause.isInProgress) continue;
       if (this.#history.lines >= LINES_MAX) break;
       // If the cluster fails while the next logs are created, the clients continue with this history.
-      if ((await this.#prepare(this.#number + 1)) === null && this.#isRotationDue()) break;
+      if ((await this.#prepare(this.#historyNumber + 1)) === null && this.#isRotationDue()) break;
     }
     stopClients.abort();
     // The clients may be waiting for a response that never arrives.
     const drained = new AbortController();
-    await Promise.race([workload.ended(), pause(DRAIN_MS_MAX, drained.signal)]);
+    await Promise.race([workload.ended(), pause(DRAIN_TIMEOUT_MS, drained.signal)]);
     drained.abort();
     await this.#holderPause.waitUntilEnded();
     await this.#history.close();
@@ -216,7 +216,7 @@ class Work {
 
   /** Reports the workload's status, and pauses a holder if a user has requested it. */
   async #report(): Promise<void> {
-    const { locks } = namesOf(this.#number);
+    const { locks } = namesOf(this.#historyNumber);
     const { paused, isInProgress } = this.#holderPause;
     const lock = await this.#options.board.report({
       ...this.#audit.report(WORKLOAD_DESCRIPTION),
@@ -240,8 +240,8 @@ class Work {
   #rotate(): void {
     const { historyFile, printer } = this.#options.lab;
     const before = rotateHistory(historyFile);
-    this.#history = this.#begin();
-    this.#number++;
+    this.#history = this.#openHistory();
+    this.#historyNumber++;
     // A fault that is still active will be checked against the new history only.
     const uncheckedNote = this.#audit.state === 'due' ? ', not checked since the last fault began' : '';
     const text = `started a new history to keep checks fast; the previous one is ${before}${uncheckedNote}`;
@@ -267,7 +267,7 @@ class Work {
     lab.printer.emit('workload', 'the history is full: the clients have stopped, the cluster keeps running');
     while (!stop.aborted) {
       await board.report({ ...this.#audit.report(WORKLOAD_DESCRIPTION), operations: { ...this.#counts } });
-      await pause(REPORT_MS, stop);
+      await pause(REPORT_INTERVAL_MS, stop);
     }
   }
 }

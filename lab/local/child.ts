@@ -10,9 +10,9 @@ import process from 'node:process';
 import { PARENT_PIPE_VARIABLE, spawnSelf } from '../../core/cli/index.ts';
 
 /** The process must be ready within this time; recovering a large log takes a while. */
-const READY_MS_MAX = 60_000;
+const READY_TIMEOUT_MS = 60_000;
 /** The process must stop cleanly within this time, or it is killed. */
-const STOP_MS_MAX = 5_000;
+const STOP_TIMEOUT_MS = 5_000;
 
 export interface ChildOptions {
   readonly entry: string | null;
@@ -27,7 +27,7 @@ export interface ChildOptions {
   /** The file that gets the process's stderr. */
   readonly logFile: string;
   /** Called on an unexpected exit after the process was ready. `cause` is `with code 1` or `by SIGKILL`. */
-  readonly onEnd: (how: string) => void;
+  readonly onEnd: (cause: string) => void;
 }
 
 /** The process did not become ready; the message says why. */
@@ -60,12 +60,12 @@ export class Child {
 
   /** Starts the process and waits for its `listening` event. */
   async start(): Promise<void> {
-    const { what, args, env = {}, entry, hold, logFile, onEnd } = this.#options;
+    const { what: name, args, env = {}, entry, hold: folderPipe, logFile, onEnd } = this.#options;
     this.#isStopping = false;
     this.#log ??= createWriteStream(logFile, { flags: 'a' });
     const log = this.#log;
     const child = spawnSelf(entry, args, {
-      stdio: ['pipe', 'pipe', 'pipe', hold ?? 'ignore'],
+      stdio: ['pipe', 'pipe', 'pipe', folderPipe ?? 'ignore'],
       env: withoutOwnSettings({ ...env, [PARENT_PIPE_VARIABLE]: '1' }),
       // A terminal's Ctrl-C must reach only the lab, which stops its processes in order.
       detached: true,
@@ -80,8 +80,8 @@ export class Child {
     await new Promise<void>((resolve, reject) => {
       let ready = false;
       const timer = setTimeout(
-        () => reject(new StartError(`The ${what} was not ready in time`)),
-        READY_MS_MAX,
+        () => reject(new StartError(`The ${name} was not ready in time`)),
+        READY_TIMEOUT_MS,
       );
       readLines(child.stdout, (line) => {
         if (!line.includes('"listening"')) return;
@@ -92,9 +92,9 @@ export class Child {
       child.on('error', reject);
       child.on('close', (code, signal) => {
         clearTimeout(timer);
-        const how = signal === null ? `with code ${code}` : `by ${signal}`;
-        reject(new StartError(`The ${what} ended ${how}: ${lastLine}`, signal));
-        if (ready && this.#process === child && !this.#isStopping) onEnd(how);
+        const cause = signal === null ? `with code ${code}` : `by ${signal}`;
+        reject(new StartError(`The ${name} ended ${cause}: ${lastLine}`, signal));
+        if (ready && this.#process === child && !this.#isStopping) onEnd(cause);
       });
     });
   }
@@ -107,7 +107,7 @@ export class Child {
       const exited = new Promise<void>((resolve) => child.on('exit', () => resolve()));
       child.kill('SIGTERM');
       child.kill('SIGCONT');
-      const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
+      const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
       await exited;
       clearTimeout(timer);
     }
@@ -126,11 +126,11 @@ export function withoutOwnSettings(extra: Readonly<Record<string, string>> = {})
 }
 
 export function readLines(stream: NodeJS.ReadableStream | null, onLine: (line: string) => void): void {
-  let rest = '';
+  let partialLine = '';
   stream?.setEncoding('utf8');
   stream?.on('data', (text: string) => {
-    const lines = (rest + text).split('\n');
-    rest = lines.pop() as string;
+    const lines = (partialLine + text).split('\n');
+    partialLine = lines.pop() as string;
     for (const line of lines) onLine(line);
   });
 }

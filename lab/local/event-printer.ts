@@ -7,13 +7,13 @@ export class EventPrinter {
   readonly #json: boolean;
   readonly #startedAt = performance.now();
   /** Events buffered until the lab's description, which must come first, is printed. Null afterwards. */
-  #early: (() => void)[] | null;
+  #bufferedEvents: (() => void)[] | null;
 
-  /** If `buffered` is true, events are held back until `begin` is called. */
+  /** If `later` is true, events are held back until `begin` is called. */
   constructor(context: Context, options: { readonly later: boolean } = { later: false }) {
     this.#context = context;
     this.#json = context.settings.switch('json');
-    this.#early = options.later ? [] : null;
+    this.#bufferedEvents = options.later ? [] : null;
   }
 
   readonly emit = (event: string, text: string, fields: Readonly<Record<string, unknown>> = {}): void => {
@@ -24,8 +24,8 @@ export class EventPrinter {
       if (this.#json) void output.json({ event, seconds: Number(seconds), text, ...fields });
       else void output.line(line);
     };
-    if (this.#early === null) emit();
-    else this.#early.push(emit);
+    if (this.#bufferedEvents === null) emit();
+    else this.#bufferedEvents.push(emit);
   };
 
   /** Prints `object` with --json and `lines` otherwise, followed by the buffered events. */
@@ -33,7 +33,7 @@ export class EventPrinter {
     const { output } = this.#context;
     if (this.#json) await output.json(object);
     else for (const line of lines) await output.line(line);
-    for (const emit of this.#early ?? []) emit();
-    this.#early = null;
+    for (const emit of this.#bufferedEvents ?? []) emit();
+    this.#bufferedEvents = null;
   }
 }

@@ -46,8 +46,8 @@ export function makeFolder(): TemporaryFolder {
   cleaner.on('error', () => {});
   cleaner.unref();
   if (cleaner.pid === undefined) return { directory, hold: null };
-  const hold = cleaner.stdin as Socket;
-  hold.on('error', () => {});
-  hold.unref();
-  return { directory, hold };
+  const folderPipe = cleaner.stdin as Socket;
+  folderPipe.on('error', () => {});
+  folderPipe.unref();
+  return { directory, hold: folderPipe };
 }

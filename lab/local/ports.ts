@@ -8,11 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 export const PORT_DEFAULT = 7_710;
 /** The size of the port range that is searched. */
-const PORTS_TRIED = 500;
+const PORT_RANGE_SIZE = 500;
 const HOST = '127.0.0.1';
 const FILE_NAME = 'ports.json';
 /** How long the processes of a killed lab may take to exit. */
-const ENDING_MS_MAX = 10_000;
+const EXIT_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 200;
 
 /**
@@ -34,7 +34,7 @@ export function savePorts(directory: string, ports: readonly number[]): void {
  */
 export async function freePorts(first: number, count: number): Promise<number[]> {
   const ports: number[] = [];
-  const end = Math.min(first + PORTS_TRIED, 65_536);
+  const end = Math.min(first + PORT_RANGE_SIZE, 65_536);
   for (let port = first; port < end && ports.length < count; port++) {
     if (await isFree(port)) ports.push(port);
   }
@@ -43,7 +43,7 @@ export async function freePorts(first: number, count: number): Promise<number[]>
 
 /** Waits until these ports are free. Resolves to false if another program keeps one of them. */
 export async function untilFree(ports: readonly number[]): Promise<boolean> {
-  for (let waitedMs = 0; waitedMs < ENDING_MS_MAX; waitedMs += POLL_INTERVAL_MS) {
+  for (let waitedMs = 0; waitedMs < EXIT_TIMEOUT_MS; waitedMs += POLL_INTERVAL_MS) {
     if ((await Promise.all(ports.map(isFree))).every(Boolean)) return true;
     await sleep(POLL_INTERVAL_MS);
   }
@@ -55,29 +55,29 @@ export async function isFree(port: number): Promise<boolean> {
 }
 
 function isFreeForUdp(port: number): Promise<boolean> {
-  return new Promise((done, fail) => {
+  return new Promise((resolve, reject) => {
     const socket = createSocket('udp4');
     socket.once('error', (error) => {
       socket.close();
-      settle(error, done, fail);
+      settle(error, resolve, reject);
     });
-    socket.bind(port, HOST, () => socket.close(() => done(true)));
+    socket.bind(port, HOST, () => socket.close(() => resolve(true)));
   });
 }
 
 function isFreeForTcp(port: number): Promise<boolean> {
-  return new Promise((done, fail) => {
+  return new Promise((resolve, reject) => {
     const server = createServer();
-    server.once('error', (error) => settle(error, done, fail));
-    server.listen(port, HOST, () => server.close(() => done(true)));
+    server.once('error', (error) => settle(error, resolve, reject));
+    server.listen(port, HOST, () => server.close(() => resolve(true)));
   });
 }
 
 function settle(
   error: NodeJS.ErrnoException,
-  done: (free: boolean) => void,
-  fail: (error: Error) => void,
+  resolve: (free: boolean) => void,
+  reject: (error: Error) => void,
 ): void {
-  if (error.code === 'EADDRINUSE' || error.code === 'EACCES') done(false);
-  else fail(error);
+  if (error.code === 'EADDRINUSE' || error.code === 'EACCES') resolve(false);
+  else reject(error);
 }

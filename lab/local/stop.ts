@@ -8,13 +8,13 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export class Stop {
   readonly #controller = new AbortController();
-  readonly #hurry = new AbortController();
+  readonly #forceStop = new AbortController();
   #receivedSignal: NodeJS.Signals | null = null;
   #failure: string | null = null;
   #isStdoutClosed = false;
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     // After a single Ctrl-C, the final check may still run.
-    if (this.#receivedSignal !== null || signal !== 'SIGINT') this.#hurry.abort();
+    if (this.#receivedSignal !== null || signal !== 'SIGINT') this.#forceStop.abort();
     this.#receivedSignal ??= signal;
     this.#controller.abort();
   };
@@ -30,7 +30,7 @@ export class Stop {
 
   /** Aborts when shutdown must not wait any longer: on a second Ctrl-C, or on any other reason to stop. */
   get hurry(): AbortSignal {
-    return this.#hurry.signal;
+    return this.#forceStop.signal;
   }
 
   /** The fatal error's message, or null. */
@@ -46,16 +46,16 @@ export class Stop {
       : EXIT.signalBase + constants.signals[this.#receivedSignal ?? 'SIGINT'];
   }
 
-  fail(what: string): void {
-    this.#failure ??= what;
-    this.#hurry.abort();
+  fail(message: string): void {
+    this.#failure ??= message;
+    this.#forceStop.abort();
     this.#controller.abort();
   }
 
   /** Call this when stdout is closed (`| head`), because nobody could read the verdict. */
   readonly onStdoutClosed = (): void => {
     this.#isStdoutClosed = true;
-    this.#hurry.abort();
+    this.#forceStop.abort();
     this.#controller.abort();
   };
 
@@ -68,9 +68,9 @@ export class Stop {
 export function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((done) => {
     if (signal.aborted) return done();
-    const alive = setInterval(() => {}, 60_000);
+    const keepAliveTimer = setInterval(() => {}, 60_000);
     signal.addEventListener('abort', () => {
-      clearInterval(alive);
+      clearInterval(keepAliveTimer);
       done();
     });
   });

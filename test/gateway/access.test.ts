@@ -5,7 +5,12 @@ import { Access, checkScope, isInScope } from '../../gateway/access.ts';
 import { Problem } from '../../gateway/problem.ts';
 import { ANONYMOUS, type Principal, parseTokens } from '../../gateway/tokens.ts';
 
-const sensor: Principal = { name: 'sensor', isNamed: true, may: ['write'], prefixes: ['home/', 'home-'] };
+const sensor: Principal = {
+  name: 'sensor',
+  isAuthenticated: true,
+  may: ['write'],
+  prefixes: ['home/', 'home-'],
+};
 const isOwnName = (host: string): boolean => host === '10.0.0.1:7780';
 const open = new Access({ tokens: null, isOwnName });
 const closed = new Access({ tokens: { find: (token) => (token === 'right' ? sensor : null) }, isOwnName });
@@ -152,5 +157,5 @@ test('parseTokens: an error says what is wrong, and never quotes a secret', (t) 
     t.notRegex(error?.message ?? '', /0123456789abcdef/);
   }
   const [[, holder] = []] = parseTokens('{"a":{"token":"0123456789abcdef"}}', 'FILE');
-  t.deepEqual(holder, { name: 'a', isNamed: true, may: ['read', 'write'], prefixes: null });
+  t.deepEqual(holder, { name: 'a', isAuthenticated: true, may: ['read', 'write'], prefixes: null });
 });

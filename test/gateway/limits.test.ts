@@ -17,12 +17,12 @@ test('LeaseStreams: a connection that is seen closed after a stall may have brok
   });
   clock.advance(5_000);
   const start = now();
-  t.is(streams.brokeAt(), start);
+  t.is(streams.earliestDisconnectAt(), start);
   stalledMs = 8_000;
   clock.advance(200);
-  t.is(streams.brokeAt(), start);
+  t.is(streams.earliestDisconnectAt(), start);
   clock.advance(1_000);
-  t.is(streams.brokeAt(), now());
+  t.is(streams.earliestDisconnectAt(), now());
 });
 
 test('LeaseStreams: only the newest stream of a lease may release it', (t) => {
@@ -34,11 +34,11 @@ test('LeaseStreams: only the newest stream of a lease may release it', (t) => {
 test('Listings: over the budget, only the oldest listing and small ones continue', (t) => {
   const listings = new Listings();
   const [oldest, newer] = [new AbortController(), new AbortController()];
-  listings.count(oldest.signal, 200e6);
-  listings.count(newer.signal, 1e3);
-  t.throws(() => listings.count(newer.signal, 1e6), { message: /Too many large listings/ });
+  listings.account(oldest.signal, 200e6);
+  listings.account(newer.signal, 1e3);
+  t.throws(() => listings.account(newer.signal, 1e6), { message: /Too many large listings/ });
   oldest.abort();
-  t.notThrows(() => listings.count(newer.signal, 200e6));
+  t.notThrows(() => listings.account(newer.signal, 200e6));
 });
 
 test('LeaseAcquires: a release waits for an abandoned acquire, and not for one whose client waits', async (t) => {
@@ -47,7 +47,7 @@ test('LeaseAcquires: a release waits for an abandoned acquire, and not for one w
   const order: string[] = [];
   void acquires.track('a', () => false, new Promise(() => {}));
   void acquires.track('a', () => true, abandoned.promise);
-  const released = acquires.abandoned('a').then(() => order.push('release'));
+  const released = acquires.waitForAbandoned('a').then(() => order.push('release'));
   await new Promise(setImmediate);
   order.push('acquire');
   abandoned.resolve();

@@ -6,7 +6,7 @@ import { GatewayMetrics } from '../../gateway/metrics.ts';
 import { openApi } from '../../gateway/openapi.ts';
 import { allRoutes } from '../../gateway/run-gateway.ts';
 
-const routes = allRoutes({ version: '1.2.3', isOpen: true, numbers: new GatewayMetrics() });
+const routes = allRoutes({ version: '1.2.3', isOpen: true, metrics: new GatewayMetrics() });
 
 test('openApi: a valid description with every route of the table', async (t) => {
   const description = openApi(routes, { version: '1.2.3', isOpen: true }) as {

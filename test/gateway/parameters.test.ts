@@ -10,7 +10,7 @@ import type { Form } from '../../gateway/route-spec.ts';
 import { ANONYMOUS, type Principal } from '../../gateway/tokens.ts';
 
 test('holderOptions: names the holder by its token and its client header, or else by its user agent', (t) => {
-  const thermostat: Principal = { ...ANONYMOUS, name: 'thermostat', isNamed: true };
+  const thermostat: Principal = { ...ANONYMOUS, name: 'thermostat', isAuthenticated: true };
   const curl = { 'user-agent': 'curl/8.5.0 (x86_64)' };
   const firefox = { 'user-agent': 'Mozilla/5.0 (X11; Linux aarch64) Firefox/140.0' };
   const zoe = { 'bramble-client': Buffer.from('Zoë').toString('latin1') };
@@ -25,18 +25,24 @@ test('holderOptions: names the holder by its token and its client header, or els
     [{ 'bramble-client': 'x'.repeat(100) }, thermostat, `${'x'.repeat(51)} (thermostat)`],
   ];
   for (const [headers, holder, name] of cases) {
-    const request = { headers, query: '', repeated: [] } as unknown as Request;
+    const request = { headers, query: '', repeatedHeaders: [] } as unknown as Request;
     const route = { parameters: [CLIENT] } as unknown as Route;
-    const call = new Call({ route, request, names: {}, parts: {} as Components, principal: holder });
+    const call = new Call({
+      route,
+      request,
+      pathParameters: {},
+      components: {} as Components,
+      principal: holder,
+    });
     t.is(holderOptions(call).holder, name, JSON.stringify(headers));
   }
 });
 
 test('negotiate: the most specific range gives a form its quality', (t) => {
   const forms: Form[] = [
-    { word: 'text', type: 'text/plain', help: '' },
-    { word: 'events', type: 'text/event-stream', help: '' },
-    { word: 'json', type: 'application/json', help: '', losesTies: true },
+    { name: 'text', type: 'text/plain', help: '' },
+    { name: 'events', type: 'text/event-stream', help: '' },
+    { name: 'json', type: 'application/json', help: '', losesTies: true },
   ];
   const cases: [string | undefined, string | undefined][] = [
     [undefined, 'text'],
@@ -48,5 +54,5 @@ test('negotiate: the most specific range gives a form its quality', (t) => {
     ['text/html, image/gif, *; q=.2, */*; q=.2', 'text'],
     ['image/png', undefined],
   ];
-  for (const [accept, word] of cases) t.is(negotiate(forms, accept)?.word, word, accept);
+  for (const [accept, word] of cases) t.is(negotiate(forms, accept)?.name, word, accept);
 });

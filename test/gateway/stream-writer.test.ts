@@ -30,19 +30,22 @@ test('the gateway keeps a reader that is seconds late, and cuts off a thousand t
   const { clock, slow, readers } = readersBehind(1_001, 30_000);
   const [late, ...deaf] = readers;
   clock.advance(19_000);
-  t.is(slow.cut, 0);
+  t.is(slow.disconnectedCount, 0);
   late?.take();
   t.is(await late?.outcome, 'taken');
   clock.advance(1_000);
-  t.deepEqual(new Set(await Promise.all(deaf.map(({ outcome }) => outcome))), new Set(['ReaderGone']));
-  t.is(slow.cut, 1_000);
+  t.deepEqual(
+    new Set(await Promise.all(deaf.map(({ outcome }) => outcome))),
+    new Set(['ClientDisconnected']),
+  );
+  t.is(slow.disconnectedCount, 1_000);
   t.false(late?.response.destroyed);
 });
 
 test('if slow readers keep too much memory, the gateway soon cuts off as many as it must', (t) => {
   const { clock, slow, readers } = readersBehind(100, 1_048_576);
   clock.advance(1_000);
-  t.is(slow.cut, 0);
+  t.is(slow.disconnectedCount, 0);
   clock.advance(1_000);
   t.deepEqual(
     readers.flatMap(({ response }, index) => (response.destroyed ? [index] : [])),

@@ -178,11 +178,11 @@ export function takeTokenFromUrl(onNew: () => void): string {
 
 /** Preserves the other fragment parameters, such as `lecture`. */
 export function withoutToken(hash: string): string {
-  const others = hash
+  const otherParameters = hash
     .replace(/^#/, '')
     .split('&')
     .filter((parameter) => !parameter.startsWith('token='));
-  return others.join('') === '' ? '' : `#${others.join('&')}`;
+  return otherParameters.join('') === '' ? '' : `#${otherParameters.join('&')}`;
 }
 
 export function storeToken(token: string): void {

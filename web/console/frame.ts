@@ -16,7 +16,7 @@ export type FaultTarget =
   | { readonly type: 'server'; readonly node: string }
   | { readonly type: 'link'; readonly from: string; readonly to: string }
   /** All links between these servers and the others. */
-  | { readonly type: 'sides'; readonly together: readonly string[] };
+  | { readonly type: 'sides'; readonly oneSide: readonly string[] };
 
 /** A key for comparing targets. All two-sided partitions have the same key. */
 export function targetKey(target: FaultTarget): string {
@@ -26,7 +26,7 @@ export function targetKey(target: FaultTarget): string {
 
 /** Whether the selection highlights this server. */
 export function isServerSelected(selection: FaultTarget | null, node: string): boolean {
-  if (selection?.type === 'sides') return selection.together.includes(node);
+  if (selection?.type === 'sides') return selection.oneSide.includes(node);
   return selection?.type === 'server' && selection.node === node;
 }
 

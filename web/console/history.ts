@@ -8,11 +8,11 @@ import { mergeSplits } from '../../agent/faults/plan/sides.ts';
 import { addEvent, NO_ROWS, type Rows } from './events/event-rows.ts';
 
 export const RETENTION_MS = 5 * 60_000;
-const SAMPLE_EVERY_MS = 900;
+const SAMPLE_INTERVAL_MS_MIN = 900;
 /** If no server has responded for this long, the commit rate is assumed to be zero. */
 const REPORT_AGE_MS_MAX = 2_000;
 /** After a gap this long between views, the commit rate is unknown. */
-const GAP_MS = 5_000;
+const VIEW_GAP_MS = 5_000;
 /** Rejections closer together than this are merged into one timeline bar. */
 const MERGE_WINDOW_MS = 1_500;
 
@@ -102,14 +102,14 @@ function updateFaults(history: History, view: ClusterView, nowMs: number): reado
 /** Records a fault's start or end event. Either may predate the page load. */
 function withFaultEvent(
   faults: readonly FaultSpan[],
-  report: { readonly fault: FaultView; readonly atMs: number; readonly isOver: boolean },
+  report: { readonly fault: FaultView; readonly atMs: number; readonly hasEnded: boolean },
 ): readonly FaultSpan[] {
-  const { fault, atMs, isOver } = report;
+  const { fault, atMs, hasEnded } = report;
   const { id } = fault;
   // A fault that no view included has already ended, and its end event follows.
   const placeholder = { id, text: describeFault(fault), fromMs: atMs, toMs: atMs, expiresAtMs: atMs };
   const existing = faults.find((item) => item.id === id) ?? placeholder;
-  const span = isOver
+  const span = hasEnded
     ? { ...existing, toMs: atMs }
     : { ...existing, fromMs: Math.min(existing.fromMs, atMs) };
   return [...faults.filter((item) => item.id !== id), span];
@@ -132,11 +132,11 @@ function updateSamples(history: History, view: ClusterView, nowMs: number): read
   );
   const atMs = nowMs - reportAgeMs;
   const elapsedMs = last === undefined ? Number.POSITIVE_INFINITY : atMs - last.atMs;
-  if (elapsedMs < SAMPLE_EVERY_MS) return history.samples;
+  if (elapsedMs < SAMPLE_INTERVAL_MS_MIN) return history.samples;
   const highest = highestCommitIndex(view);
   const before = last?.commitIndex ?? 0;
   // A server that has just started does not know the commit index yet.
-  const isDiscontinuous = elapsedMs > GAP_MS || before === 0 || isNewCluster(history, view);
+  const isDiscontinuous = elapsedMs > VIEW_GAP_MS || before === 0 || isNewCluster(history, view);
   // When the leader is lost, the remaining servers may report a slightly lower commit index.
   const commitIndex = isDiscontinuous ? highest : Math.max(before, highest);
   const sample = {
@@ -155,10 +155,10 @@ export function applyView(history: History, view: ClusterView, nowMs: number): H
   const existing = isNewCluster(history, view)
     ? withChange(history.changes, { atMs: lastSeenMs, leader: null }, nowMs)
     : history.changes;
-  const same = existing.at(-1)?.leader === view.leader;
+  const isSameLeader = existing.at(-1)?.leader === view.leader;
   return {
     ...history,
-    changes: same ? existing : withChange(existing, { atMs: nowMs, leader: view.leader }, nowMs),
+    changes: isSameLeader ? existing : withChange(existing, { atMs: nowMs, leader: view.leader }, nowMs),
     faults: updateFaults(history, view, nowMs),
     samples: updateSamples(history, view, nowMs),
   };
@@ -202,7 +202,7 @@ export function applyEvent(history: History, event: TimelineEvent, nowMs: number
   if (events === null) return history;
   const { fault, kind, node } = event;
   if (fault !== undefined) {
-    const faults = withFaultEvent(history.faults, { fault, atMs, isOver: kind === 'healed' });
+    const faults = withFaultEvent(history.faults, { fault, atMs, hasEnded: kind === 'healed' });
     return { ...history, events, faults };
   }
   if (kind === 'append-refused') {

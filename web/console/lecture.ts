@@ -5,7 +5,7 @@ import { byId, isShortcut, setAttributes, setText } from '../shared/dom.ts';
 import type { Viewport } from './diagram/cluster-diagram.ts';
 
 const URL_PARAMETER = 'lecture';
-const KEY = 'l';
+const SHORTCUT_KEY = 'l';
 /** The diagram's font size in SVG units. The stylesheet determines its size on screen. */
 const TEXT_PIXELS = 12;
 /** From this width the timeline must fit below the diagram. Must match style/frame.css. */
@@ -13,11 +13,11 @@ const WIDE_PIXELS_MIN = 1_180;
 
 /** Preserves the other fragment parameters. */
 function withParameter(hash: string, isOn: boolean): string {
-  const others = hash
+  const otherParameters = hash
     .replace(/^#/, '')
     .split('&')
     .filter((parameter) => parameter !== URL_PARAMETER && parameter !== '');
-  return [...others, ...(isOn ? [URL_PARAMETER] : [])].join('&');
+  return [...otherParameters, ...(isOn ? [URL_PARAMETER] : [])].join('&');
 }
 
 const isRequested = (): boolean =>
@@ -49,7 +49,7 @@ export function createLecture(onChange: () => void): Lecture {
   addEventListener('popstate', show);
   addEventListener('hashchange', show);
   document.addEventListener('keydown', (event) => {
-    if (isShortcut(event, KEY)) toggle();
+    if (isShortcut(event, SHORTCUT_KEY)) toggle();
   });
   show();
   return {

@@ -29,7 +29,7 @@ import { createTimeline } from './panels/timeline.ts';
 import { Replay } from './replay/replay.ts';
 
 /** The refresh interval of countdowns. */
-const DRAW_EVERY_MS = 250;
+const DRAW_INTERVAL_MS = 250;
 
 const clock = new PageClock(() => performance.now());
 let view: ClusterView | null = null;
@@ -173,4 +173,4 @@ listen({
     if (suspended) document.title = 'bramble';
   },
 });
-setInterval(draw, DRAW_EVERY_MS);
+setInterval(draw, DRAW_INTERVAL_MS);

@@ -59,11 +59,11 @@ export interface Patch {
 }
 
 export function difference(before: string, after: string): Patch {
-  const shorter = Math.min(before.length, after.length);
+  const lengthMin = Math.min(before.length, after.length);
   let at = 0;
-  while (at < shorter && before[at] === after[at]) at += 1;
+  while (at < lengthMin && before[at] === after[at]) at += 1;
   let suffixLength = 0;
-  while (suffixLength < shorter - at && before.at(-1 - suffixLength) === after.at(-1 - suffixLength))
+  while (suffixLength < lengthMin - at && before.at(-1 - suffixLength) === after.at(-1 - suffixLength))
     suffixLength += 1;
   return {
     at,
@@ -83,9 +83,9 @@ const CONTEXT_LINES_MAX = 12;
  * because that explains the code.
  */
 function leadingContext(lines: readonly string[]): readonly string[] {
-  const near = lines.slice(-CONTEXT_LINES_MAX);
-  const comment = near.findLastIndex((line) => line.trimStart().startsWith('/**'));
-  return near.slice(comment === -1 ? -CONTEXT_LINES : comment);
+  const nearbyLines = lines.slice(-CONTEXT_LINES_MAX);
+  const comment = nearbyLines.findLastIndex((line) => line.trimStart().startsWith('/**'));
+  return nearbyLines.slice(comment === -1 ? -CONTEXT_LINES : comment);
 }
 
 /** The source lines that a mutation changes, and those around them, without their common indentation. */
@@ -109,10 +109,10 @@ function excerpt(source: string, { file, from, to }: SourceMutation): MutatedCod
       .map((line) => line.search(/\S/))
       .filter((at) => at >= 0),
   );
-  const [before = [], right = [], wrong = [], after = []] = parts.map((lines) =>
+  const [before = [], correct = [], buggy = [], after = []] = parts.map((lines) =>
     lines.map((line) => line.slice(indent)),
   );
-  return { file, line: linesBefore.length + 1, before, right, wrong, after };
+  return { file, line: linesBefore.length + 1, before, correct, buggy, after };
 }
 
 async function patches(worker: string): Promise<Record<string, Patch & MutatedCode>> {

@@ -33,7 +33,7 @@ export interface MutatedCode {
   /** The number of the first changed line. */
   readonly line: number;
   readonly before: readonly string[];
-  readonly right: readonly string[];
-  readonly wrong: readonly string[];
+  readonly correct: readonly string[];
+  readonly buggy: readonly string[];
   readonly after: readonly string[];
 }

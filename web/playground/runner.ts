@@ -8,7 +8,7 @@ export class Runner {
   isBusy = false;
   readonly #post: (message: FromWorker) => void;
   readonly #settle: (() => void) | null;
-  #play: Driver | null = null;
+  #driver: Driver | null = null;
   #untilMs = 0;
   /** The kind of event that stops the run early. */
   #seekTarget: SeekTarget | null = null;
@@ -25,13 +25,13 @@ export class Runner {
   handle(command: ToWorker): void {
     if (command.type === 'start') {
       const { start } = command;
-      this.#play =
+      this.#driver =
         start.type === 'stage'
           ? new SceneDriver(start.setting, start.interventions, this.#settle)
           : new SeedDriver(start.seed, start.faults, this.#settle);
     } else this.#commands += 1;
     if (command.type === 'act') {
-      this.#play?.act(command.actions);
+      this.#driver?.act(command.actions);
       return this.report();
     }
     this.#untilMs = command.untilMs;
@@ -40,19 +40,19 @@ export class Runner {
   }
 
   step(): void {
-    const play = this.#play;
-    if (!this.isBusy || play === null) return;
+    const driver = this.#driver;
+    if (!this.isBusy || driver === null) return;
     // If the step throws, the runner stays idle.
     this.isBusy = false;
-    this.isBusy = play.step(this.#untilMs) && (this.#seekTarget === null || !play.has[this.#seekTarget]);
+    this.isBusy = driver.step(this.#untilMs) && (this.#seekTarget === null || !driver.has[this.#seekTarget]);
     if (!this.isBusy) this.report();
   }
 
   report(): void {
-    const play = this.#play;
-    if (play === null) return;
-    const { nowMs, trace, end, interventions } = play;
+    const driver = this.#driver;
+    if (driver === null) return;
+    const { nowMs, trace, end, interventions } = driver;
     const commands = this.#commands;
-    this.#post({ isDone: !this.isBusy, commands, nowMs, trace, end, interventions, updates: play.take() });
+    this.#post({ isDone: !this.isBusy, commands, nowMs, trace, end, interventions, updates: driver.take() });
   }
 }

@@ -15,7 +15,7 @@ import { Runner } from './runner.ts';
  */
 const STEPS_PER_MESSAGE = 256;
 /** The interval between progress reports during a long replay. */
-const PROGRESS_MS = 100;
+const PROGRESS_INTERVAL_MS = 100;
 
 const scope = globalThis as unknown as {
   postMessage(message: FromWorker): void;
@@ -33,7 +33,7 @@ for (let count = 0; count < STEPS_PER_MESSAGE; count++)
   port1.addEventListener('message', () => runner.step());
 port1.addEventListener('message', () => {
   if (!runner.isBusy) return;
-  if (performance.now() - reportedAt > PROGRESS_MS) runner.report();
+  if (performance.now() - reportedAt > PROGRESS_INTERVAL_MS) runner.report();
   port2.postMessage(null);
 });
 port1.start();

@@ -38,10 +38,10 @@ export function svg<Name extends keyof SVGElementTagNameMap>(
   return element;
 }
 
-export function byId<Found extends HTMLElement = HTMLElement>(id: string): Found {
+export function byId<ElementType extends HTMLElement = HTMLElement>(id: string): ElementType {
   const element = document.getElementById(id);
   if (element === null) throw new Error(`the page has no #${id}`);
-  return element as Found;
+  return element as ElementType;
 }
 
 /** Updates the DOM only if the text differs, because a screen reader announces every change. */
@@ -70,17 +70,17 @@ export function isShortcut(event: KeyboardEvent, letter: string): boolean {
  * Maintains one child of `parent` per item, in order. An element is reused while its key exists, so keyboard focus and
  * pointer targets survive an update.
  */
-export function keyedList<Item, Kept extends Element>(
+export function keyedList<Item, ItemElement extends Element>(
   parent: Element,
   key: (item: Item) => string,
-  create: (item: Item) => Kept,
-  update: (element: Kept, item: Item) => void,
+  create: (item: Item) => ItemElement,
+  update: (element: ItemElement, item: Item) => void,
 ): (items: readonly Item[]) => void {
-  const elements = new Map<string, Kept>();
+  const elements = new Map<string, ItemElement>();
   return (items) => {
-    const wanted = new Set(items.map(key));
+    const currentKeys = new Set(items.map(key));
     for (const [name, element] of elements) {
-      if (wanted.has(name)) continue;
+      if (currentKeys.has(name)) continue;
       element.remove();
       elements.delete(name);
     }

@@ -43,14 +43,14 @@ const TIMER_RADIUS = SERVER_RADIUS + 8;
 const TIMER_LENGTH = 2 * Math.PI * TIMER_RADIUS;
 const MESSAGE_OFFSET = 8;
 /** The point on a link where a lost message disappears. */
-const LOST_AT = 0.5;
+const LOSS_PROGRESS = 0.5;
 /** The drag distance that cuts a link. */
 const CUT_DISTANCE = 40;
 const LABELS_MAX = 8;
 /** The vertical offset of a server's status line from its centre. */
-const NOTE_BELOW = SERVER_RADIUS + 24;
+const STATUS_LINE_OFFSET = SERVER_RADIUS + 24;
 /** How far a message's label moves down if there is no room above the message. */
-const LABEL_FLIP = 35;
+const LABEL_BELOW_OFFSET = 35;
 const BOLD_LETTER_WIDTH = 8.4;
 
 const boldTextBox = (text: TextBlock): Box => boundingBox(text, BOLD_LETTER_WIDTH);
@@ -167,35 +167,35 @@ export class RaftDiagram {
       [bars[0], from, to],
       [bars[1], to, from],
     ] as const) {
-      const inner = pointOn(linkSegment(a, b, MESSAGE_OFFSET - 9) as [Point, Point], LOST_AT);
-      const outer = pointOn(linkSegment(a, b, MESSAGE_OFFSET + 9) as [Point, Point], LOST_AT);
+      const inner = pointOn(linkSegment(a, b, MESSAGE_OFFSET - 9) as [Point, Point], LOSS_PROGRESS);
+      const outer = pointOn(linkSegment(a, b, MESSAGE_OFFSET + 9) as [Point, Point], LOSS_PROGRESS);
       setAttributes(bar, { x1: inner.x, y1: inner.y, x2: outer.x, y2: outer.y });
     }
   }
 
   /** Lets the user drag a link sideways like a rubber band. Dragging far enough cuts it. */
   #listenToDrag({ from, to, group, wire }: Link, straight: string): void {
-    let begin: Point | null = null;
+    let dragStart: Point | null = null;
     let dragDistance = 0;
     const [start, end] = linkSegment(from, to, 0);
     const middle = pointOn([start, end], 0.5);
     group.addEventListener('pointerdown', (event) => {
-      begin = this.#toSvgPoint(event);
+      dragStart = this.#toSvgPoint(event);
       dragDistance = 0;
       group.setPointerCapture(event.pointerId);
     });
     group.addEventListener('pointermove', (event) => {
-      if (begin === null) return;
+      if (dragStart === null) return;
       const point = this.#toSvgPoint(event);
-      const [dx, dy] = [point.x - begin.x, point.y - begin.y];
+      const [dx, dy] = [point.x - dragStart.x, point.y - dragStart.y];
       dragDistance = Math.hypot(dx, dy);
       const control = { x: middle.x + 2 * dx, y: middle.y + 2 * dy };
       setAttributes(wire, { d: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}` });
       group.classList.toggle('tearing', dragDistance > CUT_DISTANCE);
     });
     const endDrag = (): void => {
-      if (begin === null) return;
-      begin = null;
+      if (dragStart === null) return;
+      dragStart = null;
       setAttributes(wire, { d: straight });
       group.classList.remove('tearing');
       if (dragDistance > CUT_DISTANCE) this.#options.onCut?.(from.name, to.name);
@@ -228,7 +228,7 @@ export class RaftDiagram {
     const lines = (isClient ? ['name', 'asks'] : ['name', 'role', 'term', 'vote']).map((kind) =>
       svg('text', { class: kind }),
     );
-    const heights = isClient ? [6, 7] : [-6, 13, 30, NOTE_BELOW];
+    const heights = isClient ? [6, 7] : [-6, 13, 30, STATUS_LINE_OFFSET];
     for (const [at, line] of lines.entries()) setAttributes(line, { x, y: y + (heights[at] as number) });
     if (isClient) setAttributes(lines[1]!, { x: x + radius + 12, 'text-anchor': 'start' });
     const body = isClient
@@ -302,12 +302,12 @@ export class RaftDiagram {
       'aria-label': `${name}: ${[role, term, note].filter((text) => text !== '').join(', ')}`,
     });
     const timeoutMs = timerUntil - timerFrom;
-    const left =
+    const remainingFraction =
       timeoutMs <= 0 || state === 'down' ? 0 : Math.max(0, Math.min(1, (timerUntil - at) / timeoutMs));
     setAttributes(elements.timer as SVGCircleElement, {
-      'stroke-dasharray': `${(left * TIMER_LENGTH).toFixed(1)} ${TIMER_LENGTH}`,
+      'stroke-dasharray': `${(remainingFraction * TIMER_LENGTH).toFixed(1)} ${TIMER_LENGTH}`,
     });
-    elements.timer?.classList.toggle('short', left < 0.35);
+    elements.timer?.classList.toggle('short', remainingFraction < 0.35);
   }
 
   /** The status line below a server. */
@@ -327,16 +327,16 @@ export class RaftDiagram {
   ): void {
     const elements = this.#hosts.get(name);
     if (elements === undefined) return;
-    const believes = view.held?.isHeld === true;
-    const holds = believes ? `${isHolder ? 'token' : 'stale token'} ${view.held?.token}` : '';
+    const believesItHolds = view.held?.isHeld === true;
+    const tokenText = believesItHolds ? `${isHolder ? 'token' : 'stale token'} ${view.held?.token}` : '';
     const pending = view.isAsleep ? 'asleep' : (view.pending[0] ?? '');
-    const text = [holds, pending === '' ? '' : view.isAsleep ? pending : `${pending} …`]
+    const text = [tokenText, pending === '' ? '' : view.isAsleep ? pending : `${pending} …`]
       .filter((item) => item !== '')
       .join(' · ');
     setText(elements.lines[0] as SVGTextElement, name);
     setText(elements.lines[1] as SVGTextElement, text);
     setAttributes(elements.group, {
-      class: `client ${view.isAsleep ? 'asleep' : ''} ${believes ? (isHolder ? 'holder' : 'believer') : ''}`,
+      class: `client ${view.isAsleep ? 'asleep' : ''} ${believesItHolds ? (isHolder ? 'holder' : 'believer') : ''}`,
       'aria-pressed': String(isSelected),
       'aria-label': `Client ${name}${text === '' ? '' : `: ${text}`}`,
     });
@@ -345,14 +345,14 @@ export class RaftDiagram {
   // --- messages ------------------------------------------------------------------------------------------------------
 
   #drawFlights(time: number, flights: readonly Flight[]): void {
-    const placed: (TextBlock & { readonly kind: MessageKind })[] = [];
+    const labels: (TextBlock & { readonly kind: MessageKind })[] = [];
     let count = 0;
     for (const flight of flights) {
       const from = this.#positions.get(flight.from);
       const to = this.#positions.get(flight.to);
       if (from === undefined || to === undefined || from === to) continue;
       const progress = (time - flight.at) / (flight.until - flight.at);
-      if (flight.isLost && progress > LOST_AT) continue;
+      if (flight.isLost && progress > LOSS_PROGRESS) continue;
       const [start, end] = linkSegment(from, to, MESSAGE_OFFSET);
       const { x, y } = pointOn([start, end], progress);
       const degrees = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
@@ -364,20 +364,20 @@ export class RaftDiagram {
         d: SHAPES[flight.kind],
         transform: `translate(${x.toFixed(1)} ${y.toFixed(1)}) rotate(${degrees.toFixed(0)})`,
       });
-      if (!isRoutine && placed.length < LABELS_MAX)
-        placed.push({ kind: flight.kind, lines: [flight.text], x, y: y - 12, anchor: 'middle' });
+      if (!isRoutine && labels.length < LABELS_MAX)
+        labels.push({ kind: flight.kind, lines: [flight.text], x, y: y - 12, anchor: 'middle' });
     }
     while (this.#flights.children.length > count) this.#flights.lastChild?.remove();
-    this.#drawLabels(placed);
+    this.#drawLabels(labels);
   }
 
-  #drawLabels(placed: readonly (TextBlock & { readonly kind: MessageKind })[]): void {
+  #drawLabels(labels: readonly (TextBlock & { readonly kind: MessageKind })[]): void {
     const occupied = [...this.#positions.values()].flatMap(({ name, center: { x, y }, radius }) => {
       const note = this.#hosts.get(name)?.lines[3]?.textContent ?? '';
       const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
       return note === ''
         ? [body]
-        : [body, boldTextBox({ lines: [note], x, y: y + NOTE_BELOW, anchor: 'middle' })];
+        : [body, boldTextBox({ lines: [note], x, y: y + STATUS_LINE_OFFSET, anchor: 'middle' })];
     });
     const isFree = (text: TextBlock): boolean => {
       const box = boldTextBox(text);
@@ -386,8 +386,8 @@ export class RaftDiagram {
       );
     };
     // Place a label above its message if there is room, otherwise below.
-    const shown = placed.flatMap((above) => {
-      const text = [above, { ...above, y: above.y + LABEL_FLIP }].find(isFree);
+    const shown = labels.flatMap((above) => {
+      const text = [above, { ...above, y: above.y + LABEL_BELOW_OFFSET }].find(isFree);
       if (text === undefined) return [];
       occupied.push(boldTextBox(text));
       return [text];
@@ -423,17 +423,17 @@ const KIND_LABELS: readonly (readonly [MessageKind, string])[] = [
 /** The message legend, with a checkbox to hide each kind. */
 export function makeLegend(
   parent: Element,
-  changed: () => void,
-  offered: readonly MessageKind[] = KIND_LABELS.map(([kind]) => kind),
+  onChange: () => void,
+  offeredKinds: readonly MessageKind[] = KIND_LABELS.map(([kind]) => kind),
 ): ReadonlySet<MessageKind> {
   const shown = new Set<MessageKind>(['vote', 'entries', 'client', 'heartbeat', 'snapshot']);
   for (const [kind, text] of KIND_LABELS) {
-    if (!offered.includes(kind)) continue;
+    if (!offeredKinds.includes(kind)) continue;
     const box = html('input', { type: 'checkbox', checked: shown.has(kind) });
     box.addEventListener('change', () => {
       if (box.checked) shown.add(kind);
       else shown.delete(kind);
-      changed();
+      onChange();
     });
     parent.append(html('label', { class: kind }, box, html('i'), html('span', {}, text)));
   }

@@ -19,7 +19,7 @@ export function conflict(fault: Fault, active: readonly FaultView[]): string | n
 }
 
 function sameLink(a: Pick<Fault, 'peer' | 'direction'>, b: Pick<Fault, 'peer' | 'direction'>): boolean {
-  const peers = a.peer === null || b.peer === null || a.peer === b.peer;
-  const directions = a.direction === 'both' || b.direction === 'both' || a.direction === b.direction;
-  return peers && directions;
+  const peersOverlap = a.peer === null || b.peer === null || a.peer === b.peer;
+  const directionsOverlap = a.direction === 'both' || b.direction === 'both' || a.direction === b.direction;
+  return peersOverlap && directionsOverlap;
 }

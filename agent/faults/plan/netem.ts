@@ -102,11 +102,11 @@ const classOf = (band: number): string => `${ROOT_HANDLE}${band.toString(16)}`;
  * Returns the tc argument lists that take a device from `before` to `after`. `after` must have at least one band: when
  * the last fault ends, the caller instead verifies that the root is ours and deletes it.
  */
-export function steps(device: string, before: readonly Leaf[], after: readonly Leaf[]): string[][] {
+export function tcCommands(device: string, before: readonly Leaf[], after: readonly Leaf[]): string[][] {
   const dev = ['dev', device];
   const root = [...dev, 'root', 'handle', ROOT_HANDLE];
-  const same = (a: Leaf, b: Leaf | undefined): boolean => JSON.stringify(a) === JSON.stringify(b);
-  const at = (state: readonly Leaf[], band: number) => state.find((leaf) => leaf.band === band);
+  const isSameLeaf = (a: Leaf, b: Leaf | undefined): boolean => JSON.stringify(a) === JSON.stringify(b);
+  const leafInBand = (state: readonly Leaf[], band: number) => state.find((leaf) => leaf.band === band);
   const filter = (action: string, leaf: Leaf): string[] =>
     action === 'add'
       ? [
@@ -119,12 +119,12 @@ export function steps(device: string, before: readonly Leaf[], after: readonly L
     commands.push(['qdisc', 'add', ...root, 'prio', 'bands', String(BANDS), 'priomap', ...PRIOMAP]);
   }
   for (const leaf of before) {
-    if (same(leaf, at(after, leaf.band))) continue;
+    if (isSameLeaf(leaf, leafInBand(after, leaf.band))) continue;
     // Without its filter the band gets no new datagrams, so deleting the netem loses only those that it holds back.
     commands.push(filter('del', leaf), ['qdisc', 'del', ...dev, 'parent', classOf(leaf.band)]);
   }
   for (const leaf of after) {
-    if (same(leaf, at(before, leaf.band))) continue;
+    if (isSameLeaf(leaf, leafInBand(before, leaf.band))) continue;
     const handle = `${(0xb00 + leaf.band).toString(16)}:`;
     commands.push(
       ['qdisc', 'add', ...dev, 'parent', classOf(leaf.band), 'handle', handle, 'netem', ...leaf.netem],
@@ -136,11 +136,11 @@ export function steps(device: string, before: readonly Leaf[], after: readonly L
 
 /** Returns why the kernel cannot combine these faults, or null if it can. */
 export function netemProblem(faults: readonly NetworkFault[]): string | null {
-  const planned = leaves(faults);
+  const plannedLeaves = leaves(faults);
   const peers = peersByBand(faults).length;
   if (peers > PEERS_MAX) return `${peers} peers, but tc supports at most ${PEERS_MAX}`;
   const exclusive = faults.find(({ kind }) => FAULT_KINDS[kind].tc?.needsOnlyNetem);
-  if (planned.length > 1 && exclusive !== undefined) {
+  if (plannedLeaves.length > 1 && exclusive !== undefined) {
     return `${exclusive.kind} cannot be combined with faults towards another peer (the kernel refuses such a tree)`;
   }
   return null;

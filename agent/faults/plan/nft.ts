@@ -16,7 +16,7 @@ export const TABLE = 'inet bramble_faults';
 type Partition = GuardedFault & { readonly target: NetworkTarget };
 
 /** Deletes the table. It is first added in case it is missing, so that neither command fails. */
-const REMOVE = [`add table ${TABLE}`, `delete table ${TABLE}`];
+const DELETE_TABLE = [`add table ${TABLE}`, `delete table ${TABLE}`];
 
 interface SetRow {
   readonly name: string;
@@ -45,7 +45,7 @@ export function cuts(fault: Partition): { readonly set: string; readonly endpoin
 /** `now` is the current time on the same clock as the faults' `endsAt`. */
 export function nftScript(faults: readonly Partition[], now: number): string {
   const port = faults[0]?.target.port;
-  if (port === undefined) return `${REMOVE.join('\n')}\n`;
+  if (port === undefined) return `${DELETE_TABLE.join('\n')}\n`;
   const sets = SETS.map(({ name, isIpv6 }) => {
     const elements = faults.flatMap((fault) => {
       const seconds = Math.max(1, Math.ceil((fault.endsAt - now) / 1_000));
@@ -53,11 +53,11 @@ export function nftScript(faults: readonly Partition[], now: number): string {
       return matching.map(({ endpoint }) => `${endpoint.host} . ${endpoint.port} timeout ${seconds}s`);
     });
     const type = isIpv6 ? 'ipv6_addr' : 'ipv4_addr';
-    const filled = elements.length === 0 ? '' : ` elements = { ${elements.join(', ')} }`;
-    return `  set ${name} { type ${type} . inet_service; flags timeout; counter;${filled} }`;
+    const elementsClause = elements.length === 0 ? '' : ` elements = { ${elements.join(', ')} }`;
+    return `  set ${name} { type ${type} . inet_service; flags timeout; counter;${elementsClause} }`;
   });
   return [
-    ...REMOVE,
+    ...DELETE_TABLE,
     `table ${TABLE} {`,
     ...sets,
     '  chain input { type filter hook input priority -300; policy accept;',
@@ -94,11 +94,11 @@ export interface NftListing {
  */
 export function droppedBy(fault: Partition, listing: NftListing): number | null {
   const targets = new Set(cuts(fault).map(({ set, endpoint }) => `${set} ${endpoint.host} ${endpoint.port}`));
-  const found = listing.nftables.flatMap(({ set }) =>
+  const packetCounts = listing.nftables.flatMap(({ set }) =>
     (set?.elem ?? []).flatMap(({ elem }) => {
       const key = `${set?.name} ${elem?.val.concat.join(' ')}`;
       return targets.has(key) ? [elem?.counter?.packets ?? 0] : [];
     }),
   );
-  return found.length === 0 ? null : found.reduce((sum, count) => sum + count, 0);
+  return packetCounts.length === 0 ? null : packetCounts.reduce((sum, count) => sum + count, 0);
 }

@@ -19,15 +19,16 @@ export const TTL_SECONDS_MAX = 3_600;
 const FIELDS = ['kind', 'node', 'peer', 'direction', 'sides', 'ttlSeconds', ...Object.keys(PARAMETER_RANGES)];
 /** An internal field of requests between agents. It names the two-sided partition that a link cut belongs to. */
 const SPLIT = 'split';
-const NODE = /^[a-z0-9-]{1,32}$/;
+const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
 
 /** `node` is the default target node. Returns an error message if the body is invalid. */
 export function readFault(body: unknown, node: string): Fault | string {
   if (typeof body !== 'object' || body === null || Array.isArray(body))
     return 'The body must be a JSON object';
   const fields = body as Partial<Record<keyof FaultRequest, unknown>>;
-  const unknown = Object.keys(fields).find((name) => !FIELDS.includes(name) && name !== SPLIT);
-  if (unknown !== undefined) return `There is no field "${unknown}"; there are ${FIELDS.join(', ')}`;
+  const unknownField = Object.keys(fields).find((name) => !FIELDS.includes(name) && name !== SPLIT);
+  if (unknownField !== undefined)
+    return `There is no field "${unknownField}"; there are ${FIELDS.join(', ')}`;
   const kinds = Object.keys(FAULT_KINDS);
   const { kind } = fields;
   if (typeof kind !== 'string' || !kinds.includes(kind)) {
@@ -52,13 +53,13 @@ export function readFault(body: unknown, node: string): Fault | string {
 function readTarget(
   fields: Partial<Record<keyof FaultRequest, unknown>>,
   kind: FaultKind,
-  self: string,
+  defaultNode: string,
 ): Pick<Fault, 'node' | 'peer' | 'direction'> | string {
-  const node = fields.node ?? self;
+  const node = fields.node ?? defaultNode;
   const peer = fields.peer ?? null;
-  if (typeof node !== 'string' || !NODE.test(node))
+  if (typeof node !== 'string' || !NODE_ID_PATTERN.test(node))
     return `"node" is ${JSON.stringify(node)}, which is not a node id`;
-  if (peer !== null && (typeof peer !== 'string' || !NODE.test(peer))) {
+  if (peer !== null && (typeof peer !== 'string' || !NODE_ID_PATTERN.test(peer))) {
     return `"peer" is ${JSON.stringify(peer)}; it must be a node's id, or null for all`;
   }
   if (peer === node) return `"peer" is ${node} itself; a link has two ends`;
@@ -77,7 +78,7 @@ function readParameters(
   kind: FaultKind,
 ): Partial<Record<Parameter, number>> | string {
   const { needs, takes } = FAULT_KINDS[kind];
-  const read: Partial<Record<Parameter, number>> = {};
+  const parameters: Partial<Record<Parameter, number>> = {};
   for (const [name, [lowest, highest]] of Object.entries(PARAMETER_RANGES) as [
     Parameter,
     readonly [number, number],
@@ -91,10 +92,10 @@ function readParameters(
     if (typeof value !== 'number' || !(value >= lowest && value <= highest)) {
       return `"${name}" is ${JSON.stringify(value)}; it must be ${lowest} to ${highest}`;
     }
-    read[name] = value;
+    parameters[name] = value;
   }
-  if ((read.jitterMs ?? 0) > (read.delayMs ?? 0)) return '"jitterMs" is larger than "delayMs"';
-  return read;
+  if ((parameters.jitterMs ?? 0) > (parameters.delayMs ?? 0)) return '"jitterMs" is larger than "delayMs"';
+  return parameters;
 }
 
 /** Validates a request that partitions the servers into two sides. Returns an error message if it is invalid. */
@@ -104,8 +105,8 @@ export function readSideRequest(
   const { sides: fields, ...rest } = body as Readonly<Record<string, unknown>>;
   const { kind } = rest;
   if (kind !== 'partition') return `"sides" belongs to a partition, not to ${JSON.stringify(kind)}`;
-  const place = ['node', 'peer', 'direction', SPLIT].find((name) => name in rest);
-  if (place !== undefined) return `"sides" already selects the links: omit "${place}"`;
+  const conflictingField = ['node', 'peer', 'direction', SPLIT].find((name) => name in rest);
+  if (conflictingField !== undefined) return `"sides" already selects the links: omit "${conflictingField}"`;
   const sides = readSides(fields);
   if (typeof sides === 'string') return sides;
   const fault = readFault(rest, sides[0][0] as string);

@@ -5,15 +5,17 @@
 
 import type { FaultRequest, FaultView, Sides, Split } from '../../api.ts';
 
-const NODE = /^[a-z0-9-]{1,32}$/;
-const ID = /^split-[a-z0-9]{1,16}$/;
+const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
+const SPLIT_ID_PATTERN = /^split-[a-z0-9]{1,16}$/;
 
-export const isSplitId = (id: string): boolean => ID.test(id);
+export const isSplitId = (id: string): boolean => SPLIT_ID_PATTERN.test(id);
 
 /** Returns an error message if the value is invalid. */
 export function readSides(value: unknown): Sides | string {
   const isSide = (side: unknown): side is string[] =>
-    Array.isArray(side) && side.length > 0 && side.every((id) => typeof id === 'string' && NODE.test(id));
+    Array.isArray(side) &&
+    side.length > 0 &&
+    side.every((id) => typeof id === 'string' && NODE_ID_PATTERN.test(id));
   if (!Array.isArray(value) || value.length !== 2 || !value.every(isSide)) {
     return '"sides" must be two lists of nodes, such as [["n1", "n2"], ["n3"]]';
   }
@@ -26,8 +28,8 @@ export function readSides(value: unknown): Sides | string {
 export function readSplit(value: unknown): Split | string {
   const { id, sides } = (value ?? {}) as Partial<Record<keyof Split, unknown>>;
   if (typeof id !== 'string' || !isSplitId(id)) return '"split" needs an "id" such as split-8k2vq';
-  const read = readSides(sides);
-  return typeof read === 'string' ? read : { id, sides: read };
+  const parsedSides = readSides(sides);
+  return typeof parsedSides === 'string' ? parsedSides : { id, sides: parsedSides };
 }
 
 /** The request for each link between the two sides. */

@@ -2,7 +2,7 @@
 
 import { CODE_TABLE } from '../../../core/base/codes.ts';
 import { REASON_TABLE } from '../../../core/base/reasons.ts';
-import { type OwnReason, problem, refused } from '../../../gateway/problem.ts';
+import { type GatewayReason, problem, refused } from '../../../gateway/problem.ts';
 import { OWN_REASON_ADVICE } from '../../../gateway/reasons.ts';
 import { blocks, code, prose, table } from '../markdown.ts';
 
@@ -31,7 +31,7 @@ export function errorsReference(): string {
     return [reason, meaning, reason === 'none' ? 'depends on the error.' : definite, advice] as const;
   });
   const ofGateway = Object.entries(OWN_REASON_ADVICE).map(([reason, advice]) => {
-    const { title, status, mayHaveHappened } = problem(reason as OwnReason, '').body;
+    const { title, status, mayHaveHappened } = problem(reason as GatewayReason, '').body;
     const definite = mayHaveHappened ? 'no; the request may have taken effect.' : 'yes.';
     return [reason, `${title} (HTTP ${status}).`, definite, advice] as const;
   });

@@ -96,7 +96,7 @@ function schemaSection([name, schema]: readonly [string, Schema]): string {
 
 export function httpReference(): string {
   const options = { version: '', isOpen: false };
-  const routes = allRoutes({ ...options, numbers: new GatewayMetrics() });
+  const routes = allRoutes({ ...options, metrics: new GatewayMetrics() });
   const { paths, components } = openApi(routes, options) as unknown as Description;
   const overview = routes.map((route) => [
     `[${code(titleOf(route))}](#${slug(titleOf(route))})`,

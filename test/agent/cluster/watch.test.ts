@@ -20,7 +20,7 @@ test('Watch: a fault’s remaining time runs down even while an unresponsive ser
     url: () => null,
     faults: async () => [faultView({ expiresInMs: 9_000 })],
     server: { ...UNRESPONSIVE, recent: new MetricsWindow(1), poll: () => never } as unknown as LocalServer,
-    others: {
+    otherAgents: {
       latestReports: [],
       ownUrl: null,
       poll: () => never,
@@ -44,7 +44,7 @@ test('Watch: a poll finishes even while the agent’s own server does not respon
       recent: new MetricsWindow(1),
       poll: () => new Promise<void>(() => {}),
     } as unknown as LocalServer,
-    others: { latestReports: [], ownUrl: null, poll: async () => {} } as unknown as OtherAgents,
+    otherAgents: { latestReports: [], ownUrl: null, poll: async () => {} } as unknown as OtherAgents,
   });
   await watch.poll();
   t.pass();
@@ -58,7 +58,7 @@ test('Watch: soon forgets a running scenario that no longer reports, but keeps a
     url: () => null,
     faults: async () => [],
     server: { ...UNRESPONSIVE, recent: new MetricsWindow(1) } as unknown as LocalServer,
-    others: { latestReports: [], ownUrl: null } as unknown as OtherAgents,
+    otherAgents: { latestReports: [], ownUrl: null } as unknown as OtherAgents,
   });
   const scenario = (state: ScenarioView['state']): ScenarioView => ({
     name: 'leader-killed',
@@ -90,7 +90,7 @@ test('Watch: an older list of faults that arrives late does not replace a newer 
       recent: new MetricsWindow(1),
       poll: () => new Promise<void>(() => {}),
     } as unknown as LocalServer,
-    others: {
+    otherAgents: {
       latestReports: [],
       ownUrl: null,
       poll: async () => {},

@@ -4,7 +4,7 @@ import test from 'ava';
 import { RefusedError } from 'bramble';
 import { TRACE_EVENTS_MAX, TraceBuffer } from '#core/server/replica/trace-buffer.ts';
 import { Recorder } from '../../../agent/collectors/recorder.ts';
-import { RECORDED_MS } from '../../../agent/collectors/trace-ring.ts';
+import { RECORDING_WINDOW_MS } from '../../../agent/collectors/trace-ring.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { heartbeat } from '../../support/recorded-election.ts';
 
@@ -42,9 +42,9 @@ test('Recorder: keeps the last minutes on its own clock, with the state in which
     await recorder.fetch();
   }
   const { fromMs, untilMs, states, series } = await recorder.read();
-  t.deepEqual([fromMs, untilMs], [-RECORDED_MS, 0]);
-  t.is(series[0]?.notes.length, 4 * (RECORDED_MS / 50 + 1));
-  t.is(series[0]?.notes[0], -RECORDED_MS);
+  t.deepEqual([fromMs, untilMs], [-RECORDING_WINDOW_MS, 0]);
+  t.is(series[0]?.notes.length, 4 * (RECORDING_WINDOW_MS / 50 + 1));
+  t.is(series[0]?.notes[0], -RECORDING_WINDOW_MS);
   t.true(states[0]!.atMs <= fromMs && states[1]!.atMs > fromMs);
 });
 

@@ -6,7 +6,7 @@ import * as netem from '../../../agent/faults/plan/netem.ts';
 import type { NetworkFault } from '../../../agent/faults/tc-device.ts';
 import { devicesTo, networkFault, PEERS } from './plan-kit.ts';
 
-const { leaves, netemProblem, rootOwner, steps } = netem;
+const { leaves, netemProblem, rootOwner, tcCommands: steps } = netem;
 type Leaf = netem.Leaf;
 
 const commands = (before: readonly Leaf[], after: readonly Leaf[]): string[] =>

@@ -82,11 +82,11 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
         status: { members },
         client: { faults: { add: () => Promise.reject(new Error('not allowed')) } },
       } as unknown as LocalServer),
-    others: {
+    otherAgents: {
       latestReports: options.latestReports ?? [],
       urlOf: (node: string) => (node === 'n2' || node === 'n3' ? url : null),
     } as unknown as OtherAgents,
-    guarded: guarded as GuardedInjector,
+    guardedInjector: guarded as GuardedInjector,
     clock,
     secret: { token: TOKEN, allowClearText: false },
     kernel: async () => ({ type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) }),

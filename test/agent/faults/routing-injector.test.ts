@@ -40,7 +40,7 @@ class Machine {
   );
 
   async follow(): Promise<void> {
-    await this.injector.follow(this.written, async (faults) => {
+    await this.injector.followRoutes(this.written, async (faults) => {
       this.written = faults;
     });
   }
@@ -62,7 +62,7 @@ test('RoutingInjector: when Wi-Fi takes over from the cable, the fault moves to 
   for (const address of Object.values(PEERS)) machine.routes.set(address, 'wlan0');
   await machine.follow();
   t.deepEqual([...machine.roots], ['wlan0']);
-  t.is(machine.injector.idle(machine.written[0] as NetworkFault), null);
+  t.is(machine.injector.idleReason(machine.written[0] as NetworkFault), null);
   await machine.injector.apply([]);
   t.deepEqual([...machine.roots], []);
 });
@@ -72,13 +72,13 @@ test('RoutingInjector: a fault without a route says so, and acts again when the 
   machine.routes.clear();
   await machine.follow();
   t.deepEqual([...machine.roots], []);
-  t.is(machine.injector.idle(machine.written[0] as NetworkFault), 'this machine has no route to n2');
+  t.is(machine.injector.idleReason(machine.written[0] as NetworkFault), 'this machine has no route to n2');
   // Ending another fault applies what is left; a fault without a route must not keep that from working.
   await machine.injector.apply(machine.written);
   machine.routes.set(PEERS.n2, 'eth0');
   await machine.follow();
   t.deepEqual([...machine.roots], ['eth0']);
-  t.is(machine.injector.idle(machine.written[0] as NetworkFault), null);
+  t.is(machine.injector.idleReason(machine.written[0] as NetworkFault), null);
 });
 
 test('RoutingInjector: a new device that belongs to another program is left alone, and the fault names it', async (t) => {
@@ -89,7 +89,7 @@ test('RoutingInjector: a new device that belongs to another program is left alon
     await machine.follow();
     t.deepEqual([...machine.roots], []);
     t.regex(
-      machine.injector.idle(machine.written[0] as NetworkFault) ?? '',
+      machine.injector.idleReason(machine.written[0] as NetworkFault) ?? '',
       /wlan0 has a queueing discipline/,
     );
   }

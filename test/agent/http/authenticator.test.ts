@@ -9,8 +9,8 @@ import { hmac } from '../../../agent/token.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const TOKEN = 'sixteen-letters-';
-const ask = (authorization?: string, from = '10.0.0.9') =>
-  ({ headers: { authorization }, from }) as unknown as Request;
+const ask = (authorization?: string, remoteAddress = '10.0.0.9') =>
+  ({ headers: { authorization }, remoteAddress }) as unknown as Request;
 
 async function codeOf(gate: Authenticator, request: Request): Promise<string> {
   try {
@@ -30,8 +30,15 @@ async function nonceOf(gate: Authenticator): Promise<string> {
 function signed(nonce: string, token = TOKEN, changed: Partial<Request> = {}): Request {
   const [method, target, body] = ['POST', '/api/faults', '{"kind":"pause"}'];
   const proof = hmac(token, `${signedHead(nonce, method, target)}${body}`);
-  const { headers, from } = ask(`Bramble nonce="${nonce}", proof="${proof}"`);
-  return { headers, from, method, target, bytes: async () => Buffer.from(body), ...changed } as Request;
+  const { headers, remoteAddress } = ask(`Bramble nonce="${nonce}", proof="${proof}"`);
+  return {
+    headers,
+    remoteAddress,
+    method,
+    target,
+    bytes: async () => Buffer.from(body),
+    ...changed,
+  } as Request;
 }
 
 test('Authenticator: the right token passes, and a missing or wrong token gets its own error', async (t) => {

@@ -120,7 +120,7 @@ test('Stage: the cluster has recovered once it has a leader, all servers respond
   standing.clear();
   await stage.waitUntilEnded();
   let recovered = false;
-  const waiting = stage.recovered().then(() => {
+  const waiting = stage.waitUntilRecovered().then(() => {
     recovered = true;
   });
   const look = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 120));
@@ -157,7 +157,7 @@ test('Stage: does not announce a fault that no agent accepts', async (t) => {
 
 test('Stage: others returns all other nodes, in the same order for the same seed', (t) => {
   const { agents } = { agents: new Agents(new AgentsClient([], null)) };
-  const order = (): string[] => stageWith(agents, new AbortController().signal).stage.others('n1');
+  const order = (): string[] => stageWith(agents, new AbortController().signal).stage.otherNodes('n1');
   t.deepEqual(order(), order());
   t.deepEqual([...order()].sort(), ['n2', 'n3']);
 });

@@ -33,7 +33,7 @@ test('Tally: counts a mismatch or a missing key as ok, other codes as refused, a
 test('Tally: the longest stall is the whole gap between writes that overlaps the fault', (t) => {
   const tally = new Tally();
   // Use the tally's own start, so that a pause of this process does not shift the times.
-  const startMs = -tally.at('0');
+  const startMs = -tally.toRunMs('0');
   for (const at of [0, 100, 150, 950, 1_000, 3_000]) tally.add(put(startMs, at, at + 10));
   t.is(Math.round(tally.longestStall(200, 300)), 800);
   t.is(Math.round(tally.longestStall(20, 100)), 100);

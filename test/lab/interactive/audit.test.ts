@@ -136,7 +136,7 @@ test('History: soFar includes an unfinished write, so that a read of its value i
     (value) => value,
   );
   const reader = new HistoryReader();
-  for (const line of (await text(history.soFar())).trim().split('\n')) reader.add(line);
+  for (const line of (await text(history.streamSoFar())).trim().split('\n')) reader.add(line);
   const steps = judge(reader.finish(), {});
   let step = steps.next();
   while (step.done !== true) step = steps.next();

@@ -5,7 +5,7 @@ import {
   dotsAt,
   dotsFor,
   dropOverlapping,
-  LOST_AT,
+  LOSS_PROGRESS,
   layoutRing,
   leftOf,
   segmentBetween,
@@ -95,7 +95,7 @@ test('dotsAt: dots vanish in proportion to the loss, and a lost dot stays invisi
   t.true(lost > 60 && lost < 140, `${lost} of ${arrived + lost} lost`);
   for (let share = 0; share < 1; share += 0.01) {
     const [dot] = dotsAt(share, 1, 1);
-    if (dot!.progress >= LOST_AT) t.is(dot!.opacity, 0);
+    if (dot!.progress >= LOSS_PROGRESS) t.is(dot!.opacity, 0);
   }
 });
 

@@ -27,20 +27,20 @@ import { TrafficAnimation } from './traffic-animation.ts';
 /** Packet loss below this ratio is normal network noise and is not shown. */
 const LOSS_SHOWN_MIN = 0.005;
 /** With at most this many servers, every link has room for its measurements. */
-const SMALL_CLUSTER_MAX = 4;
+const SMALL_CLUSTER_SERVERS_MAX = 4;
 /** How far from a link a tap still selects it, in pixels. */
 const HIT_DISTANCE = 15;
 /** The minimum diagram width, in pixels, for full link labels. In a narrower diagram they would overlap the servers. */
-const WIDE_LAYOUT_MIN = 480;
+const WIDE_LAYOUT_WIDTH_MIN = 480;
 
-interface Pair {
+interface ServerPair {
   readonly from: string;
   readonly to: string;
   readonly ends: readonly [Point, Point];
   readonly views: readonly LinkView[];
   readonly faults: readonly FaultView[];
   /** Whether either server is unresponsive. */
-  readonly isDead: boolean;
+  readonly hasStoppedServer: boolean;
   /**
    * Whether to show measurements. In a large cluster only the leader's links have them, because those carry most of the
    * traffic.
@@ -80,7 +80,7 @@ function makeButton(element: SVGGElement, select: () => void): SVGGElement {
 }
 
 /** A link's hit area. It covers the server labels, but is visible only while selected. */
-function createLink(pair: Pair, onSelect: (target: FaultTarget) => void): SVGGElement {
+function createLink(pair: ServerPair, onSelect: (target: FaultTarget) => void): SVGGElement {
   const target = { type: 'link', from: pair.from, to: pair.to } as const;
   return makeButton(
     svg(
@@ -98,7 +98,7 @@ function createLink(pair: Pair, onSelect: (target: FaultTarget) => void): SVGGEl
  * no measurements.
  */
 function linkLabelParts(
-  { views, faults, isDead, showsMeasurements }: Pair,
+  { views, faults, hasStoppedServer, showsMeasurements }: ServerPair,
   elapsedMs: number,
 ): [string, string, string] {
   const roundTrips = views.flatMap((link) => (link.roundTripMs === null ? [] : [link.roundTripMs]));
@@ -106,23 +106,23 @@ function linkLabelParts(
   const unreachable = isUnreachable(views);
   // A partition drops everything, so the loss figure would be redundant.
   const isCut = faults.some(({ kind }) => kind === 'partition');
-  const measured =
-    isDead || isCut || !showsMeasurements
+  const measurements =
+    hasStoppedServer || isCut || !showsMeasurements
       ? ''
       : [
           ...(unreachable || roundTrips.length === 0 ? [] : [formatDuration(Math.max(...roundTrips))]),
           ...(loss >= LOSS_SHOWN_MIN ? [`${percent(loss)} loss`] : []),
         ].join(', ');
   const [fault, ...others] = faults;
-  if (fault === undefined) return [unreachable && !isDead ? 'unreachable' : measured, '', ''];
+  if (fault === undefined) return [unreachable && !hasStoppedServer ? 'unreachable' : measurements, '', ''];
   const extraCount = others.length === 0 ? '' : ` +${others.length}`;
-  return [`${describeEffect(fault)}${extraCount}`, countdown(fault.expiresInMs - elapsedMs), measured];
+  return [`${describeEffect(fault)}${extraCount}`, countdown(fault.expiresInMs - elapsedMs), measurements];
 }
 
 const isNonEmpty = (label: string): boolean => label !== '';
 
-function toTwoLines([effect, left, measured]: readonly [string, string, string]): string[] {
-  return [[effect, left].filter(isNonEmpty).join(' · '), measured].filter(isNonEmpty);
+function toTwoLines([effect, timeLeft, measurements]: readonly [string, string, string]): string[] {
+  return [[effect, timeLeft].filter(isNonEmpty).join(' · '), measurements].filter(isNonEmpty);
 }
 
 /**
@@ -136,19 +136,19 @@ function isUnreachable(views: readonly LinkView[]): boolean {
   );
 }
 
-function linkClass({ faults, views, isDead }: Pair): string {
+function linkClass({ faults, views, hasStoppedServer }: ServerPair): string {
   const isCut = faults.some(({ kind, direction }) => kind === 'partition' && direction === 'both');
   if (faults.length > 0) return isCut ? 'faulty cut' : 'faulty';
-  if (isDead) return 'dead';
+  if (hasStoppedServer) return 'dead';
   return isUnreachable(views) ? 'silent' : '';
 }
 
-function placeLine(line: Element, { ends }: Pair, { radius }: Ring): void {
+function placeLine(line: Element, { ends }: ServerPair, { radius }: Ring): void {
   const [start, end] = segmentBetween(...ends, radius);
   setAttributes(line, { x1: start.x, y1: start.y, x2: end.x, y2: end.y });
 }
 
-function updateWire(element: SVGGElement, pair: Pair, { ring }: RenderContext): void {
+function updateWire(element: SVGGElement, pair: ServerPair, { ring }: RenderContext): void {
   const [wire, barrier] = element.children as unknown as SVGElement[];
   const { radius } = ring;
   placeLine(wire!, pair, ring);
@@ -163,13 +163,17 @@ function updateWire(element: SVGGElement, pair: Pair, { ring }: RenderContext): 
 }
 
 /** Whether the selection highlights this link. */
-function isHighlighted(selection: FaultTarget | null, { from, to }: Pair): boolean {
+function isHighlighted(selection: FaultTarget | null, { from, to }: ServerPair): boolean {
   if (selection?.type === 'sides')
     return isServerSelected(selection, from) !== isServerSelected(selection, to);
   return selection !== null && targetKey(selection) === targetKey({ type: 'link', from, to });
 }
 
-function updateLink(element: SVGGElement, pair: Pair, { ring, selection, elapsedMs }: RenderContext): void {
+function updateLink(
+  element: SVGGElement,
+  pair: ServerPair,
+  { ring, selection, elapsedMs }: RenderContext,
+): void {
   const [hitArea, mark] = element.children as unknown as SVGElement[];
   const corners = [
     ...segmentBetween(...pair.ends, ring.radius, HIT_DISTANCE),
@@ -186,12 +190,12 @@ function updateLink(element: SVGGElement, pair: Pair, { ring, selection, elapsed
 }
 
 interface LinkLabel extends TextBlock {
-  readonly pair: Pair;
+  readonly pair: ServerPair;
 }
 
-function linkLabel(pair: Pair, { ring, elapsedMs }: RenderContext): LinkLabel {
+function linkLabel(pair: ServerPair, { ring, elapsedMs }: RenderContext): LinkLabel {
   const label = linkLabelParts(pair, elapsedMs);
-  const lines = ring.width < WIDE_LAYOUT_MIN ? label.slice(0, 2).filter(isNonEmpty) : toTwoLines(label);
+  const lines = ring.width < WIDE_LAYOUT_WIDTH_MIN ? label.slice(0, 2).filter(isNonEmpty) : toTwoLines(label);
   const { at, anchor, down } = labelBeside(...pair.ends, ring);
   const above = (lines.length - 1) * LINE_HEIGHT;
   const y = at.y + (down === 0 ? 4 - above / 2 : down > 0 ? 12 : -3 - above);
@@ -236,10 +240,10 @@ interface ServerState {
 function describeProblem({ node, faults }: ServerState, elapsedMs: number): string | null {
   const [fault] = faults;
   if (fault === undefined) return healthProblem(node, elapsedMs);
-  const left = countdown(fault.expiresInMs - elapsedMs);
+  const timeLeft = countdown(fault.expiresInMs - elapsedMs);
   if (fault.kind === 'kill' || fault.kind === 'pause')
-    return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${left}`;
-  return `${describeEffect(fault)} · ${left}`;
+    return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${timeLeft}`;
+  return `${describeEffect(fault)} · ${timeLeft}`;
 }
 
 function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
@@ -271,9 +275,9 @@ function updateServer(element: SVGGElement, state: ServerState, context: RenderC
   });
 }
 
-function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): Pair[] {
+function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): ServerPair[] {
   const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
-  const lost = new Set(
+  const stoppedServers = new Set(
     view.nodes.filter((node) => isStopped(serverState(view, node, elapsedMs))).map(({ id }) => id),
   );
   return allPairs(view.nodes).map(({ from, to }) => ({
@@ -286,14 +290,15 @@ function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): Pair[] {
     faults: sortBySeverity(
       view.faults.filter((fault) => affectsLink(fault, from, to) || affectsLink(fault, to, from)),
     ),
-    isDead: lost.has(from) || lost.has(to),
-    showsMeasurements: view.nodes.length <= SMALL_CLUSTER_MAX || from === view.leader || to === view.leader,
+    hasStoppedServer: stoppedServers.has(from) || stoppedServers.has(to),
+    showsMeasurements:
+      view.nodes.length <= SMALL_CLUSTER_SERVERS_MAX || from === view.leader || to === view.leader,
   }));
 }
 
 /** Selects the link labels that fit without overlapping. The lists beside the diagram show the omitted information. */
 function fittingLabels(
-  pairs: readonly Pair[],
+  pairs: readonly ServerPair[],
   states: readonly ServerState[],
   context: RenderContext,
 ): LinkLabel[] {
@@ -348,15 +353,15 @@ export function createClusterDiagram(
   const traffic = new TrafficAnimation(layers.canvas, byId<HTMLButtonElement>('motion'));
   let last: { frame: Frame; selection: FaultTarget | null } | null = null;
   let context: RenderContext = { ring: layoutRing(320, 1), elapsedMs: 0, selection: null };
-  const cutLine = createCutLine(drawing, (together) => onSelect({ type: 'sides', together }));
-  const pairKey = (pair: Pair): string => `${pair.from} ${pair.to}`;
-  const showWires = keyedList<Pair, SVGGElement>(
+  const cutLine = createCutLine(drawing, (oneSide) => onSelect({ type: 'sides', oneSide }));
+  const pairKey = (pair: ServerPair): string => `${pair.from} ${pair.to}`;
+  const showWires = keyedList<ServerPair, SVGGElement>(
     layers.wires,
     pairKey,
     () => svg('g', {}, svg('line', { class: 'wire' }), svg('path', { class: 'barrier' })),
     (element, pair) => updateWire(element, pair, context),
   );
-  const showLinks = keyedList<Pair, SVGGElement>(
+  const showLinks = keyedList<ServerPair, SVGGElement>(
     layers.links,
     pairKey,
     (pair) => createLink(pair, onSelect),

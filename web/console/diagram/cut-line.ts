@@ -5,7 +5,7 @@ import { setAttributes, svg } from '../../shared/dom.ts';
 import { leftOf, type Point, type Ring } from './ring.ts';
 
 /** A shorter drag, in SVG units, counts as a click. */
-const DRAG_MIN = 16;
+const DRAG_DISTANCE_MIN = 16;
 
 export interface CutLine {
   /** `isSplitting`: whether split mode is on. */
@@ -15,7 +15,7 @@ export interface CutLine {
 /** `onSplit` receives the servers on one side of the line. Neither side is empty. */
 export function createCutLine(
   drawing: SVGSVGElement,
-  onSplit: (together: readonly string[]) => void,
+  onSplit: (oneSide: readonly string[]) => void,
 ): CutLine {
   const line = svg('line', { class: 'cut-line', visibility: 'hidden' });
   drawing.append(line);
@@ -44,7 +44,7 @@ export function createCutLine(
   drawing.addEventListener('pointermove', (event) => {
     if (start === null) return;
     const at = toSvgPoint(event);
-    if (end === null && Math.hypot(at.x - start.x, at.y - start.y) < DRAG_MIN) return;
+    if (end === null && Math.hypot(at.x - start.x, at.y - start.y) < DRAG_DISTANCE_MIN) return;
     // Capturing the pointer suppresses the click on the link where the drag started.
     if (end === null) drawing.setPointerCapture(event.pointerId);
     end = at;
@@ -53,8 +53,8 @@ export function createCutLine(
   drawing.addEventListener('pointerup', () => {
     if (start !== null && end !== null) {
       const isLeft = leftOf([start, end], centers);
-      const together = ids.filter((_, at) => isLeft[at]);
-      if (together.length > 0 && together.length < ids.length) onSplit(together);
+      const oneSide = ids.filter((_, at) => isLeft[at]);
+      if (oneSide.length > 0 && oneSide.length < ids.length) onSplit(oneSide);
     }
     stop();
   });

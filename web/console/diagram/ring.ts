@@ -24,8 +24,8 @@ const BARRIER_HALF_LENGTH = 7;
 
 function heightFor(width: number, servers: number, radius: number): number {
   if (servers < 3) return 2 * radius + TEXT_HEIGHT + 64;
-  const needed = Math.max(width * 0.66, 2 * radius * Math.ceil(servers / 2) + 150);
-  return TEXT_HEIGHT + Math.min(needed, width < 480 ? 420 : 440);
+  const neededHeight = Math.max(width * 0.66, 2 * radius * Math.ceil(servers / 2) + 150);
+  return TEXT_HEIGHT + Math.min(neededHeight, width < 480 ? 420 : 440);
 }
 
 /**
@@ -44,12 +44,12 @@ export function layoutRing(width: number, servers: number, fixedHeight: number |
   const angles = Array.from({ length: servers }, (_, at) => start + (2 * Math.PI * at) / servers);
   const points = angles.map((angle) => ({ x: Math.cos(angle) * across, y: Math.sin(angle) * down }));
   // A ring with an odd number of servers is vertically asymmetric, so centre its bounding box.
-  const lowest = Math.max(...points.map(({ y }) => y));
-  const highest = Math.min(...points.map(({ y }) => y));
-  const stretch = servers > 2 ? (2 * down) / (lowest - highest) : 1;
+  const bottomY = Math.max(...points.map(({ y }) => y));
+  const topY = Math.min(...points.map(({ y }) => y));
+  const stretch = servers > 2 ? (2 * down) / (bottomY - topY) : 1;
   const centers = points.map(({ x, y }) => ({
     x: center.x + x,
-    y: center.y + (servers > 2 ? (y - (lowest + highest) / 2) * stretch : 0),
+    y: center.y + (servers > 2 ? (y - (bottomY + topY) / 2) * stretch : 0),
   }));
   return { width, height, radius, centers };
 }
@@ -62,11 +62,11 @@ export function serverLabelOffset({ centers, radius }: Ring, at: number): number
 /** The segment between two circles' edges, shifted by `offset` to the right of the direction of travel. */
 export function segmentBetween(from: Point, to: Point, radius: number, offset = 0): [Point, Point] {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
-  const ahead = { x: (to.x - from.x) / length, y: (to.y - from.y) / length };
-  const right = { x: -ahead.y * offset, y: ahead.x * offset };
+  const direction = { x: (to.x - from.x) / length, y: (to.y - from.y) / length };
+  const right = { x: -direction.y * offset, y: direction.x * offset };
   const at = (distance: number): Point => ({
-    x: from.x + ahead.x * distance + right.x,
-    y: from.y + ahead.y * distance + right.y,
+    x: from.x + direction.x * distance + right.x,
+    y: from.y + direction.y * distance + right.y,
   });
   return [at(radius), at(length - radius)];
 }
@@ -85,10 +85,10 @@ export function pointOn([from, to]: readonly [Point, Point], progress: number): 
 export function barrierOn(from: Point, to: Point, radius: number): [Point, Point] {
   const inner = segmentBetween(from, to, radius, DOT_OFFSET - BARRIER_HALF_LENGTH);
   const outer = segmentBetween(from, to, radius, DOT_OFFSET + BARRIER_HALF_LENGTH);
-  return [pointOn(inner, LOST_AT), pointOn(outer, LOST_AT)];
+  return [pointOn(inner, LOSS_PROGRESS), pointOn(outer, LOSS_PROGRESS)];
 }
 
-const CROSSING_LABEL_AT = 0.33;
+const CROSSING_LABEL_PROGRESS = 0.33;
 
 export interface Label {
   readonly at: Point;
@@ -105,10 +105,10 @@ export function labelBeside(from: Point, to: Point, ring: Ring): Label {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const across = { x: -(to.y - from.y) / length, y: (to.x - from.x) / length };
   const centerY = ring.centers.reduce((sum, { y }) => sum + y, 0) / ring.centers.length;
-  const half = pointOn([from, to], 0.5);
+  const midpoint = pointOn([from, to], 0.5);
   const crossesCenter =
-    ring.centers.length > 2 && Math.hypot(half.x - ring.width / 2, half.y - centerY) < ring.radius;
-  const middle = crossesCenter ? pointOn([from, to], CROSSING_LABEL_AT) : half;
+    ring.centers.length > 2 && Math.hypot(midpoint.x - ring.width / 2, midpoint.y - centerY) < ring.radius;
+  const middle = crossesCenter ? pointOn([from, to], CROSSING_LABEL_PROGRESS) : midpoint;
   const outward = (middle.x - ring.width / 2) * across.x + (middle.y - centerY) * across.y;
   const side = outward < 0 ? -1 : 1;
   const away = { x: across.x * side, y: across.y * side };
@@ -147,8 +147,8 @@ export function boundingBox({ lines, x, y, anchor }: TextBlock, letterWidth = LE
 /** Shifts text horizontally into the diagram. Long labels would overflow on a phone. */
 export function clampInside(block: TextBlock, { width }: Ring): TextBlock {
   const { left, right } = boundingBox(block);
-  const inwards = Math.max(0, -OVERFLOW_MAX - left) - Math.max(0, right - width - OVERFLOW_MAX);
-  return { ...block, x: block.x + inwards };
+  const shiftX = Math.max(0, -OVERFLOW_MAX - left) - Math.max(0, right - width - OVERFLOW_MAX);
+  return { ...block, x: block.x + shiftX };
 }
 
 export function areDisjoint(a: Box, b: Box): boolean {
@@ -176,15 +176,15 @@ export interface Dot {
 }
 
 /** The point on a link where a lost datagram disappears and a partition is drawn. It is purely illustrative. */
-export const LOST_AT = 0.34;
+export const LOSS_PROGRESS = 0.34;
 
-const SLOTS = 6;
+const DOT_SLOTS = 6;
 /** The order in which slots are filled, so that a few dots are spaced evenly. */
 const SLOT_ORDER = [0, 3, 1, 4, 2, 5];
 
 /** The number of dots grows logarithmically with the traffic. */
 export function dotsFor(sentPerSecond: number): number {
-  return sentPerSecond <= 0 ? 0 : Math.min(SLOTS, 1 + Math.floor(Math.log10(1 + sentPerSecond) * 1.6));
+  return sentPerSecond <= 0 ? 0 : Math.min(DOT_SLOTS, 1 + Math.floor(Math.log10(1 + sentPerSecond) * 1.6));
 }
 
 /** A dot's travel time in milliseconds. It is far longer than the real latency, but grows with it. */
@@ -198,14 +198,14 @@ function pseudoRandom(seed: number, slot: number): number {
   return value - Math.floor(value);
 }
 
-/** The dots in one direction. `phase` counts traversals and only grows. A fraction `loss` disappears at LOST_AT. */
+/** The dots in one direction. `phase` counts traversals and only grows. A fraction `loss` disappears at LOSS_PROGRESS. */
 export function dotsAt(phase: number, dots: number, loss: number): Dot[] {
   return SLOT_ORDER.slice(0, dots).map((slot) => {
-    const travelled = phase + slot / SLOTS;
-    const travel = Math.floor(travelled);
-    const progress = travelled - travel;
-    const lost = pseudoRandom(travel, slot) < loss;
-    const end = lost ? LOST_AT : 1;
+    const travelled = phase + slot / DOT_SLOTS;
+    const traversal = Math.floor(travelled);
+    const progress = travelled - traversal;
+    const lost = pseudoRandom(traversal, slot) < loss;
+    const end = lost ? LOSS_PROGRESS : 1;
     const opacity = Math.max(0, Math.min(1, progress * 8, (end - progress) * 8));
     return { progress, opacity };
   });

@@ -36,14 +36,14 @@ const isForLecture = ({ event: { kind } }: Row): boolean => kind !== 'verdict' &
 export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
   const box = byId('events');
   const list = byId('event-list');
-  const [above, below] = [html('div'), html('div')];
-  list.before(above);
-  list.after(below);
+  const [topSpacer, bottomSpacer] = [html('div'), html('div')];
+  list.before(topSpacer);
+  list.after(bottomSpacer);
   const emptyNote = html('p', { class: 'note' }, 'No events yet.');
   box.after(emptyNote);
   const heights = new Map<string, number>();
   const keys = new WeakMap<Element, string>();
-  let all: readonly Row[] = [];
+  let allRows: readonly Row[] = [];
   let rows: readonly Row[] = [];
   let nowMs = 0;
   let wasLecture = false;
@@ -73,8 +73,8 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
   const rowHeight = ({ key }: Row): number => heights.get(key) ?? ROW_PIXELS;
   const draw = (): void => {
     const slice = visibleSlice(rows.map(rowHeight), box.scrollTop, box.clientHeight);
-    above.style.height = `${slice.above}px`;
-    below.style.height = `${slice.below}px`;
+    topSpacer.style.height = `${slice.above}px`;
+    bottomSpacer.style.height = `${slice.below}px`;
     show(rows.slice(slice.from, slice.to));
   };
   const saveScrollAnchor = (): void => {
@@ -86,7 +86,7 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
     draw();
   });
   const selection = createFilter(() => {
-    rows = all.filter(selection());
+    rows = allRows.filter(selection());
     box.scrollTop = 0;
     draw();
   });
@@ -96,16 +96,16 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
       box.scrollTop = 0;
       scrollAnchor = null;
     }
-    if (history.events.rows !== all || isLecture() !== wasLecture) {
-      all = history.events.rows;
+    if (history.events.rows !== allRows || isLecture() !== wasLecture) {
+      allRows = history.events.rows;
       wasLecture = isLecture();
-      rows = all.filter(wasLecture ? isForLecture : selection());
-      for (const key of heights.keys()) if (heights.size > 2 * all.length + 100) heights.delete(key);
-      emptyNote.hidden = (wasLecture ? rows : all).length > 0;
+      rows = allRows.filter(wasLecture ? isForLecture : selection());
+      for (const key of heights.keys()) if (heights.size > 2 * allRows.length + 100) heights.delete(key);
+      emptyNote.hidden = (wasLecture ? rows : allRows).length > 0;
       const anchorIndex = rows.findIndex(({ key }) => key === scrollAnchor?.key);
       if (scrollAnchor !== null && anchorIndex !== -1) {
         const before = rows.slice(0, anchorIndex).reduce((sum, row) => sum + rowHeight(row), 0);
-        above.style.height = `${before}px`;
+        topSpacer.style.height = `${before}px`;
         box.scrollTop = before + scrollAnchor.hiddenPixels;
       }
     }

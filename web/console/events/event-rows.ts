@@ -4,7 +4,12 @@
 import type { TimelineEvent, TimelineEventKind } from '../../../agent/api.ts';
 
 /** Event kinds that a loop can repeat. Every other event gets its own row. */
-const REPEATED: readonly TimelineEventKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
+const REPEATING_KINDS: readonly TimelineEventKind[] = [
+  'append-refused',
+  'lease-expired',
+  'node-lost',
+  'node-back',
+];
 
 /** The limit on rows of events that do not repeat: enough for several hours with one fault per minute. */
 const DISTINCT_ROWS_MAX = 2_000;
@@ -14,7 +19,7 @@ const MERGE_WINDOW_MS = 10 * 60_000;
 /** Events carry only their age, so two reports of one event may differ by this much. */
 const DUPLICATE_WINDOW_MS = 5_000;
 /** An upper bound on the events that the agent resends after a reconnect. */
-const SEEN_MAX = 1_200;
+const SEEN_EVENTS_MAX = 1_200;
 
 export interface Row {
   /** The first event's id and time. The id alone is not unique, because a restarted agent reuses ids. */
@@ -42,18 +47,18 @@ export interface Rows {
 
 export const NO_ROWS: Rows = { rows: [], seen: [] };
 
-export const isRepeated = ({ kind }: Pick<TimelineEvent, 'kind'>): boolean => REPEATED.includes(kind);
+export const isRepeated = ({ kind }: Pick<TimelineEvent, 'kind'>): boolean => REPEATING_KINDS.includes(kind);
 
 /** The agent reports the number of occurrences since its last poll, either as a text suffix or in `late`. */
-const COUNT = / \((\d+) times\)$/;
+const COUNT_SUFFIX = / \((\d+) times\)$/;
 
 function occurrenceCount({ text, late }: TimelineEvent): number {
-  return late?.times ?? Number(COUNT.exec(text)?.[1] ?? 1);
+  return late?.times ?? Number(COUNT_SUFFIX.exec(text)?.[1] ?? 1);
 }
 
 /** Ignores fencing tokens, which differ for each event. */
 function groupKey({ kind, node, text, late }: TimelineEvent): string {
-  if (late === undefined) return JSON.stringify([kind, node, text.replace(COUNT, '')]);
+  if (late === undefined) return JSON.stringify([kind, node, text.replace(COUNT_SUFFIX, '')]);
   return JSON.stringify([kind, late.lock, late.client ?? null]);
 }
 
@@ -63,9 +68,9 @@ export function addEvent({ rows, seen }: Rows, event: TimelineEvent, atMs: numbe
   const isSame = (item: SeenEvent): boolean =>
     item.id === id && item.text === text && Math.abs(item.atMs - atMs) < DUPLICATE_WINDOW_MS;
   if (seen.some(isSame)) return null;
-  const nowSeen = [{ id, text, atMs }, ...seen.slice(0, SEEN_MAX - 1)];
+  const updatedSeen = [{ id, text, atMs }, ...seen.slice(0, SEEN_EVENTS_MAX - 1)];
   const merged = isRepeated(event) ? mergeIntoRow(rows, event, atMs) : null;
-  return { rows: merged ?? insertRow(rows, event, atMs), seen: nowSeen };
+  return { rows: merged ?? insertRow(rows, event, atMs), seen: updatedSeen };
 }
 
 /** Adds the event to a recent row of the same group. Returns null if there is none. */
@@ -91,8 +96,8 @@ function insertRow(rows: readonly Row[], event: TimelineEvent, atMs: number): re
   const times = occurrenceCount(event);
   const row = { key, group: groupKey(event), event, firstMs: atMs, lastMs: atMs, times };
   // Events that are close in time may arrive out of order.
-  const found = rows.findIndex(({ lastMs }) => lastMs <= atMs);
-  const index = found === -1 ? rows.length : found;
+  const olderRowIndex = rows.findIndex(({ lastMs }) => lastMs <= atMs);
+  const index = olderRowIndex === -1 ? rows.length : olderRowIndex;
   return enforceLimit([...rows.slice(0, index), row, ...rows.slice(index)], isRepeated(event));
 }
 

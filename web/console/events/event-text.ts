@@ -5,7 +5,7 @@ import { describeFault } from '../../../agent/faults/describe.ts';
 import { formatCount, protectUnits } from '../format.ts';
 
 /** The scenario name of the lab's own workload, which is omitted from verdicts. */
-const LAB = 'lab';
+const LAB_SCENARIO_NAME = 'lab';
 
 const quoted = (name: string): string => `“${name}”`;
 
@@ -16,14 +16,15 @@ function describeHolder({ lock, currentToken, currentClient }: StaleHolderView):
 }
 
 /** Describes a fenced write: the client, its stale fencing token, and the current token. */
-export function describeFencedWrite(late: StaleHolderView): string {
-  const subject = late.client === undefined ? 'A stale write' : `A stale write by ${late.client}`;
-  return `${subject} with token ${formatCount(late.token)} was rejected: ${describeHolder(late)}.`;
+export function describeFencedWrite(staleHolder: StaleHolderView): string {
+  const subject =
+    staleHolder.client === undefined ? 'A stale write' : `A stale write by ${staleHolder.client}`;
+  return `${subject} with token ${formatCount(staleHolder.token)} was rejected: ${describeHolder(staleHolder)}.`;
 }
 
-function describeExpiry(late: StaleHolderView): string {
-  const subject = late.client === undefined ? 'A lease' : `The lease of ${late.client}`;
-  return `${subject} with token ${formatCount(late.token)} expired: ${describeHolder(late)}.`;
+function describeExpiry(staleHolder: StaleHolderView): string {
+  const subject = staleHolder.client === undefined ? 'A lease' : `The lease of ${staleHolder.client}`;
+  return `${subject} with token ${formatCount(staleHolder.token)} expired: ${describeHolder(staleHolder)}.`;
 }
 
 const capitalised = (text: string): string => `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`;
@@ -31,19 +32,19 @@ const capitalised = (text: string): string => `${text.slice(0, 1).toUpperCase()}
 function describeVerdict(text: string): string {
   const [name, ...rest] = text.split(': ');
   const verdict = rest.join(': ');
-  return name === LAB ? `Verdict: ${verdict}` : `Verdict on ${name}: ${verdict}`;
+  return name === LAB_SCENARIO_NAME ? `Verdict: ${verdict}` : `Verdict on ${name}: ${verdict}`;
 }
 
 export function describeEvent(event: TimelineEvent): string {
   return protectUnits(sentence(event));
 }
 
-function sentence({ kind, node, text, fault, late }: TimelineEvent): string {
+function sentence({ kind, node, text, fault, late: staleHolder }: TimelineEvent): string {
   switch (kind) {
     case 'append-refused':
-      return late === undefined ? capitalised(text) : describeFencedWrite(late);
+      return staleHolder === undefined ? capitalised(text) : describeFencedWrite(staleHolder);
     case 'lease-expired':
-      return late === undefined ? capitalised(text) : describeExpiry(late);
+      return staleHolder === undefined ? capitalised(text) : describeExpiry(staleHolder);
     case 'healed':
       return fault === undefined ? capitalised(text) : `Ended: ${describeFault(fault)}`;
     case 'no-leader':

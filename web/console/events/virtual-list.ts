@@ -20,18 +20,18 @@ export function visibleSlice(heights: readonly number[], scrollTop: number, heig
   let from = heights.length;
   let to = heights.length;
   let above = 0;
-  let shown = 0;
+  let renderedHeight = 0;
   let top = 0;
   let hidden = 0;
   for (const [index, row] of heights.entries()) {
     if (y <= scrollTop) [top, hidden] = [index, scrollTop - y];
     if (from === heights.length && y + row > scrollTop - OVERSCAN_PIXELS) [from, above] = [index, y];
     if (from <= index && to === heights.length) {
-      if (y < scrollTop + height + OVERSCAN_PIXELS) shown += row;
+      if (y < scrollTop + height + OVERSCAN_PIXELS) renderedHeight += row;
       else to = index;
     }
     y += row;
   }
   if (from === heights.length) above = y;
-  return { from, to, above, below: y - above - shown, top, hidden };
+  return { from, to, above, below: y - above - renderedHeight, top, hidden };
 }

@@ -10,8 +10,8 @@ export interface Option<Value> {
 /** One chip per server. The checked servers form one side of a partition. */
 export function sideSelector(
   ids: readonly string[],
-  together: readonly string[],
-  onChange: (together: readonly string[]) => void,
+  oneSide: readonly string[],
+  onChange: (oneSide: readonly string[]) => void,
 ): HTMLFieldSetElement {
   const chips = html('div', { class: 'chips' });
   for (const id of ids) {
@@ -19,7 +19,7 @@ export function sideSelector(
       type: 'checkbox',
       name: 'side',
       value: id,
-      checked: together.includes(id),
+      checked: oneSide.includes(id),
     });
     chips.append(html('label', {}, input, html('span', {}, id)));
   }

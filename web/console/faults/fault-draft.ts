@@ -30,8 +30,8 @@ export class FaultDraft {
     const { ids, target, kind, flow, amount, seconds } = this;
     if (target === null) return null;
     if (target.type === 'sides') {
-      const others = ids.filter((id) => !target.together.includes(id));
-      return { kind: 'partition', sides: [target.together, others], ttlSeconds: seconds };
+      const others = ids.filter((id) => !target.oneSide.includes(id));
+      return { kind: 'partition', sides: [target.oneSide, others], ttlSeconds: seconds };
     }
     const common = {
       kind: kind.kind,

@@ -11,16 +11,16 @@ import { type Option, radioGroup, sideSelector } from './chips.ts';
 import { confirmationMessage, type Direction, DURATIONS, FaultDraft } from './fault-draft.ts';
 import { amountLabel, isNetworkFault, LINK_FAULTS, replaceFaultIds, SERVER_FAULTS } from './fault-kinds.ts';
 
-const TOKEN_MISSING =
+const TOKEN_MISSING_MESSAGE =
   'Injecting a fault requires the agent token. The lab prints it with this page’s URL; on a node it is in the agent’s token file.';
-const TOKEN_WRONG =
+const TOKEN_WRONG_MESSAGE =
   'The agent rejected this token. Check the URL that the lab printed, or the agent’s token file.';
 
 const SIDES_HINT =
   'Drops all traffic between the two sides. You can also draw a line across the cluster diagram.';
 
 /** The form shows a progress message if a response takes longer than this. */
-const SLOW_MS = 500;
+const PROGRESS_DELAY_MS = 500;
 const PROGRESS_MESSAGE = 'Waiting for the agent. This can take a few seconds on a busy machine.';
 
 function targetName(target: FaultTarget): string {
@@ -75,9 +75,9 @@ export class FaultForm {
   #token: string;
   #isBusy = false;
   /** False while the form has only its default target. */
-  #isChosen = false;
+  #hasUserChosen = false;
   /** The action to retry once the user enters a token. */
-  #pending: AuthorizedAction | null = null;
+  #pendingAction: AuthorizedAction | null = null;
   /** The fault that the status message refers to, and whether a view has included it yet. */
   #reportedFault: { readonly id: string; readonly isSeen: boolean } | null = null;
 
@@ -102,7 +102,7 @@ export class FaultForm {
       if (next !== undefined) this.select(next);
     });
     this.#form.addEventListener('focusin', () => {
-      this.#isChosen = true;
+      this.#hasUserChosen = true;
     });
     this.#form.addEventListener('submit', (event) => {
       event.preventDefault();
@@ -117,7 +117,7 @@ export class FaultForm {
 
   /** Null until the user has chosen a target or used the form: an unexplained highlight looks like a fault. */
   selection(): FaultTarget | null {
-    return this.#isChosen ? this.#draft.target : null;
+    return this.#hasUserChosen ? this.#draft.target : null;
   }
 
   /** Updates the form with the current servers and faults. */
@@ -128,7 +128,7 @@ export class FaultForm {
     const links = allPairs(nodes).map((pair): FaultTarget => ({ type: 'link', ...pair }));
     const servers = ids.map((node): FaultTarget => ({ type: 'server', node }));
     const sides: FaultTarget[] =
-      ids.length < 2 ? [] : [{ type: 'sides', together: pickMinority(ids, leader) }];
+      ids.length < 2 ? [] : [{ type: 'sides', oneSide: pickMinority(ids, leader) }];
     const next = new Map([...links, ...servers, ...sides].map((item) => [targetKey(item), item]));
     if ([...next.keys()].join() === [...this.#targets.keys()].join()) return;
     this.#targets = next;
@@ -160,7 +160,7 @@ export class FaultForm {
   }
 
   select(target: FaultTarget): void {
-    this.#isChosen = true;
+    this.#hasUserChosen = true;
     this.#setTarget(target);
   }
 
@@ -196,7 +196,7 @@ export class FaultForm {
   #showSettings(): void {
     const draft = this.#draft;
     const { target, kind } = draft;
-    this.#pending = null;
+    this.#pendingAction = null;
     setText(this.#hint, target?.type === 'sides' ? SIDES_HINT : kind.hint);
     const fields = target === null ? [] : this.#targetFields(target);
     if (kind.amount !== undefined) {
@@ -215,12 +215,12 @@ export class FaultForm {
   #targetFields(target: FaultTarget): HTMLFieldSetElement[] {
     const draft = this.#draft;
     if (target.type === 'sides') {
-      const onChange = (together: readonly string[]): void => {
-        draft.target = { type: 'sides', together };
+      const onChange = (oneSide: readonly string[]): void => {
+        draft.target = { type: 'sides', oneSide };
         this.#updateSubmitButton();
         this.#options.onSelect();
       };
-      return [sideSelector(draft.ids, target.together, onChange)];
+      return [sideSelector(draft.ids, target.oneSide, onChange)];
     }
     if (!isNetworkFault(draft.kind.kind)) return [];
     const [from, to] = target.type === 'link' ? [target.from, target.to] : [target.node, 'all'];
@@ -240,17 +240,17 @@ export class FaultForm {
   ): HTMLFieldSetElement {
     return radioGroup(name, legend, options, this.#draft[name], (value) => {
       this.#draft[name] = value;
-      this.#pending = null;
+      this.#pendingAction = null;
       this.#updateSubmitButton();
     });
   }
 
   #updateSubmitButton(): void {
     const submit = this.#submit;
-    submit.disabled = this.#draft.missingInput !== null && this.#pending === null;
+    submit.disabled = this.#draft.missingInput !== null && this.#pendingAction === null;
     // A disabled button would lose keyboard focus, so a busy button only gets aria-disabled.
     setAttributes(submit, { 'aria-disabled': String(this.#isBusy) });
-    setText(submit, this.#pending === null ? this.#draft.submitLabel : 'Retry with this token');
+    setText(submit, this.#pendingAction === null ? this.#draft.submitLabel : 'Retry with this token');
   }
 
   #onSubmit(): void {
@@ -260,7 +260,7 @@ export class FaultForm {
       successMessage: confirmationMessage(request),
       kind: request.kind,
     };
-    const action = this.#pending ?? newAction;
+    const action = this.#pendingAction ?? newAction;
     if (this.#isBusy || action === null) return;
     void this.attempt(action).then((isDone) => isDone && this.#options.onInjected());
   }
@@ -274,7 +274,7 @@ export class FaultForm {
     setText(this.#message, '');
     this.#form.classList.remove('refused');
     this.#updateSubmitButton();
-    const progressTimer = setTimeout(() => setText(this.#message, PROGRESS_MESSAGE), SLOW_MS);
+    const progressTimer = setTimeout(() => setText(this.#message, PROGRESS_MESSAGE), PROGRESS_DELAY_MS);
     const result = await action.act(this.#token);
     clearTimeout(progressTimer);
     this.#isBusy = false;
@@ -290,7 +290,7 @@ export class FaultForm {
       injected === null
         ? null
         : { id: injected.id, isSeen: activeFaults.some(({ id }) => id === injected.id) };
-    this.#pending = result.type === 'token' ? action : null;
+    this.#pendingAction = result.type === 'token' ? action : null;
     this.#updateSubmitButton();
     this.#form.classList.toggle('refused', result.type !== 'done');
     // Hiding the focused field would lose keyboard focus.
@@ -299,7 +299,7 @@ export class FaultForm {
     if (result.type === 'token') {
       this.#options.onTokenPrompt();
       this.#tokenInput.focus();
-      setText(this.#message, this.#token === '' ? TOKEN_MISSING : TOKEN_WRONG);
+      setText(this.#message, this.#token === '' ? TOKEN_MISSING_MESSAGE : TOKEN_WRONG_MESSAGE);
       return;
     }
     const substitutionNote =

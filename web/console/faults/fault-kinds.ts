@@ -79,14 +79,14 @@ export function replaceFaultIds(message: string, faults: readonly FaultView[]): 
  * others.
  */
 export function sortBySeverity(faults: readonly FaultView[]): readonly FaultView[] {
-  const stops = ({ kind }: FaultView): boolean => FAULT_KINDS[kind].stopsAll === true;
-  return [...faults.filter(stops), ...faults.filter((fault) => !stops(fault))];
+  const stopsAllTraffic = ({ kind }: FaultView): boolean => FAULT_KINDS[kind].stopsAll === true;
+  return [...faults.filter(stopsAllTraffic), ...faults.filter((fault) => !stopsAllTraffic(fault))];
 }
 
 /** Whether a fault affects traffic from one server to another. */
 export function affectsLink(fault: FaultView, from: string, to: string): boolean {
   if (!isNetworkFault(fault.kind)) return false;
-  const out = fault.node === from && (fault.peer === null || fault.peer === to);
-  const into = fault.node === to && (fault.peer === null || fault.peer === from);
-  return (out && fault.direction !== 'in') || (into && fault.direction !== 'out');
+  const isOutgoing = fault.node === from && (fault.peer === null || fault.peer === to);
+  const isIncoming = fault.node === to && (fault.peer === null || fault.peer === from);
+  return (isOutgoing && fault.direction !== 'in') || (isIncoming && fault.direction !== 'out');
 }

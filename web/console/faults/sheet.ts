@@ -25,8 +25,8 @@ export function createSheet(): Sheet {
     if (event.key === 'Escape') close();
   });
   return {
-    open(by) {
-      opener = by;
+    open(openedBy) {
+      opener = openedBy;
       body.classList.add('choosing');
       // In the wide layout the form is always visible.
       if (!isShown()) return body.classList.remove('choosing');

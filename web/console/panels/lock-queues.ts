@@ -11,12 +11,12 @@ import { RecentLocks } from './recent-locks.ts';
 import { emptyLocksMessage, hasLockData } from './summary.ts';
 
 /** The most locks that an agent reports. */
-const LOCKS_SHOWN = 100;
-const MORE_LOCKS = `Showing the first ${LOCKS_SHOWN} locks by name. The Locks page has all of them.`;
+const LOCKS_SHOWN_MAX = 100;
+const TRUNCATION_NOTICE = `Showing the first ${LOCKS_SHOWN_MAX} locks by name. The Locks page has all of them.`;
 /** The number of waiters shown by name. */
-const NAMED_MAX = 3;
+const NAMED_WAITERS_MAX = 3;
 /** How long a fenced write stays below its lock. */
-const REFUSAL_MS = 30_000;
+const REJECTION_DISPLAY_MS = 30_000;
 
 type Holder = LockView['holders'][number];
 
@@ -35,13 +35,15 @@ interface QueueEntry {
  * since the view arrived.
  */
 function describePause({ remainingMs }: Holder, elapsedMs: number): string {
-  const leftMs = remainingMs - elapsedMs;
-  return leftMs > 0 ? `paused · ${formatDuration(leftMs)} of its lease left` : 'paused · lease expired';
+  const leaseLeftMs = remainingMs - elapsedMs;
+  return leaseLeftMs > 0
+    ? `paused · ${formatDuration(leaseLeftMs)} of its lease left`
+    : 'paused · lease expired';
 }
 
 /** Holders first, then waiters in queue order. */
 export function queueEntries({ holders, queue = [], waiters }: LockView, elapsedMs: number): QueueEntry[] {
-  const held = holders.map((holder): QueueEntry => {
+  const holderEntries = holders.map((holder): QueueEntry => {
     const status = holder.paused ? describePause(holder, elapsedMs) : 'holder';
     const type = holder.paused ? 'paused' : 'holder';
     return {
@@ -51,8 +53,8 @@ export function queueEntries({ holders, queue = [], waiters }: LockView, elapsed
       type,
     };
   });
-  const named = queue.slice(0, NAMED_MAX);
-  const waiting = named.map((item, index): QueueEntry => {
+  const namedWaiters = queue.slice(0, NAMED_WAITERS_MAX);
+  const waiterEntries = namedWaiters.map((item, index): QueueEntry => {
     return {
       key: `waits ${item.session} ${index}`,
       name: clientName(item),
@@ -60,26 +62,26 @@ export function queueEntries({ holders, queue = [], waiters }: LockView, elapsed
       type: 'waiter',
     };
   });
-  const unnamedCount = waiters - named.length;
+  const unnamedCount = waiters - namedWaiters.length;
   const status =
-    named.length > 0
+    namedWaiters.length > 0
       ? `and ${formatCount(unnamedCount)} more`
       : unnamedCount === 1
         ? '1 waiter'
         : `${formatCount(unnamedCount)} waiters`;
   return [
-    ...held,
-    ...waiting,
+    ...holderEntries,
+    ...waiterEntries,
     ...(unnamedCount > 0 ? [{ key: 'more', name: '', status, type: 'more' } as const] : []),
   ];
 }
 
 /** Each lock's most recent fenced write, if it is recent enough to show. */
 function recentRejections(rows: readonly Row[], nowMs: number): ReadonlyMap<string, StaleHolderView> {
-  const isRefusal = ({ kind, late }: TimelineEvent): boolean =>
-    kind === 'append-refused' && late !== undefined;
-  const found = rows.filter((row) => nowMs - row.lastMs < REFUSAL_MS && isRefusal(row.event));
-  return new Map(found.toReversed().map(({ event }) => [event.late!.lock, event.late!]));
+  const isRefusal = ({ kind, late: staleHolder }: TimelineEvent): boolean =>
+    kind === 'append-refused' && staleHolder !== undefined;
+  const recentRows = rows.filter((row) => nowMs - row.lastMs < REJECTION_DISPLAY_MS && isRefusal(row.event));
+  return new Map(recentRows.toReversed().map(({ event }) => [event.late!.lock, event.late!]));
 }
 
 function createQueue(list: Element): (entries: readonly QueueEntry[]) => void {
@@ -101,7 +103,7 @@ interface QueueRow {
   requestedAtMs: number;
 }
 /** How long the button shows that a pause is pending. The lab usually pauses a holder within two seconds. */
-const PAUSE_WITHIN_MS = 5_000;
+const PAUSE_PENDING_MS_MAX = 5_000;
 
 /** Picks the most interesting lock, for a view with room for only one. */
 function mostInteresting(
@@ -146,32 +148,32 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
     return element;
   };
   const update = (element: HTMLLIElement, lock: LockView): void => {
-    const [, pause, , refused] = element.children as unknown as HTMLElement[];
+    const [, pause, , rejectionNote] = element.children as unknown as HTMLElement[];
     const { nowMs, elapsedMs, view } = lastFrame!;
     const line = lines.get(element)!;
     const isPaused = lock.holders.some(({ paused }) => paused);
     if (isPaused) line.requestedAtMs = Number.NEGATIVE_INFINITY;
-    const isRequested = nowMs - line.requestedAtMs < PAUSE_WITHIN_MS;
+    const isRequested = nowMs - line.requestedAtMs < PAUSE_PENDING_MS_MAX;
     pause!.hidden = !pausable.some(({ name }) => name === lock.name);
     element.classList.toggle('pausable', !pause!.hidden);
     setText(pause!, isPaused ? 'Holder paused' : isRequested ? 'Pausing …' : 'Pause the holder');
     setAttributes(pause!, { 'aria-disabled': String(isPaused || isRequested || lock.pausable !== true) });
     const entries = queueEntries(lock, elapsedMs);
-    const free: QueueEntry = {
+    const notHeldEntry: QueueEntry = {
       key: 'free',
       name: '',
       status: hasLockData(view) ? 'Not held' : 'Holder unknown',
       type: 'more',
     };
-    line.show(lock.holders.length === 0 ? [free, ...entries] : entries);
-    const late = refusals.get(lock.name);
-    setText(refused!, late === undefined ? '' : describeFencedWrite(late));
+    line.show(lock.holders.length === 0 ? [notHeldEntry, ...entries] : entries);
+    const staleHolder = refusals.get(lock.name);
+    setText(rejectionNote!, staleHolder === undefined ? '' : describeFencedWrite(staleHolder));
   };
   const show = keyedList<LockView, HTMLLIElement>(list, ({ name }) => name, create, update);
   return (frame) => {
     lastFrame = frame;
     refusals = recentRejections(frame.history.events.rows, frame.nowMs);
-    const locks = recent.update(frame.view, frame.nowMs, LOCKS_SHOWN);
+    const locks = recent.update(frame.view, frame.nowMs, LOCKS_SHOWN_MAX);
     pausable = recent.pausable(frame.view);
     // Rows with a button come first, where other locks cannot displace them.
     const ordered = [
@@ -179,7 +181,7 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
       ...locks.filter((lock) => !pausable.some(({ name }) => name === lock.name)),
     ];
     show(showsOneLock() ? mostInteresting(ordered, refusals) : ordered);
-    const isAll = locks.length < LOCKS_SHOWN;
-    setText(note, ordered.length === 0 ? emptyLocksMessage(frame.view) : isAll ? '' : MORE_LOCKS);
+    const isComplete = locks.length < LOCKS_SHOWN_MAX;
+    setText(note, ordered.length === 0 ? emptyLocksMessage(frame.view) : isComplete ? '' : TRUNCATION_NOTICE);
   };
 }

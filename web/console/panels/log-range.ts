@@ -47,10 +47,10 @@ export class LogAligner {
     const next = samples.find(({ at }) => at >= instant) ?? (samples.at(-1) as IndexSample);
     const before = samples.findLast(({ at }) => at <= instant) ?? next;
     const fraction = next.at === before.at ? 1 : (instant - before.at) / (next.at - before.at);
-    const between = (from: number, to: number): number => Math.round(from + (to - from) * fraction);
+    const interpolate = (from: number, to: number): number => Math.round(from + (to - from) * fraction);
     return {
-      lastIndex: between(before.lastIndex, next.lastIndex),
-      commitIndex: between(before.commitIndex, next.commitIndex),
+      lastIndex: interpolate(before.lastIndex, next.lastIndex),
+      commitIndex: interpolate(before.commitIndex, next.commitIndex),
     };
   }
 }
@@ -85,8 +85,8 @@ const CELLS_MAX = 60;
 /** The newest entries: at least fifty, and more if the slowest server is further behind. */
 export function visibleRange(nodes: readonly NodeView[]): IndexRange {
   const last = Math.max(1, ...nodes.map((node) => node.lastIndex));
-  const slowest = Math.min(last, ...nodes.map((node) => node.commitIndex));
-  const step = roundStep(Math.max(10, ((last - slowest) * 1.3) / TICKS));
+  const lowestCommitIndex = Math.min(last, ...nodes.map((node) => node.commitIndex));
+  const step = roundStep(Math.max(10, ((last - lowestCommitIndex) * 1.3) / TICKS));
   // A short log is aligned left.
   const from = Math.max(0, last + Math.ceil(step / 5) - step * TICKS);
   return { from, to: from + step * TICKS, step };

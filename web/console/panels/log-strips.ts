@@ -36,8 +36,9 @@ export function createStrips(): (frame: Frame) => void {
       const [written, committed] = strip!.children as unknown as HTMLElement[];
       written!.style.width = toPercent(indexPosition(range, node.lastIndex));
       committed!.style.width = toPercent(indexPosition(range, node.commitIndex));
-      const behind = highestCommit - node.commitIndex;
-      const position = behind > range.step ? `${formatCount(behind)} behind` : formatCount(node.commitIndex);
+      const lagEntries = highestCommit - node.commitIndex;
+      const position =
+        lagEntries > range.step ? `${formatCount(lagEntries)} behind` : formatCount(node.commitIndex);
       const isReporting = !isLost(node) && node.role !== 'unknown';
       setText(label!, isReporting ? position : '–');
       setAttributes(element, { class: isReporting ? null : 'lost' });

@@ -16,11 +16,12 @@ export class RecentLocks {
    * pause, so the previous list is used then.
    */
   pausable({ scenario, locks }: ClusterView): readonly LockView[] {
-    const named = scenario?.pausable ?? locks.filter(({ pausable }) => pausable).map(({ name }) => name);
-    if (named.length > 0 || scenario === null) this.#pausable = named;
+    const reportedNames =
+      scenario?.pausable ?? locks.filter(({ pausable }) => pausable).map(({ name }) => name);
+    if (reportedNames.length > 0 || scenario === null) this.#pausable = reportedNames;
     return this.#pausable.map((name) => ({
       ...(locks.find((lock) => lock.name === name) ?? { name, mode: 'exclusive', holders: [], waiters: 0 }),
-      ...(named.includes(name) ? { pausable: true } : {}),
+      ...(reportedNames.includes(name) ? { pausable: true } : {}),
     }));
   }
 
@@ -28,16 +29,18 @@ export class RecentLocks {
    * The first `max` locks by name that are or were recently held. A view contains at most `max` locks, so the state of
    * locks with later names is unknown.
    */
-  update(view: ClusterView, nowMs: number, max: number): readonly LockView[] {
+  update(view: ClusterView, nowMs: number, locksMax: number): readonly LockView[] {
     const { locks } = view;
     // If the view has no lock data, the earlier locks must not be shown as free.
     if (!hasLockData(view)) this.#heldAt.clear();
     for (const { name } of locks) this.#heldAt.set(name, nowMs);
     for (const [name, atMs] of this.#heldAt) if (nowMs - atMs > RETENTION_MS) this.#heldAt.delete(name);
-    const held = new Set(locks.map(({ name }) => name));
-    const free = [...this.#heldAt.keys()]
-      .filter((name) => !held.has(name))
+    const heldNames = new Set(locks.map(({ name }) => name));
+    const releasedLocks = [...this.#heldAt.keys()]
+      .filter((name) => !heldNames.has(name))
       .map((name): LockView => ({ name, mode: 'exclusive', holders: [], waiters: 0 }));
-    return [...locks, ...free].sort((left, right) => (left.name < right.name ? -1 : 1)).slice(0, max);
+    return [...locks, ...releasedLocks]
+      .sort((left, right) => (left.name < right.name ? -1 : 1))
+      .slice(0, locksMax);
   }
 }

@@ -7,7 +7,7 @@ import type { Frame } from '../frame.ts';
 import { describeStall } from './stall-line.ts';
 
 /** The lab's own clients report under this name. */
-const LAB = 'lab';
+const LAB_SCENARIO_NAME = 'lab';
 
 /** Verdict prefixes, so that the result does not depend on colour alone. */
 const VERDICTS: Partial<Record<ScenarioView['state'], string>> = {
@@ -34,7 +34,7 @@ export function createScenario(): (frame: Frame) => void {
     stall.classList.toggle('stalled', line.isOngoing);
     setAttributes(host, { class: scenario.state });
     setText(name, scenario.name);
-    name.classList.toggle('lab', scenario.name === LAB);
+    name.classList.toggle('lab', scenario.name === LAB_SCENARIO_NAME);
     const verdict = VERDICTS[scenario.state];
     const message = verdict === undefined ? scenario.text : `${verdict}: ${scenario.text}`;
     setText(text, message);

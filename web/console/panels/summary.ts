@@ -79,14 +79,14 @@ function largestReachableGroup(nodes: readonly NodeView[], faults: readonly Faul
 
 export function summarize(view: ClusterView, elapsedMs = 0): Summary {
   const voters = view.nodes.filter((node) => node.voter);
-  const alive = voters.filter((node) => !isStopped(serverState(view, node, elapsedMs)));
-  const upCount = alive.length;
+  const runningVoters = voters.filter((node) => !isStopped(serverState(view, node, elapsedMs)));
+  const upCount = runningVoters.length;
   const majority = Math.floor(voters.length / 2) + 1;
-  const committed = Math.max(0, ...view.nodes.map((node) => node.commitIndex));
-  const counters = [`term ${formatCount(view.term)}`, `${formatCount(committed)} entries committed`];
-  const bad = (headline: string, details: string): Summary => ({ tone: 'bad', headline, details });
+  const highestCommitIndex = Math.max(0, ...view.nodes.map((node) => node.commitIndex));
+  const counters = [`term ${formatCount(view.term)}`, `${formatCount(highestCommitIndex)} entries committed`];
+  const badSummary = (headline: string, details: string): Summary => ({ tone: 'bad', headline, details });
   if (voters.length === 0) {
-    return bad(
+    return badSummary(
       'No server is up',
       'The cluster’s membership is not known yet. Is this node’s server running?',
     );
@@ -95,19 +95,19 @@ export function summarize(view: ClusterView, elapsedMs = 0): Summary {
   if (leader === null) {
     // A server without a leader knows nothing about its peers; only their agents do.
     if (voters.some((node) => node.agent === null)) {
-      return bad('No leader', 'An election is in progress, or too few servers are up');
+      return badSummary('No leader', 'An election is in progress, or too few servers are up');
     }
-    if (upCount >= majority && largestReachableGroup(alive, view.faults) < majority) {
+    if (upCount >= majority && largestReachableGroup(runningVoters, view.faults) < majority) {
       const servers = pluralize(voters.length, 'server');
-      return bad(
+      return badSummary(
         'No quorum',
         `No ${majority} of ${servers} can reach each other; a quorum needs ${majority}`,
       );
     }
-    if (upCount >= majority) return bad('No leader', 'An election is in progress');
+    if (upCount >= majority) return badSummary('No leader', 'An election is in progress');
     const verb = upCount === 1 ? 'is up' : 'are up';
     const details = `${upCount} of ${pluralize(voters.length, 'server')} ${verb}; a quorum needs ${majority}`;
-    return bad('No quorum', details);
+    return badSummary('No quorum', details);
   }
   const problems = view.nodes.flatMap((node) => {
     const state = serverState(view, node, elapsedMs);

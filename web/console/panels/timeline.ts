@@ -30,10 +30,10 @@ interface Lane {
 
 function createLane(title: string, name: string): Lane {
   const track = html('ul', { class: 'track', 'aria-label': title });
-  let shown: Window = { nowMs: 0, shownMs: 1 };
+  let shownWindow: Window = { nowMs: 0, shownMs: 1 };
   let width = 0;
   const position = (atMs: number): number =>
-    Math.max(0, Math.min(1, 1 + (atMs - shown.nowMs) / shown.shownMs));
+    Math.max(0, Math.min(1, 1 + (atMs - shownWindow.nowMs) / shownWindow.shownMs));
   const show = keyedList<{ bar: Bar; row: number }, HTMLLIElement>(
     track,
     ({ bar }) => bar.key,
@@ -43,22 +43,22 @@ function createLane(title: string, name: string): Lane {
       element.style.left = `${(left * 100).toFixed(2)}%`;
       element.style.width = `${((right - left) * 100).toFixed(2)}%`;
       element.style.top = `${row * ROW_HEIGHT}px`;
-      const needed = Math.min(bar.text.length, LABEL_CHARACTERS_MIN) * LETTER_WIDTH + BAR_PADDING;
-      setText(element, (right - left) * width < needed ? '' : bar.text);
+      const labelWidthMin = Math.min(bar.text.length, LABEL_CHARACTERS_MIN) * LETTER_WIDTH + BAR_PADDING;
+      setText(element, (right - left) * width < labelWidthMin ? '' : bar.text);
       setAttributes(element, { title: bar.text });
     },
   );
   return {
     element: html('div', { class: `lane ${name}` }, html('span', { 'aria-hidden': 'true' }, title), track),
     show(bars, window) {
-      shown = window;
+      shownWindow = window;
       width = track.clientWidth;
-      const placed = assignRows(
+      const placedBars = assignRows(
         bars.filter(({ toMs }) => toMs > window.nowMs - window.shownMs),
         ROWS_MAX,
       );
-      track.style.height = `${ROW_HEIGHT * Math.max(1, ...placed.map(({ row }) => row + 1))}px`;
-      show(placed);
+      track.style.height = `${ROW_HEIGHT * Math.max(1, ...placedBars.map(({ row }) => row + 1))}px`;
+      show(placedBars);
     },
   };
 }

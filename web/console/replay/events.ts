@@ -86,9 +86,9 @@ export function findElections(tracks: readonly Track[], flights: readonly Flight
     if (term <= newestTerm) continue;
     newestTerm = term;
     const previousMs = elections.at(-1)?.wonMs ?? Number.NEGATIVE_INFINITY;
-    const since = voteRequests.filter(({ at }) => at > previousMs && at <= wonMs);
+    const recentRequests = voteRequests.filter(({ at }) => at > previousMs && at <= wonMs);
     // With slow disks, even the last request may be older than the limit.
-    const first = since.find(({ at }) => at > wonMs - ELECTION_MS_MAX) ?? since.at(-1);
+    const first = recentRequests.find(({ at }) => at > wonMs - ELECTION_MS_MAX) ?? recentRequests.at(-1);
     if (first !== undefined) elections.push({ term, leader, startedMs: first.at, wonMs });
   }
   return elections;

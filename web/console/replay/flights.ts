@@ -11,13 +11,13 @@ import { FLIGHT_MS_MIN, messageKey, type TraceEvent, type Track, traceEvents } f
  * After a heartbeat or append, a server traces no other message of that type for this long
  * (core/server/replica/trace-buffer.ts).
  */
-const GAP_MS = 40;
+const SAMPLING_GAP_MS = 40;
 /** The latency to assume if no message was traced at both ends. */
 const DEFAULT_LATENCY_MS = 0.5;
 /** The clock skew that may remain after correction. */
 const SKEW_MS_MAX = 2;
 /** A message sent this close to the end of the receiver's trace may still have been in flight. */
-const IN_FLIGHT_MS = 100;
+const IN_FLIGHT_MS_MAX = 100;
 
 interface Match {
   readonly from: string;
@@ -33,15 +33,15 @@ function matchEvents(
   sent: readonly TraceEvent[],
   received: readonly TraceEvent[],
 ): Map<TraceEvent, TraceEvent> {
-  const waiting = new Map<string, TraceEvent>();
+  const unmatchedSends = new Map<string, TraceEvent>();
   const partners = new Map<TraceEvent, TraceEvent>();
   let next = 0;
   for (const event of received) {
     for (; (sent[next]?.atMs ?? Number.POSITIVE_INFINITY) <= event.atMs + SKEW_MS_MAX; next++)
-      waiting.set(messageKey(sent[next]!), sent[next]!);
-    const partner = waiting.get(messageKey(event));
+      unmatchedSends.set(messageKey(sent[next]!), sent[next]!);
+    const partner = unmatchedSends.get(messageKey(event));
     if (partner !== undefined) partners.set(partner, event);
-    waiting.delete(messageKey(event));
+    unmatchedSends.delete(messageKey(event));
   }
   return partners;
 }
@@ -49,13 +49,13 @@ function matchEvents(
 /** Whether a server's trace is complete at this time. A killed server loses its last trace events. */
 function covers(track: Track | undefined, atMs: number): boolean {
   if (track === undefined || track.states.length === 0 || atMs < track.fromMs) return false;
-  const stopped = track.faults.some(
+  const wasKilled = track.faults.some(
     ({ fault: { kind }, fromMs, untilMs }) => kind === 'kill' && fromMs <= atMs && atMs < (untilMs ?? 1e9),
   );
   const isSilent = track.silences.some(
-    ({ fromMs, untilMs }) => fromMs - IN_FLIGHT_MS <= atMs && atMs < (untilMs ?? 1e9),
+    ({ fromMs, untilMs }) => fromMs - IN_FLIGHT_MS_MAX <= atMs && atMs < (untilMs ?? 1e9),
   );
-  return stopped || (!isSilent && atMs < track.untilMs - IN_FLIGHT_MS);
+  return wasKilled || (!isSilent && atMs < track.untilMs - IN_FLIGHT_MS_MAX);
 }
 
 interface Channel {
@@ -82,7 +82,8 @@ function matchChannel({ from, to, message }: Channel, tracks: ReadonlyMap<string
     while (before >= 0 && received[before]!.atMs >= limitMs) before--;
     // The message may have arrived in the sampling gap after another one, which then represents both.
     const isInGap =
-      describeRaftMessage(event).kind !== 'vote' && (received[before]?.atMs ?? -1e9) + GAP_MS > event.atMs;
+      describeRaftMessage(event).kind !== 'vote' &&
+      (received[before]?.atMs ?? -1e9) + SAMPLING_GAP_MS > event.atMs;
     if (receivedMs === null && isInGap) continue;
     const isLost = receivedMs === null && covers(tracks.get(to), event.atMs);
     matches.push({ from, to, event, sentMs: event.atMs, receivedMs, isLost });
@@ -101,12 +102,12 @@ export function reconstructFlights(all: readonly Track[]): Flight[] {
     }
   }
   const matches = [...channels.values()].flatMap((way) => matchChannel(way, tracks));
-  const times = Float64Array.from(
+  const latenciesMs = Float64Array.from(
     matches.flatMap(({ sentMs, receivedMs }) =>
       sentMs === null || receivedMs === null ? [] : [receivedMs - sentMs],
     ),
   ).sort();
-  const medianMs = Math.max(FLIGHT_MS_MIN, times[times.length >> 1] ?? DEFAULT_LATENCY_MS);
+  const medianMs = Math.max(FLIGHT_MS_MIN, latenciesMs[latenciesMs.length >> 1] ?? DEFAULT_LATENCY_MS);
   return matches
     .map(({ from, to, event, sentMs, receivedMs, isLost }): Flight => {
       const at = sentMs ?? (receivedMs as number) - medianMs;

@@ -12,21 +12,23 @@ const IDLE_SPEED = 1 / 15;
 /** How long a message stays on screen, in milliseconds. */
 const VISIBLE_MS = { vote: 1_600, other: 450 };
 /** Padding before and after an election. The lead-in shows the old leader's last heartbeats. */
-const BEFORE_MS = 350;
-const AFTER_MS = 120;
+const LEAD_IN_MS = 350;
+const LEAD_OUT_MS = 120;
 /** A fault that started this soon before an election is included in its segment. Election timeouts reach one second. */
 const CAUSE_MS_MAX = 1_200;
 
 /** The playback position after `elapsedMs` of viewing. `flights` are the visible messages. */
 export function advancePlayback(flights: readonly Flight[], fromMs: number, elapsedMs: number): number {
-  const near = flightsWithin(flights, fromMs, fromMs + elapsedMs * IDLE_SPEED);
+  const nearbyFlights = flightsWithin(flights, fromMs, fromMs + elapsedMs * IDLE_SPEED);
   let ms = fromMs;
   for (let remainingMs = elapsedMs; ; ) {
-    const speeds = flightsWithin(near, ms).map(
+    const speeds = flightsWithin(nearbyFlights, ms).map(
       ({ at, until, kind }) => (until - at) / (kind === 'vote' ? VISIBLE_MS.vote : VISIBLE_MS.other),
     );
     const speed = Math.min(IDLE_SPEED, ...speeds);
-    const changeMs = Math.min(...near.flatMap(({ at, until }) => [at, until]).filter((item) => item > ms));
+    const changeMs = Math.min(
+      ...nearbyFlights.flatMap(({ at, until }) => [at, until]).filter((item) => item > ms),
+    );
     if (ms + remainingMs * speed <= changeMs) return ms + remainingMs * speed;
     remainingMs -= (changeMs - ms) / speed;
     ms = changeMs;
@@ -54,8 +56,8 @@ function stepTimes({ flights, events }: Playback, fromMs: number, untilMs: numbe
     lastMs = seenMs(flight);
     steps.push(lastMs);
   }
-  const within = steps.filter((ms) => ms > fromMs && ms < untilMs).sort((a, b) => a - b);
-  return [...new Set([fromMs, ...within, untilMs])];
+  const stepsInRange = steps.filter((ms) => ms > fromMs && ms < untilMs).sort((a, b) => a - b);
+  return [...new Set([fromMs, ...stepsInRange, untilMs])];
 }
 
 /** Returns the segment for `election`, or the whole recording if `election` is null. */
@@ -64,11 +66,11 @@ export function buildSegment(playback: Playback, election: Election | null): Seg
   if (election === null)
     return { election, steps: stepTimes(playback, fromMs, untilMs), knots: [fromMs, untilMs] };
   const { startedMs, wonMs } = election;
-  const endMs = Math.max(wonMs, Math.min(untilMs, wonMs + AFTER_MS));
+  const endMs = Math.max(wonMs, Math.min(untilMs, wonMs + LEAD_OUT_MS));
   const cause = playback.events.findLast(
     ({ kind, atMs }) => kind === 'fault' && atMs < startedMs && atMs > startedMs - CAUSE_MS_MAX,
   );
-  const beginMs = Math.min(startedMs - BEFORE_MS, (cause?.atMs ?? startedMs) - AFTER_MS);
+  const beginMs = Math.min(startedMs - LEAD_IN_MS, (cause?.atMs ?? startedMs) - LEAD_OUT_MS);
   const steps = stepTimes(playback, Math.max(fromMs, beginMs), endMs);
   return { election, steps, knots: steps };
 }

@@ -10,7 +10,7 @@ import { advancePlayback, buildSegment, timeAt } from './pace.ts';
 import { buildPlayback, type Playback } from './recording.ts';
 import { createScreen, type ReplayView } from './screen.ts';
 
-const KEY = 'f';
+const SHORTCUT_KEY = 'f';
 /** Caps the time per animation frame, so that playback does not jump after the tab was hidden. */
 const FRAME_MS_MAX = 250;
 const REAL_TIME = 'real';
@@ -33,7 +33,7 @@ export class Replay {
   #view: ReplayView | null = null;
   /** The requested animation frame, or null while paused. */
   #frame: number | null = null;
-  #freezes = 0;
+  #freezeCount = 0;
 
   /** `members` returns the cluster's current servers. */
   constructor(members: () => readonly string[]) {
@@ -60,7 +60,7 @@ export class Replay {
 
   #onKey(event: KeyboardEvent): void {
     const { open } = this.#dialog;
-    if (isShortcut(event, KEY)) return open ? this.#dialog.close() : void this.#freeze();
+    if (isShortcut(event, SHORTCUT_KEY)) return open ? this.#dialog.close() : void this.#freeze();
     const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
     if (!open || direction === undefined || event.altKey || event.target instanceof HTMLSelectElement) return;
     event.preventDefault();
@@ -68,16 +68,16 @@ export class Replay {
   }
 
   async #freeze(): Promise<void> {
-    const number = ++this.#freezes;
+    const freezeNumber = ++this.#freezeCount;
     const showNotice = (text: string): void => setText(byId('replay-notice'), text);
     this.#dialog.classList.add('empty');
     this.#dialog.showModal();
     showNotice('Fetching the servers’ traces …');
-    const before = this.#view?.playback ?? null;
+    const previousPlayback = this.#view?.playback ?? null;
     this.#view = null;
     const recording = await fetchRecording();
-    if (number !== this.#freezes) return;
-    const playback = recording === null ? before : buildPlayback(recording, this.#members());
+    if (freezeNumber !== this.#freezeCount) return;
+    const playback = recording === null ? previousPlayback : buildPlayback(recording, this.#members());
     const unreachable = 'The agent is not responding.';
     if (playback === null)
       return showNotice(
@@ -89,8 +89,12 @@ export class Replay {
     const elections = playback.elections.map(({ leader, term, wonMs }, at) =>
       html('option', { value: at }, `${leader} wins term ${term}, ${formatCoarseDuration(-wonMs)} earlier`),
     );
-    const whole = html('option', { value: -1 }, `All of the last ${formatCoarseDuration(-playback.fromMs)}`);
-    this.#segmentSelect.replaceChildren(...elections.reverse(), whole);
+    const wholeRecordingOption = html(
+      'option',
+      { value: -1 },
+      `All of the last ${formatCoarseDuration(-playback.fromMs)}`,
+    );
+    this.#segmentSelect.replaceChildren(...elections.reverse(), wholeRecordingOption);
     this.#segmentSelect.selectedIndex = 0;
     this.#dialog.classList.remove('empty');
     this.#view = { playback, segment: buildSegment(playback, null), flights: [], ms: 0 };

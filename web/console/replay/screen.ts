@@ -50,10 +50,10 @@ export interface ReplayView {
 }
 
 function drawMarks({ playback, segment }: ReplayView): void {
-  const within = playback.events.filter(
+  const segmentEvents = playback.events.filter(
     ({ atMs, kind }) => kind !== 'calm' && atMs >= segment.steps[0]! && atMs <= segment.steps.at(-1)!,
   );
-  const marks = within.map(({ atMs, kind }) => {
+  const marks = segmentEvents.map(({ atMs, kind }) => {
     const mark = html('i', { class: kind });
     mark.style.left = `${100 * sliderPosition(segment, atMs)}%`;
     return mark;
@@ -64,8 +64,8 @@ function drawMarks({ playback, segment }: ReplayView): void {
 export function createScreen(): (view: ReplayView) => void {
   const host = byId('picture');
   const slider = byId<HTMLInputElement>('moment');
-  let drawn: { readonly key: string; readonly picture: RaftDiagram } | null = null;
-  let marked: Segment | null = null;
+  let cachedDiagram: { readonly key: string; readonly picture: RaftDiagram } | null = null;
+  let markedSegment: Segment | null = null;
   const showEvents = keyedList<ReplayEvent, HTMLLIElement>(
     byId('moments'),
     ({ atMs, text }) => `${atMs} ${text}`,
@@ -73,12 +73,12 @@ export function createScreen(): (view: ReplayView) => void {
     () => {},
   );
   const getDiagram = (nodes: readonly string[]): RaftDiagram => {
-    const [across, down] = [Math.max(1, host.clientWidth), Math.max(1, host.clientHeight)];
-    const key = `${nodes.join()} ${across} ${down}`;
-    if (drawn?.key === key) return drawn.picture;
-    const zoom = Math.min(across / SIZE_MIN.width, down / SIZE_MIN.height);
-    const height = Math.min(down / zoom, (ASPECT_MAX * across) / zoom);
-    const width = Math.min(across / zoom, ASPECT_MAX * height);
+    const [hostWidth, hostHeight] = [Math.max(1, host.clientWidth), Math.max(1, host.clientHeight)];
+    const key = `${nodes.join()} ${hostWidth} ${hostHeight}`;
+    if (cachedDiagram?.key === key) return cachedDiagram.picture;
+    const zoom = Math.min(hostWidth / SIZE_MIN.width, hostHeight / SIZE_MIN.height);
+    const height = Math.min(hostHeight / zoom, (ASPECT_MAX * hostWidth) / zoom);
+    const width = Math.min(hostWidth / zoom, ASPECT_MAX * height);
     const picture = new RaftDiagram({
       width,
       height,
@@ -86,13 +86,13 @@ export function createScreen(): (view: ReplayView) => void {
       keepsVotes: true,
     });
     host.replaceChildren(picture.element);
-    drawn = { key, picture };
+    cachedDiagram = { key, picture };
     return picture;
   };
   return (view) => {
     const { playback, segment, flights, ms } = view;
-    if (marked !== segment) drawMarks(view);
-    marked = segment;
+    if (markedSegment !== segment) drawMarks(view);
+    markedSegment = segment;
     // Start an election's event list at the fault that caused it, not at the previous election.
     const oldestMs = segment.election === null ? playback.fromMs : segment.steps[0]! - 1_000;
     showEvents(

@@ -18,9 +18,9 @@ export interface Track extends Omit<ServerRecording, 'clockMs' | 'series'> {
 /** The minimum message latency. */
 export const FLIGHT_MS_MIN = 0.02;
 /** Clocks drift, so each interval of this length gets its own correction. */
-const INTERVAL_MS = 2_000;
+const CORRECTION_INTERVAL_MS = 2_000;
 /** These messages are never retransmitted, so two equal trace events refer to the same message. */
-const UNIQUE = ['heartbeat', 'heartbeat-reply', 'vote'];
+const UNIQUE_MESSAGE_TYPES = ['heartbeat', 'heartbeat-reply', 'vote'];
 
 /** Identifies a message in both the sender's and the receiver's trace. */
 export const messageKey = ({ term, first, last }: TraceEvent): string => `${term} ${first} ${last}`;
@@ -36,12 +36,12 @@ export function traceEvents(
 }
 
 function toTrack({ clockMs: _, series, ...rest }: ServerRecording): Track {
-  const unpacked = ({ message, notes }: RecordedSeries): TraceEvent[] =>
+  const unpackEvents = ({ message, notes }: RecordedSeries): TraceEvent[] =>
     Array.from({ length: notes.length >> 2 }, (_, at) => {
       const [atMs, term, first, last] = notes.slice(4 * at, 4 * at + 4) as [number, number, number, number];
       return { message, atMs, term, first, last };
     });
-  return { ...rest, series: series.map((item) => ({ ...item, notes: unpacked(item) })) };
+  return { ...rest, series: series.map((item) => ({ ...item, notes: unpackEvents(item) })) };
 }
 
 function shiftTrack(track: Track, move: (ms: number) => number): Track {
@@ -75,7 +75,7 @@ interface Delivery {
 function findDeliveries(tracks: readonly Track[]): Delivery[] {
   return tracks.flatMap(({ node: to, series }) =>
     series.flatMap(({ way, peer: from, message, notes }) => {
-      if (way !== 'received' || !UNIQUE.includes(message)) return [];
+      if (way !== 'received' || !UNIQUE_MESSAGE_TYPES.includes(message)) return [];
       const sender = tracks.find(({ node }) => node === from);
       const sent = traceEvents(sender, { way: 'sent', peer: to, message });
       const times = new Map(sent.toReversed().map((event) => [messageKey(event), event.atMs]));
@@ -87,7 +87,7 @@ function findDeliveries(tracks: readonly Track[]): Delivery[] {
   );
 }
 
-const intervalIndex = (ms: number): number => Math.floor(ms / INTERVAL_MS);
+const intervalIndex = (ms: number): number => Math.floor(ms / CORRECTION_INTERVAL_MS);
 
 /** Each server's clock correction for each interval in which a message arrived, oldest first. */
 function clockShifts(tracks: readonly Track[]): { interval: number; shifts: Map<string, number> }[] {
@@ -103,8 +103,8 @@ function clockShifts(tracks: readonly Track[]): { interval: number; shifts: Map<
       // Correcting one server may require correcting another, but no chain is longer than the number of servers.
       for (const _ of tracks) {
         for (const { from, to, sentMs, receivedMs } of deliveries) {
-          const needed = sentMs + (shifts.get(from) ?? 0) + FLIGHT_MS_MIN - receivedMs;
-          if (needed > (shifts.get(to) ?? 0)) shifts.set(to, needed);
+          const neededShiftMs = sentMs + (shifts.get(from) ?? 0) + FLIGHT_MS_MIN - receivedMs;
+          if (neededShiftMs > (shifts.get(to) ?? 0)) shifts.set(to, neededShiftMs);
         }
       }
       return { interval, shifts: new Map(shifts) };
@@ -116,9 +116,10 @@ export function alignTracks({ servers }: Recording): Track[] {
   const uncorrected = servers.map((server) =>
     shiftTrack(toTrack(server), (ms) => ms + (server.clockMs - frozenMs)),
   );
-  const all = clockShifts(uncorrected);
-  if (all.every(({ shifts }) => shifts.size === 0)) return uncorrected;
+  const shiftsByInterval = clockShifts(uncorrected);
+  if (shiftsByInterval.every(({ shifts }) => shifts.size === 0)) return uncorrected;
   const shiftsAt = (ms: number) =>
-    (all.findLast(({ interval }) => interval <= intervalIndex(ms)) ?? all[0])?.shifts;
+    (shiftsByInterval.findLast(({ interval }) => interval <= intervalIndex(ms)) ?? shiftsByInterval[0])
+      ?.shifts;
   return uncorrected.map((track) => shiftTrack(track, (ms) => ms + (shiftsAt(ms)?.get(track.node) ?? 0)));
 }

@@ -14,14 +14,14 @@ const SPEEDS: readonly (readonly [number, string])[] = [
 const DEFAULT_SPEED = 1 / 20;
 /** The slider's minimum range, so that its thumb does not race at the start of a run. */
 const RANGE_MS_MIN = 1_000;
-const MARKED = new Set(['leader', 'fault', 'bad']);
+const MARKED_KINDS = new Set(['leader', 'fault', 'bad']);
 
 export interface PlaybackControlsOptions {
   readonly player: () => Player | null;
   /** Called when the playback position may have changed. */
-  readonly changed: () => void;
+  readonly onChange: () => void;
   /** Called when playback stops, so that the URL can be updated. */
-  readonly settled: () => void;
+  readonly onStop: () => void;
 }
 
 export class PlaybackControls {
@@ -47,14 +47,14 @@ export class PlaybackControls {
         player.seek(Number(this.#slider.value));
       }),
     );
-    this.#slider.addEventListener('change', () => options.settled());
+    this.#slider.addEventListener('change', () => options.onStop());
     addEventListener('keydown', (event) => this.#onKey(event));
   }
 
   #withPlayer(run: (player: Player) => void): void {
     const player = this.#options.player();
     if (player !== null) run(player);
-    this.#options.changed();
+    this.#options.onChange();
   }
 
   #setSpeed(player: Player): void {
@@ -99,10 +99,10 @@ export class PlaybackControls {
     if (player === null) return;
     this.#setSpeed(player);
     const { timeMs, knownMs, isPlaying, replayProgress } = player;
-    const until = Math.max(knownMs, this.#beginMs + RANGE_MS_MIN);
+    const untilMs = Math.max(knownMs, this.#beginMs + RANGE_MS_MIN);
     setAttributes(this.#slider, {
       min: this.#beginMs,
-      max: until,
+      max: untilMs,
       'aria-valuetext': this.formatTime(timeMs),
     });
     this.#slider.value = String(timeMs);
@@ -114,19 +114,21 @@ export class PlaybackControls {
           ? `${this.formatTime(timeMs)} of ${this.formatTime(knownMs)}`
           : this.formatTime(timeMs);
     setText(byId('clock'), note);
-    this.#drawMarks(player, until);
-    if (this.#wasPlaying && !isPlaying) this.#options.settled();
+    this.#drawMarks(player, untilMs);
+    if (this.#wasPlaying && !isPlaying) this.#options.onStop();
     this.#wasPlaying = isPlaying;
   }
 
   /** Marks events along the slider. Uses SVG, because the Content Security Policy forbids style attributes. */
-  #drawMarks({ recording }: Player, until: number): void {
-    const highlights = recording.highlights.filter(({ kind, at }) => MARKED.has(kind) && at >= this.#beginMs);
-    const key = `${highlights.length} ${until.toFixed(0)}`;
+  #drawMarks({ recording }: Player, untilMs: number): void {
+    const highlights = recording.highlights.filter(
+      ({ kind, at }) => MARKED_KINDS.has(kind) && at >= this.#beginMs,
+    );
+    const key = `${highlights.length} ${untilMs.toFixed(0)}`;
     if (key === this.#marks) return;
     this.#marks = key;
     const marks = highlights.map(({ at, kind }) => {
-      const x = (1_000 * (at - this.#beginMs)) / (until - this.#beginMs);
+      const x = (1_000 * (at - this.#beginMs)) / (untilMs - this.#beginMs);
       return `<rect class="${kind}" x="${x.toFixed(1)}" width="3" height="8"/>`;
     });
     byId('marks').innerHTML = `<svg viewBox="0 0 1000 8" preserveAspectRatio="none">${marks.join('')}</svg>`;

@@ -6,22 +6,22 @@ import type { ClusterState, Recording } from '../world/recording.ts';
 import type { ServerView } from '../world/view.ts';
 
 /** The number of entries shown per server: as many as fit the width of a tablet. */
-const CELLS = 10;
+const CELL_COUNT = 10;
 /** Terms cycle through this many colours, so that consecutive terms differ. */
-const COLOURS = 4;
+const COLOUR_COUNT = 4;
 
 export class Logs {
   readonly #rows = new Map<string, readonly HTMLButtonElement[]>();
   /** The entries that the cells show, by cell. */
-  readonly #shown = new Map<HTMLButtonElement, Choice>();
+  readonly #entryByCell = new Map<HTMLButtonElement, Choice>();
 
   constructor(parent: Element, servers: readonly string[], select: (choice: Choice) => void) {
     parent.replaceChildren(
       ...servers.map((node) => {
-        const cells = Array.from({ length: CELLS }, () => {
+        const cells = Array.from({ length: CELL_COUNT }, () => {
           const cell = html('button', { type: 'button', class: 'cell' }, html('b'), ' ', html('small'));
           cell.addEventListener('click', () => {
-            const choice = this.#shown.get(cell);
+            const choice = this.#entryByCell.get(cell);
             if (choice !== undefined) select(choice);
           });
           return cell;
@@ -39,7 +39,7 @@ export class Logs {
 
   draw(cluster: ClusterState, recording: Recording, selection: Choice | null): void {
     const last = Math.max(0, ...Array.from(cluster.servers.values(), ({ lastIndex }) => lastIndex));
-    const from = Math.max(1, last - CELLS + 1);
+    const from = Math.max(1, last - CELL_COUNT + 1);
     for (const [node, view] of cluster.servers) {
       for (const [index, cell] of (this.#rows.get(node) ?? []).entries())
         this.#drawCell({ cluster, cell, view, index: from + index, recording, selection });
@@ -58,7 +58,7 @@ export class Logs {
     const term = view.log.terms[index - view.log.from];
     const entry = term === undefined ? null : recording.entry(index, term);
     if (term === undefined || entry === null) {
-      this.#shown.delete(cell);
+      this.#entryByCell.delete(cell);
       setAttributes(cell, {
         class: 'cell none',
         disabled: true,
@@ -70,7 +70,7 @@ export class Logs {
       for (const part of cell.children) setText(part, '');
       return;
     }
-    this.#shown.set(cell, { type: 'entry', index, term });
+    this.#entryByCell.set(cell, { type: 'entry', index, term });
     const isDurable = view.durableIndex >= index;
     const isCommitted = view.commitIndex >= index;
     const isSelected = selection?.type === 'entry' && selection.index === index && selection.term === term;
@@ -78,7 +78,7 @@ export class Logs {
     const isApplied = view.appliedIndex >= index;
     const state = `${isRefused ? 'rejected when applied, ' : ''}${isDurable ? 'on disk' : 'not on disk'}, ${isCommitted ? 'committed' : 'not committed'}`;
     setAttributes(cell, {
-      class: `cell term-${term % COLOURS} ${isDurable ? 'durable' : ''} ${isCommitted ? 'committed' : ''} ${isApplied ? 'applied' : ''} ${isRefused ? 'refused' : ''}`,
+      class: `cell term-${term % COLOUR_COUNT} ${isDurable ? 'durable' : ''} ${isCommitted ? 'committed' : ''} ${isApplied ? 'applied' : ''} ${isRefused ? 'refused' : ''}`,
       disabled: false,
       'aria-hidden': null,
       'aria-pressed': String(isSelected),

@@ -65,9 +65,9 @@ interface OpenRun {
 
 let run: OpenRun | null = null;
 let choice: Choice | null = null;
-let isStale = true;
+let needsRedraw = true;
 const redraw = (): void => {
-  isStale = true;
+  needsRedraw = true;
 };
 const shownKinds = makeLegend(byId('legend'), redraw);
 
@@ -84,8 +84,8 @@ function act(actions: readonly Action[]): void {
 const panel = new Panel(byId('chosen'), { act, close: () => choose(null) });
 const controls = new PlaybackControls({
   player: () => run?.player ?? null,
-  changed: redraw,
-  settled: updateUrl,
+  onChange: redraw,
+  onStop: updateUrl,
 });
 
 // --- opening a run -----------------------------------------------------------------------------------------------------
@@ -155,14 +155,14 @@ function showStory(scene: Scene, urlState: UrlState, mutation: MutationPatch | n
 }
 
 function showSeed({ seed, faults }: UrlState): void {
-  const only =
+  const faultsNote =
     faults === null ? '' : `, with only these faults from its schedule: ${faults.join(', ') || 'none'}`;
   byId('story').replaceChildren(
     html('h2', {}, `Seed ${seed} of the simulator`),
     html(
       'p',
       {},
-      `This is the run of npm run sim -- --seed ${seed}${only}. It is read-only. The list below shows the injected faults; select one to jump to it.`,
+      `This is the run of npm run sim -- --seed ${seed}${faultsNote}. It is read-only. The list below shows the injected faults; select one to jump to it.`,
     ),
   );
 }
@@ -220,14 +220,14 @@ function updateUrl(): void {
 
 byId('share').addEventListener('click', () => {
   updateUrl();
-  const done = (text: string): void => {
+  const showFeedback = (text: string): void => {
     setText(byId('share'), text);
     setTimeout(() => setText(byId('share'), 'Copy link'), 2_000);
   };
   navigator.clipboard?.writeText(location.href).then(
-    () => done('Copied'),
-    () => done('It is in the address bar'),
-  ) ?? done('It is in the address bar');
+    () => showFeedback('Copied'),
+    () => showFeedback('It is in the address bar'),
+  ) ?? showFeedback('It is in the address bar');
 });
 
 // --- drawing -----------------------------------------------------------------------------------------------------------
@@ -244,8 +244,8 @@ function drawState({ locks, clients, at }: ClusterState): void {
   const lines = held.map(({ lock, holders, queue }): readonly [string, string] => {
     const text = holders.map(({ client, token }) => {
       const until = clients.get(client)?.held?.until ?? 0;
-      const left = until > at ? `, for ${((until - at) / 1_000).toFixed(1)} s more` : '';
-      return `${client} with token ${token}${left}`;
+      const leaseNote = until > at ? `, for ${((until - at) / 1_000).toFixed(1)} s more` : '';
+      return `${client} with token ${token}${leaseNote}`;
     });
     return [
       `Lock ${lock}`,
@@ -291,9 +291,9 @@ function draw(): void {
       .filter(({ at }) => at >= begin)
       .reverse(),
   );
-  const { done = 0, missed = null } = run.guide?.state ?? {};
+  const { done: showFeedback = 0, missed = null } = run.guide?.state ?? {};
   // With the bug fixed, the scene's tasks cannot be completed, so show no hint.
-  story?.draw(done, run.urlState.isFixed ? null : missed);
+  story?.draw(showFeedback, run.urlState.isFixed ? null : missed);
   controls.draw();
 }
 
@@ -303,8 +303,8 @@ function frame(now: number): void {
     const { player, guide } = run;
     const before = player.timeMs;
     (guide ?? player).frame(now - lastFrameAt);
-    if (isStale || player.timeMs !== before) {
-      isStale = false;
+    if (needsRedraw || player.timeMs !== before) {
+      needsRedraw = false;
       draw();
     } else if (player.replayProgress !== null) controls.draw();
   }

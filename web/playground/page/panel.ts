@@ -12,7 +12,7 @@ export class Panel {
   readonly #buttons = html('div', { class: 'offers' });
   readonly #answers = html('dl', { class: 'why' });
   readonly #act: (actions: readonly Action[]) => void;
-  #shown = '';
+  #buttonsJson = '';
 
   constructor(
     parent: Element,
@@ -38,9 +38,9 @@ export class Panel {
     this.#deselectButton.hidden = choice === null;
     setText(this.#note, note);
     const available = mayAct ? buttons : [];
-    const shown = JSON.stringify(available);
-    if (shown !== this.#shown) {
-      this.#shown = shown;
+    const buttonsJson = JSON.stringify(available);
+    if (buttonsJson !== this.#buttonsJson) {
+      this.#buttonsJson = buttonsJson;
       this.#fill(available);
     }
     const texts = answers.flatMap(({ question, answer }) => [question, answer]);

@@ -11,11 +11,11 @@ import { Recording } from '../world/recording.ts';
 import type { Start } from '../world/setting.ts';
 
 /** How far the cluster runs ahead of playback, in milliseconds of real time. */
-const AHEAD_MS = 60;
+const LOOKAHEAD_MS = 60;
 /** Caps the time per frame, so that playback does not jump after the tab was hidden. */
 const FRAME_MS_MAX = 100;
 /** After this long paused at an earlier position, the player prepares to branch there. */
-const PREPARE_AFTER_MS = 250;
+const PREPARE_BRANCH_AFTER_MS = 250;
 /** A seek stops after this much simulated time without a matching event. */
 const SEEK_MS_MAX: { readonly [seekTarget in SeekTarget]: number } = { step: 1_000, highlight: 10_000 };
 
@@ -33,7 +33,7 @@ interface Replay {
   /** The worker's report on reaching `untilMs`; null until then. */
   report: FromWorker | null;
   /** Called on reaching `untilMs`; null if no caller is waiting yet. */
-  ready: (() => void) | null;
+  onReady: (() => void) | null;
 }
 
 export class Player {
@@ -116,13 +116,13 @@ export class Player {
       recording: new Recording(),
       untilMs: roundUpToMicros(untilMs),
       report: null,
-      ready: null,
+      onReady: null,
     };
     this.#replay = replay;
     worker.onmessage = ({ data }) => {
       replay.recording.add(data.updates);
       if (data.isDone) replay.report = data;
-      if (replay.ready === null) return;
+      if (replay.onReady === null) return;
       if (data.isDone) return this.#finish(replay);
       this.replayProgress = Math.min(1, data.nowMs / replay.untilMs);
     };
@@ -132,15 +132,15 @@ export class Player {
   }
 
   /** Switches to the replayed run as soon as it is ready. */
-  #switchTo(replay: Replay, ready: () => void): void {
-    replay.ready = ready;
+  #switchTo(replay: Replay, onReady: () => void): void {
+    replay.onReady = onReady;
     this.replayProgress = 0;
     // Further reports from the current worker belong to the abandoned branch.
     if (this.#worker !== null) this.#worker.onmessage = null;
     if (replay.report !== null) this.#finish(replay);
   }
 
-  #finish({ worker, recording, report, ready }: Replay): void {
+  #finish({ worker, recording, report, onReady }: Replay): void {
     this.#worker?.terminate();
     this.#worker = worker;
     this.#replay = null;
@@ -151,7 +151,7 @@ export class Player {
     this.recording = recording;
     worker.onmessage = ({ data }) => this.#onReport(data);
     if (report !== null) this.#onReport({ ...report, updates: [] });
-    ready?.();
+    onReady?.();
     for (const actions of this.#queuedActions.splice(0)) this.#send({ type: 'act', actions });
     this.onUpdate();
   }
@@ -162,7 +162,7 @@ export class Player {
     if (!this.isRewound || this.#start.type === 'seed') return;
     this.#prepareTimer = setTimeout(() => {
       if (this.isRewound && !this.isPlaying && this.replayProgress === null) this.#replayTo(this.timeMs);
-    }, PREPARE_AFTER_MS);
+    }, PREPARE_BRANCH_AFTER_MS);
   }
 
   #replayTo(timeMs: number): Replay {
@@ -207,7 +207,7 @@ export class Player {
     const targetMs = this.timeMs + Math.min(elapsedMs, FRAME_MS_MAX) * this.speed;
     this.#show(Math.min(targetMs, this.knownMs));
     if (this.end !== null && this.timeMs >= this.knownMs) this.isPlaying = false;
-    this.#advanceWorker(targetMs + AHEAD_MS * this.speed);
+    this.#advanceWorker(targetMs + LOOKAHEAD_MS * this.speed);
   }
 
   #advanceWorker(untilMs: number): void {

@@ -66,11 +66,11 @@ function renderMutation(
 ): HTMLElement {
   const button = html('button', { type: 'button' }, isFixed ? 'Run with the bug' : 'Run without the bug');
   button.addEventListener('click', () => setFixed(!isFixed));
-  const { file, line, before, right, wrong, after } = mutation;
+  const { file, line, before, correct, buggy, after } = mutation;
   const code = [
     html('span', {}, before.join('\n')),
-    html('ins', {}, right.join('\n')),
-    ...(isFixed ? [] : [html('del', {}, wrong.join('\n').trimEnd() || '(removed)')]),
+    html('ins', {}, correct.join('\n')),
+    ...(isFixed ? [] : [html('del', {}, buggy.join('\n').trimEnd() || '(removed)')]),
     html('span', {}, after.join('\n')),
   ];
   return html(

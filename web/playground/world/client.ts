@@ -49,8 +49,8 @@ export class SimClient {
   readonly #pending = new Set<{ readonly text: string }>();
   #handle: LockHandle | null = null;
   #lastResult: ClientView['lastResult'] = null;
-  #records = 0;
-  #changes = 0;
+  #appendCount = 0;
+  #writeCount = 0;
 
   constructor({ world, name, address, servers, prng }: SimClientOptions) {
     this.name = name;
@@ -120,8 +120,8 @@ export class SimClient {
   }
 
   append(): void {
-    this.#records += 1;
-    const data = `${this.name}${this.#records}`;
+    this.#appendCount += 1;
+    const data = `${this.name}${this.#appendCount}`;
     const handle = this.#handle;
     this.#request(`append ${data}`, async () => {
       const fence = handle === null ? {} : { token: { lock: handle.name, token: handle.token } };
@@ -131,8 +131,8 @@ export class SimClient {
   }
 
   write(): void {
-    this.#changes += 1;
-    const value = `${this.name}${this.#changes}`;
+    this.#writeCount += 1;
+    const value = `${this.name}${this.#writeCount}`;
     this.#request(`write ${KEY} = ${value}`, async () => {
       await this.#client.kv.put(KEY, value);
       return `${KEY} is ${value}`;

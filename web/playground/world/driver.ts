@@ -29,7 +29,7 @@ export interface Driver {
 
 /** An interactive run of a scene. */
 export class SceneDriver implements Driver {
-  readonly #stage: SceneCluster;
+  readonly #cluster: SceneCluster;
   readonly #observer: Observer;
   readonly #interventions: Intervention[];
   /** The number of interventions applied. */
@@ -37,21 +37,21 @@ export class SceneDriver implements Driver {
 
   /** `replayed`: the user's interventions from an earlier run with the same settings. */
   constructor(setting: Setting, replayed: readonly Intervention[], settle: (() => void) | null) {
-    this.#stage = new SceneCluster(setting, settle);
-    this.#observer = new Observer(this.#stage);
-    this.#stage.onCrash = (node, error) =>
+    this.#cluster = new SceneCluster(setting, settle);
+    this.#observer = new Observer(this.#cluster);
+    this.#cluster.onCrash = (node, error) =>
       this.#observer.highlight('bad', `${node} crashed: ${error.message}`);
-    this.#stage.onScript = () => this.#observer.sampleAll();
+    this.#cluster.onScript = () => this.#observer.sampleAll();
     this.#interventions = [...replayed];
     this.#observer.sampleAll();
   }
 
   get nowMs(): number {
-    return this.#stage.events.now;
+    return this.#cluster.events.now;
   }
 
   get trace(): string {
-    return this.#stage.events.trace;
+    return this.#cluster.events.trace;
   }
 
   get interventions(): readonly Intervention[] {
@@ -72,7 +72,7 @@ export class SceneDriver implements Driver {
   }
 
   step(untilMs: number): boolean {
-    const { events } = this.#stage;
+    const { events } = this.#cluster;
     if (events.isUnsettled) {
       const { step, highlight } = this.has;
       events.finish();
@@ -87,7 +87,7 @@ export class SceneDriver implements Driver {
       this.#apply(next);
       return true;
     }
-    if (!this.#stage.step(untilMs)) {
+    if (!this.#cluster.step(untilMs)) {
       events.now = Math.max(events.now, untilMs);
       return false;
     }
@@ -96,7 +96,7 @@ export class SceneDriver implements Driver {
   }
 
   act(actions: readonly Action[]): void {
-    const { events } = this.#stage;
+    const { events } = this.#cluster;
     if (events.isUnsettled) {
       events.finish();
       this.#observer.sampleLatest();
@@ -116,7 +116,7 @@ export class SceneDriver implements Driver {
   }
 
   #apply(act: Action): boolean {
-    if (!this.#stage.act(act)) return false;
+    if (!this.#cluster.act(act)) return false;
     this.#observer.sampleAll();
     return true;
   }

@@ -51,40 +51,40 @@ export function whyEntry(
 ): Explanation {
   const { index, term } = entry;
   const names = [...cluster.servers.keys()];
-  const has = (node: string): boolean => termAt(cluster.servers.get(node) as ServerView, index) === term;
-  const onDisk = names.filter((node) => has(node) && cluster.servers.get(node)!.durableIndex >= index);
-  const committed = names.filter((node) => has(node) && cluster.servers.get(node)!.commitIndex >= index);
-  const needed = quorumSize(cluster);
+  const hasEntry = (node: string): boolean => termAt(cluster.servers.get(node) as ServerView, index) === term;
+  const onDisk = names.filter((node) => hasEntry(node) && cluster.servers.get(node)!.durableIndex >= index);
+  const committed = names.filter((node) => hasEntry(node) && cluster.servers.get(node)!.commitIndex >= index);
+  const quorum = quorumSize(cluster);
   const disks = onDisk.length === 0 ? 'no disk' : `the disks of ${list(onDisk)}`;
   if (committed.length > 0) {
     const question = 'Why is it committed?';
-    if (onDisk.length >= needed || cluster.servers.get(committed[0]!)!.state === 'down')
+    if (onDisk.length >= quorum || cluster.servers.get(committed[0]!)!.state === 'down')
       return {
         question,
-        answer: `It is on ${disks}. ${needed} of ${names.length} are a majority, so every later leader will have it.`,
+        answer: `It is on ${disks}. ${quorum} of ${names.length} are a majority, so every later leader will have it.`,
       };
     return {
       question,
-      answer: `It should not be! It is on ${disks}${onDisk.length === 0 ? '' : ' only'}, and ${needed} of ${names.length} are needed. A power cut now would lose an acknowledged write.`,
+      answer: `It should not be! It is on ${disks}${onDisk.length === 0 ? '' : ' only'}, and ${quorum} of ${names.length} are needed. A power cut now would lose an acknowledged write.`,
     };
   }
   const question = 'Why is it not committed yet?';
   const leader = currentLeader(cluster);
   if (leader === null)
     return { question, answer: 'There is no leader. The next leader will commit or overwrite it.' };
-  const replaced = termAt(leader, index);
-  if (replaced !== null && replaced !== term)
+  const leaderEntryTerm = termAt(leader, index);
+  if (leaderEntryTerm !== null && leaderEntryTerm !== term)
     return {
       question,
       answer: `It never will be: the leader, ${leader.node}, has a different entry at index ${index}. This one was never acknowledged.`,
     };
-  if (onDisk.length < needed) {
+  if (onDisk.length < quorum) {
     const reasons = names
       .filter((node) => !onDisk.includes(node))
       .map((node) => whyMissing(cluster, node, entry));
     return {
       question,
-      answer: `It is on ${disks}, and ${needed} of ${names.length} are needed: ${reasons.join('; ')}.`,
+      answer: `It is on ${disks}, and ${quorum} of ${names.length} are needed: ${reasons.join('; ')}.`,
     };
   }
   if (term < leader.term)
@@ -143,19 +143,19 @@ export function whyServer(cluster: ClusterState, node: string): readonly Explana
     .filter(([, item]) => item.votedFor === node && item.term === view.term)
     .map(([name]) => name);
   if (view.role === 'leader') {
-    const others = [...cluster.servers].find(
+    const newerLeader = [...cluster.servers].find(
       ([name, item]) => name !== node && item.role === 'leader' && item.term > view.term,
     );
     const leadership = {
       question: 'Why is it the leader?',
       answer: `In term ${view.term} it got the votes of ${voters.length < quorumSize(cluster) ? 'a majority' : list(voters)}.`,
     };
-    if (others === undefined) return [leadership];
+    if (newerLeader === undefined) return [leadership];
     return [
       leadership,
       {
-        question: `Why is ${others[0]} also a leader?`,
-        answer: `${others[0]} leads the newer term ${others[1].term}. ${node} has not learned of it yet, and cannot commit anything: no majority accepts its entries.`,
+        question: `Why is ${newerLeader[0]} also a leader?`,
+        answer: `${newerLeader[0]} leads the newer term ${newerLeader[1].term}. ${node} has not learned of it yet, and cannot commit anything: no majority accepts its entries.`,
       },
     ];
   }

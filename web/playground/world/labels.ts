@@ -24,8 +24,8 @@ const decoder = new TextDecoder();
 const SHOWN_CHARACTERS_MAX = 24;
 
 function preview(data: Uint8Array | string): string {
-  const whole = (typeof data === 'string' ? data : decoder.decode(data)).trimEnd();
-  return whole.length > SHOWN_CHARACTERS_MAX ? `${whole.slice(0, SHOWN_CHARACTERS_MAX)}…` : whole;
+  const text = (typeof data === 'string' ? data : decoder.decode(data)).trimEnd();
+  return text.length > SHOWN_CHARACTERS_MAX ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text;
 }
 
 function describeOperation(operation: Operation): string {
@@ -159,7 +159,14 @@ function describeMessage(message: Uint8Array): MessageLabel | null {
 }
 
 /** In ascending priority. A datagram with several messages is coloured by the one with the highest priority. */
-const KINDS: readonly MessageKind[] = ['hello', 'heartbeat', 'snapshot', 'client', 'entries', 'vote'];
+const KINDS_BY_PRIORITY: readonly MessageKind[] = [
+  'hello',
+  'heartbeat',
+  'snapshot',
+  'client',
+  'entries',
+  'vote',
+];
 
 /** Describes a simulated datagram. The simulator's cipher leaves the payload readable. */
 export function describeDatagram(datagram: Uint8Array): MessageLabel {
@@ -174,7 +181,7 @@ export function describeDatagram(datagram: Uint8Array): MessageLabel {
     const label = frame.type === 'message' ? describeMessage(frame.message) : null;
     return label === null ? [] : [label];
   });
-  all.sort((a, b) => KINDS.indexOf(b.kind) - KINDS.indexOf(a.kind));
+  all.sort((a, b) => KINDS_BY_PRIORITY.indexOf(b.kind) - KINDS_BY_PRIORITY.indexOf(a.kind));
   const [primary] = all;
   if (primary === undefined) return { ...handshake, isReply: true, text: 'ack' };
   const sameKind = all.filter(({ kind }) => kind === primary.kind);

@@ -18,7 +18,7 @@ import type { ClientView, HighlightKind, LocksView, LogView, ServerView, Update 
 /** The number of Raft log entries that are reported per server, counted from the newest. */
 const ENTRIES_SHOWN = 60;
 /** A disk whose fsync takes at least this long is shown as slow. */
-const SLOW_MS = 100;
+const SLOW_FSYNC_MS_MIN = 100;
 const FILE = `${DATA}/files/${LOG}`;
 const decoder = new TextDecoder();
 const NO_LOG: LogView = { from: 1, terms: [] };
@@ -176,7 +176,7 @@ export class Observer {
       timerFrom: view.timerFrom,
       timerUntil: view.timerUntil,
     });
-    this.#compare(process.node, tracked.view, view);
+    this.#highlightServerChanges(process.node, tracked.view, view);
     tracked.view = view;
     this.#add({ type: 'server', node: process.node, view }, isRoutine);
   }
@@ -230,7 +230,7 @@ export class Observer {
       commitIndex: raft.commitIndex,
       appliedIndex,
       isDiskFull: process.isDiskFull,
-      isDiskSlow: process.disk.syncMs[0] >= SLOW_MS,
+      isDiskSlow: process.disk.syncMs[0] >= SLOW_FSYNC_MS_MIN,
       fullFollowers: isLeader ? this.#fullFollowers(raft) : 0,
     };
   }
@@ -257,7 +257,7 @@ export class Observer {
     return { from, terms: entries.map(({ term }) => term) };
   }
 
-  #compare(node: string, before: ServerView, view: ServerView): void {
+  #highlightServerChanges(node: string, before: ServerView, view: ServerView): void {
     if (view.role === 'leader' && (before.role !== 'leader' || before.term !== view.term))
       this.highlight('leader', `${node} becomes leader of term ${view.term}`);
     if (view.role === 'candidate' && (before.role !== 'candidate' || before.term !== view.term))
@@ -282,10 +282,11 @@ export class Observer {
     if (serialized === before) return;
     this.#clients.set(client.name, serialized);
     this.#add({ type: 'client', name: client.name, view });
-    if (before !== undefined) this.#compareClient(client.name, JSON.parse(before) as ClientView, view);
+    if (before !== undefined)
+      this.#highlightClientChanges(client.name, JSON.parse(before) as ClientView, view);
   }
 
-  #compareClient(name: string, before: ClientView, view: ClientView): void {
+  #highlightClientChanges(name: string, before: ClientView, view: ClientView): void {
     if (view.isAsleep !== before.isAsleep) {
       if (view.isAsleep) this.highlight('fault', `${name} falls asleep`);
       else this.highlight('recovered', `${name} wakes up`);
@@ -296,20 +297,21 @@ export class Observer {
   }
 
   #sampleLocks(): void {
-    let best: ServerProcess | null = null;
+    let newestLeader: ServerProcess | null = null;
     for (const process of this.#observed.servers) {
       const raft = process.server?.inside.raft;
       if (raft?.serving !== true) continue;
-      if (best === null || raft.term > (best.server?.inside.raft.term ?? 0)) best = process;
+      if (newestLeader === null || raft.term > (newestLeader.server?.inside.raft.term ?? 0))
+        newestLeader = process;
     }
-    const inside = best?.server?.inside;
-    if (best === null || inside === undefined) return;
-    const fileBytes = best.disk.read(FILE)?.length ?? 0;
+    const inside = newestLeader?.server?.inside;
+    if (newestLeader === null || inside === undefined) return;
+    const fileBytes = newestLeader.disk.read(FILE)?.length ?? 0;
     this.#markRejected(inside.raft);
-    const key = `${best.node} ${inside.raft.term} ${inside.appliedIndex} ${fileBytes}`;
+    const key = `${newestLeader.node} ${inside.raft.term} ${inside.appliedIndex} ${fileBytes}`;
     if (key === this.#leaderStateKey) return;
     this.#leaderStateKey = key;
-    const view = this.#locksView(best, inside);
+    const view = this.#locksView(newestLeader, inside);
     const serialized = JSON.stringify(view);
     if (serialized === this.#locksJson) return;
     this.#locksJson = serialized;

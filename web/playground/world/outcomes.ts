@@ -18,7 +18,7 @@ export class Outcomes {
       this.#machine = new Machine();
       this.#terms = [];
     }
-    const refused: number[] = [];
+    const rejectedIndexes: number[] = [];
     for (const { index, term, type, data } of log.slice(
       this.#terms.length + 1,
       Math.max(commitIndex, this.#terms.length) + 1,
@@ -26,13 +26,13 @@ export class Outcomes {
       this.#terms.push(term);
       const decoded = type === 'command' ? decodeCommand(data) : null;
       if (decoded?.ok !== true) continue;
-      const { hasStaleToken: refusedLate, answers } = this.#machine.apply({
+      const { hasStaleToken, answers } = this.#machine.apply({
         index,
         term,
         command: decoded.value,
       });
-      if (refusedLate || answers.some(({ answer }) => answer.code !== 0)) refused.push(index);
+      if (hasStaleToken || answers.some(({ answer }) => answer.code !== 0)) rejectedIndexes.push(index);
     }
-    return refused;
+    return rejectedIndexes;
   }
 }

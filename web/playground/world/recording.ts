@@ -52,7 +52,7 @@ export class Recording {
   readonly #cuts = new Track<readonly string[]>();
   readonly #entries = new Map<string, EntryView>();
   readonly #flights: Flight[] = [];
-  #longestMs = 0;
+  #longestFlightMs = 0;
 
   add(updates: readonly Update[]): void {
     for (const item of updates) this.#add(item);
@@ -73,7 +73,7 @@ export class Recording {
         return this.#cuts.add(at, item.view);
       case 'flight':
         this.#flights.push(item.view);
-        this.#longestMs = Math.max(this.#longestMs, item.view.until - item.view.at);
+        this.#longestFlightMs = Math.max(this.#longestFlightMs, item.view.until - item.view.at);
         return;
       case 'highlight':
         this.highlights.push(item.view);
@@ -104,7 +104,7 @@ export class Recording {
     const found: Flight[] = [];
     for (let at = countUpTo(this.#flights, (flight) => flight.at, time) - 1; at >= 0; at--) {
       const flight = this.#flights[at] as Flight;
-      if (flight.at < time - this.#longestMs) break;
+      if (flight.at < time - this.#longestFlightMs) break;
       if (flight.until > time) found.push(flight);
     }
     return found;

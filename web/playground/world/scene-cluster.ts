@@ -17,8 +17,8 @@ import type { Setting } from './setting.ts';
 
 const LATENCY_MS = [8, 14] as const;
 const SYNC_MS = [4, 9] as const;
-const EVEN_LATENCY_MS = [11, 11] as const;
-const EVEN_SYNC_MS = [6, 6] as const;
+const CONSTANT_LATENCY_MS = [11, 11] as const;
+const CONSTANT_SYNC_MS = [6, 6] as const;
 /** The fsync latency of a slow disk, like an SD card during garbage collection. */
 const SLOW_SYNC_MS = [280, 320] as const;
 /** The free space of a full disk: enough for a few small writes, but not for the server's reserve file. */
@@ -44,8 +44,8 @@ export class SceneCluster {
     const prng = new Prng(setting.seed);
     this.events = new Events(settle);
     this.network = new Network(this.events, prng.fork());
-    this.network.latencyMs = setting.hasConstantLatency ? EVEN_LATENCY_MS : LATENCY_MS;
-    this.#syncMs = setting.hasConstantLatency ? EVEN_SYNC_MS : SYNC_MS;
+    this.network.latencyMs = setting.hasConstantLatency ? CONSTANT_LATENCY_MS : LATENCY_MS;
+    this.#syncMs = setting.hasConstantLatency ? CONSTANT_SYNC_MS : SYNC_MS;
     const world: World = {
       events: this.events,
       network: this.network,
