@@ -27,7 +27,7 @@ export interface Verdict {
   readonly partition: string | null;
   /** Explains the violation, or why the check was inconclusive. Empty if the history is linearizable. */
   readonly why: readonly string[];
-  /** The operations that contradict each other; null: none were found. */
+  /** The operations that contradict each other, or null if the checker found no violation. */
   readonly finding: Finding | null;
 }
 
@@ -35,7 +35,7 @@ export interface CheckOptions {
   /** Measures the time limit. Without a clock there is no limit. */
   readonly clock?: Pick<Clock, 'now'>;
   readonly timeoutMs?: number;
-  /** The maximum number of configurations that the search of one register may hold in memory. */
+  /** The maximum number of search states (partial linearizations) that the check of one register may hold in memory. */
   readonly statesMax?: number;
 }
 
@@ -102,7 +102,7 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
   }
   if (inconclusive === null && history.truncated) {
     inconclusive = {
-      partition: 'the whole',
+      partition: 'the whole history',
       why: "The history exceeds the checker's size limit; the prefix that was checked is linearizable.",
     };
   }
@@ -119,7 +119,8 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
 }
 
 const INCONCLUSIVE_REASONS = {
-  'out-of-time': 'The check timed out before it had tried all orders.',
+  'The check timed out before it had tried all possible orders of the operations.':
+    'The check timed out before it had tried all orders.',
   'too-many-states': 'Too many operations are concurrent: the search exceeded its memory limit.',
   'too-many-fillings':
     'Too many operations have an unknown outcome: the search exceeded its limit of combinations.',

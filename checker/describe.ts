@@ -8,11 +8,7 @@ export function describeOperation(operation: Operation): string {
   return `client ${operation.client} ${predicate(operation)}`;
 }
 
-/** Continues the description of `other`: `so was client 4`, or `then again` if the client is the same. */
-export function describeRepeat(operation: Operation, other: Operation): string {
-  return operation.client === other.client ? 'then again' : `so was client ${operation.client}`;
-}
-
+/** The sentence's predicate: what the client did, and with which result. */
 function predicate({ action, key, outcome, code }: Operation): string {
   const refused = outcome === 'refused';
   const byOutcome = (verb: string, past: string): string =>
@@ -20,7 +16,7 @@ function predicate({ action, key, outcome, code }: Operation): string {
   switch (action.type) {
     case 'get':
       return refused || action.value === null
-        ? `found nothing in register ${key}`
+        ? `found register ${key} empty`
         : `read ${quote(action.value)} from register ${key}`;
     case 'put':
       return byOutcome(
@@ -29,22 +25,23 @@ function predicate({ action, key, outcome, code }: Operation): string {
       );
     case 'delete':
       return refused
-        ? `found nothing to delete in register ${key}`
+        ? `tried to delete register ${key}, which was already empty`
         : byOutcome(`delete register ${key}`, `deleted register ${key}`);
     case 'cas': {
       const change = `${formatValue(action.expect)} to ${quote(action.value)}`;
-      if (refused) return `was told that register ${key} ${describeMismatch(action.expect)}`;
+      if (refused)
+        return `failed a compare-and-swap because register ${key} ${describeMismatch(action.expect)}`;
       return byOutcome(`change register ${key} from ${change}`, `changed register ${key} from ${change}`);
     }
     case 'acquire': {
       const mode = action.shared ? 'shared ' : '';
       if (action.token === null) return `tried to acquire ${mode}lock ${key} (outcome unknown)`;
       return action.depth > 1
-        ? `entered ${mode}lock ${key} again, under token ${action.token}`
+        ? `re-entered ${mode}lock ${key} with token ${action.token}`
         : `was granted ${mode}lock ${key} with token ${action.token}`;
     }
     case 'release':
-      if (refused) return `was told that token ${action.token} no longer holds lock ${key}`;
+      if (refused) return `failed to release lock ${key} because token ${action.token} was not current`;
       return byOutcome(
         `release token ${action.token} of lock ${key}`,
         `released token ${action.token} of lock ${key}`,
@@ -52,18 +49,18 @@ function predicate({ action, key, outcome, code }: Operation): string {
     case 'append': {
       const tokenSuffix = action.lock === null ? '' : ` under token ${action.token}`;
       const target = `${quote(action.data)} to log ${key}${tokenSuffix}`;
-      if (refused && code === 1) return `was told that there is no log ${key}`;
-      if (refused) return `was refused to append ${target}`;
-      return byOutcome(`append ${target}`, `appended ${target} and was given offset ${action.offset}`);
+      if (refused && code === 1) return `failed to append to log ${key} because the log did not exist`;
+      if (refused) return `failed to append ${target} (rejected with code ${code})`;
+      return byOutcome(`append ${target}`, `appended ${target} at offset ${action.offset}`);
     }
     case 'read': {
       const { records } = action;
-      if (refused) return `was told that there is no log ${key}`;
+      if (refused) return `failed to read log ${key} because the log did not exist`;
       if (records.length === 0) return `read log ${key} from offset ${action.from} and found no record`;
       if (records.length === 1) {
         return `read log ${key} and found ${quote(records[0]?.data ?? '')} at offset ${records[0]?.offset}`;
       }
-      return `read log ${key} and found the records ${records[0]?.offset} to ${records.at(-1)?.offset}`;
+      return `read log ${key} and found the records at offsets ${records[0]?.offset} to ${records.at(-1)?.offset}`;
     }
     default:
       return unreachable(action);
@@ -118,10 +115,10 @@ function formatValue(value: Value): string {
 }
 
 function describeMismatch(value: Value): string {
-  return value === null ? 'is not empty' : `does not hold ${quote(value)}`;
+  return value === null ? 'was not empty' : `did not hold ${quote(value)}`;
 }
 
-/** `3.2 ms`, `870 ns`, `1.5 s`. */
+/** Formats a duration with three significant digits: `3.2 ms`, `870 ns`, `1.5 s`. */
 export function formatSpan(durationNs: number): string {
   const units = [
     ['s', 1e9],

@@ -67,7 +67,7 @@ function explain(
     const stale = explainStaleRead(part, at, expected);
     if (stale !== null) return [`${description}, ${stale}`];
   }
-  if (part.length === 1) return [`${description}, and nothing in this history makes that possible.`];
+  if (part.length === 1) return [`${description}, but no write in this history explains that result.`];
   return (
     explainDoubleSwap(part) ?? [
       `There is no order of these ${part.length} operations on register ${operation.key} that explains their results and respects their real-time order.`,
@@ -92,13 +92,13 @@ function explainDoubleSwap(part: readonly RegisterOperation[]): string[] | null 
   const clients = swaps.map(({ operation }) => operation.client);
   const times = swaps.length === 2 ? 'only once' : `fewer than ${swaps.length} times`;
   return [
-    `Clients ${clients.join(' and ')} each changed register ${first.operation.key} from ${from}, but it held that ${times}.`,
+    `Clients ${clients.join(' and ')} each changed register ${first.operation.key} from ${from}, but the register held that value ${times}.`,
   ];
 }
 
 /**
- * Returns `but that value had been overwritten: …` if one write in `part` had overwritten every source of the value, or
- * null otherwise.
+ * If one write in `part` had overwritten every write of the value that was read, returns the clause that says so (`but
+ * that value had been overwritten: …`). Otherwise returns null.
  */
 function explainStaleRead(
   part: readonly RegisterOperation[],
@@ -116,8 +116,8 @@ function explainStaleRead(
   const others = part.filter((each) => each !== overwriter && each.operation !== operation);
   if (!others.every((each) => writes(each, expected) && each.complete < overwriter.invoke)) return null;
   const gap = formatSpan(operation.invoke - overwriter.complete);
-  const value = expected === null ? 'although' : 'but that value had been overwritten:';
-  return `${value} ${describeOperation(overwriter.operation)}, which ended ${gap} before this began.`;
+  const conjunction = expected === null ? 'although' : 'but that value had been overwritten:';
+  return `${conjunction} ${describeOperation(overwriter.operation)}, which completed ${gap} before this operation began.`;
 }
 
 function writes(each: RegisterOperation, value: Value): boolean {

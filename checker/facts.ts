@@ -15,8 +15,8 @@ import type { Operation } from './history.ts';
 export type Fact =
   | { readonly type: 'record'; readonly log: string; readonly offset: number }
   /**
-   * A read that observed the records below `seen`. The log had at most `end` records; `end` is infinite if the read
-   * reached its limit.
+   * A read that observed the records below offset `seen`, and found that the log had at most `end` records. `end` is
+   * infinite if the read stopped at its record limit.
    */
   | { readonly type: 'view'; readonly log: string; readonly seen: number; readonly end: number }
   | {
@@ -72,8 +72,8 @@ function logReason(a: LogFact, b: LogFact): string | null {
     }
     return a.offset < b.seen ? 'a record is written before it is read' : null;
   }
-  const observation = a.end === 0 ? 'that the log was empty' : `that the log had no offset ${a.end}`;
-  if (b.type === 'record') return b.offset >= a.end ? `the read found ${observation} yet` : null;
+  const observation = a.end === 0 ? 'the log still empty' : `that the log did not have offset ${a.end} yet`;
+  if (b.type === 'record') return b.offset >= a.end ? `the read found ${observation}` : null;
   return b.seen > a.end ? `one read found ${observation}, and the other read past that point` : null;
 }
 
@@ -84,13 +84,15 @@ function lockReason(a: LockFact, b: LockFact): string | null {
     }
     const accepted = a.type === 'use' || a.type === 'end';
     if (accepted && b.type === 'refusal') {
-      return `a token that was refused once is not accepted again`;
+      return 'a token that was rejected once is never accepted again';
     }
     return a.type === 'use' && b.type === 'end' ? `after its release, token ${a.token} is invalid` : null;
   }
   if (a.token > b.token || a.type === 'refusal') return null;
   if (a.type === 'grant') {
-    return b.type === 'grant' ? 'tokens only grow' : `token ${a.token} is granted before token ${b.token}`;
+    return b.type === 'fencing tokens only increase'
+      ? 'tokens only grow'
+      : `token ${a.token} is granted before token ${b.token}`;
   }
   if (!a.shared || !b.shared) return `once token ${b.token} is granted, token ${a.token} is invalid`;
   return null;

@@ -7,6 +7,7 @@ export interface Finding {
   readonly sentences: readonly string[];
   /** The conflicting operations, in chronological order. */
   readonly operations: readonly Operation[];
+  /** The lock losses that clients reported and that are part of the conflict. */
   readonly lost: readonly LostHold[];
   /** The operation at which the violation appears: the last one that cannot be linearized. */
   readonly impossible: Operation;

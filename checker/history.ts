@@ -90,7 +90,7 @@ export interface History {
   readonly lost: readonly LostHold[];
   /** The history exceeds the size limit, so `operations` is only a prefix. */
   readonly truncated: boolean;
-  /** The number of trailing operations dropped because concurrent operations have no line yet. */
+  /** The number of operations at the end of the history that were dropped because concurrent ones have no line yet. */
   readonly unsettled: number;
 }
 
@@ -136,7 +136,7 @@ export class HistoryReader {
   #inFlightSince: number | null = null;
   #recordsInFlight = false;
 
-  /** Whether the writer records in-flight operations, in which case the history may be cut at any line. */
+  /** Whether the lines carry `underWaySinceNs`. Such a history is consistent even if it is cut off after any line. */
   get recordsInFlight(): boolean {
     return this.#recordsInFlight;
   }
@@ -189,7 +189,7 @@ export class HistoryReader {
     const unknown = Object.keys(json).find((name) => !allowed.includes(name));
     if (unknown === undefined) return;
     throw this.#lineError(
-      `has the unknown field ${formatJson(prefix + unknown)}; known are: ${allowed.join(', ') || 'none'}`,
+      `has the unknown field ${formatJson(prefix + unknown)}; allowed fields: ${allowed.join(', ') || 'none'}`,
     );
   }
 

@@ -6,7 +6,7 @@
  * - On the history's global clock, two conflicting holders never rely on a lock at the same time.
  */
 
-import { capitalize, describeOperation, describeRepeat, formatSpan, quote } from './describe.ts';
+import { capitalize, describeOperation, formatSpan, quote } from './describe.ts';
 import { compareByInvocation, type Finding, finding } from './findings.ts';
 import type { LostHold, Operation } from './history.ts';
 
@@ -17,6 +17,7 @@ export interface LogLedger {
   readonly log: string;
   /** Acknowledged appends by offset. */
   readonly appends: Map<number, OperationOf<'append'>>;
+  /** Appends whose outcome is unknown. */
   readonly unknown: OperationOf<'append'>[];
   readonly refused: OperationOf<'append'>[];
   /** Completed reads. A read that failed because the log did not exist counts as a read of an empty log. */
@@ -139,7 +140,7 @@ class LedgerBuilder implements Ledger {
       this.findings.push(
         finding(
           [
-            `Token ${action.token} of lock ${acquire.key} was given out twice: ${describeOperation(grant)}, and ${describeRepeat(acquire, grant)}. Every grant has a token of its own.`,
+            `Token ${action.token} of lock ${acquire.key} was issued twice: ${describeOperation(grant)}, and ${describeOperation(acquire)}. Every grant must have a unique token.`,
           ],
           acquire,
           [grant],
@@ -181,7 +182,7 @@ class LedgerBuilder implements Ledger {
       this.findings.push(
         finding(
           [
-            `Offset ${offset} of log ${append.key} was given out twice: ${describeOperation(other)}, and ${describeRepeat(append, other)} with ${quote(append.action.data)}. One of the two records is lost.`,
+            `Offset ${offset} of log ${append.key} was assigned twice: ${describeOperation(other)}, and ${describeOperation(append)}. One of the two records is lost.`,
           ],
           append,
           [other],
@@ -201,7 +202,9 @@ class LedgerBuilder implements Ledger {
     if (limit !== null && records.length > limit) {
       this.findings.push(
         finding(
-          [`${capitalize(describeOperation(read))}: ${records.length} records, but it asked for ${limit}.`],
+          [
+            `${capitalize(describeOperation(read))}: ${records.length} records, although its limit was ${limit}.`,
+          ],
           read,
           [],
         ),
@@ -212,7 +215,7 @@ class LedgerBuilder implements Ledger {
         this.findings.push(
           finding(
             [
-              `${capitalize(describeOperation(read))}, but it returned offset ${offset} instead of offset ${from + index}: ${offset > from + index ? 'records are missing between' : 'records are out of order or repeated'}.`,
+              `${capitalize(describeOperation(read))}, but it returned offset ${offset} instead of offset ${from + index}: ${offset > from + index ? 'records are missing' : 'records are out of order or repeated'}.`,
             ],
             read,
             [log.appends.get(from + index)].filter((each) => each !== undefined),
@@ -241,8 +244,8 @@ class LedgerBuilder implements Ledger {
     for (const lock of this.locks.values()) for (const token of lock.tokens.values()) firstGrant(lock, token);
     for (const { lock, token, operation } of this.#refused) {
       const ledger = this.locks.get(lock)?.tokens.get(token);
-      // A client learns its token from the response to its acquire. A rejection before that response concerns a guessed
-      // token.
+      // A client learns its token from the response to its acquire. If a request with that token was rejected before
+      // this response, the sender had guessed the token, and the rejection proves nothing.
       const priorGrants = [ledger?.grant ?? null, ...(ledger?.reentries ?? [])].filter(
         (each) => each !== null && each.complete < operation.invoke,
       );
@@ -252,7 +255,8 @@ class LedgerBuilder implements Ledger {
           ? each?.action.shared === false
           : each?.client === operation.client,
       );
-      // A handle that has lost its lock rejects calls locally, which proves nothing about the servers.
+      // The client library rejects calls on a lost lock without contacting a server, so such a rejection proves
+      // nothing.
       const { lost } = this.lock(lock);
       const wasLost = lost.some((each) => each.token === token && each.heldUntil <= operation.complete);
       if (isConclusive && !wasLost) ledger?.refused.push(operation);
@@ -261,8 +265,8 @@ class LedgerBuilder implements Ledger {
 }
 
 /**
- * Finds the initial acquire of a token for which only re-entries completed. It is an acquire with unknown outcome by
- * the same owner or, failing that, a re-entry that found the lock free.
+ * Finds the initial acquire of a token for which only re-entrant acquires completed. The initial one is an acquire with
+ * unknown outcome by the same owner or, if there is none, a re-entrant acquire that found the lock free.
  *
  * An exclusive holder may re-enter in shared mode, but a shared holder may not re-enter in exclusive mode.
  */

@@ -171,9 +171,9 @@ class LockOrder {
     if (use === undefined) return;
     const [modeText, rule] =
       use.action.type === 'append'
-        ? ['', 'Only an exclusive token may append.']
-        : [' exclusively', 'Only an exclusive holder may do that.'];
-    const sentence = `${capitalize(describeOperation(use))}${modeText}, but that token holds lock ${lock.lock} shared. ${rule}`;
+        ? ['', 'Only an exclusive holder may append.']
+        : [' exclusively', 'Only an exclusive holder may re-enter in exclusive mode.'];
+    const sentence = `${capitalize(describeOperation(use))}${modeText}, but that token holds lock ${lock.lock} in shared mode. ${rule}`;
     this.#findings.push(this.#buildFinding([sentence], use, [grant, use]));
   }
 
@@ -207,8 +207,8 @@ class LockOrder {
   }
 
   /**
-   * Returns the release that ended a token, or null. A token ends when it has as many releases as acquires. Each
-   * acquire precedes its release.
+   * Orders a token's releases after the acquires that they undo. Returns the release that ended the grant, or null. A
+   * grant ends when its token has as many releases as acquires.
    */
   #releases(context: {
     readonly lock: LockLedger;
@@ -244,11 +244,11 @@ class LockOrder {
   }
 
   /**
-   * Returns the acquires that the releases undo, in chronological order. A release that does not end the token must be
-   * preceded by one more acquire.
+   * Returns the acquires that the releases undo, in chronological order. If the token stays valid after n releases, at
+   * least n + 1 acquires must precede them.
    *
-   * Includes as many re-entries with unknown outcome as were invoked early enough. They may keep the token valid, which
-   * permits more orders.
+   * The result includes as many re-entrant acquires with unknown outcome as were invoked early enough. They may keep
+   * the token valid, which permits more orders.
    */
   #entriesFor(
     releases: readonly OperationOf<'release'>[],
@@ -280,7 +280,10 @@ class LockOrder {
     return nodes.map((node) => this.#operations[node] ?? null).filter((each) => each !== null);
   }
 
-  /** Shortens a chain to the fewest steps such that each step follows from one rule. */
+  /**
+   * Removes as many intermediate operations from a chain as possible, while one ordering rule still links each pair of
+   * neighbours.
+   */
   #shortenChain(chain: readonly Operation[]): Operation[] {
     const path = [chain[0] as Operation];
     for (let at = 0; at < chain.length - 1; ) {
@@ -309,7 +312,7 @@ class LockOrder {
     const last = path.at(-1) as Operation;
     const gap = formatSpan(first.invoke - last.complete);
     const sentences = [
-      `${capitalize(describeOperation(last))}. That ended ${gap} before this began: ${describeOperation(first)}.`,
+      `${capitalize(describeOperation(last))}. That operation completed ${gap} before the following one began: ${describeOperation(first)}.`,
       `But they must have happened in the opposite order: ${this.#steps(path)}.`,
     ];
     return this.#buildFinding(sentences, first, path);
@@ -348,6 +351,6 @@ class LockOrder {
   }
 
   #step(from: Operation, next: Operation): string {
-    return this.#facts.reason(from, next) ?? 'the one follows from the other';
+    return this.#facts.reason(from, next) ?? 'the ordering rules imply this order';
   }
 }

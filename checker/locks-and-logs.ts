@@ -1,7 +1,7 @@
 /**
  * Checks a lock together with the logs that it guards.
  *
- * Acknowledged operations carry their position: an append has an offset, and a grant has a fencing token. The search
+ * Acknowledged operations reveal their order: an append has an offset, and a grant has a fencing token. The search
  * only has to decide which operations with unknown outcome took effect:
  * - An unacknowledged offset below a known offset was written by one of the unknown appends.
  * - A token that was accepted without an acknowledged grant went to one of the unknown acquires.
@@ -176,7 +176,7 @@ function unexplainedRecord(log: LogLedger, data: string, offsets: readonly numbe
     const times = acknowledged.length + unknown.length;
     return finding(
       [
-        `${where}, and it is at offset ${otherOffsets.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is repeated.`,
+        `${where}, and it is at offset ${otherOffsets.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is duplicated.`,
       ],
       reads.at(-1) as Operation,
       [...acknowledged, ...unknown, ...reads],
@@ -185,7 +185,7 @@ function unexplainedRecord(log: LogLedger, data: string, offsets: readonly numbe
   const [refusal] = refused;
   if (refusal !== undefined) {
     return finding(
-      [`${where}, but ${describeOperation(refusal)}. A refused append must leave nothing.`],
+      [`${where}, but ${describeOperation(refusal)}. A refused append must not write a record.`],
       read,
       [refusal],
     );
@@ -205,7 +205,7 @@ function missingRecord(log: LogLedger, offset: number): Finding {
     (log.reads.find(({ action }) => (action.records.at(-1)?.offset ?? -1) >= offset) as Operation);
   return finding(
     [
-      `${capitalize(describeOperation(witness))}, but no append is left that can have written offset ${offset}. (Offsets count from 0, and a history begins with empty logs.)`,
+      `${capitalize(describeOperation(witness))}, but no append in the history can have written offset ${offset}. (Offsets count from 0, and a history begins with empty logs.)`,
     ],
     witness,
     [],
@@ -221,8 +221,9 @@ class AssignmentSearch {
   readonly #used = new Set<Operation>();
   #tried = 0;
   #steps = 0;
-  /** The violation in the first assignment tried. `#stuck` is the first gap that ran out of candidates. */
+  /** The violation in the first assignment that was tested. */
   #first: Finding | null = null;
+  /** The first gap for which no unused candidate was left. */
   #stuck: Gap | null = null;
   /** Whether the search skipped some assignment of tokens, in which case it cannot prove a violation. */
   #inexact: boolean;
@@ -373,10 +374,10 @@ class AssignmentSearch {
   }
 }
 
-/** Returns a successful acquire or release, which proves that the history records this lock's operations. */
+/** Returns a successful acquire or release of this lock, or null. Without one, the history may record only the logs. */
 function findSuccessfulOperation({ tokens }: LockLedger): Operation | null {
-  for (const { grant, reentries: entries, releases } of tokens.values())
-    for (const each of [grant, ...entries, ...releases]) if (each?.outcome === 'done') return each;
+  for (const { grant, reentries, releases } of tokens.values())
+    for (const each of [grant, ...reentries, ...releases]) if (each?.outcome === 'done') return each;
   return null;
 }
 

@@ -8,7 +8,7 @@
 import type { History, LostHold, Operation } from './history.ts';
 
 export interface Partition {
-  /** `register x`, `log audit`, `lock files with logs file_1, file_2`. */
+  /** For example `register x`, `log audit` or `lock files with logs file_1, file_2`. */
   readonly name: string;
   readonly kind: 'register' | 'locks';
   readonly operations: Operation[];

@@ -17,7 +17,7 @@ export type Placement =
   /** In each cycle, every operation must precede the next, and the last must precede the first. */
   | { readonly type: 'cycle'; readonly cycles: readonly (readonly number[])[] };
 
-/** The maximum number of violations to trace back. The shortest is reported. */
+/** The maximum number of violations for which a chain or cycle is computed. The caller reports the shortest. */
 const TRACED_MAX = 200;
 
 export class Precedence {
@@ -27,7 +27,7 @@ export class Precedence {
 
   /** Adds a node. A node without time bounds is virtual and only connects edges. */
   add(invoke = Number.NEGATIVE_INFINITY, complete = Number.POSITIVE_INFINITY): number {
-    assert(invoke <= complete, 'a node that ends before it begins');
+    assert(invoke <= complete, 'a node must not complete before it is invoked');
     this.#invokes.push(invoke);
     this.#completes.push(complete);
     this.#after.push([]);
@@ -71,7 +71,9 @@ export class Precedence {
     return { type: 'late', chains: late.slice(0, TRACED_MAX).map((node) => chainTo(node, from)) };
   }
 
-  /** Returns the shortest cycle through each of the first nodes that the topological sort left over. */
+  /**
+   * Returns the shortest cycle through each of the first TRACED_MAX nodes that the topological sort could not order.
+   */
   #cycles(inDegree: Uint32Array): number[][] {
     const cycles: number[][] = [];
     let tried = 0;
@@ -83,7 +85,7 @@ export class Precedence {
     }
     assert(
       cycles.length > 0 || tried === TRACED_MAX,
-      'the topological sort left nodes over, but none is on a cycle',
+      'the topological sort could not order all nodes, but none of the remaining ones is on a cycle',
     );
     return cycles.length > 0 ? cycles : [this.#anyCycle(inDegree)];
   }
@@ -107,7 +109,10 @@ export class Precedence {
     return null;
   }
 
-  /** Every leftover node has a leftover predecessor, so walking backwards must revisit a node. */
+  /**
+   * Every node that the sort could not order has such a node as a predecessor, so walking backwards must revisit a
+   * node.
+   */
   #anyCycle(inDegree: Uint32Array): number[] {
     const before = new Map<number, number>();
     this.#after.forEach((successors, node) => {

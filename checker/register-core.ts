@@ -24,14 +24,14 @@ export interface RegisterCounterexample {
   readonly at: RegisterOperation;
 }
 
-/** The size of the first suffix tried. Each further attempt doubles it. */
+/** The number of operations in the first suffix of the history that is tried. Each further attempt doubles it. */
 const WINDOW_START = 8;
 
 /** Yields between attempts. A caller that stops early uses `best`, the smallest counterexample so far. */
 export class RegisterShrinker {
   /**
-   * All relevant operations: those invoked before the violating operation completed. A write among them that completed
-   * later is optional.
+   * The operations that were invoked before the violating operation completed. A write among them that completed later
+   * is treated as having an unknown outcome.
    */
   readonly #relevant: readonly RegisterOperation[];
   readonly #writersByValue = new Map<Value, RegisterOperation[]>();

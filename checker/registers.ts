@@ -37,9 +37,11 @@ export type RegisterVerdict =
 interface Configuration {
   /** The register's value, interned as a number. */
   readonly value: number;
-  /** The indexes of in-flight operations that are already linearized. Each list is sorted. */
+  /** The indexes of the in-flight reads that are already linearized. This list and the following ones are sorted. */
   readonly looked: readonly number[];
+  /** The in-flight writes that are already linearized. */
   readonly written: readonly number[];
+  /** The in-flight blind writes that may count as linearized, because another blind write has overwritten them. */
   readonly covered: readonly number[];
   /** The linearized writes with unknown outcome. */
   readonly used: readonly number[];
@@ -172,7 +174,7 @@ class RegisterSearch {
       for (const configuration of this.#configurations) {
         const placed = withoutNumber(configuration, at);
         if (placed !== null) expansion.found.push(placed);
-        // A covered write may be linearized where it was covered, or last.
+        // A covered write may be linearized just before the write that covered it, or now, at its return.
         if (placed === null || configuration.covered.includes(at))
           this.#extend(configuration, false, expansion);
         if (expansion.seen.size > this.#statesMax || expansion.found.length > this.#statesMax)
@@ -200,8 +202,8 @@ class RegisterSearch {
   }
 
   /**
-   * Tries every sequence of writes after `from` until the target is linearized. `unseen` means that the last write is
-   * only useful if an operation observes it, and none has yet.
+   * Tries every sequence of writes after `from` until the target is linearized. `isUnobserved` means that the last
+   * write is only useful if an operation observes it, and none has yet.
    */
   #extend(from: Configuration, unseen: boolean, expansion: Expansion): void {
     const { target, seen } = expansion;
@@ -234,8 +236,8 @@ class RegisterSearch {
     const node = this.#node(at);
     const stillUnseen = (node.type === 'write' || node.unknown) && !applied.wasSeen;
     const placed = withoutNumber(applied.next, expansion.target);
-    // The target is linearized because its expected value appeared or because it has just been covered. A covered
-    // target may still come last.
+    // If the target is linearized now, its expected value has appeared or this write has covered it. A covered target
+    // may also be linearized later, so the search continues.
     if (placed !== null && !stillUnseen) expansion.found.push(placed);
     if (placed !== null && !applied.next.covered.includes(expansion.target)) return;
     this.#extend(applied.next, stillUnseen, expansion);

@@ -43,7 +43,7 @@ export async function check(context: Context): Promise<number> {
       throw wrongUsage(`Cannot write ${path}: ${(error as Error).message}`);
     }
   }
-  // If the reader stops early (`| head`), the exit code still gives the verdict.
+  // If the consumer of stdout exits early (`| head`), the exit code must still report the verdict.
   if (verdict.verdict !== 'linearizable') context.outliveStdout();
   if (settings.switch('json')) await output.json(verdictJson(verdict));
   else await print(context, verdict, timeoutMs);

@@ -9,7 +9,8 @@ export class Counters {
   }
 
   /**
-   * Increments `FAMILY.KIND`. The name is built only in `entries`: concatenation costs ten times as much as counting.
+   * Increments the counter `FAMILY.KIND`. Only `entries` builds that name, because concatenating it costs ten times as
+   * much as the increment.
    */
   addKind(family: string, kind: string): void {
     let kinds = this.#kinds.get(family);

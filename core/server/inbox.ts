@@ -8,7 +8,10 @@ import type { Clock } from '../base/ports.ts';
 import type { Remote } from '../transport/interface.ts';
 import { MESSAGE_FAMILIES } from '../wire/client-codec.ts';
 
-/** One turn processes client requests for this long, but at least REQUESTS_MIN and at most REQUESTS_MAX of them. */
+/**
+ * One turn of the event loop processes client requests for this long, but at least REQUESTS_MIN and at most
+ * REQUESTS_MAX of them.
+ */
 const REQUESTS_MS_MAX = 10;
 const REQUESTS_MIN = 16;
 const REQUESTS_MAX = 512;

@@ -11,12 +11,15 @@
 import { RESEND_CEILING_MS } from '../base/limits.ts';
 import type { Clock, Timer } from '../base/ports.ts';
 
-/** The real clock is sampled at least this often. At most COUNTED_MS_MAX is counted between two samples. */
+/**
+ * The real clock is sampled at least this often. Of the time between two samples, anything beyond SAMPLE_GAP_MS_MAX
+ * counts as a pause.
+ */
 const CHECK_EVERY_MS = 100;
 const COUNTED_MS_MAX = 2 * CHECK_EVERY_MS;
 /** After a pause of this length, clients have backed off beyond the retry interval that they announced. */
 const LONG_PAUSE_MS_MIN = 1_000;
-/** `since` subtracts only this many recent pauses. */
+/** How many recent pauses the clock remembers for `since`. */
 const PAUSES_KEPT = 32;
 
 export class PauseAwareClock implements Clock {
@@ -67,7 +70,7 @@ export class PauseAwareClock implements Clock {
     const due = this.now() + delayMs;
     const poll = (): void => {
       const leftMs = due - this.now();
-      // A remainder below a microsecond comes from rounding. Where only timers move the time, it would never pass.
+      // A remainder below a microsecond is a rounding error. On a simulated clock, waiting for it would never end.
       if (leftMs < 1e-3) callback();
       else timer = this.#clock.after(Math.max(1, leftMs), poll);
     };

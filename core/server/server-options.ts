@@ -16,12 +16,13 @@ export interface ServerOptions {
   readonly version: string;
   readonly clusterName: string;
   readonly clusterId: string;
-  /** The log's first entry if this server has just founded the cluster, else null. The entry is already durable. */
+  /** The Raft log's first entry, already durable, if this server has just bootstrapped the cluster; otherwise null. */
   readonly founding: LogEntry | null;
   /** Addresses to send join requests to while this server is not in the configuration. */
   readonly contacts: readonly string[];
   /** The address that a member's host name currently resolves to. Null, the default, if it has no host name. */
   readonly resolveHost?: (node: string) => string | null;
+  /** The number of logs (file_0, file_1, …) that a new cluster starts with. */
   readonly files: number;
   readonly insecure: boolean;
   readonly storage: Storage;

@@ -96,16 +96,7 @@ export class Server implements EventLoop, StatusSource {
   }
 
   status(): ServerStatus {
-    const {
-      node,
-      address,
-      version,
-      insecure,
-      clock,
-      storage,
-      endpoint,
-      processMetrics: processNumbers,
-    } = this.#options;
+    const { node, address, version, insecure, clock, storage, endpoint, processMetrics } = this.#options;
     const { raft, machine, appliedIndex, peers, lagMs, isStopping } = this.#replica;
     const { reads, leaseKeeper, serving } = this.#service;
     const now = clock.now();
@@ -132,7 +123,7 @@ export class Server implements EventLoop, StatusSource {
         ...peers.numbers(),
         ['cluster_version', raft.configuration.version],
         ['cluster_version_max', raft.versionMax],
-        ...(processNumbers?.() ?? []),
+        ...(processMetrics?.() ?? []),
       ],
     });
   }

@@ -34,7 +34,7 @@ export interface StatusInput {
   readonly numbers: readonly MetricSample[];
 }
 
-/** Upper bounds of the storage's `syncBuckets`. The last bucket has none. */
+/** The upper bounds of the storage's fsync latency histogram (`syncBuckets`). Its last bucket is unbounded. */
 const SYNC_BOUNDS_MS = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000];
 const SPACE_STATES = ['ok', 'low', 'full'] as const;
 
@@ -116,7 +116,7 @@ function memberStatus(input: StatusInput, member: Member): MemberStatus {
   const role =
     id === raft.leader ? 'leader' : voter ? (progress === null ? 'unknown' : 'follower') : 'learner';
   const durableIndex = progress?.matchIndex ?? 0;
-  // An estimate: a follower learns with the next heartbeat, at the latest, what is committed.
+  // This is an estimate: the follower learns the commit index with the next heartbeat at the latest.
   const commitIndex = Math.min(durableIndex, raft.commitIndex);
   const reachable =
     progress === null

@@ -1,11 +1,11 @@
 /**
  * Exactly-once writes in constant space, as with Kafka's idempotent producer: the cluster issues a client id, and the
- * client numbers its writes. Each id keeps the responses to its SEQUENCE_WINDOW highest numbers.
+ * client numbers its writes. For each id, the results of its SEQUENCE_WINDOW highest sequence numbers are cached.
  *
  * Invariants:
  * - No id is issued twice, so the write of an expired id is never executed.
- * - A number below the window is never executed.
- * - An id is kept for CLIENT_ID_KEPT_MS of the cluster's time after its last use.
+ * - A write whose sequence number is below that window is never executed.
+ * - An id is kept for CLIENT_ID_KEPT_MS of cluster time after its last use.
  */
 
 import { ChurnMap } from '../base/churn.ts';

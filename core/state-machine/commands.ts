@@ -118,9 +118,12 @@ export type WriteOperation =
 /** Identifies a write of a client that numbers its writes. Needs cluster version 5. */
 export interface ClientSequence {
   readonly clientId: number;
-  /** From 1. */
+  /** The number of this write, starting at 1. */
   readonly sequence: number;
-  /** The sender that the id was issued to, followed by the id's CLIENT_ID_SALT_DIGITS decimal digits. */
+  /**
+   * The number of the sender that the client id was issued to, followed by CLIENT_ID_SALT_DIGITS decimal digits of
+   * salt.
+   */
   readonly sender: number;
 }
 
@@ -204,9 +207,12 @@ export type Operation =
 export interface RequestNumber {
   /** Starts at 1, and is never reused within a session. */
   readonly sequence: number;
-  /** For a window: the client has received the responses to all requests below this number. */
+  /** In a session with a request window: the client has received the responses to all requests below this number. */
   readonly answeredBelow: number;
-  /** For a table: the request's slot, from 0. The client has received the response to the slot's previous request. */
+  /**
+   * In a session with a request table: the request's slot, from 0. The client has received the response to the slot's
+   * previous request.
+   */
   readonly slot?: number;
 }
 
@@ -235,8 +241,8 @@ export type Command =
   /** The leader proposes this when a session has timed out and all of its leases have expired. */
   | { readonly type: 'end-session'; readonly session: number; readonly silent: readonly UnresponsiveWaiter[] }
   /**
-   * Ends the named grants whose tokens are still current, but only if `term` is the term of the entry with this
-   * command.
+   * Ends the listed grants whose tokens are still current. Has no effect unless `term` equals the term of the Raft
+   * entry that carries this command.
    */
   | {
       readonly type: 'expire';
@@ -333,7 +339,7 @@ export type RequestState =
   | { readonly type: 'unseen' }
   | { readonly type: 'pending' }
   | { readonly type: 'answered'; readonly answer: OperationResult }
-  /** The client has acknowledged the response. The request is dropped and counted. */
+  /** The client has already acknowledged this request's response, so the server drops the duplicate and counts it. */
   | { readonly type: 'below' }
   /** The request's sequence number or slot is not allowed. The request is rejected. */
   | { readonly type: 'above' }

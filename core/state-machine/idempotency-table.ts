@@ -49,7 +49,8 @@ export class IdempotencyTable {
   #bytes = 0;
   readonly #byKey = new ChurnMap<string, CachedResultImage>();
   /**
-   * The cached results in time order, starting at #oldest. A Map would scan its deleted entries to find the first one.
+   * The cached results in time order, starting at index `#oldest`. This is an array because a Map would scan its
+   * deleted entries to find its first one.
    */
   #byTime: (CachedResultImage | null)[] = [];
   #oldest = 0;
@@ -120,12 +121,12 @@ export class IdempotencyTable {
   }
 }
 
-/** An upper bound for the memory that this operation's cached result is charged. */
+/** An upper bound on the bytes that this operation's cached result counts against the table's size limit. */
 export function estimateResultBytes(key: string, operation: WriteOperation): number {
   return cachedResultBytes({ key, answer: { results: operation.type === 'batch' ? operation.writes : [] } });
 }
 
-/** The memory that a cached result is charged. */
+/** The bytes that a cached result counts against the table's size limit. */
 export function cachedResultBytes(cached: {
   readonly key: string;
   readonly answer: { readonly results?: readonly unknown[] };

@@ -54,7 +54,7 @@ export interface AgeMark {
   readonly timeMs: number;
 }
 
-/** A log's retention state. `newest` marks its last append. */
+/** A log's retention limits and age marks. `newest` is the mark of its last append. */
 export interface RetentionImage {
   readonly log: string;
   readonly keep: Retention;
@@ -82,7 +82,7 @@ export interface ClientIdImage {
   }[];
 }
 
-/** A key that expires at `atMs` of the cluster's time, unless it changes after `revision`. */
+/** A key that expires at `atMs` in cluster time, unless it changes after `revision`. */
 export interface KeyExpiryImage {
   readonly key: string;
   readonly revision: number;
@@ -100,19 +100,19 @@ export interface MachineImage {
   readonly locks: readonly LockImage[];
   readonly logs: readonly LogInfo[];
   readonly entries: readonly KvEntryImage[];
-  /** The last changes, without gaps, up to `revision`. */
+  /** The most recent key changes, without gaps, up to `revision`. */
   readonly changes: readonly KvChange[];
-  /** In the order of the logs' names. */
+  /** The retention state of the logs that have limits, sorted by log name. */
   readonly keeps: readonly RetentionImage[];
-  /** In the order of their keys. */
+  /** Sorted by key. */
   readonly ephemeralKeys: readonly EphemeralKeyImage[];
   /** The cluster time (total time with a leader), as of the last entry that carried it. */
   readonly timeMs: number;
   /** In insertion order. */
   readonly cachedResults: readonly CachedResultImage[];
-  /** The least recently used first. */
+  /** Sorted from the least to the most recently used. */
   readonly clientIds: readonly ClientIdImage[];
-  /** By time, then by key. */
+  /** Sorted by expiry time, then by key. */
   readonly keyExpiries: readonly KeyExpiryImage[];
 }
 

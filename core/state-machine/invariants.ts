@@ -42,18 +42,27 @@ export function checkMachine(machine: {
   for (const lock of image.locks) {
     for (const grant of lock.grants) {
       const indexed = machine.grant(grant.token);
-      assert(indexed?.lock === lock.lock, () => `token ${grant.token} is not found`);
+      assert(
+        indexed?.lock === lock.lock,
+        () => `token ${grant.token} of lock ${lock.lock} is missing from the token index`,
+      );
       assert(indexed.owner === grant.owner, () => `token ${grant.token} is indexed under another owner`);
     }
     grants += lock.grants.length;
     waiters += lock.waiters.length;
   }
-  assert(machine.counts.grants === grants, 'grants are miscounted');
-  assert(machine.counts.waiters === waiters, 'waiters are miscounted');
-  assert(machine.counts.locks === image.locks.length, 'locks are miscounted');
+  assert(machine.counts.grants === grants, 'the grant count differs from the number of grants in the image');
+  assert(
+    machine.counts.waiters === waiters,
+    'the waiter count differs from the number of waiters in the image',
+  );
+  assert(
+    machine.counts.locks === image.locks.length,
+    'the lock count differs from the number of locks in the image',
+  );
   for (const { session } of image.sessions) {
     const sessionState = machine.session(session);
-    assert(sessionState !== null, () => `session ${session} is not found`);
+    assert(sessionState !== null, () => `session ${session} is in the image but not in the session table`);
     grants -= sessionState.grants.length;
     waiters -= sessionState.waiters.length;
   }
@@ -86,7 +95,10 @@ function* checkSessions(image: MachineImage): Steps<Set<string>> {
   let previous = 0;
   const check = (session: SessionImage): void => {
     assert(session.session > previous, () => `session ${session.session} is out of order`);
-    assert(session.session < image.nextSession, () => `session ${session.session} is above the counter`);
+    assert(
+      session.session < image.nextSession,
+      () => `session id ${session.session} is not below the next session id, ${image.nextSession}`,
+    );
     assert(!nonces.has(session.nonce), () => `session ${session.session} has a duplicate nonce`);
     nonces.add(session.nonce);
     previous = session.session;
@@ -108,7 +120,7 @@ function checkTable(session: SessionImage): void {
   for (const { slot = -1, sequence } of session.requests) {
     assert(slot > previous, () => `slot ${slot} of session ${session.session} is out of order`);
     assert(slot < SESSION_SLOTS_MAX, () => `slot ${slot} of session ${session.session} is out of range`);
-    assert(sequence >= 1, () => `slot ${slot} of session ${session.session} is empty`);
+    assert(sequence >= 1, () => `slot ${slot} of session ${session.session} has no sequence number`);
     previous = slot;
   }
 }
@@ -139,13 +151,16 @@ function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlyS
     for (const grant of lock.grants) {
       assert(sessions.has(grant.session), () => `token ${grant.token} is held by an ended session`);
       assert(!tokens.has(grant.token), () => `token ${grant.token} was granted twice`);
-      assert(grant.token < image.nextToken, () => `token ${grant.token} is above the counter`);
+      assert(
+        grant.token < image.nextToken,
+        () => `token ${grant.token} is not below the next fencing token, ${image.nextToken}`,
+      );
       tokens.add(grant.token);
       perSession.set(grant.session, (perSession.get(grant.session) ?? 0) + 1);
     }
     for (const waiter of lock.waiters) {
       const request = `${waiter.session}/${waiter.sequence}`;
-      assert(pending.delete(request), () => `waiter ${request} for ${lock.lock} is not pending`);
+      assert(pending.delete(request), () => `waiter ${request} for ${lock.lock} has no pending request`);
       assert(!positions.has(waiter.place), () => `queue position ${waiter.place} is taken twice`);
       assert(
         waiter.place <= image.index,
@@ -169,7 +184,7 @@ function checkLock(lock: LockImage): void {
   const exclusive = lock.grants.some(({ mode }) => mode === 'exclusive');
   assert(
     !exclusive || lock.grants.length === 1,
-    () => `lock ${lock.lock} has an exclusive holder and another`,
+    () => `lock ${lock.lock} has other holders besides its exclusive holder`,
   );
   assert(
     lock.grants.length <= lowestHolderLimit(lock.grants),
@@ -214,7 +229,10 @@ function* checkLogs(image: MachineImage): Steps {
   yield* each(image.logs, (log) => {
     assert(log.name > previous, () => `log ${log.name} is out of order`);
     assert(!ids.has(log.id), () => `log ${log.name} has a duplicate id`);
-    assert(log.id < image.nextLog, () => `log ${log.name} has an id above the counter`);
+    assert(
+      log.id < image.nextLog,
+      () => `log ${log.name} has id ${log.id}, which is not below the next log id, ${image.nextLog}`,
+    );
     previous = log.name;
     ids.add(log.id);
     checkLog(log);
@@ -228,8 +246,8 @@ function checkRetention({ keeps, logs, timeMs }: MachineImage): void {
   for (const { log, newest, marks } of keeps) {
     assert(log > previous, () => `the retention of log ${log} is out of order`);
     assert(newest.before <= (counts.get(log) ?? -1), () => `log ${log} has a retention mark beyond its end`);
-    assert(newest.timeMs <= timeMs, () => `log ${log} has a record from the future`);
-    assert(marks.length <= LOG_MARKS_MAX, () => `log ${log} has too many marks`);
+    assert(newest.timeMs <= timeMs, () => `log ${log} has a record that is newer than the cluster time`);
+    assert(marks.length <= LOG_MARKS_MAX, () => `log ${log} has too many age marks`);
     previous = log;
   }
 }
@@ -237,17 +255,20 @@ function checkRetention({ keeps, logs, timeMs }: MachineImage): void {
 function checkLog(log: LogInfo): void {
   assert(log.start <= log.count, () => `log ${log.name} is trimmed beyond its end`);
   assert(log.bytes >= log.count, () => `log ${log.name} has an empty record`);
-  assert(log.count > 0 || log.chain === 0, () => `log ${log.name} has a chain without records`);
+  assert(log.count > 0 || log.chain === 0, () => `log ${log.name} has a chain checksum but no records`);
 }
 
 function* checkKv(image: MachineImage): Steps {
   assert(image.entries.length <= KEYS_MAX, 'too many keys');
-  assert(image.changes.length <= KV_CHANGES_KEPT, 'too many changes');
+  assert(image.changes.length <= KV_CHANGES_KEPT, 'the history of key changes has too many entries');
   let previous = '';
   yield* each(image.entries, ({ key, revision }) => {
     assert(key > previous, () => `key ${key} is out of order`);
     assert(revision >= 1, () => `key ${key} has no revision`);
-    assert(revision <= image.revision, () => `key ${key} has a revision above the counter`);
+    assert(
+      revision <= image.revision,
+      () => `key ${key} has revision ${revision}, which is above the store's revision, ${image.revision}`,
+    );
     previous = key;
   });
   assert(
@@ -259,10 +280,10 @@ function* checkKv(image: MachineImage): Steps {
     'the change history exceeds its size limit',
   );
   let revision = image.revision - image.changes.length;
-  assert(revision >= 0, 'more changes than revisions');
+  assert(revision >= 0, 'the change history has more entries than there are revisions');
   for (const change of image.changes) {
     revision++;
-    assert(change.revision === revision, () => `change ${change.revision} is out of order`);
+    assert(change.revision === revision, () => `the change at revision ${change.revision} is out of order`);
   }
 }
 
@@ -292,7 +313,10 @@ function checkClientIds({ clientIds, nextSession, timeMs }: MachineImage): void 
   assert(clientIds.length <= CLIENT_IDS_MAX, 'too many client ids');
   let previous = 0;
   for (const { clientId, usedAtMs } of clientIds) {
-    assert(clientId < nextSession, () => `client id ${clientId} is above the counter`);
+    assert(
+      clientId < nextSession,
+      () => `client id ${clientId} is not below the next id to be issued, ${nextSession}`,
+    );
     assert(usedAtMs >= previous && usedAtMs <= timeMs, () => `client id ${clientId} is out of order`);
     previous = usedAtMs;
   }
@@ -314,7 +338,10 @@ function* checkIdempotencyTable({ timeMs, cachedResults }: MachineImage): Steps 
   yield* each(cachedResults, (answer) => {
     assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two cached results`);
     assert(answer.timeMs >= previous, () => `the result for idempotency key ${answer.key} is out of order`);
-    assert(answer.timeMs <= timeMs, () => `the result for idempotency key ${answer.key} is from the future`);
+    assert(
+      answer.timeMs <= timeMs,
+      () => `the result for idempotency key ${answer.key} is newer than the cluster time`,
+    );
     keys.add(answer.key);
     bytes += cachedResultBytes(answer);
     previous = answer.timeMs;

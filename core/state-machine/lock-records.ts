@@ -53,18 +53,21 @@ export class Grants {
 export interface LockRecord {
   readonly name: string;
   readonly grants: Grants;
-  /** The shared empty queue until the first waiter arrives. */
+  /** The waiters by holder key. It is EMPTY_QUEUE until the first waiter arrives. */
   waiters: ChurnMap<HolderKey, WaiterRecord>;
   head: WaiterRecord | null;
   tail: WaiterRecord | null;
-  /** The maximum number of holders: the lowest limit among the current ones. */
+  /** The maximum number of holders: the lowest limit that any current holder has requested. */
   holdersMax: number;
 }
 
 /** The empty queue that all locks without waiters share. Most locks are never contended. */
 export const EMPTY_QUEUE: LockRecord['waiters'] = new ChurnMap();
 
-/** Returns one number if both parts fit into it. Building a string would take as long as the rest of a grant. */
+/**
+ * A map key for a holder. It is a number if session and owner fit into one, because building a string would take as
+ * long as the rest of a grant.
+ */
 export function holderKey({ session, owner }: Holder): HolderKey {
   return session < 2 ** 21 && owner < 2 ** 32 ? session * 2 ** 32 + owner : `${session}/${owner}`;
 }
@@ -94,7 +97,7 @@ export function isCompatible(lock: LockRecord, requested: SharingMode): boolean 
   return lock.grants.size < Math.min(lock.holdersMax, holderLimit(requested));
 }
 
-/** The same check against an explicit list of grants. */
+/** Like `isCompatible`, but against an explicit list of grants. */
 export function isCompatibleWith(grants: readonly SharingMode[], requested: SharingMode): boolean {
   return grants.length < Math.min(lowestHolderLimit(grants), holderLimit(requested));
 }

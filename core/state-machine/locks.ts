@@ -180,7 +180,7 @@ export class Locks {
     return done();
   }
 
-  /** Ends the named grants that are still current. */
+  /** Ends those of the listed grants that are still current. */
   expire(
     grants: readonly { readonly lock: string; readonly token: number }[],
     unresponsive: UnresponsiveByLock,
@@ -306,7 +306,8 @@ export class Locks {
   }
 
   /**
-   * Restores the insertion order of each session's sets, so that a restored machine behaves exactly like the original.
+   * Loads the locks from an image. Also restores the insertion order of each session's grants and waiters, so that a
+   * restored machine behaves exactly like the original.
    */
   *load(nextToken: number, locks: Iterable<LockImage>): Steps {
     this.#nextToken = nextToken;
@@ -377,7 +378,10 @@ export class Locks {
 
   #enqueue(lock: LockRecord, waiter: Waiter, place: number): void {
     const record: WaiterRecord = { place, previous: lock.tail, next: null, ...waiter };
-    assert(lock.tail === null || lock.tail.place < place, () => `queue of ${lock.name} out of order`);
+    assert(
+      lock.tail === null || lock.tail.place < place,
+      () => `the queue of lock ${lock.name} is out of order`,
+    );
     if (lock.tail === null) lock.head = record;
     else lock.tail.next = record;
     lock.tail = record;
@@ -389,12 +393,16 @@ export class Locks {
   }
 
   #dequeue(lock: LockRecord, waiter: WaiterRecord, draft: EffectsDraft): void {
-    assert(lock.waiters.delete(holderKey(waiter)), () => `waiter left ${lock.name} twice`);
+    assert(
+      lock.waiters.delete(holderKey(waiter)),
+      () => `a waiter was removed twice from the queue of lock ${lock.name}`,
+    );
     if (waiter.previous === null) lock.head = waiter.next;
     else waiter.previous.next = waiter.next;
     if (waiter.next === null) lock.tail = waiter.previous;
     else waiter.next.previous = waiter.previous;
-    // Otherwise a removed waiter in V8's old generation would keep all later waiters alive.
+    // Clear the links. Otherwise a removed waiter in V8's old generation would keep all later waiters from being
+    // collected.
     waiter.previous = null;
     waiter.next = null;
     this.#ensureSession(waiter.session).waiters.delete(waiter);

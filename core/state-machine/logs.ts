@@ -72,7 +72,10 @@ export class Logs {
     return done();
   }
 
-  /** Below cluster version 5 `keepsAges` is false, and all records count as new afterwards. */
+  /**
+   * Changes a log's retention limits. Below cluster version 5, `keepsAges` is false, and the age of all records
+   * restarts at zero.
+   */
   setRetention(name: string, keep: Retention, keepsAges = false): OperationResult {
     const log = this.#logs.get(name);
     if (log === undefined) return refused(CODES.notFound, 'no-such-log');

@@ -56,7 +56,7 @@ export class RequestWindow implements RequestDeduplicator {
     assert(!this.#requests.has(sequence), () => `request ${sequence} started twice`);
     this.#requests.set(sequence, null);
     this.#pending += 1;
-    assert(this.#requests.size <= SESSION_WINDOW, 'a session outgrew its window');
+    assert(this.#requests.size <= SESSION_WINDOW, 'a session stores more requests than fit in its window');
   }
 
   settle(sequence: number, answer: OperationResult): void {

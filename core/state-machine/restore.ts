@@ -8,7 +8,7 @@
  * - Existing keys and logs are renumbered too. They may have been rolled back, and a watch that resumes from an old
  *   revision reports only keys with a higher one.
  * - The change history is compacted, so such a watch lists the keys again.
- * - Sessions, locks, leases, client ids and bound keys end. Other keys keep the rest of their TTL.
+ * - Sessions, locks, leases, client ids and ephemeral keys end. Other keys keep the rest of their TTL.
  * - Record offsets stay, because they are positions in a log. A cursor names the cluster and the log id, so it detects
  *   the restore.
  * - Idempotency keys stay, so a retry of a write that the backup contains is not executed twice. It returns the original
@@ -18,7 +18,7 @@
 import { assert } from '../base/assert.ts';
 import type { MachineImage } from './image.ts';
 
-/** Leaves 10^15 numbers below 2^53, which last 30 years at a million per second. */
+/** The highest allowed floor. It leaves 10^15 numbers below 2^53, which last 30 years at a million per second. */
 export const RESTORE_FLOOR_MAX = 8e15;
 
 /** The highest fencing token, session id, log id or revision that was issued up to this state. */
@@ -43,7 +43,8 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     nextSession: floor + 1,
     nextToken: floor + 1,
     nextLog: floor + 1 + image.logs.length,
-    // Above the floor even without keys, so that a watch from the floor itself finds its revision compacted.
+    // This is above the floor even if there are no keys, so that a watch that resumes from the floor finds its revision
+    // compacted.
     revision: floor + 1 + entries.length,
     sessions: [],
     locks: [],

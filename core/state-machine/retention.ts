@@ -50,7 +50,8 @@ export class RetentionTable {
     const current = this.#byLog.get(log.name);
     const { ageMs } = keep;
     if (current?.keep.ageMs === undefined || ageMs === undefined) return this.set(log, keep, timeMs);
-    // A higher limit needs fewer marks in the same time. Without this, repeated raises would exceed LOG_MARKS_MAX.
+    // A higher age limit needs sparser marks, so thin them out. Otherwise repeated increases would exceed
+    // LOG_MARKS_MAX.
     const isRaised = ageMs > current.keep.ageMs;
     const marks: AgeMark[] = [];
     for (const [index, mark] of current.marks.entries()) {
@@ -64,13 +65,13 @@ export class RetentionTable {
     this.#byLog.delete(log);
   }
 
-  /** A record was appended, after which the log has `count` records. */
+  /** Updates the age marks after an append. `count` is the log's new record count. */
   recordAppend(log: string, count: number, timeMs: number): void {
     const current = this.#byLog.get(log);
     if (current?.keep.ageMs === undefined) return;
     const { newest, marks } = current;
     const { ageMs } = current.keep;
-    // Of the marks beyond the age limit, the newest makes the others redundant.
+    // Of the marks that are older than the age limit, only the newest is needed.
     const liveMarks = (isMarkDue(marks, timeMs, ageMs) ? [...marks, newest] : marks).filter(
       (_, index, all) => (all[index + 1]?.timeMs ?? Number.POSITIVE_INFINITY) > timeMs - ageMs,
     );

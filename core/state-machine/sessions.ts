@@ -29,7 +29,7 @@ export function isLease(profile: SessionProfile | null): boolean {
 export class Sessions {
   #next = 1;
   #namedLeases = 0;
-  /** In id order, because the counter only increases. */
+  /** Iterates in id order, because ids only increase. */
   readonly #sessions = new Map<number, SessionRecord>();
   readonly #byNonce = new Map<string, number>();
 
@@ -72,7 +72,7 @@ export class Sessions {
 
   /** Opens a session and returns its number. Returns null at the limit. */
   open(nonce: string, profile: SessionProfile, hasTable: boolean): number | null {
-    assert(!this.#byNonce.has(nonce), () => `session opened twice by nonce ${nonce}`);
+    assert(!this.#byNonce.has(nonce), () => `a session with nonce ${nonce} is already open`);
     const remaining =
       profile === 'named-lease'
         ? LEASES_MAX - this.#namedLeases

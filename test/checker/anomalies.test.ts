@@ -59,7 +59,7 @@ const anomalies: readonly Anomaly[] = [
     around: [line(1001, free('a'), [1, 2], offset(0)), line(1002, read('audit'), [3, 4], records('a'))],
     anomaly: [line(1001, free('b'), [5, 8], offset(1)), line(1002, read('audit'), [11, 12], records('a'))],
     expectedMessage:
-      /appended "b" to log audit and was given offset 1\. That ended 3 ms before this began: client 1002 read log audit/,
+      /appended "b" to log audit at offset 1\. That operation completed 3 ms before the following one began: client 1002 read log audit/,
   },
   {
     name: 'a lost record: its offset is given to another one',
@@ -69,13 +69,13 @@ const anomalies: readonly Anomaly[] = [
       line(1001, append('fourth', 5), [33, 35], offset(2)),
     ],
     expectedMessage:
-      /Offset 2 of log file_1 was given out twice: .* given offset 2, and then again with "fourth"\./,
+      /Offset 2 of log file_1 was assigned twice: .* at offset 2, and .* appended "fourth" .* at offset 2\./,
   },
   {
     name: 'a lost record: the log continues after a gap',
     around: begun,
     anomaly: [line(1001, append('third', 5), [30, 32], offset(3))],
-    expectedMessage: /no append is left that can have written offset 2/,
+    expectedMessage: /no append in the history can have written offset 2/,
   },
   {
     name: 'a repeated record',
@@ -91,7 +91,7 @@ const anomalies: readonly Anomaly[] = [
     name: 'a duplicated record with unknown outcome',
     around: [line(1001, free('a'), [1, 2], offset(0))],
     anomaly: [line(1002, free('b'), [3, null]), line(1003, read('audit'), [8, 9], records('a', 'b', 'b'))],
-    expectedMessage: /appended only once: the record is repeated/,
+    expectedMessage: /appended only once: the record is duplicated/,
   },
   {
     name: 'reordered records: offsets contradict real-time order',
@@ -121,7 +121,7 @@ const anomalies: readonly Anomaly[] = [
       line(1003, ['get', 'x', null], [12, 14], { result: 'a' }),
     ],
     expectedMessage:
-      /client 1003 read "a" from register x, but that value had been overwritten: client 1002 put "b" into register x, which ended 3 ms before/i,
+      /client 1003 read "a" from register x, but that value had been overwritten: client 1002 put "b" into register x, which completed 3 ms before/i,
   },
   {
     name: 'a register that loses its value without a delete',
@@ -129,7 +129,7 @@ const anomalies: readonly Anomaly[] = [
       line(1001, ['put', 'x', 'a'], [4, 5]),
       line(1003, ['get', 'x', null], [12, 14], { result: null }),
     ],
-    expectedMessage: /found nothing in register x, although client 1001 put "a"/,
+    expectedMessage: /found register x empty, although client 1001 put "a"/,
   },
   {
     name: 'a value that no client wrote',
@@ -148,7 +148,7 @@ const anomalies: readonly Anomaly[] = [
     around: [line(1001, free('a'), [1, 2], offset(0))],
     anomaly: [line(1003, read('audit'), [3, 4], records('a', 'b')), line(1001, free('b'), [6, 8], offset(1))],
     expectedMessage:
-      /That ended 2 ms before this began: client 1001 appended "b".*a record is written before it is read/s,
+      /That operation completed 2 ms before the following one began: client 1001 appended "b".*a record is written before it is read/s,
   },
   {
     name: 'a cas that succeeds twice',
@@ -166,7 +166,7 @@ const anomalies: readonly Anomaly[] = [
       line(1001, ['put', 'x', 'a'], [0, 1]),
       line(1002, ['cas', 'x', { expect: 'a', value: 'b' }], [2, 6], { code: 6 }),
     ],
-    expectedMessage: /was told that register x does not hold "a"/,
+    expectedMessage: /failed a compare-and-swap because register x did not hold "a"/,
   },
   {
     name: 'a double holder: both use their lock',
@@ -213,13 +213,14 @@ const anomalies: readonly Anomaly[] = [
     name: 'a reused token',
     around: [...begun, line(1001, release(5), [21, 22])],
     anomaly: [begun[0] as Line, line(1002, files(false, 'b'), [25, 27], token(5))],
-    expectedMessage: /Token 5 of lock files was given out twice: .* with token 5, and so was client 1002\./,
+    expectedMessage:
+      /Token 5 of lock files was issued twice: .* with token 5, and client 1002 was granted .* with token 5\./,
   },
   {
     name: 'a token that is lower than an earlier one',
     around: begun,
     anomaly: [begun[0] as Line, line(1002, files(false, 'b'), [25, 27], token(4))],
-    expectedMessage: /tokens only grow/,
+    expectedMessage: /fencing tokens only increase/,
   },
   {
     name: 'a late append that is accepted',
@@ -244,7 +245,7 @@ const anomalies: readonly Anomaly[] = [
       line(1003, append('stray', 3), [21, 25], { code: 2 }),
       line(1004, read('file_1'), [30, 31], records('first', 'second', 'stray')),
     ],
-    expectedMessage: /A refused append must leave nothing/,
+    expectedMessage: /A refused append must not write a record/,
   },
   {
     name: 'a record that no client appended',
@@ -258,7 +259,7 @@ const anomalies: readonly Anomaly[] = [
       line(1001, files(true, 'a'), [10, 12], token(5)),
       line(1001, append('x', 5), [13, 15], offset(0)),
     ],
-    expectedMessage: /Only an exclusive token may append/,
+    expectedMessage: /Only an exclusive holder may append/,
   },
   {
     name: 'an append under a token that no client was granted',
@@ -280,7 +281,7 @@ const anomalies: readonly Anomaly[] = [
       line(1001, append('no', 5), [21, 25], { code: 2 }),
       line(1001, append('third', 5), [26, 28], offset(2)),
     ],
-    expectedMessage: /refused once is not accepted again/,
+    expectedMessage: /rejected once is never accepted again/,
   },
   {
     name: 'an append after the release',

@@ -17,7 +17,7 @@ test('verdictJson: has the fields that scripts rely on', (t) => {
     partition: 'register x',
     shortest: stale,
     why: [
-      'Client 3 read "a" from register x, but that value had been overwritten: client 2 put "b" into register x, which ended 3 ms before this began.',
+      'Client 3 read "a" from register x, but that value had been overwritten: client 2 put "b" into register x, which completed 3 ms before this operation began.',
     ],
   });
   t.deepEqual(verdictJson(checkHistory(historyOf(stale.slice(0, 2)))), {

@@ -18,7 +18,7 @@ export function isGrowing(operation: Operation): boolean {
     case 'kv-put':
     case 'kv-cas':
       return true;
-    // A client needs its id to delete something from a full disk.
+    // A client needs an id before it can delete anything, so a full disk must not block this operation.
     case 'new-client-id':
     case 'cancel':
     case 'take-back':

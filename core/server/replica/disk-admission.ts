@@ -1,9 +1,9 @@
 /**
- * Keeps commands that grow the data out of the disks' reserves, so that a deletion can always be written.
+ * Keeps commands that grow the data from using the disk space that is reserved for deletions and snapshots.
  *
- * The leader admits such a command only if it fits on its own disk and on a majority's, together with all entries that
- * are in flight. A follower with a smaller disk than the majority's stops accepting them. It catches up with a snapshot
- * once a deletion has made the data small enough.
+ * The leader admits such a command only if it fits on its own disk and on the disks of a majority, together with all
+ * entries in flight. A follower with less space than that majority stops accepting these commands. It catches up with a
+ * snapshot once a deletion has made the data small enough.
  */
 
 import { MESSAGE_BYTES_MAX } from '../../base/limits.ts';
@@ -20,13 +20,15 @@ import { isGrowing } from './admission.ts';
 import type { ReplicatedState } from './interface.ts';
 import type { Peers } from './peers/peers.ts';
 
-/** More than all queues together can hold. With this much free space, in-flight entries are not counted. */
+/**
+ * With this much free space, which is more than all write queues can hold, the entries in flight need not be counted.
+ */
 const AMPLE_SPACE_BYTES = 256 * 1_048_576;
 /** The overhead of an entry: its headers in the write-ahead log, or a record's index entry. */
 const OVERHEAD_BYTES = 48;
-/** How long a follower's space report and its last reply stay valid. */
+/** The leader ignores a follower's space report after this time, and a follower that has not replied for this long. */
 const REPORT_TTL_MS = 1_000;
-/** If an entry that a follower has refused stays uncommitted for this long, the majority needs that follower. */
+/** If an entry that this follower has refused stays uncommitted for this long, the entry cannot commit without it. */
 const NEEDED_AFTER_MS = 1_000;
 
 type Append = Extract<RaftBody, { type: 'append' }>;
@@ -40,7 +42,9 @@ export interface DiskAdmissionOptions {
   readonly peers: Pick<Peers, 'send'>;
 }
 
-/** An entry goes into the write-ahead log. A record also goes into its file, and a value twice into a snapshot. */
+/**
+ * Each byte may be written three times: once to the write-ahead log, and then to a record file or into two snapshots.
+ */
 const WRITE_AMPLIFICATION = 3;
 
 export const costOf = (dataBytes: number): number => WRITE_AMPLIFICATION * (dataBytes + OVERHEAD_BYTES);
@@ -146,7 +150,10 @@ export class DiskAdmission {
     return this.#ownBytes() < costOf(MESSAGE_BYTES_MAX) || members.some(({ node }) => this.isShort(node));
   }
 
-  /** Called regularly. A follower that is short of room reports it. A leader of an earlier release drops the report. */
+  /**
+   * Called periodically. A follower that is low on disk space reports its free space to the leader. A leader of an
+   * earlier release ignores the report.
+   */
   tick(): void {
     const { raft, self, peers } = this.#options;
     const { leader, log } = raft;
@@ -177,12 +184,16 @@ export class DiskAdmission {
       if (bytes >= 0 || !grows(entry)) return false;
       return append.previousIndex > lastIndex || !this.#isNeededFor(entry.index, append.commitIndex);
     });
-    // Stashed appends enter the log right after this one, so they must fit into what it leaves.
+    // Raft buffers appends that arrive out of order, and adds them right after this one. They must fit into the
+    // remaining space.
     this.#options.raft.limitStash(bytes / WRITE_AMPLIFICATION);
     return refused < 0 ? append : { ...append, entries: append.entries.slice(0, refused) };
   }
 
-  /** An entry that cannot commit without this follower blocks every deletion behind it, so it may use the reserve. */
+  /**
+   * Whether the entry cannot commit without this follower. Such an entry blocks every later deletion, so it may use the
+   * reserved space.
+   */
   #isNeededFor(index: number, commitIndex: number): boolean {
     if (index <= commitIndex) return false;
     const now = this.#options.clock.now();

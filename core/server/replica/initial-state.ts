@@ -28,7 +28,7 @@ export function storedConfiguration({ snapshot, backlog, entries }: Recovered): 
 
 function readConfiguration(bytes: Uint8Array): Configuration {
   const decoded = decodeConfiguration(bytes);
-  assert(decoded.ok, 'a configuration that was written cannot be read');
+  assert(decoded.ok, 'a stored configuration cannot be decoded');
   return decoded.value;
 }
 
@@ -37,14 +37,14 @@ export function foundingEntry(configuration: Configuration): LogEntry {
   return { index: 1, term: 1, type: 'configuration', data: encodeConfiguration(configuration) };
 }
 
-/** The hard state that goes with the founding entry. No server can have voted in term 1. */
+/** The hard state that is stored with the cluster's first entry. No server can have voted in term 1. */
 export const FOUNDING_STATE: HardState = { term: 1, votedFor: null, commitIndex: 0 };
 
 /** The state machine as of the snapshot; without one, an empty machine. */
 export function snapshotMachine({ snapshot }: Recovered): Machine {
   if (snapshot === null) return new Machine();
   const decoded = decodeMachine(snapshot.machine);
-  assert(decoded.ok, () => `the snapshot at ${snapshot.index} cannot be read`);
+  assert(decoded.ok, () => `the snapshot at index ${snapshot.index} cannot be decoded`);
   return Machine.fromImage(decoded.value);
 }
 
@@ -53,7 +53,7 @@ function snapshotConfiguration({ snapshot }: Recovered): Configuration | null {
   return snapshot && readConfiguration(snapshot.configuration);
 }
 
-/** The state after the snapshot and the backlog's entries. */
+/** The state after loading the snapshot and applying the backlog: the older part of a long Raft log. */
 export interface Replayed {
   /** Returns the machine only once, so that the long-lived server options do not pin a state that was replaced. */
   takeMachine(): Machine | undefined;
@@ -78,13 +78,13 @@ async function backlogMachine(backlog: Backlog): Promise<Machine> {
     input.push(chunk);
     while (step.done !== true && !input.isStarved) step = steps.next();
   });
-  assert(step.done === true, 'the snapshot cannot be read');
+  assert(step.done === true, 'the snapshot cannot be decoded');
   return atOnce(Machine.load(step.value));
 }
 
 /**
- * Loads the snapshot and applies the older part of a long log, both straight from the disk. Beside a large state, the
- * log may be too long for the memory. Returns null if the storage has no backlog.
+ * Loads the snapshot and applies the backlog, streaming both from the disk, because a large state and a long log may
+ * not fit in memory together. Returns null if the storage has no backlog.
  */
 export async function replayBacklog(storage: Storage, clock: Clock): Promise<Replayed | null> {
   const { snapshot, backlog } = storage.recovered;
@@ -96,7 +96,7 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
     version: () => configuration?.version ?? 1,
     keep: (log) => machine.keeps.get(log),
   });
-  // The server reports the failure when it sets its own listener.
+  // Only stop waiting on a fatal storage error. The server reports the error later, when it registers its own listener.
   let hasFailed = false;
   storage.onFatal(() => {
     hasFailed = true;
@@ -108,12 +108,12 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
       if (entry.type === 'configuration') configuration = readConfiguration(entry.data);
       if (entry.type !== 'command') continue;
       const decoded = decodeCommand(entry.data);
-      assert(decoded.ok, () => `entry ${index} cannot be read`);
+      assert(decoded.ok, () => `entry ${index} cannot be decoded`);
       storage.applyFiles(machine.apply({ index, term, command: decoded.value }).files, index);
     }
-    // Timers and V8's collector need the event loop.
+    // Yield to the event loop, so that timers and the garbage collector can run.
     await nextTurn(clock);
-    // On a full disk, the deletion that makes room may be among the next entries.
+    // Wait for the record files, except on a full disk: the deletion that frees space may be among the next entries.
     while (storage.unpersistedBytes > 0 && storage.space !== 'full' && !hasFailed)
       await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
   });

@@ -33,7 +33,10 @@ export type Proposed = { readonly index: number } | { readonly refused: Reason }
 
 /** Implemented by `Proposals`, and by `DeferredReleases`, which flushes its buffer first. */
 export interface Proposer {
-  /** Appends a command to the leader's log. `growing`: it grows the state, so a majority needs free disk space. */
+  /**
+   * Appends a command to the leader's log. If `growing` is true, the command grows the state, so a majority must have
+   * free disk space.
+   */
   propose(command: Command, growing: boolean): Proposed;
 }
 
@@ -44,7 +47,7 @@ export interface ReplicaListener {
   onApplied(index: number, term: number, command: Command, effects: Effects): void;
   /** A no-op or configuration entry was applied. */
   onNonCommandApplied(): void;
-  /** Raft has stepped, so the leader may have changed. */
+  /** Raft has processed a message, a timer or a durable write, so the leader may have changed. */
   onStepped(): void;
   /** This server is about to transfer leadership or shut down: the last chance to propose a command. */
   onLeaving(): void;
@@ -52,9 +55,9 @@ export interface ReplicaListener {
 
 /** The server's event loop. Implemented by `Server`. */
 export interface EventLoop {
-  /** Requests a turn soon. */
+  /** Schedules a turn of the loop. */
   schedule(): void;
-  /** Runs a turn now. */
+  /** Processes the received messages and Raft's output now. */
   turn(): void;
 }
 
@@ -73,7 +76,7 @@ export interface LeaderSnapshot extends LogSnapshot {
 export interface SnapshotHost extends ReadyProcessor, Pick<ReplicatedState, 'machine' | 'appliedIndex'> {
   /** The total size of the values written by entries applied since the process started. */
   readonly valueBytesWritten: number;
-  /** True after shutdown or a fatal error. The replica then neither steps nor writes. */
+  /** True after shutdown or a fatal error. The replica then neither runs Raft nor writes to the disk. */
   readonly hasEnded: boolean;
   /** Whether this release supports the configuration's cluster version. If not, reports a fatal error. */
   supports(configuration: Configuration): boolean;

@@ -41,7 +41,9 @@ export class Outbox {
     peers.sendRaft(message);
   }
 
-  /** Queues the write first, since the messages may depend on it. */
+  /**
+   * Queues Raft's write, then sends or holds its messages. The write comes first, since the messages may depend on it.
+   */
   put({ hardState, entries, messages }: Pick<Ready, 'hardState' | 'entries' | 'messages'>): void {
     if (hardState !== null || entries.length > 0) {
       this.#lastWrite = this.#options.storage.write(

@@ -206,8 +206,8 @@ export class Policy {
 
   #replace(member: Member, joiner: Joiner): void {
     const { raft, clock, pauseAwareClock, logger } = this.#options;
-    // A leader has no Progress for itself, so it counts as responsive. A member that has not replied yet gets ALIVE_MS
-    // from the election.
+    // Raft tracks no progress for the leader itself, so the leader counts as responsive. A member that has not replied
+    // yet counts as responsive until ALIVE_MS after the election.
     const { heardAt = clock.now(), repliedRound = null } = raft.progress(member.node) ?? {};
     if (pauseAwareClock.since(heardAt) < ALIVE_MS) {
       if (repliedRound !== 0) this.#warnDuplicateName(member, joiner);
@@ -239,7 +239,7 @@ export class Policy {
   }
 }
 
-/** The configuration with `member` added, or in the place of the member of the same name. */
+/** Returns the configuration with `member` added. It replaces a member of the same name. */
 export function withMember(configuration: Configuration, member: Member): Configuration {
   const known = findMember(configuration, member.node) !== null;
   const members = known

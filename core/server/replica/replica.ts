@@ -243,7 +243,9 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     return this.#hasEnded;
   }
 
-  /** Call this right after construction: the listener itself needs the replica. */
+  /**
+   * Call this right after construction. The listener cannot be a constructor option, because it depends on the replica.
+   */
   setListener(listener: ReplicaListener): void {
     this.#listener = listener;
   }
@@ -327,7 +329,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       return;
     }
     const decoded = decodeCommand(entry.data);
-    assert(decoded.ok, () => `entry ${index} cannot be read`);
+    assert(decoded.ok, () => `entry ${index} cannot be decoded`);
     const command = decoded.value;
     const effects = this.#machine.apply({ index, term, command });
     this.#appliedIndex = index;
@@ -352,7 +354,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     this.processReady();
   }
 
-  /** Stops stepping and writing. Writes that are already queued are still acknowledged when they become durable. */
+  /** Stops running Raft and writing. Writes that are already queued are still acknowledged when they become durable. */
   end(): void {
     this.#ticker.cancel();
     this.#housekeeping.stop();

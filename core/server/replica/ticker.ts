@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../base/ports.ts';
 import { RecentSamples } from './timing.ts';
 
 export interface TickerOptions {
-  /** When the next tick is due, on the clock's scale. */
+  /** The time at which the next tick is due. */
   readonly nextAt: () => number;
   readonly tick: () => void;
 }

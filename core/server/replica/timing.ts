@@ -15,7 +15,7 @@ import {
 import type { Timing } from '../../raft/interface.ts';
 
 export interface Measurements {
-  /** To the nearest majority; 0 before the first measurement. */
+  /** The smoothed round-trip time to the nearest majority; 0 before the first measurement. */
   readonly roundTripMs: number;
   readonly loopLagMs: number;
   readonly syncP99Ms: number;

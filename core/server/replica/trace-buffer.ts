@@ -3,7 +3,7 @@
  * leader or vote, every election message, and samples of the other messages.
  *
  * Heartbeats and appends can number thousands per second. After recording one, the buffer skips messages of the same
- * type, peer and direction for SAMPLE_GAP_MS. A state change ends all gaps.
+ * type, peer and direction for SAMPLE_GAP_MS. A state change resets the sampling.
  *
  * Invariants: the buffer holds at most TRACE_EVENTS_MAX events, always including a state event. Raft never depends on
  * it.
@@ -27,7 +27,7 @@ const PAGE_EVENTS_MAX = 512;
 /** Bounds the sampling state across membership changes. Beyond this many peers, it is cleared. */
 const PEERS_MAX = 64;
 
-/** The sampled message types, each with its position in a peer's array of gaps. */
+/** The sampled message types, each with its position in a peer's array in `#nextSampleAt`. */
 const SAMPLED: Readonly<Partial<Record<RaftBody['type'], number>>> = {
   append: 0,
   'append-reply': 1,
@@ -46,7 +46,9 @@ export class TraceBuffer {
   /** A ring buffer: event n is at n % TRACE_EVENTS_MAX. */
   readonly #events: RaftNote[] = [];
   #next = 0;
-  /** When each gap ends, by peer: those of sent messages, then those of received ones. */
+  /**
+   * By peer: when each sampled message type may be recorded again, first for sent messages and then for received ones.
+   */
   readonly #gaps = new Map<string, Float64Array>();
   #state: RaftState;
   #stateNumber = 0;

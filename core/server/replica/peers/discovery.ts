@@ -107,7 +107,7 @@ export class Discovery {
     const silent = peers.filter((peer) => peer.id !== self.node && !this.#replies.has(peer.id));
     const waitsFor = silent.length > 0 ? silent.map((peer) => `${peer.id}=${peer.address}`) : join;
     logger.log('warn', 'waiting for all peers before the cluster can form', {
-      waitsFor: waitsFor.join(',') || 'the founder',
+      waitsFor: waitsFor.join(',') || 'the server that bootstraps the cluster',
       do: 'start them, and check addresses, keys and firewalls',
     });
   }

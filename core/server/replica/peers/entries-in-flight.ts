@@ -44,9 +44,9 @@ export class EntriesInFlight {
   }
 
   /**
-   * Records a message that is about to be sent. Call the returned function when the transport has finished with it. If
-   * the message overtakes earlier ones, the member stashes it, so its entries count as in flight for as long as the
-   * earlier ones do.
+   * Records a message that is about to be sent. Call the returned function when the transport has delivered or
+   * abandoned it. If the message overtakes earlier ones, the member buffers it, so its entries count as in flight for
+   * as long as the earlier ones do.
    */
   add({ to, term, body }: RaftMessage): () => void {
     if (body.type !== 'append') return () => {};

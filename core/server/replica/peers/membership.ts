@@ -52,9 +52,9 @@ export class Membership {
   }
 
   /**
-   * Raises the cluster version to the highest that all members support. An unresponsive member counts as supporting
-   * none, since it may be down for a rollback. A rollback continues while this server is paused, so this uses the real
-   * clock.
+   * Raises the cluster version to the highest that all members support. An unresponsive member blocks the change, since
+   * an operator may be downgrading it. A downgrade continues while this server is paused, so responsiveness is measured
+   * on the real clock.
    */
   #raiseVersion(done: Done): void {
     const { raft, self, clock } = this.#options;

@@ -151,7 +151,7 @@ export class PeerService {
     endpoint.reply(remote, encodePeerMessage({ type: 'no-member', from: self, seenAt: remote.address }));
   }
 
-  /** Whether this server has known no leader for so long that something must be wrong. */
+  /** Whether this server has had no leader for LEADERLESS_MS_MAX, which is longer than a normal election. */
   get #isLeaderless(): boolean {
     return this.#options.pauseAwareClock.since(this.#leaderSeenAt) >= LEADERLESS_MS_MAX;
   }
@@ -187,7 +187,7 @@ export class PeerService {
     const { self, raft, logger } = this.#options;
     if (raft.leader !== null) return;
     this.#joinReplies += 1;
-    // At the first reply, a heartbeat may still be in flight.
+    // Wait for the second reply: at the first one, a heartbeat from the leader may still be in flight.
     if (this.#joinReplies !== 2) return;
     const leader = from.node;
     const add = `bramble members add ${self.node}=${seenAt}`;

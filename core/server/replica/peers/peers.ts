@@ -29,8 +29,12 @@ import type { Counters } from '../../counters.ts';
 import type { MetricSample } from '../../telemetry.ts';
 import { EntriesInFlight } from './entries-in-flight.ts';
 
+/** A member that has sent nothing for this long may have restarted. */
 const SUSPECT_AFTER_MS = 400;
-/** A member with no traffic from its configured address for this long has left it: it would have sent many probes. */
+/**
+ * If nothing arrives from a member's configured address for this long, several probe intervals, the member may have
+ * moved.
+ */
 const MOVED_AFTER_MS = 2_000;
 
 /** A longer gap between a member's messages means that one side was paused or partitioned. */
@@ -48,7 +52,7 @@ interface Probe {
 /** Only replies to this many recent probes count. A slower link is treated as down. */
 const PROBES_KEPT = 16;
 const SMOOTHING = 1 / 8;
-/** As many as are sent in two seconds. */
+/** The number of round-trip times kept for each member: two seconds' worth of probes. */
 const RECENT_PROBES = 8;
 
 export interface PeersOptions {
@@ -153,9 +157,10 @@ export class Peers {
       this.#foreignJoinRequests.set(node, { at: clock.now(), boot });
       return null;
     }
-    const home = this.#lastAtConfiguredAddress.get(node);
+    const original = this.#lastAtConfiguredAddress.get(node);
     // A delayed datagram from a process that has exited does not prove a clone.
-    const isAlive = home !== undefined && home.boot !== boot && home.at - joinRequest.at >= MOVED_AFTER_MS;
+    const isAlive =
+      original !== undefined && original.boot !== boot && original.at - joinRequest.at >= MOVED_AFTER_MS;
     return isAlive ? member.address : null;
   }
 
@@ -185,7 +190,10 @@ export class Peers {
       .map((member) => ({ ...member, address: this.#movedTo.get(member.node)?.address ?? member.address }));
   }
 
-  /** A server without a configuration knows its peers only by their source addresses. */
+  /**
+   * Makes the endpoint repeat its handshake with a node. A server without a configuration uses the node's source
+   * address.
+   */
   #suspect(node: string, remote: Remote): void {
     this.#options.endpoint.suspect(this.addressOf(node) ?? remote.address);
   }
@@ -227,10 +235,11 @@ export class Peers {
   }
 
   /**
-   * A lower bound on the round-trip time used for the election timeout, which matters until a leader has measured its
-   * own. It is a third of the probe round trip to a majority: the timeout is normally ten round trips, but three
-   * suffice for an election. Only each member's fastest recent probe counts, since slower ones indicate a pause. 0
-   * before the first measurement.
+   * A lower bound on the round-trip time from which the election timeout is computed. It matters until this server has
+   * measured round trips as a leader. Returns 0 before the first measurement.
+   *
+   * The bound is a third of the probe round trip to a majority: the timeout is normally ten round trips, but three
+   * suffice for an election. Only each member's fastest recent probe counts, since slower ones indicate a pause.
    */
   get roundTripFloorMs(): number {
     const { self, configuration } = this.#options;

@@ -10,8 +10,8 @@ import { captureMachine } from '../../../wire/snapshot-codec.ts';
 export interface Capture extends SnapshotHead {
   readonly machine: ByteSource;
   /**
-   * The bytes of all values written since the capture. It shares values with the state machine, so this bounds the
-   * memory that it pins.
+   * The total size of the values written since the capture. The capture shares values with the state machine, so this
+   * is an upper bound on the overwritten values that it keeps in memory.
    */
   readonly overwrittenBytes?: () => number;
 }
@@ -28,8 +28,8 @@ export async function inTurns<T>(steps: Steps<T>, clock: Clock): Promise<T> {
 }
 
 /**
- * Encodes a view. If its sessions and locks take more than one turn, calls `freeze`. The machine must then not change
- * until the function that `freeze` returns is called.
+ * Encodes a view of the state machine. If encoding its sessions and locks takes more than one turn of the event loop,
+ * calls `freeze`. The machine must then not change until the function that `freeze` returns is called.
  */
 export async function encodeView(
   view: MachineView,

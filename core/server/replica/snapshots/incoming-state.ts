@@ -15,7 +15,10 @@ import { readMachine } from '../../../wire/snapshot-codec.ts';
 import { nextTurn } from './capture.ts';
 import type { Wait } from './state-download.ts';
 
-/** The memory has room for two states if their values together, and the old one's grants and waiters, are below this. */
+/**
+ * The old and the new state fit in memory together if their total size is within the first limit, and the old state's
+ * grants and waiters are within the second.
+ */
 export const DOUBLED_BYTES_MAX = 256 * 1_048_576;
 const TWO_STATES_HOLDERS_MAX = 100_000;
 
@@ -57,7 +60,10 @@ export async function readSpool(spool: Spool, clock: Clock): Promise<MachineImag
   }
 }
 
-/** A state machine without its large tables. It keeps what parked reads need: the logs and the change history. */
+/**
+ * Returns the state machine without its large tables. It keeps what waiting long polls need: the logs' metadata and the
+ * history of key changes.
+ */
 export function withoutTables(machine: Machine): Machine {
   const none = {
     sessions: [],

@@ -7,8 +7,8 @@ import type { Storage } from '../../../storage/interface.ts';
 const INDEX_BYTES = 12;
 
 /**
- * The logs as a manifest of these files lists them. A follower may have trimmed files ahead of its state machine. Null
- * if an interrupted fetch has left other records in the files.
+ * Returns a manifest that describes this server's record files. It may differ from `logs`, because a follower may trim
+ * files ahead of its state machine. Returns null if an interrupted snapshot fetch has left other records in the files.
  */
 export function manifestOf(storage: Storage, logs: readonly LogInfo[]): LogInfo[] | null {
   if (storage.fileStates().length !== logs.length) return null;
@@ -35,7 +35,8 @@ export function matchFiles(storage: Storage, manifest: readonly LogInfo[]): bool
 
 /**
  * Trims the records that the leader's snapshot shows to be trimmed or deleted. Their removal is committed, so no client
- * can need them. A deleted log stays, empty, since its entries may still arrive. Returns whether there were any.
+ * can need them. A deleted log is only emptied, since entries for it may still arrive. Returns whether anything was
+ * trimmed.
  */
 export function trimAhead(storage: Storage, manifest: readonly LogInfo[]): boolean {
   const starts = new Map(manifest.map(({ id, start }) => [id, start]));
@@ -55,7 +56,10 @@ export function bytesFrom(
   return Math.max(0, log.bytes - position.bytes + (log.count - position.count) * INDEX_BYTES);
 }
 
-/** The space that the missing records need. A manifest does not say how large a log's trimmed part was. */
+/**
+ * Bounds the disk space that the missing records need. The exact size is unknown, because a manifest does not give the
+ * size of a log's trimmed part.
+ */
 export function missingBytes(
   storage: Storage,
   manifest: readonly LogInfo[],

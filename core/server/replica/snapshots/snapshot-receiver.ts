@@ -68,10 +68,13 @@ interface SnapshotFetch<State> {
   payload: Fetched<State> | null;
   /** The position in the manifest of the log that is being fetched. */
   at: number;
-  /** The local records of that log diverge, so it is refetched from the manifest's start offset. */
+  /**
+   * True if the local records of the current log diverge from the leader's. The log is then refetched from its start
+   * offset.
+   */
   refetch: boolean;
   recordsRequestedAt: number;
-  /** The disk must catch up before the follower requests more or installs the snapshot. */
+  /** True while the follower waits for pending disk writes before it requests more records or installs the snapshot. */
   waitsForDisk: boolean;
   receivedBytes: number;
   reportedBytes: number;
@@ -82,8 +85,8 @@ export class SnapshotReceiver<State> {
   readonly #options: SnapshotReceiverOptions<State>;
   #fetching: SnapshotFetch<State> | null = null;
   /**
-   * The last entry of the newest snapshot whose head has arrived. Its records may be in the files, even if it was
-   * never installed.
+   * The last entry of the newest snapshot whose header has arrived. That snapshot's records may be in the local files,
+   * even if it was never installed.
    */
   #newest = { index: 0, term: 0 };
 
@@ -184,7 +187,7 @@ export class SnapshotReceiver<State> {
     this.#options.peers.send(fetching.from, encodePeerMessage(message));
   }
 
-  /** Returns null if this server does not take the snapshot. */
+  /** Decodes the snapshot's header and state. Returns null if this server refuses the snapshot or cannot store it. */
   *#decode(input: StreamReader, wait: Wait): Steps<Fetched<State> | null> {
     const { target } = this.#options;
     const head = yield* input.read(readSnapshotHead);
@@ -213,7 +216,7 @@ export class SnapshotReceiver<State> {
   #nextLog(fetching: SnapshotFetch<State>): void {
     const { self, storage, clock, target } = this.#options;
     const { logs } = fetching.payload as Fetched<State>;
-    // The disk must keep up with the network.
+    // Apply backpressure: request no more records while many writes are pending or a local snapshot is being saved.
     if (fetching.waitsForDisk) return;
     if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4 || target.saving) {
       fetching.waitsForDisk = true;
@@ -265,8 +268,8 @@ export class SnapshotReceiver<State> {
   }
 
   /**
-   * The offset of a log's first missing record, or null if it is complete. `any`: accept any chain checksum, because
-   * the log is refetched from its start.
+   * Returns the offset of a log's first missing record and the chain checksum before it, or null if the log is
+   * complete. If `any` is true, the log is fetched from its start, so any checksum is accepted.
    */
   #firstMissing(wanted: LogInfo, refetch: boolean): { start: number; chain: number; any: boolean } | null {
     const { storage } = this.#options;

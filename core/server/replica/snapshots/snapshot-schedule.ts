@@ -9,19 +9,23 @@ import type { Machine } from '../../../state-machine/machine.ts';
 import type { DiskSpace, Storage } from '../../../storage/interface.ts';
 import { costOf } from '../disk-admission.ts';
 
-/** Writing a state up to this size costs less than a few syncs. */
+/** Writing a state up to this size costs less than a few fsyncs. */
 const SMALL_STATE_BYTES = 262_144;
 /** The estimated size of a session, grant, key or similar item. The largest take ITEM_BYTES_MAX. */
 const ITEM_BYTES = 48;
 const ITEM_BYTES_MAX = 512;
-/** This many items take as much memory as a long log. */
+/** A state with this many items uses as much memory as a long Raft log. */
 const MANY_ITEMS = 200_000;
-/** The log must exceed the estimate by this factor, since the estimate may be low. */
+/** The Raft log must exceed the estimated state size by this factor, since the estimate may be too low. */
 const ESTIMATE_MARGIN = 17 / 16;
-/** With less room than this the leader may refuse a record, although the disk is not low yet. */
+/**
+ * With less free space than this, the leader may refuse a large record, although the storage does not report low space
+ * yet.
+ */
 const TIGHT_BYTES = costOf(MESSAGE_BYTES_MAX);
-/** The minimum interval between snapshots on a full disk, and the retry delay after one that did not fit. */
+/** The minimum interval between snapshots on a full disk. */
 const FULL_PAUSE_MS = 1_000;
+/** The retry delay after a snapshot that did not fit on the disk. */
 const NO_ROOM_PAUSE_MS = 10_000;
 
 const isTight = ({ isShort, bytes }: DiskSpace): boolean => isShort || bytes < TIGHT_BYTES;
@@ -42,7 +46,7 @@ export function extentOf({ index, counts, kv }: Machine): Extent {
 export interface SnapshotScheduleOptions {
   readonly storage: Pick<Storage, 'logBytes' | 'replacedBytes' | 'counters' | 'room'>;
   readonly clock: Clock;
-  /** After this many entries the log counts as long. */
+  /** With this many entries after the last snapshot, the Raft log is long enough for a new one. */
   readonly afterEntries: number;
   readonly extent: () => Extent;
 }
@@ -73,7 +77,10 @@ export class SnapshotSchedule {
     this.#measured = { ...extent, bytes };
   }
 
-  /** Whether the estimate may be wrong by more than the disk's reserve allows for. */
+  /**
+   * Whether the state must be encoded to learn its size, because the estimate may be off by more than the reserved disk
+   * space covers.
+   */
   get needsMeasuring(): boolean {
     const { storage, extent, afterEntries } = this.#options;
     const { index, items } = extent();
@@ -83,7 +90,10 @@ export class SnapshotSchedule {
     return isOld || items - baseline.items > tolerated;
   }
 
-  /** Whether the log after the snapshot, with this many entries, is too large to stay in memory beside the state. */
+  /**
+   * Whether a Raft log with this many entries after the snapshot is too large to stay in memory together with the
+   * state.
+   */
   outgrowsMemory(entries: number): boolean {
     return (
       this.#isLong(entries) || this.stateBytes > SNAPSHOT_AFTER_BYTES || this.#measured.items > MANY_ITEMS
@@ -110,7 +120,8 @@ export class SnapshotSchedule {
     if (isOrdinary && (stateBytes <= SMALL_STATE_BYTES || logBytes >= stateBytes * ESTIMATE_MARGIN))
       return true;
     if (hasMuchGarbage && room.isScarce) return true;
-    // A full disk accepts no appends, so its log would never reach the threshold.
+    // A full disk accepts no appends, so the Raft log would never reach its threshold. Take a snapshot if it frees
+    // space.
     const freed = replacedBytes + room.walBytes + storage.counters.snapshotBytes - stateBytes;
     const worthwhile = replacedBytes > 0 ? 1 : Math.min(SNAPSHOT_FREES_BYTES_MIN, room.reserveBytes / 4);
     return isFull && freed >= worthwhile;

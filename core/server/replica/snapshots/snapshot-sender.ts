@@ -22,12 +22,15 @@ import type { Peers } from '../peers/peers.ts';
 import type { Capture } from './capture.ts';
 
 const OFFER_EVERY_MS = 500;
-/** A larger state is freed as soon as the follower has received it. */
+/** The leader frees an encoded state above this size as soon as the follower has received it. */
 const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
 /** The maximum backoff after a follower refuses a snapshot. */
 const REFUSED_PAUSE_MS_MAX = 8_000;
 
-/** One part's worth of records from a given offset. `bytes` and `chain` describe the log before that offset. */
+/**
+ * The records of one response, from a given offset. `bytes` and `chain` are the log's size and checksum before that
+ * offset.
+ */
 interface Records {
   readonly bytes: number;
   readonly chain: number;
@@ -38,7 +41,10 @@ interface Offer {
   readonly node: string;
   readonly index: number;
   readonly sizeBytes: number;
-  /** Null once the follower has the state. Fetching the records may take long, and values may be overwritten meanwhile. */
+  /**
+   * The encoded state. Null once it is freed: fetching the records may take long, and the state would keep overwritten
+   * values in memory.
+   */
   bytes: SnapshotBytes | null;
   heardAt: number;
   /** The positions of the parts in flight. */
@@ -184,7 +190,7 @@ export class SnapshotSender {
     const { self } = this.#options;
     const position = `state ${offset}`;
     if (offset >= offer.sizeBytes || offer.inFlight.has(position)) return;
-    // The follower has restarted.
+    // The follower had the state already and requests it again, so it has restarted. Offer a new snapshot.
     if (offer.bytes === null) return this.begin(offer.node);
     const bytes = offer.bytes.part(offset, offset + SNAPSHOT_PART_BYTES);
     this.#send(offer, position, { type: 'snapshot-part', from: self, index, offset, bytes });
@@ -228,7 +234,7 @@ export class SnapshotSender {
     return { bytes, chain, records: found.slice(0, PAGE_RECORDS_MAX) };
   }
 
-  /** This server no longer leads: ends all offers. */
+  /** Withdraws all offers. Called on loss of leadership. */
   clear(): void {
     this.#epoch += 1;
     this.#pausesMs.clear();

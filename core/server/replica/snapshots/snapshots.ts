@@ -51,11 +51,14 @@ export interface SnapshotsOptions {
   readonly onFatal: (error: Error) => void;
 }
 
-/** The memory for applied entries of a log that is too long to keep whole. Followers that lag less need no snapshot. */
+/**
+ * How many bytes of applied entries stay in memory when the Raft log is too long to keep whole. A follower that lags by
+ * less needs no snapshot.
+ */
 const LOG_KEPT_BYTES = 24 * 1_048_576;
-/** A full follower that has accepted no committed entry for this long is offered a snapshot. */
+/** A follower with a full disk that has accepted no committed entry for this long is offered a snapshot. */
 const STUCK_MS = 3_000;
-/** Within this time the storage reports the files that a trim has replaced. */
+/** After a trim, the storage needs up to this long to report the space that a snapshot would free. */
 const TRIM_MS = 1_500;
 
 export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> {
@@ -63,13 +66,16 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   readonly #schedule: SnapshotSchedule;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver<IncomingState>;
-  /** After a start, the state has its former size once this entry is applied. */
+  /** The commit index at startup. Until it is applied, the state is incomplete, so it is neither measured nor saved. */
   readonly #recoveredIndex: number;
   #saving = false;
   #measuring = false;
   #trimmedAt = Number.NEGATIVE_INFINITY;
   #isStateless = false;
-  /** How much smaller the offered state is than the local one. Its records may use that much of the reserve file. */
+  /**
+   * How much smaller the offered state is than the local one. The snapshot's records may use that much of the reserved
+   * space.
+   */
   #savedBytes = 0;
   /** How many captures and installations need the state machine to stay as it is. */
   #freezes = 0;
@@ -120,7 +126,10 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     return this.#receiver.installing;
   }
 
-  /** True while a part of the old state is dropped and the leader's is not loaded yet. Nothing may be read meanwhile. */
+  /**
+   * True after the old state's tables were dropped and before the leader's state is loaded. No request may be served
+   * meanwhile.
+   */
   get isStateless(): boolean {
     return this.#isStateless;
   }
@@ -187,8 +196,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   }
 
   /**
-   * A full follower refuses entries that grow its data (disk-admission.ts), so a deletion behind them never reaches it. A
-   * snapshot skips both.
+   * A follower with a full disk refuses entries that grow its data (disk-admission.ts), so a later deletion never
+   * reaches it. Offers it a snapshot, which covers both the refused entries and the deletion.
    */
   #offerToStuck(): void {
     const { raft, clock } = this.#options;
@@ -207,12 +216,15 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     }
   }
 
-  /** This server no longer leads. The next leader sends the followers what they lack. */
+  /** Called on loss of leadership. Withdraws all offers; the next leader sends the followers what they lack. */
   stopServing(): void {
     this.#sender.clear();
   }
 
-  /** Called after every turn. Also reserves disk space for the next snapshot. */
+  /**
+   * Saves a snapshot if one is due, and reserves disk space for the next one. Called after every turn of the event
+   * loop.
+   */
   saveIfDue(): void {
     const { raft, storage, replica, onFatal } = this.#options;
     if (this.installing || replica.hasEnded || replica.appliedIndex < this.#recoveredIndex) return;
@@ -281,14 +293,15 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     const { storage, room, clock, replica } = this.#options;
     const decoded = decodeConfiguration(configuration);
     if (decoded.ok && !replica.supports(decoded.value)) return false;
-    // The reserve covers a state as large as this server's own.
+    // The reserved disk space already covers a state as large as this server's own.
     const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
     this.#savedBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
     const { bytesMin, bytesMax } = missingBytes(storage, logs);
     const fits = bytesMax + addedBytes <= room.followerBytes;
     storage.requestSpace(fits ? 0 : bytesMax + addedBytes);
     if (fits) return true;
-    // Only a local snapshot frees the trimmed records, and none can be taken once the fetch has changed the files.
+    // Trimmed records free their space only after a local snapshot, which is impossible once the fetch has changed the
+    // files. So trim first, and refuse the offer until that snapshot is saved.
     if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
     if (clock.now() - this.#trimmedAt < TRIM_MS) return false;
     const canFree =
@@ -319,7 +332,10 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     if (!follows || index <= replica.appliedIndex || replica.hasEnded || !matchFiles(storage, head.logs))
       return false;
     const configuration = decodeConfiguration(head.configuration);
-    assert(configuration.ok, () => `the leader's snapshot at ${index} cannot be read`);
+    assert(
+      configuration.ok,
+      () => `the leader's snapshot at index ${index} has a configuration that cannot be decoded`,
+    );
     this.#saving = true;
     const thaw = this.#freeze();
     // This server must not become leader while its log is being replaced: it would have forgotten committed entries.
@@ -345,7 +361,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   }
 
   /**
-   * Spooling needs disk space in addition to the snapshot itself. Without that space, the state is decoded in memory.
+   * Decodes the leader's state in memory, or spools it to disk if two states do not fit in memory. Spooling needs disk
+   * space in addition to the snapshot itself; without that space, the state is decoded in memory regardless.
    */
   readState(input: StreamReader, wait: Wait): Steps<IncomingState | null> {
     const { replica, storage, room, onFatal } = this.#options;

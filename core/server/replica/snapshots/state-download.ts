@@ -8,11 +8,11 @@ import { SNAPSHOT_PART_BYTES } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
 import { runTurn, type Steps } from '../../../base/steps.ts';
 
-/** This many parts may be requested or waiting for the decoder. */
+/** The maximum number of parts that are in flight or waiting for the decoder. */
 const PARTS_AT_ONCE = 4;
 export const RETRY_MS = 1_000;
 
-/** A step calls this to delay the next step until the promise resolves. */
+/** A decoding step calls this to delay the next step until the promise resolves. */
 export type Wait = (promise: Promise<void>) => void;
 
 export interface StateDownloadOptions<T> {
@@ -75,7 +75,9 @@ export class StateDownload<T> {
     });
   }
 
-  /** Gives the decoder the next part if it needs one. Returns whether it still lacks bytes. */
+  /**
+   * Passes received parts to the decoder while it needs input. Returns true if it needs a part that has not arrived.
+   */
   #feed(): boolean {
     while (this.#input.isStarved) {
       const part = this.#parts.get(this.#next);

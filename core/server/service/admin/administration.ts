@@ -1,10 +1,10 @@
 /**
  * Executes cluster changes: membership, leadership transfer and cluster version.
  *
- * A sequenced change goes through the Raft log first, so it executes at most once: on the leader that applies its entry
- * while the client waits there. A delayed or replayed duplicate finds its sequence number used. That leader caches the
- * outcome for retries. A later leader does not know the outcome and returns "in progress"; the client then verifies the
- * change with another request.
+ * A change with a sequence number goes through the Raft log first, so it executes at most once: on the leader that
+ * applies its entry while the client waits there. A delayed or replayed duplicate is recognized by its sequence number.
+ * That leader caches the outcome for retries. A later leader does not know the outcome and returns "in progress"; the
+ * client then verifies the change with another request.
  */
 
 import { critical } from '../../../base/assert.ts';

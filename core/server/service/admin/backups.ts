@@ -18,8 +18,8 @@ const RETENTION_MS = 30_000;
 /** The maximum number of retained snapshots. Each uses memory and pins deleted records on disk. */
 const SNAPSHOTS_MAX = 4;
 /**
- * A snapshot shares values with the state machine, so it pins overwritten ones. After this many bytes of writes, the
- * server retains only the oldest snapshot that was read within READING_MS. It checks every CHECK_MS.
+ * A snapshot shares values with the state machine, so it keeps overwritten ones in memory. After this many bytes of
+ * writes, the server retains only the oldest snapshot that a client has read within RECENT_READ_MS.
  */
 const OVERWRITTEN_BYTES_MAX = 16 * 1_048_576;
 const READING_MS = 2_000;
@@ -76,7 +76,7 @@ export class Backups {
    */
   #waiting = new Map<string, Requester>();
   #retained: readonly RetainedSnapshot[] = [];
-  /** Requests for records that are being read. */
+  /** The record requests whose file reads are in progress. */
   readonly #reading = new Set<string>();
 
   constructor(options: BackupsOptions) {

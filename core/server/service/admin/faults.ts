@@ -27,7 +27,7 @@ export interface FaultInjectors {
 }
 
 export type FaultRequest =
-  /** A retry only extends the deadline. */
+  /** Injects a fault. A retry with the same id only extends the fault's deadline. */
   | { readonly type: 'fault-add'; readonly id: string; readonly ttlMs: number; readonly fault: ServerFault }
   /** An empty `id` clears all faults. */
   | { readonly type: 'fault-clear'; readonly id: string }

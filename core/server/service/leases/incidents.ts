@@ -49,7 +49,8 @@ export class Incidents {
   }
 
   /**
-   * Returns the incidents after number `since`, oldest first. A number not yet issued predates a restart: returns all.
+   * Returns the incidents after number `since`, oldest first. If that number has not been issued yet, the caller got it
+   * before this server restarted, so all incidents are returned.
    */
   since(since: number): LockIncident[] {
     const { clock } = this.#options;
@@ -73,14 +74,14 @@ export class Incidents {
   }
 
   /** Call this before `ClientNames.applied`, which removes the names of former holders. */
-  applied(command: Command, { ended, hasStaleToken: refusedLate }: Effects): void {
+  applied(command: Command, { ended, hasStaleToken }: Effects): void {
     for (const { session, owner, token, lock, cause } of ended) {
       if (cause === 'released') continue;
       const late = this.#clientInfo({ session, owner, token });
       this.#remember(late);
       if (cause === 'expired') this.#add('lease-expired', lock, late);
     }
-    if (!refusedLate || command.type !== 'request') return;
+    if (!hasStaleToken || command.type !== 'request') return;
     const fence = fenceOf(command.operation);
     if (fence === null) return;
     const { lock, token } = fence;

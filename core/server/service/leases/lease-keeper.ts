@@ -27,8 +27,9 @@ import type { SessionMemory } from '../sessions/session-memory.ts';
 import { isSpentLease } from './lease-sessions.ts';
 import { LeaseTable } from './lease-table.ts';
 
-/** How often the leader checks sessions, and contended locks that it could not yet grant to a waiter. */
+/** How often the leader checks for expired sessions. */
 const SESSION_SWEEP_MS = 1_000;
+/** How soon the leader checks an expired lease again if it could not revoke the lease yet. */
 const RECHECK_MS = 100;
 /**
  * A timer that fires this late indicates a blocked event loop, with datagrams still in the socket buffer. The leader
@@ -52,8 +53,8 @@ export class LeaseKeeper {
   /** Locks with expired leases that a non-blocking acquire has requested. They are treated as if they had a waiter. */
   readonly #tryAcquired = new Set<string>();
   /**
-   * Entries in the log that will end a grant when they are applied, by the grant's token. The value is the number of
-   * releases. It is Infinity for an expiry, a forced release or the end of the session.
+   * By fencing token: the number of proposed releases that are not applied yet. Infinity if an unapplied entry ends the
+   * grant outright: an expiry, a forced release or the end of the session.
    */
   readonly #ending = new ChurnMap<number, number>();
   /** The index of the last entry that skipped silent waiters. The next such entry waits until it is applied. */

@@ -19,7 +19,10 @@ export function claimOf(machine: Machine, session: number): Grant | Waiter | nul
   return grants[0] ?? waiters[0] ?? null;
 }
 
-/** Whether the session is a lease whose acquire has run, and has left neither a grant nor a wait. */
+/**
+ * Whether the session is a named lease whose acquire has been executed, and which neither holds the lock nor waits for
+ * it.
+ */
 export function isSpentLease(machine: Machine, session: number): boolean {
   if (!isLease(machine.profileOf(session)) || claimOf(machine, session) !== null) return false;
   return (machine.session(session)?.requests.length ?? 0) > 0;

@@ -11,7 +11,7 @@ import type { Grant } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 
 export interface Lease {
-  /** On the leader's pause-aware clock. */
+  /** The expiry time on the leader's pause-aware clock. */
   readonly expiresAt: number;
 }
 
@@ -21,7 +21,10 @@ export class LeaseTable {
   readonly #machine: () => Grants;
   /** By token, for the leases that this leader has started or renewed. */
   readonly #expiresAt = new ChurnMap<number, number>();
-  /** Grants up to `token` existed at `since`. Enumerating them could take a new leader seconds. */
+  /**
+   * The grants up to `token` predate this leader, and their leases count from `since`. Starting each one separately
+   * could take seconds.
+   */
   #inherited = { token: 0, since: 0 };
   #isServing = false;
 
@@ -67,7 +70,7 @@ export class LeaseTable {
     this.#expiresAt.delete(token);
   }
 
-  /** Whether any lease of the session runs beyond `now`. */
+  /** Whether the session has a lease that is unexpired at `now`. */
   runsFor(session: number, now: number): boolean {
     for (const { token } of this.#machine().grantsOf(session))
       if ((this.get(token)?.expiresAt ?? now) > now) return true;

@@ -10,11 +10,11 @@ import type { ClientNames } from '../sessions/client-names.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
 import type { DeferredReleases } from '../writes/deferred-releases.ts';
 
-/** Limits of one page. */
+/** The maximum numbers of locks, client addresses and client names on one page. */
 const LOCKS_MAX = 100;
 const ADDRESSES_MAX = 1_000;
 const NAMES_MAX = 1_000;
-/** Limits of one lock in a list. */
+/** The maximum numbers of holders and waiters that are listed for one lock. */
 const HOLDERS_MAX = 10_000;
 const WAITERS_MAX = 1_000;
 /** The maximum encoded size of a holder and of a waiter. */

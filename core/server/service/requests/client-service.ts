@@ -109,7 +109,7 @@ export class ClientService implements LeaderComponent {
         return responder.respond(caller, { type: 'kept-alive' });
       case 'operation':
         return handlers.operations.receive(caller, request, body, () => {
-          // A small message shares its buffer with others.
+          // Free the message's buffer early, unless the message is a slice of a buffer that other messages share.
           if (message.length === message.buffer.byteLength) discard(message);
         });
       case 'renew':
@@ -147,8 +147,8 @@ export class ClientService implements LeaderComponent {
     const { handlers, responder, sessions } = this.#options;
     const serve = (): void =>
       handlers.reads.serve(caller, body, (response) => responder.respond(caller, response));
-    // An observer has no session, and must not keep another client's session alive. Nor may it cause a write: an agent
-    // lists the locks every second.
+    // An observer has no session, and must not keep another client's session alive. Its lock listing must not flush
+    // deferred releases either, because an agent lists the locks every second.
     if (caller.remote.keyClass === 'observer') return serve();
     sessions.touch(session, caller);
     if (body.type === 'lock-list') this.#afterReleases(caller, serve);

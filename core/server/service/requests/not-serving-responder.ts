@@ -2,7 +2,7 @@
  * The fast path for refusing requests while this server is not serving. The response names the leader or says when to
  * retry. It is cheap because the server may be short of CPU, which it needs for the election.
  *
- * With few clients, no retry-after time exceeds the client's own backoff. With many, each gets its own retry time, and
+ * A few clients retry after their own backoff. If there are many, each gets its own retry-after time, and
  * the spacing grows with event loop lag.
  */
 

@@ -40,7 +40,10 @@ export class Responder {
     this.respond(to, { type: 'refused', code, reason, leader });
   }
 
-  /** Reports that the session has ended. If it exists once leadership is confirmed, the client's retry finds it. */
+  /**
+   * Confirms leadership, then reports that the session has ended. If the session exists by then, sends nothing, and the
+   * client's retry finds it.
+   */
   refuseSession(caller: Caller, session: number): void {
     this.whenConfirmed(caller, () => {
       if (!this.#options.replica.machine.hasSession(session))

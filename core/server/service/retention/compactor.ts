@@ -1,6 +1,6 @@
 /**
  * Compacts the history of key changes when a disk is full. The history holds overwritten and deleted values, and only
- * further writes would push them out, which a full disk refuses.
+ * further writes would evict them, but a full disk refuses writes.
  *
  * The leader waits until the keys have not changed for a second, so a connected watcher misses nothing.
  */
@@ -10,7 +10,7 @@ import type { DiskAdmission } from '../../replica/disk-admission.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 
 const QUIET_MS = 1_000;
-/** A smaller history is not worth an entry. */
+/** Compacting a smaller history frees too little space to justify a Raft entry. */
 const HISTORY_BYTES_MIN = 32_768;
 
 export interface CompactorOptions {

@@ -27,7 +27,7 @@ export class Timekeeper {
   readonly #options: TimekeeperOptions;
   #timer: Timer | null = null;
   #timerAtMs = NEVER;
-  /** The last entry that was proposed. The next one waits until it is applied. */
+  /** The index of the last proposed time entry. No other is proposed until it is applied. */
   #proposedIndex = 0;
 
   constructor(options: TimekeeperOptions) {

@@ -41,7 +41,7 @@ export class Trimmer {
   #timer: Timer | null = null;
   /** Incremented when serving starts or stops, so that a slow check does not outlive its term. */
   #epoch = 0;
-  /** The last proposed entry. Until it is applied, another check would propose the same trim. */
+  /** The index of the last proposed entry. Until it is applied, another check would propose the same trim. */
   #proposedIndex = 0;
   /** The trimmed prefixes read by the last check, by log id. */
   #trimmed = new Map<number, Trimmed>();
@@ -120,10 +120,10 @@ export class Trimmer {
   /** Returns 0 if the log is within its size limit, else the offset that trims it to half the limit. */
   async #sizeTrimOffset(
     log: LogInfo,
-    { bytes: keptBytes }: Retention,
+    { bytes: limitBytes }: Retention,
     cached: Trimmed | undefined,
   ): Promise<number> {
-    if (keptBytes === undefined) return 0;
+    if (limitBytes === undefined) return 0;
     const { id, start, count, bytes } = log;
     const bytesBefore = async (offset: number): Promise<number> =>
       (await this.#options.storage.recordsBefore(id, offset)).bytes;
@@ -131,13 +131,13 @@ export class Trimmer {
       // Without this cache, each check would read one file per log.
       const trimmed = cached?.start === start ? cached : { start, bytes: await bytesBefore(start) };
       this.#trimmed.set(id, trimmed);
-      if (bytes - trimmed.bytes <= keptBytes) return 0;
+      if (bytes - trimmed.bytes <= limitBytes) return 0;
       let low = start;
-      // The newest record stays, however large it is.
+      // The newest record is always retained, however large it is.
       let high = count - 1;
       while (low < high) {
         const middle = Math.floor((low + high) / 2);
-        if (bytes - (await bytesBefore(middle)) <= keptBytes / 2) high = middle;
+        if (bytes - (await bytesBefore(middle)) <= limitBytes / 2) high = middle;
         else low = middle + 1;
       }
       return low;

@@ -39,15 +39,15 @@ export class ClientNames {
   }
 
   /** Removes the names of clients that no longer hold or wait for a lock. */
-  applied({ ended, dequeued: unqueued, granted, endedSessions }: Effects): void {
+  applied({ ended, dequeued, granted, endedSessions }: Effects): void {
     if (this.#size === 0) return;
     for (const holder of ended) this.#forget(holder);
-    const dequeued = unqueued.filter(
+    const namedWaiters = dequeued.filter(
       ({ session, owner }) => this.#sessions.get(session)?.has(owner) === true,
     );
-    if (dequeued.length > 0) {
+    if (namedWaiters.length > 0) {
       const holders = new Set(granted.map(keyOf));
-      for (const waiter of dequeued) if (!holders.has(keyOf(waiter))) this.#forget(waiter);
+      for (const waiter of namedWaiters) if (!holders.has(keyOf(waiter))) this.#forget(waiter);
     }
     for (const session of endedSessions) this.#end(session);
   }

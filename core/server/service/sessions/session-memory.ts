@@ -36,7 +36,7 @@ export interface SessionRecord {
   leaseRenewedAt: number;
   /** The boot ids of the clients that joined the lease with an acquire, in order of their first request. */
   joiners: readonly string[];
-  /** An entry that ends the session is in the log. */
+  /** True once an entry that ends the session has been proposed. */
   ending: boolean;
   readonly pending: ChurnMap<number, PendingRequest>;
   /**
@@ -44,7 +44,7 @@ export interface SessionRecord {
    * a request table, and by sequence number in a session with a request window.
    */
   readonly grantAttempts: ChurnMap<number, { readonly sequence: number; readonly attempt: number }>;
-  /** The attempts of all sequence numbers below this one are forgotten. */
+  /** `grantAttempts` has no entries for sequence numbers below this one. */
   forgottenBelow: number;
 }
 
@@ -208,7 +208,10 @@ export class SessionMemory {
     return existing?.sequence === sequence ? existing.attempt : 0;
   }
 
-  /** In a session with a request window, the client never retries sequence numbers below `answeredBelow`. */
+  /**
+   * Drops the grant attempts below `answeredBelow`. In a session with a request window, the client never retries those
+   * requests.
+   */
   forgetBelow(session: number, answeredBelow: number): void {
     const record = this.#records.get(session);
     if (record === undefined || answeredBelow <= record.forgottenBelow) return;

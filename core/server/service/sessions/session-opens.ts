@@ -62,7 +62,7 @@ export class SessionOpens {
       replica.machine.counts.sessions + this.#callers.size >= SESSIONS_MAX - SESSIONS_RESERVED
     )
       return responder.refuse(caller, CODES.badRequest, 'too-many-leases');
-    // A full disk admits sessions, since a client needs one to delete anything. Their number is limited.
+    // Sessions are admitted even on a full disk, since a client needs one to delete anything. Their number is limited.
     const withTable = wantsTable ? proposer.propose({ ...open, hasTable: true }, false) : VERSION_TOO_LOW;
     const isVersionTooLow = 'refused' in withTable && withTable.refused === 'version-too-low';
     const proposed = isVersionTooLow ? proposer.propose(open, false) : withTable;

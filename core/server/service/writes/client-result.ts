@@ -9,7 +9,8 @@ import type { OperationResult } from '../../../state-machine/commands.ts';
 /** `slot` is undefined in a session with a request window, whose client may not know newer reasons. */
 export function toClientResult(answer: OperationResult, slot: number | undefined): OperationResult {
   switch (answer.reason) {
-    // Clients get code 2, as for any append without the guard's token. The state keeps code 4, as older releases do.
+    // Clients get code 2 (not the holder), as for any append without the guard lock's token. The replicated state
+    // stores code 4 (bad request), as older releases do.
     case 'not-guarded-by-this-lock':
       return { ...answer, code: CODES.notHolder };
     case 'values-full':

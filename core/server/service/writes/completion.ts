@@ -58,7 +58,8 @@ function digestOf({ key, operation }: Once, { crypto, replica }: CompletionConte
   if (operation.type === 'fenced') return digest(operation.operation);
   const unfenced = digest('fence' in operation ? { ...operation, fence: null } : operation);
   if (operation.type !== 'batch' || !operation.writes.some(({ type }) => type === 'kv-bind')) return unfenced;
-  // During an upgrade, a leader of an earlier release may have executed this very write under the digest without token.
+  // During an upgrade, a leader of an earlier release may have executed this same write, with a digest that excludes
+  // the token. Use that digest, so that the retry gets the cached result.
   const isRetry = typeof key === 'string' && replica.machine.cachedResults.digestOf(key) === unfenced;
   return isRetry && replica.machine.kv.hasEphemeralKeys(operation.fence?.token ?? 0)
     ? unfenced

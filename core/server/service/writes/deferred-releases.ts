@@ -66,7 +66,9 @@ export class DeferredReleases implements Proposer {
     return proposed;
   }
 
-  /** Whether this release only ends its grant, so that its result is known before it is applied. */
+  /**
+   * Whether a release may be deferred: it must do nothing but end its grant, so that its result is known in advance.
+   */
   mayDefer(session: number, { lock, owner, token }: Release): boolean {
     const machine = this.#options.replica.machine;
     const grant = machine.grant(token);

@@ -1,11 +1,11 @@
 /**
- * Keeps one sender from filling a table whose entries expire, such as that of idempotency keys.
+ * Keeps one sender from filling a table whose entries expire, such as the idempotency table.
  *
- * Any sender may fill the table up to its last sixteenth. Beyond that a sender is admitted only while it holds less than
- * half of what is still free, so each sender leaves room for the next.
+ * Any sender may fill the table up to its last sixteenth. Beyond that, a sender is admitted only while its usage is
+ * less than half of the free capacity, so each sender leaves capacity for the next.
  *
- * Only the leader counts, and only what it has admitted itself. After a failover a heavy sender can therefore take a
- * third of the free room once more.
+ * Only the leader tracks usage, and only for the requests that it has admitted itself. After a failover, a heavy sender
+ * can therefore take another third of the free capacity.
  */
 
 const RESERVE_FRACTION = 1 / 16;
@@ -42,7 +42,7 @@ export class FairShares {
     this.#periods.clear();
   }
 
-  /** Returns the current period. */
+  /** Drops the periods whose entries have expired. Returns the number of the current period. */
   #expire(nowMs: number): number {
     const current = Math.floor(nowMs / this.#periodMs);
     for (const period of this.#periods.keys()) if (period < current - PERIODS) this.#periods.delete(period);

@@ -147,10 +147,11 @@ export class Operations {
     // A previous leader acknowledged a deferred release of this client. The client must resend that release first.
     if (slot !== undefined && !mayStartInTerm(this.#options.replica.term, answeredBelow))
       return this.#options.responder.refuse(caller, CODES.unavailable, 'release-pending');
-    // An entry that ends the session is in the log, so later requests would not execute. The retry gets the reason.
+    // An entry that ends the session is in the log, so this request would not execute. The client's retry learns that
+    // the session has ended.
     if (memory.isEnding(session))
       return this.#options.responder.refuse(caller, CODES.unavailable, 'session-ending');
-    // The holder's lease has expired and this client does not queue. Its retry may find the lock free.
+    // The holder's lease has expired, and this acquire is non-blocking. The client's retry may find the lock free.
     if (
       operation.type === 'acquire' &&
       !operation.wait &&
@@ -165,7 +166,7 @@ export class Operations {
     try {
       refused = this.#propose(caller, request, body);
     } finally {
-      // Otherwise the client's retry would be acknowledged but never completed.
+      // Forget a request that was not proposed. Otherwise the client's retry would be acknowledged but never completed.
       if (refused !== null) memory.withdraw(session, sequence);
     }
     if (refused === null) onCopied();
