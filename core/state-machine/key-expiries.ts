@@ -45,7 +45,7 @@ export class KeyExpiries {
       if ((this.#byKey.get(key)?.revision ?? revision) < revision) this.#clear(key);
   }
 
-  /** The keys that one entry deletes at this time. */
+  /** The keys that have expired at this time, up to the number that one `expire-keys` entry may delete. */
   expiredKeys(timeMs: number): string[] {
     const keys: string[] = [];
     for (const { key, atMs } of this.#inOrder()) {
@@ -55,7 +55,7 @@ export class KeyExpiries {
     return keys;
   }
 
-  /** Valid until the next change. */
+  /** The expiries in time order. The listing is valid until the next change. */
   image(): Listing<KeyExpiryImage> {
     return { length: this.#byKey.size, [Symbol.iterator]: () => this.#inOrder() };
   }

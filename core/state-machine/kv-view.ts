@@ -34,7 +34,7 @@ export class KvView {
   readonly #source: ViewSource;
   readonly #retained = new Map<string, { readonly entry: KvEntryImage; readonly lifetime: Lifetime }>();
   #retainedBytes = 0;
-  /** The last key that the listing has received. */
+  /** The listing's cursor: the last key that the client has received. */
   #after = '';
 
   constructor(prefix: string, source: ViewSource) {

@@ -18,9 +18,12 @@ import type { Counters } from '../../counters.ts';
 export const LISTINGS_MAX = 32;
 /** How long a listing is kept without a request. */
 export const LISTING_IDLE_MS = 30_000;
-/** How long it is kept after its last page, in case that response is lost. */
+/** How long a listing is kept after its last page, in case that response is lost. */
 const LISTING_FINISHED_MS = 2_000;
-/** Old entries that all views together may retain. The oldest view is exempt, so that one listing always finishes. */
+/**
+ * The total size of the overwritten entries that views may retain. The oldest view is exempt, so that one listing
+ * always finishes.
+ */
 export const RETAINED_BYTES_MAX = 64 * 1_048_576;
 /** Pages are rendered ahead for this many logs, or holders and waiters. More would block the event loop for too long. */
 const RENDERED_ITEMS_MAX = LOGS_MAX;
@@ -55,7 +58,7 @@ const refused = (code: 5 | 8, reason: 'queue-full' | 'history-trimmed'): Respons
 export class Listings {
   readonly #clock: Clock;
   readonly #counters: Counters;
-  /** The oldest first. */
+  /** The open listings by id, the oldest first. */
   readonly #open = new Map<string, Listing>();
 
   constructor(clock: Clock, counters: Counters) {

@@ -35,9 +35,9 @@ import { Listings, lifetimesOf, withOwners } from './listings.ts';
 import { listLocks } from './lock-list.ts';
 
 /**
- * The budget for concurrent file reads: half of one client's send queue. A read is charged the expected size of its
- * page, estimated from the log's average record, and at least READING_BYTES_EACH_MIN, which limits concurrency to 256.
- * Up to FILE_READS_WAITING_MAX further reads are queued.
+ * The memory budget for concurrent file reads: half of one client's send queue. A read counts with the expected size of
+ * its page, estimated from the log's average record size, and with at least READING_BYTES_EACH_MIN, which limits
+ * concurrency to 256. Up to FILE_READS_WAITING_MAX further reads are queued.
  */
 const READING_BYTES_MAX = SEND_QUEUE_BYTES_PER_REMOTE / 2;
 const READING_BYTES_EACH_MIN = READING_BYTES_MAX / 256;
@@ -226,7 +226,8 @@ export class Reads {
     const { counters, logger } = this.#options;
     const refuse = (code: Code, reason: Reason): void =>
       respond({ type: 'refused', code, reason, leader: '' });
-    // It is normal that a log is trimmed or deleted while it is being read. Damage is not.
+    // A read may fail because its log was trimmed or deleted meanwhile, which is normal. A DamageError means
+    // corruption.
     if (error instanceof DamageError) {
       counters.add('reads.damaged');
       this.#options.policy.transferAfterCorruption(`Cannot read log "${log}": ${error.message}`);
