@@ -44,17 +44,17 @@ const SHRINK_FRACTION = 1 / 4;
 
 class Deadline {
   readonly #clock: Pick<Clock, 'now'> | undefined;
-  readonly #end: number;
+  readonly #endsAt: number;
   #calls = 0;
   #isExpired = false;
   constructor(clock: Pick<Clock, 'now'> | undefined, durationMs: number) {
     this.#clock = clock;
-    this.#end = (clock?.now() ?? 0) + durationMs;
+    this.#endsAt = (clock?.now() ?? 0) + durationMs;
   }
   /** Reads the clock on every 16th call only, because a read costs more than a search step. */
   isExpired(): boolean {
     if (this.#clock === undefined || this.#isExpired) return this.#isExpired;
-    if (this.#calls++ % 16 === 0) this.#isExpired = this.#clock.now() >= this.#end;
+    if (this.#calls++ % 16 === 0) this.#isExpired = this.#clock.now() >= this.#endsAt;
     return this.#isExpired;
   }
 }
@@ -69,13 +69,13 @@ export function checkHistory(history: History, options: CheckOptions = {}): Verd
 export function* judge(history: History, options: CheckOptions = {}): Generator<void, Verdict> {
   const { clock, timeoutMs = CHECK_TIMEOUT_MS, statesMax = CHECK_STATES_MAX } = options;
   const deadline = new Deadline(clock, timeoutMs * (1 - SHRINK_FRACTION));
-  const shrinking = { clock, durationMs: timeoutMs * SHRINK_FRACTION };
-  const parts = partitions(history);
-  const base = { operations: history.operations.length, partitions: parts.length };
+  const shrinkBudget = { clock, durationMs: timeoutMs * SHRINK_FRACTION };
+  const partitionList = partitions(history);
+  const totals = { operations: history.operations.length, partitions: partitionList.length };
   // Check small partitions first, so that a large one cannot starve them of time.
-  parts.sort((a, b) => a.operations.length - b.operations.length);
+  partitionList.sort((a, b) => a.operations.length - b.operations.length);
   let inconclusive: { readonly partition: string; readonly why: string } | null = null;
-  for (const partition of parts) {
+  for (const partition of partitionList) {
     const { name } = partition;
     if (deadline.isExpired()) {
       inconclusive ??= { partition: name, why: 'The check timed out before it reached this partition.' };
@@ -83,14 +83,14 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
     }
     const result =
       partition.kind === 'register'
-        ? yield* checkRegister(partition, { deadline, statesMax, shrinking })
+        ? yield* checkRegister(partition, { deadline, statesMax, shrinkBudget })
         : yield* runUntilDeadline(checkLocks(partition), deadline);
     switch (result.type) {
       case 'linearizable':
         break;
       case 'not-linearizable':
         return {
-          ...base,
+          ...totals,
           verdict: 'not-linearizable',
           partition: name,
           why: result.finding.sentences,
@@ -107,10 +107,10 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
     };
   }
   if (inconclusive === null) {
-    return { ...base, verdict: 'linearizable', partition: null, why: [], finding: null };
+    return { ...totals, verdict: 'linearizable', partition: null, why: [], finding: null };
   }
   return {
-    ...base,
+    ...totals,
     verdict: 'unknown',
     partition: inconclusive.partition,
     why: [inconclusive.why],
@@ -143,15 +143,15 @@ function* checkRegister(
   options: {
     readonly deadline: Deadline;
     readonly statesMax: number;
-    readonly shrinking: { readonly clock: Pick<Clock, 'now'> | undefined; readonly durationMs: number };
+    readonly shrinkBudget: { readonly clock: Pick<Clock, 'now'> | undefined; readonly durationMs: number };
   },
 ) {
-  const { deadline, statesMax, shrinking } = options;
+  const { deadline, statesMax, shrinkBudget } = options;
   const operations = registerOperations(partition.operations);
   const result = yield* runUntilDeadline(searchRegister(operations, statesMax), deadline);
   if (result.type !== 'not-linearizable') return result;
   const shrinker = new RegisterShrinker(operations, result.at, statesMax);
-  yield* runUntilDeadline(shrinker.shrink(), new Deadline(shrinking.clock, shrinking.durationMs));
+  yield* runUntilDeadline(shrinker.shrink(), new Deadline(shrinkBudget.clock, shrinkBudget.durationMs));
   return { type: 'not-linearizable' as const, finding: explainRegister(shrinker.best, operations) };
 }
 

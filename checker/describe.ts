@@ -5,33 +5,36 @@ import type { Operation, Value } from './history.ts';
 
 /** Describes an operation as its client observed it: `client 3 read "a" from register x`. */
 export function describeOperation(operation: Operation): string {
-  return `client ${operation.client} ${predicate(operation)}`;
+  return `client ${operation.client} ${describeAction(operation)}`;
 }
 
 /** The sentence's predicate: what the client did, and with which result. */
-function predicate({ action, key, outcome, code }: Operation): string {
+function describeAction({ action, key, outcome, code }: Operation): string {
   const refused = outcome === 'refused';
-  const byOutcome = (verb: string, past: string): string =>
-    outcome === 'unknown' ? `tried to ${verb} (outcome unknown)` : past;
+  const phraseForOutcome = (verb: string, pastTense: string): string =>
+    outcome === 'unknown' ? `tried to ${verb} (outcome unknown)` : pastTense;
   switch (action.type) {
     case 'get':
       return refused || action.value === null
         ? `found register ${key} empty`
         : `read ${quote(action.value)} from register ${key}`;
     case 'put':
-      return byOutcome(
+      return phraseForOutcome(
         `put ${quote(action.value)} into register ${key}`,
         `put ${quote(action.value)} into register ${key}`,
       );
     case 'delete':
       return refused
         ? `tried to delete register ${key}, which was already empty`
-        : byOutcome(`delete register ${key}`, `deleted register ${key}`);
+        : phraseForOutcome(`delete register ${key}`, `deleted register ${key}`);
     case 'cas': {
       const change = `${formatValue(action.expect)} to ${quote(action.value)}`;
       if (refused)
         return `failed a compare-and-swap because register ${key} ${describeMismatch(action.expect)}`;
-      return byOutcome(`change register ${key} from ${change}`, `changed register ${key} from ${change}`);
+      return phraseForOutcome(
+        `change register ${key} from ${change}`,
+        `changed register ${key} from ${change}`,
+      );
     }
     case 'acquire': {
       const mode = action.shared ? 'shared ' : '';
@@ -42,7 +45,7 @@ function predicate({ action, key, outcome, code }: Operation): string {
     }
     case 'release':
       if (refused) return `failed to release lock ${key} because token ${action.token} was not current`;
-      return byOutcome(
+      return phraseForOutcome(
         `release token ${action.token} of lock ${key}`,
         `released token ${action.token} of lock ${key}`,
       );
@@ -51,7 +54,7 @@ function predicate({ action, key, outcome, code }: Operation): string {
       const target = `${quote(action.data)} to log ${key}${tokenSuffix}`;
       if (refused && code === 1) return `failed to append to log ${key} because the log did not exist`;
       if (refused) return `failed to append ${target} (rejected with code ${code})`;
-      return byOutcome(`append ${target}`, `appended ${target} at offset ${action.offset}`);
+      return phraseForOutcome(`append ${target}`, `appended ${target} at offset ${action.offset}`);
     }
     case 'read': {
       const { records } = action;
@@ -68,7 +71,7 @@ function predicate({ action, key, outcome, code }: Operation): string {
 }
 
 /** Formats an operation as a table label: `get → "a"`. */
-export function label({ action, outcome, code }: Operation): string {
+export function operationLabel({ action, outcome, code }: Operation): string {
   const result = (text: string): string =>
     outcome === 'done' ? text : outcome === 'unknown' ? ' → ?' : ` → refused, code ${code}`;
   switch (action.type) {
@@ -125,9 +128,9 @@ export function formatSpan(durationNs: number): string {
     ['ms', 1e6],
     ['µs', 1e3],
   ] as const;
-  for (const [unit, size] of units) {
-    if (durationNs < size) continue;
-    const amount = durationNs / size;
+  for (const [unit, unitNs] of units) {
+    if (durationNs < unitNs) continue;
+    const amount = durationNs / unitNs;
     return `${amount >= 100 ? Math.round(amount) : Number(amount.toPrecision(3))} ${unit}`;
   }
   return `${durationNs} ns`;

@@ -16,7 +16,7 @@ const LANE_LEFT = 92;
 const LANE_RIGHT = 24;
 const ROW_HEIGHT = 44;
 const BAR_HEIGHT = 12;
-const HEAD_HEIGHT = 34;
+const AXIS_HEIGHT = 34;
 /** A narrower bar would be too small to see or hover over. */
 const BAR_WIDTH_MIN = 3;
 /** The width of one character, used to estimate the width of a label. */
@@ -29,7 +29,7 @@ export function drawing(verdict: Verdict, title: string): string {
     unknown: 'Inconclusive',
   };
   const { finding, why, partition, operations } = verdict;
-  const parts = finding === null ? '' : figure(finding);
+  const figureHtml = finding === null ? '' : figure(finding);
   const scope = partition === null ? `${verdict.partitions} partitions` : escaped(partition);
   return `<!doctype html>
 <html lang="en">
@@ -49,7 +49,7 @@ export function drawing(verdict: Verdict, title: string): string {
 between its request and its response.</p>
 </header>
 ${why.length === 0 ? '' : `<section class="why">${why.map((each) => `<p>${escaped(each)}</p>`).join('\n')}</section>`}
-${parts}
+${figureHtml}
 </main>
 </body>
 </html>
@@ -60,24 +60,24 @@ ${parts}
 export function figure(finding: Finding): string {
   const { rows, end } = timelineRows(finding);
   return `<figure>
-<div class="scroll">${lanes(rows, end)}</div>
+<div class="scroll">${renderLanes(rows, end)}</div>
 <figcaption>Each bar runs from a client's request to the response; the operation took effect somewhere in between. A bar
 that fades got no response: the operation may have taken effect later, or never. The marked operation cannot be ordered
 consistently with the others.</figcaption>
 </figure>
-${table(rows)}`;
+${renderTable(rows)}`;
 }
 
 /** Draws one lane per client. An operation that would overlap another one's label gets its own row in the lane. */
-function lanes(rows: readonly Row[], end: number): string {
-  const inner = WIDTH - LANE_LEFT - LANE_RIGHT;
-  const x = (time: number): number => LANE_LEFT + (end === 0 ? 0 : (time / end) * inner * 0.97);
+function renderLanes(rows: readonly Row[], end: number): string {
+  const plotWidth = WIDTH - LANE_LEFT - LANE_RIGHT;
+  const x = (time: number): number => LANE_LEFT + (end === 0 ? 0 : (time / end) * plotWidth * 0.97);
   const clients = [...new Set(rows.map(({ client }) => client))];
   const shapes: string[] = [];
-  let y = HEAD_HEIGHT;
+  let y = AXIS_HEIGHT;
   for (const client of clients) {
     const clientRows = rows.filter((row) => row.client === client);
-    const levels: number[] = [];
+    const levelRightEdges: number[] = [];
     const bars: string[] = [];
     for (const row of clientRows) {
       const left = x(row.from);
@@ -85,12 +85,12 @@ function lanes(rows: readonly Row[], end: number): string {
       const text = truncateLabel(row.text, WIDTH - LANE_LEFT - LANE_RIGHT);
       const textWidth = text.length * CHARACTER_WIDTH;
       const textLeft = Math.min(left, WIDTH - LANE_RIGHT - textWidth);
-      let level = levels.findIndex((occupiedUntil) => occupiedUntil < Math.min(left, textLeft));
-      if (level < 0) level = levels.length;
-      levels[level] = Math.max(right, textLeft + textWidth) + 10;
-      bars.push(bar(row, { left, right, textLeft, text, top: y + level * ROW_HEIGHT }));
+      let level = levelRightEdges.findIndex((occupiedUntil) => occupiedUntil < Math.min(left, textLeft));
+      if (level < 0) level = levelRightEdges.length;
+      levelRightEdges[level] = Math.max(right, textLeft + textWidth) + 10;
+      bars.push(renderBar(row, { left, right, textLeft, text, top: y + level * ROW_HEIGHT }));
     }
-    const height = Math.max(1, levels.length) * ROW_HEIGHT;
+    const height = Math.max(1, levelRightEdges.length) * ROW_HEIGHT;
     shapes.push(
       `<g><line class="lane" x1="0" x2="${WIDTH}" y1="${y}" y2="${y}"/>` +
         `<text class="client" x="8" y="${y + 29}">client ${client}</text>${bars.join('')}</g>`,
@@ -100,46 +100,46 @@ function lanes(rows: readonly Row[], end: number): string {
   return `<svg viewBox="0 0 ${WIDTH} ${y}" width="${WIDTH}" height="${y}" role="img" aria-label="Operations over time, a lane for each client">
 <defs><linearGradient id="open"><stop offset="0" stop-color="var(--bar)"/><stop offset="1" stop-color="var(--bar)" stop-opacity="0"/></linearGradient>
 <linearGradient id="open-impossible"><stop offset="0" stop-color="var(--bad)"/><stop offset="1" stop-color="var(--bad)" stop-opacity="0"/></linearGradient></defs>
-${axis(x, end, y)}
+${renderAxis(x, end, y)}
 ${shapes.join('\n')}
 </svg>`;
 }
 
-function bar(
+function renderBar(
   row: Row,
   layout: { left: number; right: number; textLeft: number; text: string; top: number },
 ): string {
   const { left, right, textLeft, text, top } = layout;
   const y = top + 22;
-  const name = row.impossible ? 'impossible' : row.kind;
-  const open = row.to === null ? ` open` : '';
-  const until =
+  const cssClass = row.impossible ? 'impossible' : row.kind;
+  const openClass = row.to === null ? ` open` : '';
+  const endText =
     row.to === null ? 'no response' : `until ${formatSpan(row.to)} (${formatSpan(row.to - row.from)})`;
-  const hint = `client ${row.client}, ${row.key}: ${row.text}\nfrom ${formatSpan(row.from)} ${until}`;
+  const tooltip = `client ${row.client}, ${row.key}: ${row.text}\nfrom ${formatSpan(row.from)} ${endText}`;
   const body =
     row.kind === 'lost'
       ? `<path d="M${round(left)} ${y - 3}v${BAR_HEIGHT + 6}"/>`
       : `<rect x="${round(left)}" y="${y}" width="${round(right - left)}" height="${BAR_HEIGHT}" rx="3"/>`;
-  return `<g class="operation ${name}${open}" tabindex="0"><title>${escaped(hint)}</title>${body}<text x="${round(textLeft)}" y="${y - 6}">${row.impossible ? '✗ ' : ''}${escaped(text)}</text></g>`;
+  return `<g class="operation ${cssClass}${openClass}" tabindex="0"><title>${escaped(tooltip)}</title>${body}<text x="${round(textLeft)}" y="${y - 6}">${row.impossible ? '✗ ' : ''}${escaped(text)}</text></g>`;
 }
 
 /** Draws four to eight ticks at round times. */
-function axis(x: (time: number) => number, end: number, height: number): string {
+function renderAxis(x: (time: number) => number, end: number, height: number): string {
   if (end === 0) return '';
-  const raw = end / 5;
-  const power = 10 ** Math.floor(Math.log10(raw));
-  const step = ([1, 2, 5, 10].find((each) => each * power >= raw) as number) * power;
+  const roughStep = end / 5;
+  const power = 10 ** Math.floor(Math.log10(roughStep));
+  const step = ([1, 2, 5, 10].find((each) => each * power >= roughStep) as number) * power;
   const ticks: string[] = [];
   for (let time = 0; time <= end; time += step) {
     const at = round(x(time));
     ticks.push(
-      `<line class="mark" x1="${at}" x2="${at}" y1="${HEAD_HEIGHT - 8}" y2="${height}"/><text class="time" x="${at}" y="16">${time === 0 ? '0' : formatSpan(time)}</text>`,
+      `<line class="mark" x1="${at}" x2="${at}" y1="${AXIS_HEIGHT - 8}" y2="${height}"/><text class="time" x="${at}" y="16">${time === 0 ? '0' : formatSpan(time)}</text>`,
     );
   }
   return ticks.join('');
 }
 
-function table(rows: readonly Row[]): string {
+function renderTable(rows: readonly Row[]): string {
   const body = rows.map(
     (row) =>
       `<tr${row.impossible ? ' class="impossible"' : ''}><td>${row.impossible ? '✗' : ''}</td><td class="number">${row.client}</td>` +

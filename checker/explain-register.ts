@@ -27,23 +27,24 @@ export function explainRegister(
   );
 }
 
-/** For each value that `part` reads but does not write, finds the most likely source write. */
+/** For each value that `subset` reads but does not write, finds the most likely source write. */
 function sourceWrites(
-  part: readonly RegisterOperation[],
+  subset: readonly RegisterOperation[],
   all: readonly RegisterOperation[],
 ): RegisterOperation[] {
   const sources = new Set<RegisterOperation>();
-  for (const { step, invoke } of part) {
+  for (const { step, invoke } of subset) {
     if (step.type !== 'read' && step.type !== 'swap') continue;
-    if (part.some((each) => writes(each, step.expect))) continue;
-    const origin = lastBefore(all, step.expect, invoke) ?? all.find((each) => writes(each, step.expect));
+    if (subset.some((each) => writesValue(each, step.expect))) continue;
+    const origin =
+      lastWriteBefore(all, step.expect, invoke) ?? all.find((each) => writesValue(each, step.expect));
     if (origin !== undefined) sources.add(origin);
   }
   return [...sources];
 }
 
 function explain(
-  part: readonly RegisterOperation[],
+  subset: readonly RegisterOperation[],
   at: RegisterOperation,
   all: readonly RegisterOperation[],
 ): string[] {
@@ -51,7 +52,7 @@ function explain(
   const description = capitalize(describeOperation(operation));
   if (step.type === 'read' || step.type === 'swap') {
     const expected = step.expect;
-    const writers = all.filter((each) => writes(each, expected));
+    const writers = all.filter((each) => writesValue(each, expected));
     if (expected !== null && writers.length === 0)
       return [`${description}, but no client ever wrote ${quote(expected)}.`];
     const earliest = writers.reduce<RegisterOperation | null>(
@@ -59,18 +60,18 @@ function explain(
       null,
     );
     if (expected !== null && earliest !== null && earliest.invoke > operation.complete) {
-      const early = formatSpan(earliest.invoke - operation.complete);
+      const gapText = formatSpan(earliest.invoke - operation.complete);
       return [
-        `${description}, ${early} before the first write of that value began: ${describeOperation(earliest.operation)}.`,
+        `${description}, ${gapText} before the first write of that value began: ${describeOperation(earliest.operation)}.`,
       ];
     }
-    const stale = explainStaleRead(part, at, expected);
-    if (stale !== null) return [`${description}, ${stale}`];
+    const staleReadText = explainStaleRead(subset, at, expected);
+    if (staleReadText !== null) return [`${description}, ${staleReadText}`];
   }
-  if (part.length === 1) return [`${description}, but no write in this history explains that result.`];
+  if (subset.length === 1) return [`${description}, but no write in this history explains that result.`];
   return (
-    explainDoubleSwap(part) ?? [
-      `There is no order of these ${part.length} operations on register ${operation.key} that explains their results and respects their real-time order.`,
+    explainDoubleSwap(subset) ?? [
+      `There is no order of these ${subset.length} operations on register ${operation.key} that explains their results and respects their real-time order.`,
       `The violation appears at the last operation to complete: ${describeOperation(operation)}.`,
     ]
   );
@@ -80,14 +81,14 @@ function explain(
  * Explains a counterexample in which more compare-and-swaps succeeded from one value than there were writes of that
  * value. Returns null for any other counterexample.
  */
-function explainDoubleSwap(part: readonly RegisterOperation[]): string[] | null {
-  const swaps = part.filter((each) => each.step.type === 'swap');
+function explainDoubleSwap(subset: readonly RegisterOperation[]): string[] | null {
+  const swaps = subset.filter((each) => each.step.type === 'swap');
   const [first] = swaps;
   if (first === undefined || swaps.length < 2 || first.step.type !== 'swap') return null;
   const { expect } = first.step;
   if (!swaps.every(({ step }) => step.type === 'swap' && step.expect === expect)) return null;
-  const writers = part.filter((each) => writes(each, expect));
-  if (swaps.length + writers.length < part.length || writers.length >= swaps.length) return null;
+  const writers = subset.filter((each) => writesValue(each, expect));
+  if (swaps.length + writers.length < subset.length || writers.length >= swaps.length) return null;
   const from = expect === null ? 'nothing' : quote(expect);
   const clients = swaps.map(({ operation }) => operation.client);
   const times = swaps.length === 2 ? 'only once' : `fewer than ${swaps.length} times`;
@@ -97,42 +98,42 @@ function explainDoubleSwap(part: readonly RegisterOperation[]): string[] | null 
 }
 
 /**
- * If one write in `part` had overwritten every write of the value that was read, returns the clause that says so (`but
+ * If one write in `subset` had overwritten every write of the value that was read, returns the clause that says so (`but
  * that value had been overwritten: …`). Otherwise returns null.
  */
 function explainStaleRead(
-  part: readonly RegisterOperation[],
+  subset: readonly RegisterOperation[],
   { operation }: RegisterOperation,
   expected: Value,
 ): string | null {
-  const overwriter = part.find(
+  const overwriter = subset.find(
     (each) =>
       each.operation !== operation &&
       (each.step.type === 'write' || each.step.type === 'swap') &&
       each.step.value !== expected &&
       each.complete < operation.invoke,
   );
-  if (overwriter === undefined || part.length > 3) return null;
-  const others = part.filter((each) => each !== overwriter && each.operation !== operation);
-  if (!others.every((each) => writes(each, expected) && each.complete < overwriter.invoke)) return null;
+  if (overwriter === undefined || subset.length > 3) return null;
+  const others = subset.filter((each) => each !== overwriter && each.operation !== operation);
+  if (!others.every((each) => writesValue(each, expected) && each.complete < overwriter.invoke)) return null;
   const gap = formatSpan(operation.invoke - overwriter.complete);
   const conjunction = expected === null ? 'although' : 'but that value had been overwritten:';
   return `${conjunction} ${describeOperation(overwriter.operation)}, which completed ${gap} before this operation began.`;
 }
 
-function writes(each: RegisterOperation, value: Value): boolean {
+function writesValue(each: RegisterOperation, value: Value): boolean {
   return (each.step.type === 'write' || each.step.type === 'swap') && each.step.value === value;
 }
 
 /** Returns the last write of `value` that was invoked by `time`. */
-function lastBefore(
+function lastWriteBefore(
   all: readonly RegisterOperation[],
   value: Value,
   time: number,
 ): RegisterOperation | undefined {
   let best: RegisterOperation | undefined;
   for (const each of all) {
-    if (!writes(each, value) || each.invoke > time) continue;
+    if (!writesValue(each, value) || each.invoke > time) continue;
     if (best === undefined || each.invoke > best.invoke) best = each;
   }
   return best;

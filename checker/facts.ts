@@ -15,10 +15,10 @@ import type { Operation } from './history.ts';
 export type Fact =
   | { readonly type: 'record'; readonly log: string; readonly offset: number }
   /**
-   * A read that observed the records below offset `seen`, and found that the log had at most `end` records. `end` is
+   * A read that observed the records below offset `observedBelow`, and found that the log had at most `end` records. `end` is
    * infinite if the read stopped at its record limit.
    */
-  | { readonly type: 'view'; readonly log: string; readonly seen: number; readonly end: number }
+  | { readonly type: 'view'; readonly log: string; readonly observedBelow: number; readonly end: number }
   | {
       readonly type: 'grant' | 'use' | 'end' | 'refusal';
       readonly lock: string;
@@ -32,7 +32,7 @@ type LockFact = Extract<Fact, { lock: string }>;
 export class Facts {
   readonly #facts = new Map<Operation, Fact[]>();
   /** Explicit constraints that do not follow from a pair of facts. */
-  readonly #pairs = new Map<Operation, Map<Operation, string>>();
+  readonly #explicitConstraints = new Map<Operation, Map<Operation, string>>();
 
   add(operation: Operation, fact: Fact): void {
     const facts = this.#facts.get(operation);
@@ -40,10 +40,10 @@ export class Facts {
     else facts.push(fact);
   }
 
-  pair(first: Operation, second: Operation, reason: string): void {
-    const seconds = this.#pairs.get(first) ?? new Map<Operation, string>();
-    seconds.set(second, reason);
-    this.#pairs.set(first, seconds);
+  addConstraint(first: Operation, second: Operation, reason: string): void {
+    const successors = this.#explicitConstraints.get(first) ?? new Map<Operation, string>();
+    successors.set(second, reason);
+    this.#explicitConstraints.set(first, successors);
   }
 
   /** Returns why `first` must precede `second`, or null if it need not. */
@@ -61,7 +61,7 @@ export class Facts {
         if (reason !== null) return reason;
       }
     }
-    return this.#pairs.get(first)?.get(second) ?? null;
+    return this.#explicitConstraints.get(first)?.get(second) ?? null;
   }
 }
 
@@ -70,11 +70,11 @@ function logReason(a: LogFact, b: LogFact): string | null {
     if (b.type === 'record') {
       return a.offset < b.offset ? `offset ${a.offset} is written before offset ${b.offset}` : null;
     }
-    return a.offset < b.seen ? 'a record is written before it is read' : null;
+    return a.offset < b.observedBelow ? 'a record is written before it is read' : null;
   }
   const observation = a.end === 0 ? 'the log still empty' : `that the log did not have offset ${a.end} yet`;
   if (b.type === 'record') return b.offset >= a.end ? `the read found ${observation}` : null;
-  return b.seen > a.end ? `one read found ${observation}, and the other read past that point` : null;
+  return b.observedBelow > a.end ? `one read found ${observation}, and the other read past that point` : null;
 }
 
 function lockReason(a: LockFact, b: LockFact): string | null {

@@ -28,7 +28,7 @@ export function compareByInvocation(a: Operation, b: Operation): number {
 }
 
 /** Returns the finding with the fewest operations. The earliest finding wins a tie. */
-export function smallest(findings: readonly Finding[]): Finding | null {
+export function smallestFinding(findings: readonly Finding[]): Finding | null {
   let best: Finding | null = null;
   for (const each of findings) {
     if (best === null || size(each) < size(best)) best = each;

@@ -130,7 +130,7 @@ export class HistoryReader {
   readonly #lost: LostHold[] = [];
   #line = 0;
   #bytes = 0;
-  #baseNs: bigint | null = null;
+  #originNs: bigint | null = null;
   #truncated = false;
   /** The last line's `underWaySinceNs`, or null if it has none. */
   #inFlightSince: number | null = null;
@@ -173,15 +173,15 @@ export class HistoryReader {
 
   finish(): History {
     const since = this.#inFlightSince ?? Number.POSITIVE_INFINITY;
-    const settled = this.#operations.filter(({ invoke }) => invoke < since);
+    const completePrefix = this.#operations.filter(({ invoke }) => invoke < since);
     return {
       // An operation that completed after the cut-off was still in flight at the cut-off.
-      operations: settled.map((each) =>
+      operations: completePrefix.map((each) =>
         each.complete < since || each.outcome === 'unknown' ? each : this.#asInFlight(each),
       ),
       lost: this.#lost,
       truncated: this.#truncated,
-      unsettled: this.#operations.length - settled.length,
+      unsettled: this.#operations.length - completePrefix.length,
     };
   }
 
@@ -201,9 +201,9 @@ export class HistoryReader {
     const arg = this.#object(json, 'arg');
     return {
       line: this.#line,
-      client: this.#count(json, 'client'),
+      client: this.#wholeNumber(json, 'client'),
       key: this.#text(json, 'key'),
-      token: this.#count(arg, 'token', 'arg.'),
+      token: this.#wholeNumber(arg, 'token', 'arg.'),
       heldUntil: this.#time(json, 'heldUntilNs'),
       source: json,
     };
@@ -216,7 +216,7 @@ export class HistoryReader {
         `"op" must be one of ${OPERATIONS.join(', ')} or lost, not ${formatJson(json.op)}`,
       );
     }
-    const client = this.#count(json, 'client');
+    const client = this.#wholeNumber(json, 'client');
     const key = this.#text(json, 'key');
     const invoke = this.#time(json, 'invokeNs');
     const { outcome, complete, code } = this.#outcome(json, invoke);
@@ -267,26 +267,26 @@ export class HistoryReader {
         if (typeof depth !== 'number' || !Number.isInteger(depth) || depth < 1) {
           throw this.#lineError(`"arg.depth" must be a whole number from 1, not ${formatJson(depth)}`);
         }
-        const token = done ? this.#count(this.#object(json, 'result'), 'token', 'result.') : null;
+        const token = done ? this.#wholeNumber(this.#object(json, 'result'), 'token', 'result.') : null;
         return { type, shared, owner: String(owner ?? `client ${client}`), depth, token };
       }
       case 'release':
-        return { type, token: this.#count(this.#object(json, 'arg'), 'token', 'arg.') };
+        return { type, token: this.#wholeNumber(this.#object(json, 'arg'), 'token', 'arg.') };
       case 'append': {
         const arg = this.#object(json, 'arg');
         const lock = (arg.lock ?? null) === null ? null : this.#text(arg, 'lock', 'arg.');
-        const token = (arg.token ?? null) === null ? null : this.#count(arg, 'token', 'arg.');
+        const token = (arg.token ?? null) === null ? null : this.#wholeNumber(arg, 'token', 'arg.');
         if (lock === null && token !== null) throw this.#lineError('"arg.token" is given without "arg.lock"');
         if (lock !== null && token === null && done) {
           throw this.#lineError('"arg.token" is missing: an append under a lock carries its token');
         }
-        const offset = done ? this.#count(this.#object(json, 'result'), 'offset', 'result.') : null;
+        const offset = done ? this.#wholeNumber(this.#object(json, 'result'), 'offset', 'result.') : null;
         return { type, data: this.#data(arg, 'arg.'), lock, token, offset };
       }
       case 'read': {
         const arg = (json.arg ?? null) === null ? {} : this.#object(json, 'arg');
-        const from = (arg.from ?? null) === null ? 0 : this.#count(arg, 'from', 'arg.');
-        const limit = (arg.limit ?? null) === null ? null : this.#count(arg, 'limit', 'arg.');
+        const from = (arg.from ?? null) === null ? 0 : this.#wholeNumber(arg, 'from', 'arg.');
+        const limit = (arg.limit ?? null) === null ? null : this.#wholeNumber(arg, 'limit', 'arg.');
         return { type, from, limit, records: done ? this.#records(json) : [] };
       }
       case 'put':
@@ -310,7 +310,7 @@ export class HistoryReader {
       if (!isObject(each))
         throw this.#lineError(`"result[${index}]" must be a record, not ${formatJson(each)}`);
       const prefix = `result[${index}].`;
-      const offset = this.#count(each, 'offset', prefix);
+      const offset = this.#wholeNumber(each, 'offset', prefix);
       return { offset, data: this.#data(each, prefix) };
     });
   }
@@ -329,15 +329,15 @@ export class HistoryReader {
       throw this.#lineError(`"${name}" must be nanoseconds as a string of digits, not ${formatJson(text)}`);
     }
     const atNs = BigInt(text);
-    this.#baseNs ??= atNs;
-    const relative = Number(atNs - this.#baseNs);
-    if (!Number.isSafeInteger(relative)) {
+    this.#originNs ??= atNs;
+    const relativeNs = Number(atNs - this.#originNs);
+    if (!Number.isSafeInteger(relativeNs)) {
       throw this.#lineError(`"${name}" is more than 100 days from the first line: is it the same clock?`);
     }
-    return relative;
+    return relativeNs;
   }
 
-  #count(json: Json, name: string, prefix = ''): number {
+  #wholeNumber(json: Json, name: string, prefix = ''): number {
     const value = json[name];
     if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
     throw this.#lineError(`"${prefix}${name}" must be a whole number from 0, not ${formatJson(value)}`);

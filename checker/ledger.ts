@@ -23,9 +23,9 @@ export interface LogLedger {
   /** Completed reads. A read that failed because the log did not exist counts as a read of an empty log. */
   readonly reads: OperationOf<'read'>[];
   /** Appends that failed because the log did not exist. Each observed an empty log. */
-  readonly absent: OperationOf<'append'>[];
+  readonly appendsToMissingLog: OperationOf<'append'>[];
   /** By offset: the record's data and the first read that returned it. */
-  readonly seen: Map<number, { readonly data: string; readonly read: OperationOf<'read'> }>;
+  readonly observedRecords: Map<number, { readonly data: string; readonly read: OperationOf<'read'> }>;
 }
 
 export interface TokenLedger {
@@ -47,7 +47,7 @@ export interface LockLedger {
   readonly unknownReleases: OperationOf<'release'>[];
   readonly lost: LostHold[];
   /** True if the checker attributed a token to an acquire with unknown outcome. Another choice might also fit. */
-  guessed: boolean;
+  hasGuessedGrant: boolean;
 }
 
 export interface Ledger {
@@ -89,7 +89,7 @@ class LedgerBuilder implements Ledger {
         unknownAcquires: [],
         unknownReleases: [],
         lost: [],
-        guessed: false,
+        hasGuessedGrant: false,
       };
       this.locks.set(name, ledger);
     }
@@ -105,8 +105,8 @@ class LedgerBuilder implements Ledger {
         unknown: [],
         refused: [],
         reads: [],
-        absent: [],
-        seen: new Map(),
+        appendsToMissingLog: [],
+        observedRecords: new Map(),
       };
       this.logs.set(name, ledger);
     }
@@ -171,7 +171,7 @@ class LedgerBuilder implements Ledger {
     }
     if (append.outcome === 'refused') {
       log.refused.push(append);
-      if (append.code === 1) log.absent.push(append);
+      if (append.code === 1) log.appendsToMissingLog.push(append);
       if (append.code === 2 && lock !== null && token !== null) {
         this.#refused.push({ lock, token, operation: append });
       }
@@ -223,8 +223,8 @@ class LedgerBuilder implements Ledger {
         );
         return;
       }
-      const earlier = log.seen.get(offset);
-      if (earlier === undefined) log.seen.set(offset, { data, read });
+      const earlier = log.observedRecords.get(offset);
+      if (earlier === undefined) log.observedRecords.set(offset, { data, read });
       else if (earlier.data !== data) {
         this.findings.push(
           finding(
@@ -241,7 +241,8 @@ class LedgerBuilder implements Ledger {
 
   /** Runs the steps that require all grants to be indexed. */
   finish(): void {
-    for (const lock of this.locks.values()) for (const token of lock.tokens.values()) firstGrant(lock, token);
+    for (const lock of this.locks.values())
+      for (const token of lock.tokens.values()) resolveInitialGrant(lock, token);
     for (const { lock, token, operation } of this.#refused) {
       const ledger = this.locks.get(lock)?.tokens.get(token);
       // A client learns its token from the response to its acquire. If a request with that token was rejected before
@@ -270,7 +271,7 @@ class LedgerBuilder implements Ledger {
  *
  * An exclusive holder may re-enter in shared mode, but a shared holder may not re-enter in exclusive mode.
  */
-function firstGrant(lock: LockLedger, token: TokenLedger): void {
+function resolveInitialGrant(lock: LockLedger, token: TokenLedger): void {
   const { grant, reentries } = token;
   if (grant === null || grant.action.depth === 1) return;
   const completed = [grant, ...reentries];
@@ -285,7 +286,7 @@ function firstGrant(lock: LockLedger, token: TokenLedger): void {
   const first = unknown ?? exclusive ?? grant;
   token.grant = first;
   reentries.splice(0, reentries.length, ...completed.filter((each) => each !== first));
-  if (unknown !== undefined) lock.guessed = true;
+  if (unknown !== undefined) lock.hasGuessedGrant = true;
 }
 
 /** Returns the violations that involve only two or three operations of a partition. */
@@ -299,12 +300,12 @@ export function ledgerFindings(ledger: Ledger): Finding[] {
 /** Finds reads that return a different record than the one acknowledged at that offset. */
 function contentFindings(log: LogLedger): Finding[] {
   const findings: Finding[] = [];
-  const offsets = new Map<string, OperationOf<'append'>>();
-  for (const append of log.appends.values()) offsets.set(append.action.data, append);
-  for (const [offset, { data, read }] of log.seen) {
+  const appendsByData = new Map<string, OperationOf<'append'>>();
+  for (const append of log.appends.values()) appendsByData.set(append.action.data, append);
+  for (const [offset, { data, read }] of log.observedRecords) {
     const append = log.appends.get(offset);
     if (append === undefined || append.action.data === data) continue;
-    const origin = offsets.get(data);
+    const origin = appendsByData.get(data);
     const originNote =
       origin === undefined
         ? ''
@@ -327,7 +328,7 @@ interface Hold {
   readonly token: number;
   /** The end of the hold, or the completion time of the grant if the end is unknown. */
   readonly until: number;
-  readonly ended: OperationOf<'release'> | LostHold | null;
+  readonly endedBy: OperationOf<'release'> | LostHold | null;
 }
 
 /**
@@ -336,15 +337,16 @@ interface Hold {
  */
 function overlapFindings(lock: LockLedger): Finding[] {
   const findings: Finding[] = [];
-  const longest: { exclusive: Hold | null; shared: Hold | null } = { exclusive: null, shared: null };
+  const latestEnding: { exclusive: Hold | null; shared: Hold | null } = { exclusive: null, shared: null };
   for (const hold of knownHolds(lock)) {
     const { shared } = hold.grant.action;
-    for (const other of shared ? [longest.exclusive] : [longest.exclusive, longest.shared]) {
-      if (other !== null && hold.grant.complete < other.until) findings.push(overlap(lock.lock, other, hold));
+    for (const other of shared ? [latestEnding.exclusive] : [latestEnding.exclusive, latestEnding.shared]) {
+      if (other !== null && hold.grant.complete < other.until)
+        findings.push(overlapFinding(lock.lock, other, hold));
     }
     const mode = shared ? 'shared' : 'exclusive';
-    const current = longest[mode];
-    if (current === null || hold.until > current.until) longest[mode] = hold;
+    const current = latestEnding[mode];
+    if (current === null || hold.until > current.until) latestEnding[mode] = hold;
   }
   return findings;
 }
@@ -369,24 +371,24 @@ function knownHolds(lock: LockLedger): Hold[] {
     const ownReleases =
       refused.length > 0 ? [] : (unknown.get(token) ?? []).filter(({ client }) => client === grant.client);
     const last = [...releases, ...ownReleases].sort(compareByInvocation)[reentries.length];
-    const ends: (readonly [number, Hold['ended']])[] = last === undefined ? [] : [[last.invoke, last]];
+    const ends: (readonly [number, Hold['endedBy']])[] = last === undefined ? [] : [[last.invoke, last]];
     for (const each of lost.get(token) ?? []) ends.push([each.heldUntil, each]);
     const [end] = ends.sort(([a], [b]) => a - b);
     if (end === undefined) {
-      if (refused.length === 0) holds.push({ grant, token, until: grant.complete, ended: null });
-    } else if (end[0] > grant.complete) holds.push({ grant, token, until: end[0], ended: end[1] });
+      if (refused.length === 0) holds.push({ grant, token, until: grant.complete, endedBy: null });
+    } else if (end[0] > grant.complete) holds.push({ grant, token, until: end[0], endedBy: end[1] });
   }
   // If two grants completed at the same time, the holder of the lower token may have released the lock before the other
   // acquired it.
   return holds.sort((a, b) => a.grant.complete - b.grant.complete || a.token - b.token);
 }
 
-function overlap(lock: string, first: Hold, second: Hold): Finding {
+function overlapFinding(lock: string, first: Hold, second: Hold): Finding {
   const overlapNs = Math.min(first.until, second.until) - second.grant.complete;
   const durationText = overlapNs > 0 ? ` for ${formatSpan(overlapNs)}` : '';
-  const isLost = (each: Hold['ended']): each is LostHold => each !== null && 'heldUntil' in each;
-  const end = isLost(first.ended) ? 'until its deadline' : 'until it requested the release';
-  const ends = [first.ended, second.ended];
+  const isLost = (each: Hold['endedBy']): each is LostHold => each !== null && 'heldUntil' in each;
+  const end = isLost(first.endedBy) ? 'until its deadline' : 'until it requested the release';
+  const ends = [first.endedBy, second.endedBy];
   return finding(
     [
       `Lock ${lock} had two holders at once${durationText}: client ${first.grant.client} (token ${first.token}) relied on it ${end}, and client ${second.grant.client} was granted it with token ${second.token} before that.`,

@@ -48,7 +48,7 @@ class LockOrder {
 
   finding(): Finding | null {
     if (this.#findings.length > 0) return this.#findings[0] as Finding;
-    const placement = this.#precedence.place();
+    const placement = this.#precedence.assignPoints();
     if (placement.type === 'possible') return null;
     if (placement.type === 'late') {
       let best: Operation[] | null = null;
@@ -56,7 +56,7 @@ class LockOrder {
         const path = this.#shortenChain(this.#toOperations(chain));
         if (best === null || path.length < best.length) best = path;
       }
-      return this.#lateFinding(best as Operation[]);
+      return this.#realTimeFinding(best as Operation[]);
     }
     let best: Operation[] | null = null;
     for (const cycle of placement.cycles) {
@@ -91,7 +91,7 @@ class LockOrder {
     const records = new Map<number, OperationOf<'append'>>(log.appends);
     for (const [offset, append] of this.#assumption.records.get(log.log) ?? []) {
       records.set(offset, append);
-      const observed = log.seen.get(offset);
+      const observed = log.observedRecords.get(offset);
       if (observed !== undefined) this.#evidence.set(append, observed.read);
       const { lock, token } = append.action;
       if (lock === null || token === null) continue;
@@ -105,22 +105,22 @@ class LockOrder {
       if (next !== undefined) this.#edge(append, next);
       else this.#node(append);
     }
-    const view = (operation: Operation, seen: number, end: number): void => {
-      this.#facts.add(operation, { type: 'view', log: log.log, seen, end });
-      const last = seen > 0 ? records.get(seen - 1) : undefined;
+    const addObservation = (operation: Operation, observedBelow: number, end: number): void => {
+      this.#facts.add(operation, { type: 'view', log: log.log, observedBelow, end });
+      const last = observedBelow > 0 ? records.get(observedBelow - 1) : undefined;
       if (last !== undefined) this.#edge(last, operation);
       const next = records.get(end);
       if (next !== undefined) this.#edge(operation, next);
     };
-    for (const append of log.absent) view(append, 0, 0);
+    for (const append of log.appendsToMissingLog) addObservation(append, 0, 0);
     for (const read of log.reads) {
       const { from, limit, records: observed } = read.action;
-      if (read.outcome === 'refused') view(read, 0, 0);
+      if (read.outcome === 'refused') addObservation(read, 0, 0);
       else {
-        const seen = observed.length === 0 ? 0 : from + observed.length;
-        view(
+        const observedBelow = observed.length === 0 ? 0 : from + observed.length;
+        addObservation(
           read,
-          seen,
+          observedBelow,
           observed.length < (limit ?? READ_RECORDS_DEFAULT)
             ? from + observed.length
             : Number.POSITIVE_INFINITY,
@@ -131,9 +131,9 @@ class LockOrder {
 
   #lock(lock: LockLedger, assumedUses: ReadonlyMap<number, readonly OperationOf<'append'>[]>): void {
     const assumedGrants = this.#assumption.grants.get(lock.lock);
-    const numbers = new Set([...lock.tokens.keys(), ...assumedUses.keys()]);
+    const tokenNumbers = new Set([...lock.tokens.keys(), ...assumedUses.keys()]);
     const empty = { grant: null, reentries: [], releases: [], appends: [], refused: [] };
-    const tokens = [...numbers]
+    const tokens = [...tokenNumbers]
       .sort((a, b) => a - b)
       .map((token) => {
         const ledger: TokenLedger = lock.tokens.get(token) ?? { token, ...empty };
@@ -218,9 +218,9 @@ class LockOrder {
     const { lock, ledger, grant } = context;
     const releases = [...ledger.releases].sort((a, b) => a.complete - b.complete || a.line - b.line);
     if (releases.length === 0) return null;
-    const entries = this.#entriesFor(releases, context);
-    if (releases.length > entries.length) {
-      const times = entries.length === 1 ? 'once' : `${entries.length} times`;
+    const acquires = this.#acquiresUndoneBy(releases, context);
+    if (releases.length > acquires.length) {
+      const times = acquires.length === 1 ? 'once' : `${acquires.length} times`;
       const last = releases.at(-1) as Operation;
       this.#findings.push(
         finding(
@@ -228,19 +228,19 @@ class LockOrder {
             `Token ${ledger.token} of lock ${lock.lock} was acquired ${times}, but released ${releases.length} times: ${describeOperation(last)} although the token was no longer valid.`,
           ],
           last,
-          [...entries, ...releases],
+          [...acquires, ...releases],
         ),
       );
       return null;
     }
     releases.forEach((release, index) => {
-      const entry = entries[index + 1] ?? (entries.at(-1) as Operation);
-      if (entry === grant) return;
-      this.#edge(grant, entry);
-      this.#edge(entry, release);
-      this.#facts.pair(entry, release, 'a lock is acquired before it is released');
+      const acquire = acquires[index + 1] ?? (acquires.at(-1) as Operation);
+      if (acquire === grant) return;
+      this.#edge(grant, acquire);
+      this.#edge(acquire, release);
+      this.#facts.addConstraint(acquire, release, 'a lock is acquired before it is released');
     });
-    return releases.length === entries.length ? (releases.at(-1) as OperationOf<'release'>) : null;
+    return releases.length === acquires.length ? (releases.at(-1) as OperationOf<'release'>) : null;
   }
 
   /**
@@ -250,7 +250,7 @@ class LockOrder {
    * The result includes as many re-entrant acquires with unknown outcome as were invoked early enough. They may keep
    * the token valid, which permits more orders.
    */
-  #entriesFor(
+  #acquiresUndoneBy(
     releases: readonly OperationOf<'release'>[],
     context: {
       readonly lock: LockLedger;
@@ -264,12 +264,12 @@ class LockOrder {
       .filter(({ action }) => action.depth > 1 && action.owner === grant.action.owner)
       .sort(compareByInvocation);
     for (let count = unknown.length; count > 0; count--) {
-      const entries = [...acknowledged, ...unknown.slice(0, count)].sort(compareByInvocation);
+      const acquires = [...acknowledged, ...unknown.slice(0, count)].sort(compareByInvocation);
       const hasPriorAcquire = (release: OperationOf<'release'>, index: number): boolean => {
-        const entry = entries[index + 1] ?? entries[releases.length - 1];
-        return entry !== undefined && entry.invoke <= release.complete;
+        const acquire = acquires[index + 1] ?? acquires[releases.length - 1];
+        return acquire !== undefined && acquire.invoke <= release.complete;
       };
-      if (releases.every(hasPriorAcquire)) return entries;
+      if (releases.every(hasPriorAcquire)) return acquires;
     }
     return acknowledged.sort(compareByInvocation);
   }
@@ -307,7 +307,7 @@ class LockOrder {
     return best;
   }
 
-  #lateFinding(path: readonly Operation[]): Finding {
+  #realTimeFinding(path: readonly Operation[]): Finding {
     const first = path[0] as Operation;
     const last = path.at(-1) as Operation;
     const gap = formatSpan(first.invoke - last.complete);
@@ -336,7 +336,9 @@ class LockOrder {
 
   #cycleFinding(path: readonly Operation[]): Finding {
     const last = path.reduce((a, b) => (compareByInvocation(a, b) < 0 ? b : a));
-    const steps = path.map((from, index) => this.#step(from, path[(index + 1) % path.length] as Operation));
+    const steps = path.map((from, index) =>
+      this.#orderReason(from, path[(index + 1) % path.length] as Operation),
+    );
     const order =
       path.length === 2
         ? `The first must have come before the second, since ${steps[0]}; and the second before the first, since ${steps[1]}.`
@@ -346,11 +348,11 @@ class LockOrder {
   }
 
   #steps(path: readonly Operation[]): string {
-    const steps = path.slice(1).map((next, index) => this.#step(path[index] as Operation, next));
+    const steps = path.slice(1).map((next, index) => this.#orderReason(path[index] as Operation, next));
     return [...new Set(steps)].join('; ');
   }
 
-  #step(from: Operation, next: Operation): string {
+  #orderReason(from: Operation, next: Operation): string {
     return this.#facts.reason(from, next) ?? 'the ordering rules imply this order';
   }
 }

@@ -15,7 +15,7 @@
 
 import { CHECK_GAP_ASSIGNMENTS_MAX } from '../core/base/limits.ts';
 import { capitalize, describeOperation, quote } from './describe.ts';
-import { type Finding, finding, smallest } from './findings.ts';
+import { type Finding, finding, smallestFinding } from './findings.ts';
 import type { Operation } from './history.ts';
 import {
   type Ledger,
@@ -48,8 +48,8 @@ export function* checkLocks(partition: Partition): Generator<void, LockVerdict> 
   const gaps: Gap[] = [];
   const findings = ledgerFindings(ledger);
   for (const log of ledger.logs.values()) findings.push(...collectGaps(log, gaps));
-  const direct = smallest(findings);
-  if (direct !== null) return { type: 'not-linearizable', finding: direct };
+  const directViolation = smallestFinding(findings);
+  if (directViolation !== null) return { type: 'not-linearizable', finding: directViolation };
   // Try the gaps with the fewest candidates first, to keep the search tree small.
   gaps.sort((a, b) => a.candidates.length - b.candidates.length || a.offset - b.offset);
   const search = new AssignmentSearch(ledger, gaps);
@@ -64,15 +64,15 @@ function collectGaps(log: LogLedger, gaps: Gap[]): Finding[] {
   const findings: Finding[] = [];
   const offsetsByData = new Map<string, number[]>();
   const found: Gap[] = [];
-  const bounds = open.length === 0 ? null : candidateFilter(log);
+  const isPlausible = open.length === 0 ? null : candidateFilter(log);
   for (const offset of open) {
-    const record = log.seen.get(offset);
+    const record = log.observedRecords.get(offset);
     let candidates = log.unknown;
     if (record !== undefined) {
       candidates = byData.get(record.data) ?? [];
       offsetsByData.set(record.data, [...(offsetsByData.get(record.data) ?? []), offset]);
     }
-    const plausible = candidates.filter((each) => bounds?.(each, offset) ?? true);
+    const plausible = candidates.filter((each) => isPlausible?.(each, offset) ?? true);
     // If no candidate is plausible, keep them all, so that the ordering test explains why none fits.
     found.push({ log, offset, candidates: plausible.length > 0 ? plausible : candidates });
   }
@@ -81,7 +81,7 @@ function collectGaps(log: LogLedger, gaps: Gap[]): Finding[] {
       findings.push(unexplainedRecord(log, data, offsets));
   }
   if (findings.length === 0 && open.length > log.unknown.length) {
-    const missing = open.find((offset) => !log.seen.has(offset));
+    const missing = open.find((offset) => !log.observedRecords.has(offset));
     if (missing !== undefined) findings.push(missingRecord(log, missing));
   }
   if (findings.length === 0) gaps.push(...found);
@@ -92,14 +92,14 @@ function collectGaps(log: LogLedger, gaps: Gap[]): Finding[] {
 function unacknowledgedOffsets(log: LogLedger): number[] {
   let length = 0;
   for (const offset of log.appends.keys()) length = Math.max(length, offset + 1);
-  for (const offset of log.seen.keys()) length = Math.max(length, offset + 1);
+  for (const offset of log.observedRecords.keys()) length = Math.max(length, offset + 1);
   const open = new Set<number>();
   // One more gap than there are unknown appends proves that an append is missing. Stop there, because the last offset
   // may be arbitrarily large.
   for (let offset = 0; offset < length && open.size <= log.unknown.length; offset++) {
     if (!log.appends.has(offset)) open.add(offset);
   }
-  for (const offset of log.seen.keys()) if (!log.appends.has(offset)) open.add(offset);
+  for (const offset of log.observedRecords.keys()) if (!log.appends.has(offset)) open.add(offset);
   return [...open].sort((a, b) => a - b);
 }
 
@@ -143,15 +143,15 @@ function candidateFilter(log: LogLedger): (append: OperationOf<'append'>, offset
 }
 
 /**
- * Binary search for the last index at which `holds` is true, or -1. `holds` must be true for a prefix of the list and
+ * Binary search for the last index at which `predicate` is true, or -1. `predicate` must be true for a prefix of the list and
  * false for the rest.
  */
-function lastIndex<T>(list: readonly T[], holds: (item: T) => boolean): number {
+function lastIndex<T>(list: readonly T[], predicate: (item: T) => boolean): number {
   let low = 0;
   let high = list.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (holds(list[middle] as T)) low = middle + 1;
+    if (predicate(list[middle] as T)) low = middle + 1;
     else high = middle;
   }
   return low - 1;
@@ -164,19 +164,19 @@ function offsetOf(append: OperationOf<'append'>): number {
 /** Reports a record that a read returned but no append explains. */
 function unexplainedRecord(log: LogLedger, data: string, offsets: readonly number[]): Finding {
   const offset = offsets[0] as number;
-  const { read } = log.seen.get(offset) as { read: Operation };
-  const same = (each: OperationOf<'append'>): boolean => each.action.data === data;
-  const acknowledged = [...log.appends.values()].filter(same);
-  const refused = log.refused.filter(same);
-  const unknown = log.unknown.filter(same);
-  const where = `Client ${read.client} found ${quote(data)} in log ${log.log} at offset ${offset}`;
+  const { read } = log.observedRecords.get(offset) as { read: Operation };
+  const hasSameData = (each: OperationOf<'append'>): boolean => each.action.data === data;
+  const acknowledged = [...log.appends.values()].filter(hasSameData);
+  const refused = log.refused.filter(hasSameData);
+  const unknown = log.unknown.filter(hasSameData);
+  const observation = `Client ${read.client} found ${quote(data)} in log ${log.log} at offset ${offset}`;
   if (acknowledged.length > 0 || unknown.length > 0) {
-    const reads = offsets.map((each) => (log.seen.get(each) as { read: Operation }).read);
+    const reads = offsets.map((each) => (log.observedRecords.get(each) as { read: Operation }).read);
     const otherOffsets = [...acknowledged.map(offsetOf), ...offsets.slice(1)];
     const times = acknowledged.length + unknown.length;
     return finding(
       [
-        `${where}, and it is at offset ${otherOffsets.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is duplicated.`,
+        `${observation}, and it is at offset ${otherOffsets.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is duplicated.`,
       ],
       reads.at(-1) as Operation,
       [...acknowledged, ...unknown, ...reads],
@@ -185,12 +185,12 @@ function unexplainedRecord(log: LogLedger, data: string, offsets: readonly numbe
   const [refusal] = refused;
   if (refusal !== undefined) {
     return finding(
-      [`${where}, but ${describeOperation(refusal)}. A refused append must not write a record.`],
+      [`${observation}, but ${describeOperation(refusal)}. A refused append must not write a record.`],
       read,
       [refusal],
     );
   }
-  return finding([`${where}, but no client appended it.`], read, []);
+  return finding([`${observation}, but no client appended it.`], read, []);
 }
 
 /** Reports an offset that no append can have written, although later offsets exist. */
@@ -218,30 +218,33 @@ class AssignmentSearch {
   readonly #ledger: Ledger;
   readonly #gaps: readonly Gap[];
   readonly #records = new Map<string, Map<number, OperationOf<'append'>>>();
-  readonly #used = new Set<Operation>();
+  readonly #assignedAppends = new Set<Operation>();
   #tried = 0;
   #steps = 0;
   /** The violation in the first assignment that was tested. */
   #first: Finding | null = null;
   /** The first gap for which no unused candidate was left. */
-  #stuck: Gap | null = null;
+  #unfillableGap: Gap | null = null;
   /** Whether the search skipped some assignment of tokens, in which case it cannot prove a violation. */
-  #inexact: boolean;
+  #isInexact: boolean;
 
   constructor(ledger: Ledger, gaps: readonly Gap[]) {
     this.#ledger = ledger;
     this.#gaps = gaps;
-    this.#inexact = [...ledger.locks.values()].some(({ guessed }) => guessed);
+    this.#isInexact = [...ledger.locks.values()].some(({ hasGuessedGrant: guessed }) => guessed);
   }
 
   *run(): Generator<void, LockVerdict> {
     const choices = this.#gaps.filter(({ candidates }) => candidates.length > 1);
     if (choices.length > CHECK_GAP_ASSIGNMENTS_MAX) return { type: 'too-many-fillings' };
-    const found = yield* this.#fill(0);
+    const found = yield* this.#fillGaps(0);
     if (found) return { type: 'linearizable' };
     const violation =
-      this.#first ?? (this.#stuck === null ? null : missingRecord(this.#stuck.log, this.#stuck.offset));
-    if (violation === null || this.#inexact || this.#isExhausted()) return { type: 'too-many-fillings' };
+      this.#first ??
+      (this.#unfillableGap === null
+        ? null
+        : missingRecord(this.#unfillableGap.log, this.#unfillableGap.offset));
+    if (violation === null || this.#isInexact || this.#isExhausted()) return { type: 'too-many-fillings' };
     return { type: 'not-linearizable', finding: violation };
   }
 
@@ -249,7 +252,7 @@ class AssignmentSearch {
     return this.#tried >= CHECK_GAP_ASSIGNMENTS_MAX || this.#steps >= CHECK_GAP_ASSIGNMENTS_MAX * 100;
   }
 
-  *#fill(at: number): Generator<void, boolean> {
+  *#fillGaps(at: number): Generator<void, boolean> {
     // Fill single-candidate gaps iteratively, because recursion could overflow the stack.
     const filled: {
       readonly records: Map<number, OperationOf<'append'>>;
@@ -262,45 +265,45 @@ class AssignmentSearch {
       const { log, offset, candidates } = this.#gaps[next] as Gap;
       if (candidates.length > 1) break;
       const [append] = candidates;
-      if (append === undefined || this.#used.has(append)) {
+      if (append === undefined || this.#assignedAppends.has(append)) {
         fits = false;
-        this.#stuck ??= this.#gaps[next] as Gap;
+        this.#unfillableGap ??= this.#gaps[next] as Gap;
         break;
       }
       const records = this.#assumedRecords(log.log);
       records.set(offset, append);
-      this.#used.add(append);
+      this.#assignedAppends.add(append);
       filled.push({ records, offset, append });
     }
-    const found = fits && (yield* this.#choose(next));
+    const found = fits && (yield* this.#tryCandidates(next));
     if (found) return true;
     for (const { records, offset, append } of filled) {
       records.delete(offset);
-      this.#used.delete(append);
+      this.#assignedAppends.delete(append);
     }
     return false;
   }
 
-  *#choose(at: number): Generator<void, boolean> {
+  *#tryCandidates(at: number): Generator<void, boolean> {
     const gap = this.#gaps[at];
-    if (gap === undefined) return yield* this.#test();
+    if (gap === undefined) return yield* this.#testAssignment();
     const records = this.#assumedRecords(gap.log.log);
     const candidates = [...gap.candidates].sort(
       (a, b) => (a.action.token ?? 0) - (b.action.token ?? 0) || a.invoke - b.invoke,
     );
     let tried = false;
     for (const append of candidates) {
-      if (this.#used.has(append)) continue;
+      if (this.#assignedAppends.has(append)) continue;
       tried = true;
       this.#steps++;
       if (this.#isExhausted()) return false;
       records.set(gap.offset, append);
-      this.#used.add(append);
-      if (yield* this.#fill(at + 1)) return true;
+      this.#assignedAppends.add(append);
+      if (yield* this.#fillGaps(at + 1)) return true;
       records.delete(gap.offset);
-      this.#used.delete(append);
+      this.#assignedAppends.delete(append);
     }
-    if (!tried) this.#stuck ??= gap;
+    if (!tried) this.#unfillableGap ??= gap;
     return false;
   }
 
@@ -310,7 +313,7 @@ class AssignmentSearch {
     return records;
   }
 
-  *#test(): Generator<void, boolean> {
+  *#testAssignment(): Generator<void, boolean> {
     this.#tried++;
     yield;
     const grants: Grants = new Map();
@@ -357,17 +360,17 @@ class AssignmentSearch {
     if (evidence === null)
       return new Map([...open.keys()].map((token) => [token, syntheticGrant(lock.lock)]));
     const assigned = new Map<number, OperationOf<'acquire'>>();
-    const free = [...lock.unknownAcquires];
+    const unassignedAcquires = [...lock.unknownAcquires];
     for (const [token, { witness, exclusive }] of [...open].sort(([a], [b]) => a - b)) {
-      const eligible = free.filter(({ action }) => !exclusive || !action.shared);
+      const eligible = unassignedAcquires.filter(({ action }) => !exclusive || !action.shared);
       const [acquire] = eligible;
       if (acquire === undefined || acquire.invoke > witness.complete) {
         return ungrantedFinding(lock.lock, witness, evidence);
       }
       const isEquivalent = ({ action }: OperationOf<'acquire'>): boolean =>
         action.depth === 1 && action.shared === acquire.action.shared;
-      if (!eligible.every(isEquivalent)) this.#inexact = true;
-      free.splice(free.indexOf(acquire), 1);
+      if (!eligible.every(isEquivalent)) this.#isInexact = true;
+      unassignedAcquires.splice(unassignedAcquires.indexOf(acquire), 1);
       assigned.set(token, acquire);
     }
     return assigned;

@@ -15,12 +15,12 @@ export interface Partition {
   readonly lost: LostHold[];
 }
 
-const NAMES_SHOWN = 3;
+const NAMES_SHOWN_MAX = 3;
 
 export function partitions(history: History): Partition[] {
   const registers = new Map<string, Partition>();
   const groups = new UnionFind();
-  const others: Operation[] = [];
+  const lockAndLogOperations: Operation[] = [];
   for (const operation of history.operations) {
     const { action, key } = operation;
     switch (action.type) {
@@ -37,12 +37,12 @@ export function partitions(history: History): Partition[] {
         break;
       }
       case 'append':
-        others.push(operation);
+        lockAndLogOperations.push(operation);
         if (action.lock === null) groups.root(`log ${key}`);
         else groups.join(`log ${key}`, `lock ${action.lock}`);
         break;
       default:
-        others.push(operation);
+        lockAndLogOperations.push(operation);
         groups.root(`${action.type === 'read' ? 'log' : 'lock'} ${key}`);
     }
   }
@@ -50,7 +50,7 @@ export function partitions(history: History): Partition[] {
   for (const [root, members] of groups.all()) {
     byRoot.set(root, { name: groupName(members), kind: 'locks', operations: [], lost: [] });
   }
-  for (const operation of others) {
+  for (const operation of lockAndLogOperations) {
     const { type } = operation.action;
     const kind = type === 'append' || type === 'read' ? 'log' : 'lock';
     byRoot.get(groups.root(`${kind} ${operation.key}`))?.operations.push(operation);
@@ -69,9 +69,10 @@ function groupName(members: readonly string[]): string {
     .map((kind) => {
       const matches = names(kind);
       if (matches.length === 0) return '';
-      const listed = matches.slice(0, NAMES_SHOWN).join(', ');
-      const more = matches.length > NAMES_SHOWN ? ` and ${matches.length - NAMES_SHOWN} more` : '';
-      return `${kind}${matches.length > 1 ? 's' : ''} ${listed}${more}`;
+      const listed = matches.slice(0, NAMES_SHOWN_MAX).join(', ');
+      const moreSuffix =
+        matches.length > NAMES_SHOWN_MAX ? ` and ${matches.length - NAMES_SHOWN_MAX} more` : '';
+      return `${kind}${matches.length > 1 ? 's' : ''} ${listed}${moreSuffix}`;
     })
     .filter((part) => part !== '');
   return parts.join(' with ');

@@ -25,7 +25,7 @@ export interface RegisterCounterexample {
 }
 
 /** The number of operations in the first suffix of the history that is tried. Each further attempt doubles it. */
-const WINDOW_START = 8;
+const INITIAL_SUFFIX_LENGTH = 8;
 
 /** Yields between attempts. A caller that stops early uses `best`, the smallest counterexample so far. */
 export class RegisterShrinker {
@@ -59,18 +59,18 @@ export class RegisterShrinker {
 
   *shrink(): Generator<void, void> {
     // Conflicting operations are usually close together, so try suffixes of doubling size first.
-    for (let size = WINDOW_START; size < this.#relevant.length; size *= 2) {
+    for (let size = INITIAL_SUFFIX_LENGTH; size < this.#relevant.length; size *= 2) {
       if (yield* this.#try(this.#relevant.slice(-size))) break;
     }
-    for (let chunk = this.best.operations.length >> 1; chunk >= 1; ) {
+    for (let chunkSize = this.best.operations.length >> 1; chunkSize >= 1; ) {
       let hasShrunk = false;
       for (let from = 0; from < this.best.operations.length; ) {
         const { operations } = this.best;
-        const rest = [...operations.slice(0, from), ...operations.slice(from + chunk)];
+        const rest = [...operations.slice(0, from), ...operations.slice(from + chunkSize)];
         if (yield* this.#try(rest)) hasShrunk = true;
-        else from += chunk;
+        else from += chunkSize;
       }
-      if (chunk > 1) chunk >>= 1;
+      if (chunkSize > 1) chunkSize >>= 1;
       else if (!hasShrunk) return;
     }
   }
@@ -79,9 +79,9 @@ export class RegisterShrinker {
    * Removes the operations that may depend on a missing write. If the remainder is still not linearizable, stores it in
    * `best` and returns true.
    */
-  *#try(part: readonly RegisterOperation[]): Generator<void, boolean> {
+  *#try(subset: readonly RegisterOperation[]): Generator<void, boolean> {
     yield;
-    const selfContained = this.#selfContained(part);
+    const selfContained = this.#selfContained(subset);
     if (selfContained.length === 0 || selfContained.length >= this.best.operations.length) return false;
     const search = searchRegister(selfContained, this.#statesMax);
     for (let step = search.next(); ; step = search.next()) {
@@ -92,13 +92,13 @@ export class RegisterShrinker {
     }
   }
 
-  /** Returns `part` without the operations that may have observed a write outside it. */
-  #selfContained(part: readonly RegisterOperation[]): readonly RegisterOperation[] {
-    for (let remaining = part; ; ) {
-      const inside = new Set(remaining);
+  /** Returns `subset` without the operations that may have observed a write outside it. */
+  #selfContained(subset: readonly RegisterOperation[]): readonly RegisterOperation[] {
+    for (let remaining = subset; ; ) {
+      const included = new Set(remaining);
       const overwrittenBefore = overwriteHorizon(remaining);
       const next = remaining.filter(
-        (each) => !this.#mayHaveObserved(each, inside, overwrittenBefore(each.invoke)),
+        (each) => !this.#mayHaveObserved(each, included, overwrittenBefore(each.invoke)),
       );
       if (next.length === remaining.length) return remaining;
       remaining = next;
@@ -108,17 +108,17 @@ export class RegisterShrinker {
   /** Whether the operation may have observed a write outside the subset. */
   #mayHaveObserved(
     reader: RegisterOperation,
-    inside: ReadonlySet<RegisterOperation>,
+    included: ReadonlySet<RegisterOperation>,
     overwrittenBefore: number,
   ): boolean {
     if (reader.step.type === 'write') return false;
-    const possible = (writer: RegisterOperation): boolean =>
-      writer.invoke <= reader.complete && writer.complete >= overwrittenBefore && !inside.has(writer);
+    const mayBeSource = (writer: RegisterOperation): boolean =>
+      writer.invoke <= reader.complete && writer.complete >= overwrittenBefore && !included.has(writer);
     if (reader.step.type !== 'read-not') {
-      return this.#writersByValue.get(reader.step.expect)?.some(possible) ?? false;
+      return this.#writersByValue.get(reader.step.expect)?.some(mayBeSource) ?? false;
     }
     for (const [value, writers] of this.#writersByValue) {
-      if (value !== reader.step.expect && writers.some(possible)) return true;
+      if (value !== reader.step.expect && writers.some(mayBeSource)) return true;
     }
     return false;
   }
@@ -128,15 +128,15 @@ export class RegisterShrinker {
  * Returns a function that maps a time to the latest invocation of a write that had definitely completed by then. Any
  * write that completed before that invocation has been overwritten.
  */
-function overwriteHorizon(part: readonly RegisterOperation[]): (time: number) => number {
-  const writes = part
+function overwriteHorizon(subset: readonly RegisterOperation[]): (time: number) => number {
+  const writes = subset
     .filter((each) => !isReadOnly(each.step) && each.complete !== Number.POSITIVE_INFINITY)
     .sort((a, b) => a.complete - b.complete);
-  const latest: number[] = [];
-  let highest = Number.NEGATIVE_INFINITY;
+  const latestInvokes: number[] = [];
+  let latestInvoke = Number.NEGATIVE_INFINITY;
   for (const write of writes) {
-    highest = Math.max(highest, write.invoke);
-    latest.push(highest);
+    latestInvoke = Math.max(latestInvoke, write.invoke);
+    latestInvokes.push(latestInvoke);
   }
   return (time) => {
     let low = 0;
@@ -146,6 +146,6 @@ function overwriteHorizon(part: readonly RegisterOperation[]): (time: number) =>
       if ((writes[middle] as RegisterOperation).complete < time) low = middle + 1;
       else high = middle;
     }
-    return low === 0 ? Number.NEGATIVE_INFINITY : (latest[low - 1] as number);
+    return low === 0 ? Number.NEGATIVE_INFINITY : (latestInvokes[low - 1] as number);
   };
 }

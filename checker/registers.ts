@@ -11,7 +11,7 @@
  * - A read-only operation (get, a failed cas, a cas to the same value) is linearized as soon as the value matches. It
  *   changes nothing, so an earlier position is never worse.
  * - A blind write (put, delete) can go immediately before the next blind write if nothing observes its value. Each
- *   blind write therefore marks the other in-flight blind writes as `covered`: they may count as linearized at will.
+ *   blind write therefore marks the other in-flight blind writes as covered: they may count as linearized at will.
  * - A blind write or a write with unknown outcome is linearized early only if an operation observes its value.
  * - A configuration is dropped if another one with the same value subsumes it.
  *
@@ -38,13 +38,13 @@ interface Configuration {
   /** The register's value, interned as a number. */
   readonly value: number;
   /** The indexes of the in-flight reads that are already linearized. This list and the following ones are sorted. */
-  readonly looked: readonly number[];
+  readonly linearizedReads: readonly number[];
   /** The in-flight writes that are already linearized. */
-  readonly written: readonly number[];
+  readonly linearizedWrites: readonly number[];
   /** The in-flight blind writes that may count as linearized, because another blind write has overwritten them. */
-  readonly covered: readonly number[];
+  readonly coveredWrites: readonly number[];
   /** The linearized writes with unknown outcome. */
-  readonly used: readonly number[];
+  readonly linearizedUnknowns: readonly number[];
 }
 
 interface Pass {
@@ -70,32 +70,32 @@ export function* searchRegister(
   ];
   for (const pass of passes) {
     const search = new RegisterSearch(operations, pass, statesMax);
-    let stuck: RegisterOperation | 'too-many' | null = null;
-    for (const { at, returns } of events) {
-      if (!returns) search.invoke(at);
+    let failure: RegisterOperation | 'too-many' | null = null;
+    for (const { at, isReturn } of events) {
+      if (!isReturn) search.invoke(at);
       else {
         const possible = search.return(at);
-        if (possible === 'too-many') stuck = possible;
-        else if (!possible) stuck = operations[at] as RegisterOperation;
-        if (stuck !== null) break;
+        if (possible === 'too-many') failure = possible;
+        else if (!possible) failure = operations[at] as RegisterOperation;
+        if (failure !== null) break;
       }
       yield;
     }
-    if (stuck === null) return { type: 'linearizable' };
-    if (pass.isHeuristic && (search.hasPruned || stuck === 'too-many')) continue;
-    return stuck === 'too-many' ? { type: 'too-many-states' } : { type: 'not-linearizable', at: stuck };
+    if (failure === null) return { type: 'linearizable' };
+    if (pass.isHeuristic && (search.hasPruned || failure === 'too-many')) continue;
+    return failure === 'too-many' ? { type: 'too-many-states' } : { type: 'not-linearizable', at: failure };
   }
   return { type: 'too-many-states' };
 }
 
 /** Returns the events in time order. Invocations precede returns with the same time. */
-function sortedEvents(operations: readonly RegisterOperation[]): { at: number; returns: boolean }[] {
-  const events: { at: number; time: number; returns: boolean }[] = [];
+function sortedEvents(operations: readonly RegisterOperation[]): { at: number; isReturn: boolean }[] {
+  const events: { at: number; time: number; isReturn: boolean }[] = [];
   operations.forEach(({ invoke, complete }, at) => {
-    events.push({ at, time: invoke, returns: false });
-    if (complete !== Number.POSITIVE_INFINITY) events.push({ at, time: complete, returns: true });
+    events.push({ at, time: invoke, isReturn: false });
+    if (complete !== Number.POSITIVE_INFINITY) events.push({ at, time: complete, isReturn: true });
   });
-  return events.sort((a, b) => a.time - b.time || Number(a.returns) - Number(b.returns) || a.at - b.at);
+  return events.sort((a, b) => a.time - b.time || Number(a.isReturn) - Number(b.isReturn) || a.at - b.at);
 }
 
 /** An operation with its values interned as numbers, for fast comparison. */
@@ -135,7 +135,15 @@ class RegisterSearch {
     }
     // Values that no operation expects are interchangeable and share one number.
     const intern = (value: Value): number => numbers.get(value) ?? numbers.size;
-    this.#configurations = [{ value: intern(null), looked: [], written: [], covered: [], used: [] }];
+    this.#configurations = [
+      {
+        value: intern(null),
+        linearizedReads: [],
+        linearizedWrites: [],
+        coveredWrites: [],
+        linearizedUnknowns: [],
+      },
+    ];
     this.#nodes = operations.map(({ step, complete }) => {
       const expect = step.type === 'write' ? -1 : intern(step.expect);
       const value = isReadOnly(step) ? -1 : intern(step.value);
@@ -156,7 +164,9 @@ class RegisterSearch {
     }
     this.#reads.add(at);
     this.#configurations = this.#configurations.map((each) =>
-      fits(node, each.value) ? { ...each, looked: withNumber(each.looked, at) } : each,
+      readMatches(node, each.value)
+        ? { ...each, linearizedReads: withIndex(each.linearizedReads, at) }
+        : each,
     );
   }
 
@@ -172,10 +182,10 @@ class RegisterSearch {
       // Tracks the configurations visited for this return, so that each is expanded once.
       const expansion: Expansion = { target: at, seen: new Set(), found: [], unknowns };
       for (const configuration of this.#configurations) {
-        const placed = withoutNumber(configuration, at);
+        const placed = afterReturn(configuration, at);
         if (placed !== null) expansion.found.push(placed);
         // A covered write may be linearized just before the write that covered it, or now, at its return.
-        if (placed === null || configuration.covered.includes(at))
+        if (placed === null || configuration.coveredWrites.includes(at))
           this.#extend(configuration, false, expansion);
         if (expansion.seen.size > this.#statesMax || expansion.found.length > this.#statesMax)
           return 'too-many';
@@ -195,9 +205,10 @@ class RegisterSearch {
   #prune(configurations: Configuration[]): Configuration[] {
     if (configurations.length <= this.#pass.configurationsMax) return configurations;
     this.hasPruned = true;
-    const placed = ({ looked, covered }: Configuration): number => looked.length + covered.length;
+    const placed = ({ linearizedReads, coveredWrites }: Configuration): number =>
+      linearizedReads.length + coveredWrites.length;
     return configurations
-      .sort((a, b) => a.used.length - b.used.length || placed(b) - placed(a))
+      .sort((a, b) => a.linearizedUnknowns.length - b.linearizedUnknowns.length || placed(b) - placed(a))
       .slice(0, this.#pass.configurationsMax);
   }
 
@@ -205,71 +216,74 @@ class RegisterSearch {
    * Tries every sequence of writes after `from` until the target is linearized. `isUnobserved` means that the last
    * write is only useful if an operation observes it, and none has yet.
    */
-  #extend(from: Configuration, unseen: boolean, expansion: Expansion): void {
+  #extend(from: Configuration, isUnobserved: boolean, expansion: Expansion): void {
     const { target, seen } = expansion;
     if (seen.size > this.#statesMax) return;
-    const key = `${unseen ? '!' : ''}${configurationKey(from)}`;
+    const key = `${isUnobserved ? '!' : ''}${configurationKey(from)}`;
     if (seen.has(key)) return;
     seen.add(key);
     for (const at of this.#writes) {
-      if (at !== target && !from.written.includes(at)) this.#place(from, at, unseen, expansion);
+      if (at !== target && !from.linearizedWrites.includes(at))
+        this.#tryWrite(from, at, isUnobserved, expansion);
     }
-    const tried = new Set<string>();
+    const triedSignatures = new Set<string>();
     for (const at of expansion.unknowns ? this.#unknowns : []) {
       const { signature } = this.#node(at);
       // Of several equivalent unknown writes, try only the earliest.
-      if (tried.has(signature) || from.used.includes(at)) continue;
-      tried.add(signature);
-      this.#place(from, at, unseen, expansion);
+      if (triedSignatures.has(signature) || from.linearizedUnknowns.includes(at)) continue;
+      triedSignatures.add(signature);
+      this.#tryWrite(from, at, isUnobserved, expansion);
     }
     if (this.#node(target).value < 0) return;
-    const last = this.#apply(from, target, unseen);
+    const last = this.#apply(from, target, isUnobserved);
     if (last === null) return;
-    const done = withoutNumber(last.next, target);
+    const done = afterReturn(last.next, target);
     assert(done !== null, 'a write that was linearized is missing from its configuration');
     expansion.found.push(done);
   }
 
-  #place(from: Configuration, at: number, unseen: boolean, expansion: Expansion): void {
-    const applied = this.#apply(from, at, unseen);
+  #tryWrite(from: Configuration, at: number, isUnobserved: boolean, expansion: Expansion): void {
+    const applied = this.#apply(from, at, isUnobserved);
     if (applied === null) return;
     const node = this.#node(at);
-    const stillUnseen = (node.type === 'write' || node.unknown) && !applied.wasSeen;
-    const placed = withoutNumber(applied.next, expansion.target);
+    const isStillUnobserved = (node.type === 'write' || node.unknown) && !applied.wasObserved;
+    const placed = afterReturn(applied.next, expansion.target);
     // If the target is linearized now, its expected value has appeared or this write has covered it. A covered target
     // may also be linearized later, so the search continues.
-    if (placed !== null && !stillUnseen) expansion.found.push(placed);
-    if (placed !== null && !applied.next.covered.includes(expansion.target)) return;
-    this.#extend(applied.next, stillUnseen, expansion);
+    if (placed !== null && !isStillUnobserved) expansion.found.push(placed);
+    if (placed !== null && !applied.next.coveredWrites.includes(expansion.target)) return;
+    this.#extend(applied.next, isStillUnobserved, expansion);
   }
 
   /** Returns the configuration after one more write, or null if the write is not allowed here. */
   #apply(
     from: Configuration,
     at: number,
-    unseen: boolean,
-  ): { readonly next: Configuration; readonly wasSeen: boolean } | null {
+    isUnobserved: boolean,
+  ): { readonly next: Configuration; readonly wasObserved: boolean } | null {
     const node = this.#node(at);
-    const blind = node.type === 'write';
-    if (blind ? unseen : node.expect !== from.value) return null;
-    let looked = from.looked;
+    const isBlind = node.type === 'write';
+    if (isBlind ? isUnobserved : node.expect !== from.value) return null;
+    let linearizedReads = from.linearizedReads;
     for (const read of this.#reads) {
-      if (fits(this.#node(read), node.value) && !looked.includes(read)) looked = withNumber(looked, read);
+      if (readMatches(this.#node(read), node.value) && !linearizedReads.includes(read))
+        linearizedReads = withIndex(linearizedReads, read);
     }
-    let covered = from.covered;
+    let coveredWrites = from.coveredWrites;
     // A swap observes the previous value, so it cannot cover another write.
-    for (const write of blind ? this.#writes : []) {
+    for (const write of isBlind ? this.#writes : []) {
       if (write === at || this.#node(write).type !== 'write') continue;
-      if (!from.written.includes(write) && !covered.includes(write)) covered = withNumber(covered, write);
+      if (!from.linearizedWrites.includes(write) && !coveredWrites.includes(write))
+        coveredWrites = withIndex(coveredWrites, write);
     }
     const next: Configuration = {
       value: node.value,
-      looked,
-      written: node.unknown ? from.written : withNumber(from.written, at),
-      covered: covered.includes(at) ? covered.filter((each) => each !== at) : covered,
-      used: node.unknown ? withNumber(from.used, at) : from.used,
+      linearizedReads,
+      linearizedWrites: node.unknown ? from.linearizedWrites : withIndex(from.linearizedWrites, at),
+      coveredWrites: coveredWrites.includes(at) ? coveredWrites.filter((each) => each !== at) : coveredWrites,
+      linearizedUnknowns: node.unknown ? withIndex(from.linearizedUnknowns, at) : from.linearizedUnknowns,
     };
-    return { next, wasSeen: looked !== from.looked };
+    return { next, wasObserved: linearizedReads !== from.linearizedReads };
   }
 
   #node(at: number): Node {
@@ -277,33 +291,39 @@ class RegisterSearch {
   }
 }
 
-function fits({ type, expect }: Node, value: number): boolean {
+function readMatches({ type, expect }: Node, value: number): boolean {
   return type === 'read' ? expect === value : expect !== value;
 }
 
-function withNumber(numbers: readonly number[], number: number): readonly number[] {
+function withIndex(numbers: readonly number[], number: number): readonly number[] {
   const at = numbers.findIndex((each) => each > number);
   return at < 0 ? [...numbers, number] : [...numbers.slice(0, at), number, ...numbers.slice(at)];
 }
 
 /** Returns the configuration after `at` has returned, or null if `at` is not linearized yet. */
-function withoutNumber(configuration: Configuration, at: number): Configuration | null {
-  for (const name of ['looked', 'written', 'covered'] as const) {
+function afterReturn(configuration: Configuration, at: number): Configuration | null {
+  for (const name of ['linearizedReads', 'linearizedWrites', 'coveredWrites'] as const) {
     const numbers = configuration[name];
     if (numbers.includes(at)) return { ...configuration, [name]: numbers.filter((each) => each !== at) };
   }
   return null;
 }
 
-function configurationKey({ value, looked, written, covered, used }: Configuration): string {
-  return `${value}|${written.join()}|${looked.join()}|${covered.join()}|${used.join()}`;
+function configurationKey({
+  value,
+  linearizedReads,
+  linearizedWrites,
+  coveredWrites,
+  linearizedUnknowns,
+}: Configuration): string {
+  return `${value}|${linearizedWrites.join()}|${linearizedReads.join()}|${coveredWrites.join()}|${linearizedUnknowns.join()}`;
 }
 
 /**
  * A configuration is compared with at most this many others of the same value. Beyond that, pruning costs more than it
  * saves.
  */
-const COMPARED_MAX = 128;
+const SUBSUMPTION_COMPARISONS_MAX = 128;
 
 /** Drops duplicate and subsumed configurations. */
 function removeSubsumed(configurations: readonly Configuration[]): Configuration[] {
@@ -311,10 +331,10 @@ function removeSubsumed(configurations: readonly Configuration[]): Configuration
   const unique = new Map(configurations.map((each) => [configurationKey(each), each]));
   const groups = new Map<string, Configuration[]>();
   for (const each of unique.values()) {
-    const key = `${each.value}|${each.written.join()}`;
+    const key = `${each.value}|${each.linearizedWrites.join()}`;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [each]);
-    else if (group.length >= COMPARED_MAX) group.push(each);
+    else if (group.length >= SUBSUMPTION_COMPARISONS_MAX) group.push(each);
     else if (!group.some((other) => subsumes(other, each))) {
       const prune = group.filter((other) => !subsumes(each, other));
       prune.push(each);
@@ -326,9 +346,9 @@ function removeSubsumed(configurations: readonly Configuration[]): Configuration
 
 function subsumes(strong: Configuration, weak: Configuration): boolean {
   return (
-    includesAll(strong.looked, weak.looked) &&
-    includesAll(strong.covered, weak.covered) &&
-    includesAll(weak.used, strong.used)
+    includesAll(strong.linearizedReads, weak.linearizedReads) &&
+    includesAll(strong.coveredWrites, weak.coveredWrites) &&
+    includesAll(weak.linearizedUnknowns, strong.linearizedUnknowns)
   );
 }
 

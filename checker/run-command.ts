@@ -23,7 +23,7 @@ import {
   verdictJson,
 } from './index.ts';
 
-const EXITS = { linearizable: EXIT.fine, 'not-linearizable': EXIT.no, unknown: EXIT.unknown } as const;
+const EXIT_CODES = { linearizable: EXIT.fine, 'not-linearizable': EXIT.no, unknown: EXIT.unknown } as const;
 
 /** How long the check runs before it yields to the event loop, for Ctrl-C and the progress line. */
 const YIELD_INTERVAL_MS = 50;
@@ -34,9 +34,9 @@ export async function check(context: Context): Promise<number> {
   const history = await readFile(context, name);
   const timeoutMs = settings.number('timeout') ?? CHECK_TIMEOUT_MS;
   const verdict = await checkWithProgress(context, history, timeoutMs);
-  const page = settings.text('html');
-  if (page !== null) {
-    const path = fromFolder(folder, page);
+  const htmlFile = settings.text('html');
+  if (htmlFile !== null) {
+    const path = fromFolder(folder, htmlFile);
     try {
       await writeFile(path, drawing(verdict, name === '-' ? 'stdin' : basename(name)));
     } catch (error) {
@@ -53,7 +53,7 @@ export async function check(context: Context): Promise<number> {
       `Not checked yet: ${history.unsettled} ${operations} at the end, because the history lacks concurrent operations that were still in flight.`,
     );
   }
-  return EXITS[verdict.verdict];
+  return EXIT_CODES[verdict.verdict];
 }
 
 async function readFile(context: Context, name: string): Promise<History> {
@@ -81,23 +81,23 @@ async function readFile(context: Context, name: string): Promise<History> {
 async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): Promise<void> {
   // TextDecoder strips the byte order mark that Windows editors add.
   const decoder = new TextDecoder('utf-8', { fatal: true });
-  let rest = '';
+  let partialLine = '';
   let lines = 0;
   for await (const part of stream) {
-    const pieces = (rest + decoder.decode(part as Buffer, { stream: true })).split('\n');
-    rest = pieces.pop() as string;
-    lines += pieces.length;
-    for (const line of pieces) if (!reader.add(line)) return;
-    if (rest.length > HISTORY_LINE_CHARACTERS_MAX) {
+    const completeLines = (partialLine + decoder.decode(part as Buffer, { stream: true })).split('\n');
+    partialLine = completeLines.pop() as string;
+    lines += completeLines.length;
+    for (const line of completeLines) if (!reader.add(line)) return;
+    if (partialLine.length > HISTORY_LINE_CHARACTERS_MAX) {
       throw new HistoryError(
         lines + 1,
         `is longer than ${HISTORY_LINE_CHARACTERS_MAX} characters: is this a history?`,
       );
     }
   }
-  if (rest === '') return;
+  if (partialLine === '') return;
   try {
-    JSON.parse(rest);
+    JSON.parse(partialLine);
   } catch {
     // This history records its in-flight operations, so it is consistent without the partial last line.
     if (reader.recordsInFlight) return;
@@ -106,7 +106,7 @@ async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): 
       'is incomplete. Is the history still being written? Stop the writer first: missing operations would look like a violation',
     );
   }
-  reader.add(rest);
+  reader.add(partialLine);
 }
 
 async function checkWithProgress(context: Context, history: History, timeoutMs: number): Promise<Verdict> {

@@ -7,7 +7,7 @@
  *     ✗      3  get → "a"     7 ms     8 ms                    ├─┤
  */
 
-import { formatSpan, label } from './describe.ts';
+import { formatSpan, operationLabel } from './describe.ts';
 import { compareByInvocation, type Finding } from './findings.ts';
 import type { LostHold, Operation } from './history.ts';
 
@@ -37,7 +37,7 @@ export function timelineRows({ operations, lost, impossible }: Finding): {
   const end = Math.max(...starts, ...completions) - start;
   const row = (each: Operation): Row => ({
     client: each.client,
-    text: label(each),
+    text: operationLabel(each),
     from: each.invoke - start,
     to: Number.isFinite(each.complete) ? each.complete - start : null,
     impossible: each === impossible,
@@ -66,8 +66,8 @@ export function timeline(finding: Finding, emphasize: (text: string) => string =
     formatSpan(row.from),
     row.to === null ? '?' : formatSpan(row.to),
   ]);
-  const head = [' ', 'client', 'operation', 'from', 'to'];
-  const widths = head.map((title, column) =>
+  const headings = [' ', 'client', 'operation', 'from', 'to'];
+  const widths = headings.map((title, column) =>
     Math.max(title.length, ...cells.map((row) => (row[column] as string).length)),
   );
   const line = (row: readonly string[], bar: string): string => {
@@ -77,7 +77,7 @@ export function timeline(finding: Finding, emphasize: (text: string) => string =
     return `  ${padded.join('  ')}  ${bar}`.trimEnd();
   };
   return [
-    line(head, ''),
+    line(headings, ''),
     ...rows.map((row, index) => {
       const text = line(cells[index] as string[], bar(row, end));
       return row.impossible ? emphasize(text) : text;

@@ -9,12 +9,12 @@ import type { Remote } from '../transport/interface.ts';
 import { MESSAGE_FAMILIES } from '../wire/client-codec.ts';
 
 /**
- * One turn of the event loop processes client requests for this long, but at least REQUESTS_MIN and at most
- * REQUESTS_MAX of them.
+ * One turn of the event loop processes client requests for this long, but at least TURN_REQUESTS_MIN and at most
+ * TURN_REQUESTS_MAX of them.
  */
-const REQUESTS_MS_MAX = 10;
-const REQUESTS_MIN = 16;
-const REQUESTS_MAX = 512;
+const TURN_MS_MAX = 10;
+const TURN_REQUESTS_MIN = 16;
+const TURN_REQUESTS_MAX = 512;
 
 export interface InboxMessage {
   readonly remote: Remote;
@@ -29,10 +29,10 @@ class Queue {
     return this.#waiting.length === 0;
   }
 
-  add(arrived: InboxMessage): boolean {
-    const { length } = arrived.message;
+  add(received: InboxMessage): boolean {
+    const { length } = received.message;
     if (this.#waiting.length >= INBOX_MESSAGES_MAX || this.#bytes + length > INBOX_BYTES_MAX) return false;
-    this.#waiting.push(arrived);
+    this.#waiting.push(received);
     this.#bytes += length;
     return true;
   }
@@ -60,9 +60,9 @@ export class Inbox {
   }
 
   /** Returns false and drops the message if its queue is full. */
-  add(arrived: InboxMessage): boolean {
-    const isRequest = arrived.message[0] === MESSAGE_FAMILIES.clientRequest;
-    return (isRequest ? this.#clients : this.#peers).add(arrived);
+  add(received: InboxMessage): boolean {
+    const isRequest = received.message[0] === MESSAGE_FAMILIES.clientRequest;
+    return (isRequest ? this.#clients : this.#peers).add(received);
   }
 
   /** Removes and returns all peer messages. */
@@ -72,10 +72,10 @@ export class Inbox {
 
   /** Yields client requests, oldest first, until the limits of one turn are reached. */
   *takeRequests(): Generator<InboxMessage> {
-    const until = this.#clock.now() + REQUESTS_MS_MAX;
-    for (let count = 0; count < REQUESTS_MAX && !this.#clients.isEmpty; count += REQUESTS_MIN) {
-      yield* this.#clients.take(REQUESTS_MIN);
-      if (this.#clock.now() >= until) return;
+    const deadline = this.#clock.now() + TURN_MS_MAX;
+    for (let count = 0; count < TURN_REQUESTS_MAX && !this.#clients.isEmpty; count += TURN_REQUESTS_MIN) {
+      yield* this.#clients.take(TURN_REQUESTS_MIN);
+      if (this.#clock.now() >= deadline) return;
     }
   }
 }

@@ -15,8 +15,8 @@ import type { Clock, Timer } from '../base/ports.ts';
  * The real clock is sampled at least this often. Of the time between two samples, anything beyond SAMPLE_GAP_MS_MAX
  * counts as a pause.
  */
-const CHECK_EVERY_MS = 100;
-const COUNTED_MS_MAX = 2 * CHECK_EVERY_MS;
+const SAMPLE_INTERVAL_MS = 100;
+const SAMPLE_GAP_MS_MAX = 2 * SAMPLE_INTERVAL_MS;
 /** After a pause of this length, clients have backed off beyond the retry interval that they announced. */
 const LONG_PAUSE_MS_MIN = 1_000;
 /** How many recent pauses the clock remembers for `since`. */
@@ -34,7 +34,7 @@ export class PauseAwareClock implements Clock {
     this.#clock = clock;
     this.#sampledAt = clock.now();
     const poll = (): Timer =>
-      clock.after(CHECK_EVERY_MS, () => {
+      clock.after(SAMPLE_INTERVAL_MS, () => {
         this.now();
         this.#timer = poll();
       });
@@ -43,7 +43,7 @@ export class PauseAwareClock implements Clock {
 
   now(): number {
     const now = this.#clock.now();
-    const pausedMs = now - this.#sampledAt - COUNTED_MS_MAX;
+    const pausedMs = now - this.#sampledAt - SAMPLE_GAP_MS_MAX;
     this.#sampledAt = now;
     if (pausedMs > 0) {
       this.#pausedMs += pausedMs;
@@ -56,9 +56,9 @@ export class PauseAwareClock implements Clock {
   /** The milliseconds that have passed on this clock since `realTime`, a recent time on the real clock. */
   since(realTime: number): number {
     this.now();
-    let passedMs = this.#sampledAt - realTime;
-    for (const { from, until } of this.#pauses) passedMs -= Math.max(0, until - Math.max(from, realTime));
-    return passedMs;
+    let elapsedMs = this.#sampledAt - realTime;
+    for (const { from, until } of this.#pauses) elapsedMs -= Math.max(0, until - Math.max(from, realTime));
+    return elapsedMs;
   }
 
   /** When the last long pause ended, on this clock; -Infinity if there was none. */
@@ -67,12 +67,12 @@ export class PauseAwareClock implements Clock {
   }
 
   after(delayMs: number, callback: () => void): Timer {
-    const due = this.now() + delayMs;
+    const dueAt = this.now() + delayMs;
     const poll = (): void => {
-      const leftMs = due - this.now();
+      const remainingMs = dueAt - this.now();
       // A remainder below a microsecond is a rounding error. On a simulated clock, waiting for it would never end.
-      if (leftMs < 1e-3) callback();
-      else timer = this.#clock.after(Math.max(1, leftMs), poll);
+      if (remainingMs < 1e-3) callback();
+      else timer = this.#clock.after(Math.max(1, remainingMs), poll);
     };
     let timer = this.#clock.after(delayMs, poll);
     return { cancel: () => timer.cancel() };

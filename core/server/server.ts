@@ -118,9 +118,9 @@ export class Server implements EventLoop, StatusSource {
       leaderChanges: serving.leaderChanges,
       stopping: isStopping,
       loopLagMs: lagMs,
-      numbers: [
-        ...this.#telemetry.numbers(),
-        ...peers.numbers(),
+      samples: [
+        ...this.#telemetry.metrics(),
+        ...peers.metrics(),
         ['cluster_version', raft.configuration.version],
         ['cluster_version_max', raft.versionMax],
         ...(processMetrics?.() ?? []),

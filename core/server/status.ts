@@ -7,7 +7,7 @@ import type { Storage } from '../storage/interface.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { MemberStatus, ServerStatus } from '../wire/client-messages.ts';
 import type { Counters } from './counters.ts';
-import { histogramNumbers, type MetricSample } from './telemetry.ts';
+import { histogramMetrics, type MetricSample } from './telemetry.ts';
 
 /** A member that has not replied for this long is reported as unreachable. */
 const REACHABLE_MS = 1_000;
@@ -31,7 +31,7 @@ export interface StatusInput {
   readonly stopping: boolean;
   readonly loopLagMs: number;
   /** Metrics from the server's other components. */
-  readonly numbers: readonly MetricSample[];
+  readonly samples: readonly MetricSample[];
 }
 
 /** The upper bounds of the storage's fsync latency histogram (`syncBuckets`). Its last bucket is unbounded. */
@@ -51,9 +51,9 @@ function health(input: StatusInput): string {
 function metrics(input: StatusInput): { name: string; value: number }[] {
   const { storage, endpoint, machine, raft } = input;
   const { syncBuckets: counts, syncMsSum: sum } = storage.counters;
-  const numbers: MetricSample[] = [
-    ...input.numbers,
-    ...histogramNumbers('fsync_ms', SYNC_BOUNDS_MS, { counts, sum }),
+  const samples: MetricSample[] = [
+    ...input.samples,
+    ...histogramMetrics('fsync_ms', SYNC_BOUNDS_MS, { counts, sum }),
     ['loop_lag_ms', input.loopLagMs],
     ['disk_stalled_ms', storage.stalledMs],
     ['disk_space_state', SPACE_STATES.indexOf(storage.space)],
@@ -90,13 +90,13 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
   ];
   // Reported as metrics because older clients could not decode a new status field.
   for (const { table, used, limit } of machine.usage)
-    numbers.push([`table_used.${table}`, used], [`table_limit.${table}`, limit]);
+    samples.push([`table_used.${table}`, used], [`table_limit.${table}`, limit]);
   for (const [reason, count] of Object.entries(endpoint.counters.refused))
-    numbers.push([`datagrams_refused.${reason}`, count]);
+    samples.push([`datagrams_refused.${reason}`, count]);
   for (const [reason, count] of Object.entries(endpoint.counters.dropped))
-    numbers.push([`messages_dropped.${reason}`, count]);
-  for (const { name, value } of input.counters.entries()) numbers.push([name, value]);
-  return numbers.map(([name, value]) => ({ name, value }));
+    samples.push([`messages_dropped.${reason}`, count]);
+  for (const { name, value } of input.counters.entries()) samples.push([name, value]);
+  return samples.map(([name, value]) => ({ name, value }));
 }
 
 /** A leader knows the progress of every member. A follower knows only its own, and which member is the leader. */

@@ -14,7 +14,7 @@ const ELECTION_BOUNDS_MS = [100, 200, 300, 500, 750, 1_000, 1_500, 2_000, 5_000,
  * Returns `NAME.le.BOUND` for each bound, cumulative, then `NAME.count` and `NAME.sum`. `counts` has one item more than
  * `bounds`, for the values above all bounds.
  */
-export function histogramNumbers(
+export function histogramMetrics(
   name: string,
   bounds: readonly number[],
   histogram: { readonly counts: readonly number[]; readonly sum: number },
@@ -39,14 +39,14 @@ class Histogram {
   }
 
   add(value: number): void {
-    const found = this.#bounds.findIndex((bound) => value <= bound);
-    const at = found < 0 ? this.#bounds.length : found;
+    const bucketIndex = this.#bounds.findIndex((bound) => value <= bound);
+    const at = bucketIndex < 0 ? this.#bounds.length : bucketIndex;
     this.#counts[at] = (this.#counts[at] ?? 0) + 1;
     this.#sum += value;
   }
 
-  numbers(name: string): MetricSample[] {
-    return histogramNumbers(name, this.#bounds, { counts: this.#counts, sum: this.#sum });
+  metrics(name: string): MetricSample[] {
+    return histogramMetrics(name, this.#bounds, { counts: this.#counts, sum: this.#sum });
   }
 }
 
@@ -83,13 +83,13 @@ export class Telemetry {
   }
 
   /** Counts in-flight proposals as lost, although the next leader may still commit them. */
-  deposed(): void {
+  recordLeadershipLoss(): void {
     this.#lost += this.#inFlight;
     this.#inFlight = 0;
   }
 
   /** Called whenever the leader may have changed. */
-  leader(isKnown: boolean): void {
+  recordLeaderKnown(isKnown: boolean): void {
     if (!isKnown) {
       this.#leaderlessSince ??= this.#clock.now();
       return;
@@ -99,10 +99,10 @@ export class Telemetry {
     this.#leaderlessSince = null;
   }
 
-  numbers(): MetricSample[] {
+  metrics(): MetricSample[] {
     return [
-      ...this.#requests.numbers('request_ms'),
-      ...this.#elections.numbers('election_ms'),
+      ...this.#requests.metrics('request_ms'),
+      ...this.#elections.metrics('election_ms'),
       ['proposals.committed', this.#committed],
       ['proposals.refused', this.#refused],
       ['proposals.lost', this.#lost],

@@ -142,7 +142,7 @@ function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlyS
   const sessions = new Set(image.sessions.map(({ session }) => session));
   const tokens = new Set<number>();
   const positions = new Set<number>();
-  const perSession = new Map<number, number>();
+  const countsBySession = new Map<number, number>();
   let previous = '';
   const check = (lock: LockImage): void => {
     assert(lock.lock > previous, () => `lock ${lock.lock} is out of order`);
@@ -156,7 +156,7 @@ function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlyS
         () => `token ${grant.token} is not below the next fencing token, ${image.nextToken}`,
       );
       tokens.add(grant.token);
-      perSession.set(grant.session, (perSession.get(grant.session) ?? 0) + 1);
+      countsBySession.set(grant.session, (countsBySession.get(grant.session) ?? 0) + 1);
     }
     for (const waiter of lock.waiters) {
       const request = `${waiter.session}/${waiter.sequence}`;
@@ -167,12 +167,12 @@ function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlyS
         () => `queue position ${waiter.place} is above the last applied index`,
       );
       positions.add(waiter.place);
-      perSession.set(waiter.session, (perSession.get(waiter.session) ?? 0) + 1);
+      countsBySession.set(waiter.session, (countsBySession.get(waiter.session) ?? 0) + 1);
     }
   };
   yield* each(image.locks, check, WEIGHTS.lock);
   assert(pending.size === 0, () => `request ${[...pending][0]} is pending but has no waiter`);
-  for (const [session, count] of perSession) {
+  for (const [session, count] of countsBySession) {
     assert(count <= GRANTS_PER_SESSION_MAX, () => `session ${session} has too many grants and waiters`);
   }
   return tokens;
@@ -197,7 +197,7 @@ function checkLock(lock: LockImage): void {
       () => `lock ${lock.lock} has a waiter that could be granted`,
     );
   }
-  if (lock.grants.length + lock.waiters.length > 1) checkHoldersDiffer(lock);
+  if (lock.grants.length + lock.waiters.length > 1) checkHoldersUnique(lock);
   let previous = 0;
   for (const { token, depth } of lock.grants) {
     assert(token > previous, () => `token ${token} of ${lock.lock} is out of order`);
@@ -211,7 +211,7 @@ function checkLock(lock: LockImage): void {
   }
 }
 
-function checkHoldersDiffer({ lock, grants, waiters }: LockImage): void {
+function checkHoldersUnique({ lock, grants, waiters }: LockImage): void {
   const keys = new Set<HolderKey>();
   for (const holder of [...grants, ...waiters]) {
     assert(

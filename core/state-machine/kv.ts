@@ -36,7 +36,7 @@ export class Kv {
   /** The change of revision r is at position r modulo KV_CHANGES_KEPT. */
   readonly #changes: (KvChange | undefined)[] = [];
   /** The revision of the oldest change in the history. */
-  #oldest = 1;
+  #oldestRevision = 1;
   #changesBytes = 0;
   #bytes = 0;
   /** Ephemeral keys by the fencing token of their grant, and the reverse index. */
@@ -97,7 +97,7 @@ export class Kv {
    * which the client resumes. Returns 'trimmed' if some of these changes were compacted.
    */
   changesSince(revision: number, prefix: string): { changes: KvChange[]; revision: number } | 'trimmed' {
-    if (revision + 1 < this.#oldest) return 'trimmed';
+    if (revision + 1 < this.#oldestRevision) return 'trimmed';
     const changes: KvChange[] = [];
     let sizeBytes = 0;
     for (let cursor = revision + 1; cursor <= this.#revision; cursor++) {
@@ -185,7 +185,7 @@ export class Kv {
     // This blocks the event loop, so it copies the key list in one call, which is faster than iterating.
     const entries = this.#keys.list().map((key) => this.#entries.get(key) as KvEntryImage);
     const changes: KvChange[] = [];
-    for (let cursor = this.#oldest; cursor <= this.#revision; cursor++) {
+    for (let cursor = this.#oldestRevision; cursor <= this.#revision; cursor++) {
       changes.push(this.#changes[cursor % KV_CHANGES_KEPT] as KvChange);
     }
     const ephemeralKeys = Array.from(this.#tokenByKey, ([key, token]) => ({ key, token }));
@@ -205,7 +205,7 @@ export class Kv {
     readonly ephemeralKeys: readonly EphemeralKeyImage[];
   }): void {
     this.#revision = revision;
-    this.#oldest = revision - changes.length + 1;
+    this.#oldestRevision = revision - changes.length + 1;
     for (const entry of entries) {
       this.#entries.set(entry.key, entry);
       this.#keys.add(entry.key);
@@ -222,7 +222,7 @@ export class Kv {
     assert(this.#revision < COUNTER_MAX, 'revision counter exhausted');
     this.#unbind(key);
     const change = { key, value, revision: ++this.#revision };
-    if (change.revision - this.#oldest >= KV_CHANGES_KEPT) this.#dropOldestChange();
+    if (change.revision - this.#oldestRevision >= KV_CHANGES_KEPT) this.#dropOldestChange();
     this.#changes[change.revision % KV_CHANGES_KEPT] = change;
     this.#changesBytes += utf8Bytes(value ?? '');
     while (this.#changesBytes > KV_CHANGES_BYTES_MAX) this.#dropOldestChange();
@@ -237,9 +237,9 @@ export class Kv {
   }
 
   #dropOldestChange(): void {
-    const cursor = this.#oldest % KV_CHANGES_KEPT;
+    const cursor = this.#oldestRevision % KV_CHANGES_KEPT;
     this.#changesBytes -= utf8Bytes(this.#changes[cursor]?.value ?? '');
     this.#changes[cursor] = undefined;
-    this.#oldest += 1;
+    this.#oldestRevision += 1;
   }
 }

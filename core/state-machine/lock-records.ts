@@ -20,33 +20,38 @@ export interface WaiterRecord extends Waiter {
  * take more memory than the rest of the lock.
  */
 export class Grants {
-  #only: Mutable<Grant> | null = null;
-  #several: ChurnMap<HolderKey, Mutable<Grant>> | null = null;
+  #singleGrant: Mutable<Grant> | null = null;
+  #grantsByHolder: ChurnMap<HolderKey, Mutable<Grant>> | null = null;
 
   get size(): number {
-    return this.#several?.size ?? (this.#only === null ? 0 : 1);
+    return this.#grantsByHolder?.size ?? (this.#singleGrant === null ? 0 : 1);
   }
 
   get(key: HolderKey): Mutable<Grant> | undefined {
-    return this.#only !== null && holderKey(this.#only) === key ? this.#only : this.#several?.get(key);
+    return this.#singleGrant !== null && holderKey(this.#singleGrant) === key
+      ? this.#singleGrant
+      : this.#grantsByHolder?.get(key);
   }
 
   add(grant: Mutable<Grant>): void {
-    if (this.#only !== null)
-      this.#several = new ChurnMap<HolderKey, Mutable<Grant>>().set(holderKey(this.#only), this.#only);
-    this.#only = this.#several === null ? grant : null;
-    this.#several?.set(holderKey(grant), grant);
+    if (this.#singleGrant !== null)
+      this.#grantsByHolder = new ChurnMap<HolderKey, Mutable<Grant>>().set(
+        holderKey(this.#singleGrant),
+        this.#singleGrant,
+      );
+    this.#singleGrant = this.#grantsByHolder === null ? grant : null;
+    this.#grantsByHolder?.set(holderKey(grant), grant);
   }
 
   delete(key: HolderKey): boolean {
-    if (this.#several !== null) return this.#several.delete(key);
+    if (this.#grantsByHolder !== null) return this.#grantsByHolder.delete(key);
     if (this.get(key) === undefined) return false;
-    this.#only = null;
+    this.#singleGrant = null;
     return true;
   }
 
   values(): Iterable<Mutable<Grant>> {
-    return this.#several?.values() ?? (this.#only === null ? [] : [this.#only]);
+    return this.#grantsByHolder?.values() ?? (this.#singleGrant === null ? [] : [this.#singleGrant]);
   }
 }
 

@@ -91,8 +91,8 @@ export class Locks {
     const sharing = toSharingMode(operation);
     const lock = this.#locks.get(name);
     const key = holderKey({ session, owner });
-    const held = lock?.grants.get(key);
-    if (held !== undefined) return reenter(held, mode, draft);
+    const existingGrant = lock?.grants.get(key);
+    if (existingGrant !== undefined) return reenter(existingGrant, mode, draft);
     if (lock?.waiters.has(key)) return refused(CODES.badRequest, 'already-waiting');
     const isGrantable = lock === undefined || (lock.head === null && isCompatible(lock, sharing));
     if (!isGrantable && !operation.wait) {
@@ -186,14 +186,14 @@ export class Locks {
     unresponsive: UnresponsiveByLock,
     draft: EffectsDraft,
   ): void {
-    const touched = new Set<LockRecord>();
+    const affectedLocks = new Set<LockRecord>();
     for (const { lock, token } of grants) {
       const grant = this.#byToken.get(token);
       if (grant === undefined || grant.lock !== lock) continue;
-      touched.add(this.#locks.get(lock) as LockRecord);
+      affectedLocks.add(this.#locks.get(lock) as LockRecord);
       this.#end(grant, 'expired', draft);
     }
-    for (const lock of touched) this.#handOver(lock, unresponsive, draft);
+    for (const lock of affectedLocks) this.#handOver(lock, unresponsive, draft);
   }
 
   /**
@@ -211,18 +211,18 @@ export class Locks {
   endSession(session: number, unresponsive: UnresponsiveByLock, draft: EffectsDraft): void {
     const sessionRecord = this.#bySession.get(session);
     if (sessionRecord === undefined) return;
-    const touched = new Set<LockRecord>();
+    const affectedLocks = new Set<LockRecord>();
     for (const grant of [...sessionRecord.grants]) {
-      touched.add(this.#locks.get(grant.lock) as LockRecord);
+      affectedLocks.add(this.#locks.get(grant.lock) as LockRecord);
       this.#end(grant, 'session-ended', draft);
     }
     for (const waiter of [...sessionRecord.waiters]) {
       const lock = this.#locks.get(waiter.lock) as LockRecord;
-      touched.add(lock);
+      affectedLocks.add(lock);
       this.#dequeue(lock, waiter, draft);
       completeWaiter(waiter, refused(CODES.sessionEnded, 'session-unknown'), draft);
     }
-    for (const lock of touched) this.#handOver(lock, unresponsive, draft);
+    for (const lock of affectedLocks) this.#handOver(lock, unresponsive, draft);
   }
 
   /** Returns the current grant with this token, or null. */

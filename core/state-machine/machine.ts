@@ -413,9 +413,11 @@ export class Machine {
     if (this.#sessions.requestState(session, request).type !== 'unseen') return;
     this.#sessions.begin(session, request);
     draft.executed = true;
-    const malformed = validateOperation(request.operation);
+    const invalidReason = validateOperation(request.operation);
     const answer =
-      malformed === null ? this.#execute(request, index, draft) : refused(CODES.badRequest, malformed);
+      invalidReason === null
+        ? this.#execute(request, index, draft)
+        : refused(CODES.badRequest, invalidReason);
     if (answer !== null) draft.answers.push({ session, sequence, answer });
   }
 
@@ -472,8 +474,8 @@ export class Machine {
       draft.answers.push({ session, sequence, answer });
       return answer;
     }
-    const waits = state.type === 'pending' && this.#locks.isWaiting(lock, { session, owner }, sequence);
-    if (!waits) return refused(CODES.badRequest, 'malformed');
+    const isWaiting = state.type === 'pending' && this.#locks.isWaiting(lock, { session, owner }, sequence);
+    if (!isWaiting) return refused(CODES.badRequest, 'malformed');
     this.#locks.cancel(lock, { session, owner }, unresponsive, draft);
     return refused(CODES.notHolder, 'wait-cancelled');
   }

@@ -48,8 +48,8 @@ export class RequestTable implements RequestDeduplicator {
     if (sequence < (entry?.sequence ?? 1)) return { type: 'below' };
     if (entry?.sequence === sequence)
       return entry.answer === null ? { type: 'pending' } : { type: 'answered', answer: entry.answer };
-    const isTaken = entry?.answer === null || this.#pending.has(sequence);
-    return { type: isTaken ? 'above' : 'unseen' };
+    const isInUse = entry?.answer === null || this.#pending.has(sequence);
+    return { type: isInUse ? 'above' : 'unseen' };
   }
 
   begin({ sequence, slot = 0 }: RequestNumber): void {

@@ -28,13 +28,13 @@ export class RequestWindow implements RequestDeduplicator {
   /** By request number. Null: the request is pending. */
   readonly #requests = new ChurnMap<number, OperationResult | null>();
   /** How many requests are pending. Usually none is, since only a request that waits for a lock stays pending. */
-  #pending = 0;
+  #pendingCount = 0;
 
   constructor(answeredBelow = 1, requests: readonly StoredRequest[] = []) {
     this.#answeredBelow = answeredBelow;
     for (const { sequence, answer } of requests) {
       this.#requests.set(sequence, answer);
-      if (answer === null) this.#pending += 1;
+      if (answer === null) this.#pendingCount += 1;
     }
   }
 
@@ -55,14 +55,14 @@ export class RequestWindow implements RequestDeduplicator {
     }
     assert(!this.#requests.has(sequence), () => `request ${sequence} started twice`);
     this.#requests.set(sequence, null);
-    this.#pending += 1;
+    this.#pendingCount += 1;
     assert(this.#requests.size <= SESSION_WINDOW, 'a session stores more requests than fit in its window');
   }
 
   settle(sequence: number, answer: OperationResult): void {
     assert(this.#requests.get(sequence) === null, () => `request ${sequence} completed twice`);
     this.#requests.set(sequence, answer);
-    this.#pending -= 1;
+    this.#pendingCount -= 1;
   }
 
   image(): { answeredBelow: number; requests: StoredRequest[] } {
@@ -78,7 +78,7 @@ export class RequestWindow implements RequestDeduplicator {
    */
   #floor(answeredBelow: number): number {
     if (answeredBelow <= this.#answeredBelow) return this.#answeredBelow;
-    if (this.#pending === 0) return answeredBelow;
+    if (this.#pendingCount === 0) return answeredBelow;
     let floor = answeredBelow;
     for (const [sequence, answer] of this.#requests) {
       if (answer === null && sequence < floor) floor = sequence;

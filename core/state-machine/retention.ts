@@ -82,8 +82,8 @@ export class RetentionTable {
   agedBefore(log: string, timeMs: number): number {
     const current = this.#byLog.get(log);
     if (current?.keep.ageMs === undefined) return 0;
-    const limitMs = timeMs - current.keep.ageMs;
-    return [...current.marks, current.newest].findLast((mark) => mark.timeMs <= limitMs)?.before ?? 0;
+    const cutoffMs = timeMs - current.keep.ageMs;
+    return [...current.marks, current.newest].findLast((mark) => mark.timeMs <= cutoffMs)?.before ?? 0;
   }
 
   image(): RetentionImage[] {

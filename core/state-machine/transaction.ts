@@ -42,23 +42,23 @@ export class Transaction {
   readonly #logs: Logs;
   readonly #expiries: KeyExpiries;
   readonly #keyStates = new Map<string, KeyState>();
-  readonly #counts = new Map<string, number>();
+  readonly #logRecordCounts = new Map<string, number>();
   readonly #staged: StagedChange[] = [];
   readonly #results: number[] = [];
   readonly #token: number;
   #revision: number;
-  #size: number;
-  #bytes: number;
+  #keyCount: number;
+  #valueBytes: number;
 
   /** `token` is the fencing token of the grant that owns the transaction's ephemeral keys. */
   constructor(kv: Kv, logs: Logs, expiries: KeyExpiries, token: number) {
     this.#expiries = expiries;
     this.#token = token;
-    this.#bytes = kv.bytes;
+    this.#valueBytes = kv.bytes;
     this.#kv = kv;
     this.#logs = logs;
     this.#revision = kv.revision;
-    this.#size = kv.size;
+    this.#keyCount = kv.size;
   }
 
   /**
@@ -70,9 +70,9 @@ export class Transaction {
       const refusal = this.#stage(write);
       if (refusal !== null) return refused(refusal.code, refusal.reason, index + 1);
     }
-    for (const step of this.#staged) {
-      const { code } = this.#apply(step, draft);
-      assert(code === CODES.done, () => `a validated ${step.type} failed`);
+    for (const change of this.#staged) {
+      const { code } = this.#apply(change, draft);
+      assert(code === CODES.done, () => `a validated ${change.type} failed`);
     }
     assert(
       this.#kv.revision === this.#revision,
@@ -81,18 +81,20 @@ export class Transaction {
     return { code: CODES.done, reason: 'none', value: this.#revision, ttlMs: 0, results: this.#results };
   }
 
-  #apply(step: StagedChange, draft: EffectsDraft): OperationResult {
-    if (step.type === 'append') return this.#logs.append(step.log, step.data, draft);
-    if (step.type === 'expire') {
-      this.#expiries.set(step.expiry);
+  #apply(change: StagedChange, draft: EffectsDraft): OperationResult {
+    if (change.type === 'append') return this.#logs.append(change.log, change.data, draft);
+    if (change.type === 'expire') {
+      this.#expiries.set(change.expiry);
       return done();
     }
-    if (step.type === 'bind') {
-      this.#kv.bind(step.key, this.#token);
+    if (change.type === 'bind') {
+      this.#kv.bind(change.key, this.#token);
       draft.bound.push(this.#token);
       return done();
     }
-    return step.type === 'put' ? this.#kv.put(step.key, step.value, draft) : this.#kv.delete(step.key, draft);
+    return change.type === 'put'
+      ? this.#kv.put(change.key, change.value, draft)
+      : this.#kv.delete(change.key, draft);
   }
 
   #keyState(key: string): KeyState {
@@ -109,8 +111,8 @@ export class Transaction {
         return this.#put(key, write.value);
       case 'kv-delete':
         if (value === null) return { code: CODES.notFound, reason: 'no-such-key' };
-        this.#size -= 1;
-        this.#bytes -= utf8Bytes(value);
+        this.#keyCount -= 1;
+        this.#valueBytes -= utf8Bytes(value);
         return this.#change(key, null, { type: 'delete', key });
       case 'kv-cas':
         if (value === write.expect) return this.#put(key, write.value);
@@ -140,8 +142,8 @@ export class Transaction {
   #append({ log, data }: Extract<TransactionWrite, { type: 'append' }>): Refusal | null {
     const info = this.#logs.get(log);
     if (info === null) return { code: CODES.notFound, reason: 'no-such-log' };
-    const offset = this.#counts.get(log) ?? info.count;
-    this.#counts.set(log, offset + 1);
+    const offset = this.#logRecordCounts.get(log) ?? info.count;
+    this.#logRecordCounts.set(log, offset + 1);
     this.#staged.push({ type: 'append', log, data });
     this.#results.push(offset);
     return null;
@@ -149,12 +151,12 @@ export class Transaction {
 
   #put(key: string, value: string): Refusal | null {
     const previous = this.#keyState(key).value;
-    if (previous === null && this.#size >= KEYS_MAX)
+    if (previous === null && this.#keyCount >= KEYS_MAX)
       return { code: CODES.badRequest, reason: 'too-many-keys' };
-    const bytes = this.#bytes + utf8Bytes(value) - utf8Bytes(previous ?? '');
-    if (bytes > VALUES_BYTES_MAX) return { code: CODES.badRequest, reason: 'values-full' };
-    this.#bytes = bytes;
-    if (previous === null) this.#size += 1;
+    const valueBytes = this.#valueBytes + utf8Bytes(value) - utf8Bytes(previous ?? '');
+    if (valueBytes > VALUES_BYTES_MAX) return { code: CODES.badRequest, reason: 'values-full' };
+    this.#valueBytes = valueBytes;
+    if (previous === null) this.#keyCount += 1;
     return this.#change(key, value, { type: 'put', key, value });
   }
 
@@ -169,10 +171,10 @@ export class Transaction {
   }
 
   /** Stages a change. Its result is the new revision. */
-  #change(key: string, value: string | null, step: StagedChange): null {
+  #change(key: string, value: string | null, change: StagedChange): null {
     this.#revision += 1;
     this.#keyStates.set(key, { value, revision: value === null ? 0 : this.#revision });
-    this.#staged.push(step);
+    this.#staged.push(change);
     this.#results.push(this.#revision);
     return null;
   }

@@ -14,7 +14,7 @@ import {
   replayBacklog,
   storedConfiguration,
 } from '../../core/server/replica/initial-state.ts';
-import { type Discovered, Discovery, type Peer } from '../../core/server/replica/peers/discovery.ts';
+import { Discovery, type DiscoveryResult, type Peer } from '../../core/server/replica/peers/discovery.ts';
 import { Server } from '../../core/server/server.ts';
 import { openStorage } from '../../core/storage/disk-storage.ts';
 import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';
@@ -287,7 +287,7 @@ export class ServerProcess {
     });
   }
 
-  async #discover(parts: ServerPorts): Promise<Discovered> {
+  async #discover(parts: ServerPorts): Promise<DiscoveryResult> {
     const { life, clock, logger, storage } = parts;
     const { world, node, peers, join } = this.#options;
     const { storageId } = storage.recovered;

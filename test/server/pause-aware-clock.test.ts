@@ -100,9 +100,9 @@ test('Policy: after a pause of its own, a leader does not treat members as dead 
   clock.advance(10);
   clock.stop(20_000);
   policy.recordJoinRequest({ node: 'n2', storageId: 'other', address: '', heardAt: clock.now() });
-  policy.lead();
+  policy.tick();
   t.deepEqual({ proposed, transfers }, { proposed: [], transfers: [] });
   clock.advance(2_000);
-  policy.lead();
+  policy.tick();
   t.is(proposed.length, 1, 'timeouts advance while the server runs');
 });

@@ -6,20 +6,20 @@ import type { Ready } from '../../raft/interface.ts';
 import type { Raft } from '../../raft/raft.ts';
 
 /** Receives the index that must be applied before a linearizable read, or null if this server no longer leads. */
-export type Confirmed = (index: number | null) => void;
+export type ConfirmCallback = (index: number | null) => void;
 
 export class Confirmations {
   readonly #raft: Raft;
-  readonly #waiting = new ChurnMap<number, Confirmed>();
-  #next = 1;
+  readonly #waiting = new ChurnMap<number, ConfirmCallback>();
+  #nextId = 1;
 
   constructor(raft: Raft) {
     this.#raft = raft;
   }
 
   /** If this server does not lead, calls back with null at once and returns false. */
-  request(done: Confirmed): boolean {
-    const id = this.#next++;
+  request(done: ConfirmCallback): boolean {
+    const id = this.#nextId++;
     if (!critical(() => this.#raft.confirm(id))) {
       done(null);
       return false;

@@ -25,11 +25,11 @@ import type { Peers } from './peers/peers.ts';
  */
 const AMPLE_SPACE_BYTES = 256 * 1_048_576;
 /** The overhead of an entry: its headers in the write-ahead log, or a record's index entry. */
-const OVERHEAD_BYTES = 48;
+const ENTRY_OVERHEAD_BYTES = 48;
 /** The leader ignores a follower's space report after this time, and a follower that has not replied for this long. */
 const REPORT_TTL_MS = 1_000;
 /** If an entry that this follower has refused stays uncommitted for this long, the entry cannot commit without it. */
-const NEEDED_AFTER_MS = 1_000;
+const COMMIT_BLOCKED_MS = 1_000;
 
 type Append = Extract<RaftBody, { type: 'append' }>;
 
@@ -47,29 +47,30 @@ export interface DiskAdmissionOptions {
  */
 const WRITE_AMPLIFICATION = 3;
 
-export const costOf = (dataBytes: number): number => WRITE_AMPLIFICATION * (dataBytes + OVERHEAD_BYTES);
+export const diskCostBytes = (dataBytes: number): number =>
+  WRITE_AMPLIFICATION * (dataBytes + ENTRY_OVERHEAD_BYTES);
 
 /** The disk cost of the log entries after a given index, updated incrementally. */
 class TailCost {
-  readonly after: number;
-  #countedTo: number;
+  readonly afterIndex: number;
+  #countedToIndex: number;
   #bytes = 0;
 
-  constructor(after: number) {
-    this.after = after;
-    this.#countedTo = after;
+  constructor(afterIndex: number) {
+    this.afterIndex = afterIndex;
+    this.#countedToIndex = afterIndex;
   }
 
   cost({ log }: Raft): number {
-    if (this.#countedTo < log.snapshotIndex) return Number.POSITIVE_INFINITY;
-    for (const { data } of log.slice(this.#countedTo + 1, log.lastIndex + 1))
-      this.#bytes += costOf(data.length);
-    this.#countedTo = Math.max(this.#countedTo, log.lastIndex);
+    if (this.#countedToIndex < log.snapshotIndex) return Number.POSITIVE_INFINITY;
+    for (const { data } of log.slice(this.#countedToIndex + 1, log.lastIndex + 1))
+      this.#bytes += diskCostBytes(data.length);
+    this.#countedToIndex = Math.max(this.#countedToIndex, log.lastIndex);
     return this.#bytes;
   }
 }
 
-function grows({ type, data }: LogEntry): boolean {
+function isGrowingEntry({ type, data }: LogEntry): boolean {
   const decoded = type === 'command' ? decodeCommand(data) : null;
   return decoded?.ok === true && decoded.value.type === 'request' && isGrowing(decoded.value.operation);
 }
@@ -83,29 +84,29 @@ export class DiskAdmission {
   >();
   /** The uncommitted entry that this follower refuses, and since when. */
   #refused: { readonly index: number; readonly since: number } | null = null;
-  #neededUntil = Number.NEGATIVE_INFINITY;
+  #mayUseReserveUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: DiskAdmissionOptions) {
     this.#options = options;
   }
 
   /** Free space outside the reserve once the whole log is written and applied. Negative if the reserve is in use. */
-  #ownBytes(): number {
+  #ownFreeBytes(): number {
     const { raft, storage, replica } = this.#options;
     const { bytes } = storage.room;
     if (bytes >= AMPLE_SPACE_BYTES) return bytes;
-    const settled = Math.max(raft.log.snapshotIndex, Math.min(replica.appliedIndex, raft.durableIndex));
-    if (this.#ownTail.after !== settled) this.#ownTail = new TailCost(settled);
+    const settledIndex = Math.max(raft.log.snapshotIndex, Math.min(replica.appliedIndex, raft.durableIndex));
+    if (this.#ownTail.afterIndex !== settledIndex) this.#ownTail = new TailCost(settledIndex);
     return bytes - this.#ownTail.cost(raft);
   }
 
   /** The bytes that a follower may write to keep up, including half of its reserve. */
-  get followerBytes(): number {
-    return this.#ownBytes() + this.#options.storage.room.reserveBytes / 2;
+  get followerFreeBytes(): number {
+    return this.#ownFreeBytes() + this.#options.storage.room.reserveBytes / 2;
   }
 
   /** The bytes available for the leader's snapshot. It replaces the unapplied entries, so they are not counted. */
-  get snapshotBytes(): number {
+  get snapshotFreeBytes(): number {
     const { bytes, reserveBytes } = this.#options.storage.room;
     return bytes + reserveBytes / 2;
   }
@@ -113,41 +114,47 @@ export class DiskAdmission {
   /** Whether the leader and a majority have room for a command of this size. */
   admits(dataBytes: number): boolean {
     const { raft, clock, self } = this.#options;
-    const cost = costOf(dataBytes);
-    if (this.#ownBytes() < cost) {
+    const cost = diskCostBytes(dataBytes);
+    if (this.#ownFreeBytes() < cost) {
       this.#options.storage.requestSpace(cost);
       return false;
     }
     const since = clock.now() - REPORT_TTL_MS;
-    let [voters, withSpace, full] = [0, 0, 0];
+    let [voters, votersWithSpace, fullVoters] = [0, 0, 0];
     for (const { node, voter } of raft.configuration.members) {
       if (!voter) continue;
       voters += 1;
       const progress = raft.progress(node);
       const report = this.#reports.get(node);
-      const isShort =
+      const isLowOnSpace =
         report !== undefined && report.at > since && report.bytes - report.tail.cost(raft) < cost;
-      if (node === self.node) withSpace += 1;
+      if (node === self.node) votersWithSpace += 1;
       else if (progress === null || progress.heardAt <= since) continue;
-      else if (isShort || !progress.disk.roomy) full += 1;
-      else withSpace += 1;
+      else if (isLowOnSpace || !progress.disk.roomy) fullVoters += 1;
+      else votersWithSpace += 1;
     }
     // Voters that are merely down are no reason to report a full disk.
-    return full === 0 || withSpace >= majority(voters);
+    return fullVoters === 0 || votersWithSpace >= majority(voters);
   }
 
   /** Whether a follower's disk may have no room for the largest entry. */
-  isShort(node: string): boolean {
+  isLowOnSpace(node: string): boolean {
     const { raft, clock } = this.#options;
     const report = this.#reports.get(node);
     const isFresh = report !== undefined && clock.now() - report.at < REPORT_TTL_MS;
-    return raft.progress(node)?.disk.roomy === false || (isFresh && report.bytes < costOf(MESSAGE_BYTES_MAX));
+    return (
+      raft.progress(node)?.disk.roomy === false ||
+      (isFresh && report.bytes < diskCostBytes(MESSAGE_BYTES_MAX))
+    );
   }
 
   /** Whether this leader's disk or a follower's may have no room for the largest entry. */
-  get isAnyShort(): boolean {
+  get isAnyLowOnSpace(): boolean {
     const { members } = this.#options.raft.configuration;
-    return this.#ownBytes() < costOf(MESSAGE_BYTES_MAX) || members.some(({ node }) => this.isShort(node));
+    return (
+      this.#ownFreeBytes() < diskCostBytes(MESSAGE_BYTES_MAX) ||
+      members.some(({ node }) => this.isLowOnSpace(node))
+    );
   }
 
   /**
@@ -158,12 +165,12 @@ export class DiskAdmission {
     const { raft, self, peers } = this.#options;
     const { leader, log } = raft;
     if (leader === null || leader === self.node) return;
-    const bytes = Math.max(0, Math.floor(this.#ownBytes()));
+    const bytes = Math.max(0, Math.floor(this.#ownFreeBytes()));
     if (bytes >= AMPLE_SPACE_BYTES) return;
     peers.send(leader, encodePeerMessage({ type: 'room', from: self, index: log.lastIndex, bytes }));
   }
 
-  reported({ from, index, bytes }: Extract<PeerMessage, { type: 'room' }>): void {
+  recordSpaceReport({ from, index, bytes }: Extract<PeerMessage, { type: 'room' }>): void {
     const { raft, clock } = this.#options;
     if (raft.progress(from.node) === null) return;
     this.#reports.set(from.node, {
@@ -174,15 +181,15 @@ export class DiskAdmission {
   }
 
   /** Returns the append without the entries that this follower has no room for. The leader will retransmit them. */
-  accepted(append: Append): Append {
+  limitToFreeSpace(append: Append): Append {
     const { lastIndex } = this.#options.raft.log;
-    let bytes = this.followerBytes;
+    let bytes = this.followerFreeBytes;
     if (bytes >= AMPLE_SPACE_BYTES) return append;
     const refused = append.entries.findIndex((entry) => {
       if (entry.index <= lastIndex) return false;
-      bytes -= costOf(entry.data.length);
-      if (bytes >= 0 || !grows(entry)) return false;
-      return append.previousIndex > lastIndex || !this.#isNeededFor(entry.index, append.commitIndex);
+      bytes -= diskCostBytes(entry.data.length);
+      if (bytes >= 0 || !isGrowingEntry(entry)) return false;
+      return append.previousIndex > lastIndex || !this.#isNeededToCommit(entry.index, append.commitIndex);
     });
     // Raft buffers appends that arrive out of order, and adds them right after this one. They must fit into the
     // remaining space.
@@ -194,11 +201,11 @@ export class DiskAdmission {
    * Whether the entry cannot commit without this follower. Such an entry blocks every later deletion, so it may use the
    * reserved space.
    */
-  #isNeededFor(index: number, commitIndex: number): boolean {
+  #isNeededToCommit(index: number, commitIndex: number): boolean {
     if (index <= commitIndex) return false;
     const now = this.#options.clock.now();
     if (this.#refused?.index !== index) this.#refused = { index, since: now };
-    if (now - this.#refused.since >= NEEDED_AFTER_MS) this.#neededUntil = now + NEEDED_AFTER_MS;
-    return now < this.#neededUntil;
+    if (now - this.#refused.since >= COMMIT_BLOCKED_MS) this.#mayUseReserveUntil = now + COMMIT_BLOCKED_MS;
+    return now < this.#mayUseReserveUntil;
   }
 }

@@ -23,7 +23,7 @@ export interface HousekeepingOptions {
   readonly ticker: Ticker;
   readonly peers: Peers;
   readonly policy: Policy;
-  readonly room: DiskAdmission;
+  readonly diskAdmission: DiskAdmission;
   readonly snapshots: Snapshots;
   readonly membership: Membership;
   readonly peerService: PeerService;
@@ -47,8 +47,8 @@ export class Housekeeping {
     const roundTripMs = Math.max(raft.roundTripMs, peers.roundTripFloorMs);
     raft.setTiming(timingFor({ roundTripMs, loopLagMs: ticker.lagMs, syncP99Ms }));
     policy.reportDisk(syncP99Ms, !snapshots.installing);
-    policy.lead();
-    this.#options.room.tick();
+    policy.tick();
+    this.#options.diskAdmission.tick();
     snapshots.tick();
     membership.tick();
     peers.probe();

@@ -66,8 +66,8 @@ export interface Replayed {
 const POLL_MS = 20;
 
 function takeOnce<T>(value: T): () => T | undefined {
-  const left = [value];
-  return left.pop.bind(left);
+  const remaining = [value];
+  return remaining.pop.bind(remaining);
 }
 
 async function backlogMachine(backlog: Backlog): Promise<Machine> {

@@ -5,7 +5,7 @@ import type { Configuration } from '../../raft/configuration.ts';
 import type { LogSnapshot } from '../../raft/log.ts';
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
-import type { Confirmed } from './confirmations.ts';
+import type { ConfirmCallback } from './confirmations.ts';
 
 /** What the service reads from the replica. Implemented by `Replica`. */
 export interface ReplicatedState {
@@ -25,11 +25,11 @@ export interface ReplicatedState {
    * Confirms leadership with a majority (ReadIndex). Calls back with the index that must be applied before a
    * linearizable read, or with null if this server is not the leader.
    */
-  confirm(done: Confirmed): void;
+  confirm(done: ConfirmCallback): void;
 }
 
 /** The command's index in the Raft log, or the reason why the leader refused it. */
-export type Proposed = { readonly index: number } | { readonly refused: Reason };
+export type ProposalResult = { readonly index: number } | { readonly refused: Reason };
 
 /** Implemented by `Proposals`, and by `DeferredReleases`, which flushes its buffer first. */
 export interface Proposer {
@@ -37,7 +37,7 @@ export interface Proposer {
    * Appends a command to the leader's log. If `growing` is true, the command grows the state, so a majority must have
    * free disk space.
    */
-  propose(command: Command, growing: boolean): Proposed;
+  propose(command: Command, growing: boolean): ProposalResult;
 }
 
 /** Synchronous notifications from the replica. Implemented by `Service`. */

@@ -11,9 +11,9 @@ import type { Storage, WriteNumber } from '../../storage/interface.ts';
 import type { Peers } from './peers/peers.ts';
 import type { TraceBuffer } from './trace-buffer.ts';
 
-interface Held {
+interface HeldMessage {
   readonly message: RaftMessage;
-  readonly after: WriteNumber;
+  readonly awaitedWrite: WriteNumber;
 }
 
 export interface OutboxOptions {
@@ -27,9 +27,9 @@ export class Outbox {
   readonly #options: OutboxOptions;
   #lastWrite: WriteNumber = 0;
   #durable: WriteNumber = 0;
-  #held: Held[] = [];
+  #held: HeldMessage[] = [];
   /** Pending writes that contain a hard state, with its term. */
-  #terms: { readonly write: WriteNumber; readonly term: number }[] = [];
+  #pendingTerms: { readonly write: WriteNumber; readonly term: number }[] = [];
 
   constructor(options: OutboxOptions) {
     this.#options = options;
@@ -49,7 +49,7 @@ export class Outbox {
       this.#lastWrite = this.#options.storage.write(
         hardState === null ? { entries } : { hardState, entries },
       );
-      if (hardState !== null) this.#begin(hardState.term);
+      if (hardState !== null) this.#recordTerm(hardState.term);
     }
     for (const { message, followsWrite } of messages) {
       if (!followsWrite || this.#lastWrite <= this.#durable) this.#send(message);
@@ -60,8 +60,8 @@ export class Outbox {
   /**
    * Records the term of the latest write, and drops held messages of older terms, which their receivers would ignore.
    */
-  #begin(term: number): void {
-    this.#terms.push({ write: this.#lastWrite, term });
+  #recordTerm(term: number): void {
+    this.#pendingTerms.push({ write: this.#lastWrite, term });
     if (this.#held.some(({ message }) => message.term < term))
       this.#held = this.#held.filter(({ message }) => message.term >= term);
   }
@@ -71,13 +71,14 @@ export class Outbox {
    * message replaces an older one of the same type, receiver and write, which it supersedes.
    */
   #hold(message: RaftMessage): void {
-    const after = this.#lastWrite;
+    const awaitedWrite = this.#lastWrite;
     const { to, body } = message;
-    const older = this.#held.findLastIndex(
-      (item) => item.after < after || (item.message.to === to && item.message.body.type === body.type),
+    const supersededIndex = this.#held.findLastIndex(
+      (item) =>
+        item.awaitedWrite < awaitedWrite || (item.message.to === to && item.message.body.type === body.type),
     );
-    if (this.#held[older]?.after === after) this.#held.splice(older, 1);
-    this.#held.push({ message, after });
+    if (this.#held[supersededIndex]?.awaitedWrite === awaitedWrite) this.#held.splice(supersededIndex, 1);
+    this.#held.push({ message, awaitedWrite });
   }
 
   /**
@@ -86,8 +87,9 @@ export class Outbox {
    */
   durable(write: WriteNumber): number {
     this.#durable = write;
-    for (const { message } of takeWhile(this.#held, ({ after }) => after <= write)) this.#send(message);
-    return takeWhile(this.#terms, (item) => item.write <= write).at(-1)?.term ?? 0;
+    for (const { message } of takeWhile(this.#held, ({ awaitedWrite }) => awaitedWrite <= write))
+      this.#send(message);
+    return takeWhile(this.#pendingTerms, (item) => item.write <= write).at(-1)?.term ?? 0;
   }
 }
 

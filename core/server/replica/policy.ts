@@ -17,9 +17,9 @@ import type { PauseAwareClock } from '../pause-aware-clock.ts';
 /** The minimum time between two transfer attempts. */
 const TRANSFER_RETRY_MS = 5_000;
 /** A join request expires after this time. A joining server sends one every second. */
-const JOIN_FRESH_MS = 5_000;
+const JOIN_REQUEST_TTL_MS = 5_000;
 /** A member that replied within this time is alive, so a join request with its name comes from a different server. */
-const ALIVE_MS = 1_000;
+const MEMBER_ALIVE_MS = 1_000;
 
 export interface Joiner extends ServerId {
   readonly address: string;
@@ -43,8 +43,8 @@ export class Policy {
   readonly #joiners = new Map<string, Joiner>();
   /** The storage ids of duplicate node names already warned about, by member. */
   readonly #duplicateNames = new Map<string, string>();
-  #transferAt = Number.NEGATIVE_INFINITY;
-  #steppingDownAt: number | null = null;
+  #lastTransferAt = Number.NEGATIVE_INFINITY;
+  #stepDownAt: number | null = null;
 
   constructor(options: PolicyOptions) {
     this.#options = options;
@@ -74,13 +74,13 @@ export class Policy {
     if (storage.space !== 'ok') return false;
     // This runs for every command, so it allocates nothing.
     let voters = 0;
-    let roomy = 0;
+    let votersWithSpace = 0;
     for (const { node, voter } of raft.configuration.members) {
       if (!voter) continue;
       voters += 1;
-      if (node === self.node || raft.progress(node)?.disk.roomy === true) roomy += 1;
+      if (node === self.node || raft.progress(node)?.disk.roomy === true) votersWithSpace += 1;
     }
-    return roomy >= majority(voters);
+    return votersWithSpace >= majority(voters);
   }
 
   /**
@@ -93,20 +93,20 @@ export class Policy {
     if (!isVoter(raft.configuration, self)) return false;
     const since = clock.now() - ELECTION_TIMEOUT_FLOOR_MS;
     let voters = 0;
-    let heard = 0;
+    let responsiveVoters = 0;
     for (const { node, voter } of raft.configuration.members) {
       if (!voter) continue;
       voters += 1;
-      if (node === self.node || (raft.progress(node)?.heardAt ?? since) > since) heard += 1;
+      if (node === self.node || (raft.progress(node)?.heardAt ?? since) > since) responsiveVoters += 1;
     }
-    return heard >= majority(voters);
+    return responsiveVoters >= majority(voters);
   }
 
   /** Called regularly. Does nothing unless this server leads. */
-  lead(): void {
+  tick(): void {
     const { raft, clock } = this.#options;
     if (raft.role !== 'leader') {
-      this.#steppingDownAt = null;
+      this.#stepDownAt = null;
       return;
     }
     this.#transferIfDiskUnhealthy(clock.now());
@@ -117,23 +117,23 @@ export class Policy {
     const { raft, storage, logger } = this.#options;
     const stalledMs = this.#stalledMs;
     const stalled = stalledMs >= this.#stallLimitMs;
-    if (this.#steppingDownAt !== null && now >= this.#steppingDownAt) {
-      this.#steppingDownAt = null;
+    if (this.#stepDownAt !== null && now >= this.#stepDownAt) {
+      this.#stepDownAt = null;
       // The transfer did not succeed within an election timeout, so step down without a successor. Raft may not have
       // aborted the transfer yet.
       if (stalled) raft.stepDown(now);
       return;
     }
-    if ((!stalled && storage.space === 'ok') || now - this.#transferAt < TRANSFER_RETRY_MS) return;
+    if ((!stalled && storage.space === 'ok') || now - this.#lastTransferAt < TRANSFER_RETRY_MS) return;
     const best = this.bestSuccessor({ needsRoom: !stalled });
     // Do not start the retry interval while another transfer is in progress: if that one fails, this must retry soon.
     if (best === null || (raft.transferring && !stalled)) return;
-    this.#transferAt = now;
+    this.#lastTransferAt = now;
     const because = stalled ? `disk stalled for ${Math.round(stalledMs)} ms` : `disk ${storage.space}`;
     logger.log('warn', `transferring leadership to ${best}`, { because });
     if (!stalled) this.#options.onLeaving?.();
     raft.transferTo(best, now, { atOnce: stalled });
-    if (stalled) this.#steppingDownAt = now + 500;
+    if (stalled) this.#stepDownAt = now + 500;
   }
 
   /**
@@ -143,8 +143,8 @@ export class Policy {
   transferAfterCorruption(problem: string): void {
     const { raft, clock, logger } = this.#options;
     const now = clock.now();
-    if (now - this.#transferAt < TRANSFER_RETRY_MS) return;
-    this.#transferAt = now;
+    if (now - this.#lastTransferAt < TRANSFER_RETRY_MS) return;
+    this.#lastTransferAt = now;
     const successor = raft.role === 'leader' ? this.bestSuccessor({ needsRoom: true }) : null;
     const advice = 'restore this node from its peers or a backup';
     logger.log('error', problem, { handsOverTo: successor, do: advice });
@@ -184,7 +184,7 @@ export class Policy {
   /** Returns the unexpired join request of this node, or null. */
   joiner(node: string): Joiner | null {
     const joiner = this.#joiners.get(node);
-    if (joiner === undefined || this.#options.pauseAwareClock.since(joiner.heardAt) > JOIN_FRESH_MS)
+    if (joiner === undefined || this.#options.pauseAwareClock.since(joiner.heardAt) > JOIN_REQUEST_TTL_MS)
       return null;
     return joiner;
   }
@@ -207,9 +207,9 @@ export class Policy {
   #replace(member: Member, joiner: Joiner): void {
     const { raft, clock, pauseAwareClock, logger } = this.#options;
     // Raft tracks no progress for the leader itself, so the leader counts as responsive. A member that has not replied
-    // yet counts as responsive until ALIVE_MS after the election.
+    // yet counts as responsive until MEMBER_ALIVE_MS after the election.
     const { heardAt = clock.now(), repliedRound = null } = raft.progress(member.node) ?? {};
-    if (pauseAwareClock.since(heardAt) < ALIVE_MS) {
+    if (pauseAwareClock.since(heardAt) < MEMBER_ALIVE_MS) {
       if (repliedRound !== 0) this.#warnDuplicateName(member, joiner);
       return;
     }
@@ -241,8 +241,8 @@ export class Policy {
 
 /** Returns the configuration with `member` added. It replaces a member of the same name. */
 export function withMember(configuration: Configuration, member: Member): Configuration {
-  const known = findMember(configuration, member.node) !== null;
-  const members = known
+  const isMember = findMember(configuration, member.node) !== null;
+  const members = isMember
     ? configuration.members.map((other) => (other.node === member.node ? member : other))
     : [...configuration.members, member];
   return { ...configuration, members };

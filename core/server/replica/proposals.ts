@@ -8,13 +8,13 @@ import { encodeCommand, requiredClusterVersion } from '../../wire/command-codec.
 import type { Telemetry } from '../telemetry.ts';
 import { admit } from './admission.ts';
 import type { DiskAdmission } from './disk-admission.ts';
-import type { EventLoop, Proposed, Proposer, ReplicatedState } from './interface.ts';
+import type { EventLoop, ProposalResult, Proposer, ReplicatedState } from './interface.ts';
 import type { Policy } from './policy.ts';
 
 export interface ProposalsOptions {
   readonly raft: Raft;
   readonly policy: Policy;
-  readonly room: DiskAdmission;
+  readonly diskAdmission: DiskAdmission;
   readonly storage: Storage;
   readonly telemetry: Telemetry;
   readonly replica: Pick<ReplicatedState, 'isStopping'>;
@@ -34,14 +34,14 @@ export class Proposals implements Proposer {
     return log.configurationAt(commitIndex).version;
   }
 
-  propose(command: Command, growing: boolean): Proposed {
-    const { raft, policy, room, storage, telemetry, loop, replica } = this.#options;
+  propose(command: Command, growing: boolean): ProposalResult {
+    const { raft, policy, diskAdmission, storage, telemetry, loop, replica } = this.#options;
     if (requiredClusterVersion(command) > this.version) return { refused: 'version-too-low' };
     const space = !growing || policy.majorityHasRoom() ? 'ok' : 'low';
     const { unpersistedBytes } = storage;
     let refused = admit(growing, { space, unpersistedBytes, stopping: replica.isStopping });
     const data = refused === null ? encodeCommand(command) : null;
-    if (growing && data !== null && !room.admits(data.length)) refused = 'disk-full';
+    if (growing && data !== null && !diskAdmission.admits(data.length)) refused = 'disk-full';
     const index = data === null || refused !== null ? null : critical(() => raft.propose('command', data));
     telemetry.proposed(typeof index === 'number');
     // Leadership is about to move to a voter with free space, so redirect the client instead of reporting a full disk.

@@ -25,7 +25,7 @@ import type { PauseAwareClock } from '../pause-aware-clock.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { Alarm } from './alarm.ts';
-import { Confirmations, type Confirmed } from './confirmations.ts';
+import { Confirmations, type ConfirmCallback } from './confirmations.ts';
 import { DiskAdmission } from './disk-admission.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { recoveredRaft, snapshotMachine } from './initial-state.ts';
@@ -64,7 +64,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
   readonly snapshots: Snapshots;
   readonly policy: Policy;
   readonly trace: TraceBuffer;
-  readonly room: DiskAdmission;
+  readonly diskAdmission: DiskAdmission;
   readonly proposals: Proposals;
   readonly #options: ReplicaOptions;
   readonly #self: ServerId;
@@ -113,23 +113,32 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       clock: pauseAwareClock,
       counters,
       configuration: () => raft.configuration,
-      home: server.resolveHost ?? (() => null),
+      resolveHost: server.resolveHost ?? (() => null),
     });
     const { stallLimitMs } = server;
     const onLeaving = (): void => this.#listener?.onLeaving();
-    const limit = stallLimitMs === undefined ? {} : { stallLimitMs };
-    this.policy = new Policy({ self, raft, storage, clock, pauseAwareClock, logger, onLeaving, ...limit });
+    const stallLimitOption = stallLimitMs === undefined ? {} : { stallLimitMs };
+    this.policy = new Policy({
+      self,
+      raft,
+      storage,
+      clock,
+      pauseAwareClock,
+      logger,
+      onLeaving,
+      ...stallLimitOption,
+    });
     const { policy } = this;
     this.membership = new Membership({ self: node, raft, policy, clock, pauseAwareClock, logger });
-    const room = new DiskAdmission({ self, raft, storage, clock, replica: this, peers: this.peers });
-    this.room = room;
+    const diskAdmission = new DiskAdmission({ self, raft, storage, clock, replica: this, peers: this.peers });
+    this.diskAdmission = diskAdmission;
     this.snapshots = this.#makeSnapshots();
     this.#peerService = this.#makePeerService();
     this.#outbox = new Outbox({ storage, peers: this.peers, trace: this.trace, clock });
     this.proposals = new Proposals({
       raft,
       policy,
-      room,
+      diskAdmission,
       storage,
       telemetry,
       replica: this,
@@ -157,7 +166,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       storage,
       clock,
       policy,
-      room: this.room,
+      diskAdmission: this.diskAdmission,
       ticker: this.#ticker,
       peers,
       snapshots,
@@ -173,7 +182,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       self: this.#self,
       raft: this.raft,
       policy: this.policy,
-      room: this.room,
+      diskAdmission: this.diskAdmission,
       storage: server.storage,
       clock: server.clock,
       pauseAwareClock,
@@ -196,7 +205,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       raft: this.raft,
       peers: this.peers,
       policy: this.policy,
-      room: this.room,
+      diskAdmission: this.diskAdmission,
       snapshots: this.snapshots,
       trace: this.trace,
       endpoint: server.endpoint,
@@ -294,7 +303,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     this.processReady();
   }
 
-  confirm(done: Confirmed): void {
+  confirm(done: ConfirmCallback): void {
     if (this.#confirmations.request(done)) this.#options.loop.schedule();
   }
 
@@ -324,8 +333,8 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       if (!this.supports(this.raft.log.configurationAt(index))) return;
       this.#appliedIndex = index;
       this.#listener?.onNonCommandApplied();
-      const isOwn = term === this.raft.term && this.raft.role === 'leader';
-      if (entry.type === 'no-op' && isOwn) this.#lead(index);
+      const isOwnTerm = term === this.raft.term && this.raft.role === 'leader';
+      if (entry.type === 'no-op' && isOwnTerm) this.#startLeading(index);
       return;
     }
     const decoded = decodeCommand(entry.data);
@@ -338,7 +347,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     this.#listener?.onApplied(index, term, command, effects);
   }
 
-  #lead(index: number): void {
+  #startLeading(index: number): void {
     this.#listener?.onLeading(index);
     if (this.#machine.index === 0) this.proposals.bootstrap(this.#options.server.files);
   }

@@ -16,8 +16,8 @@ export async function transferBeforeShutdown(options: {
   readonly replica: ReadyProcessor;
 }): Promise<void> {
   const { raft, policy, clock, replica } = options;
-  const until = clock.now() + TRANSFER_MS_MAX;
-  while (raft.role === 'leader' && clock.now() < until) {
+  const deadline = clock.now() + TRANSFER_MS_MAX;
+  while (raft.role === 'leader' && clock.now() < deadline) {
     const successor = policy.bestSuccessor({ needsRoom: false });
     if (successor === null) return;
     if (!raft.transferring) raft.transferTo(successor, clock.now(), { atOnce: false });

@@ -34,7 +34,7 @@ export function timingFor(measured: Measurements): Timing {
   };
 }
 
-const SAMPLES = 64;
+const SAMPLES_MAX = 64;
 
 /** The p99 of the newest samples; 0 without any. */
 export class RecentSamples {
@@ -42,7 +42,7 @@ export class RecentSamples {
   #next = 0;
 
   add(sample: number): void {
-    this.#samples[this.#next % SAMPLES] = sample;
+    this.#samples[this.#next % SAMPLES_MAX] = sample;
     this.#next += 1;
   }
 

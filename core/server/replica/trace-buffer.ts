@@ -28,7 +28,7 @@ const PAGE_EVENTS_MAX = 512;
 const PEERS_MAX = 64;
 
 /** The sampled message types, each with its position in a peer's array in `#nextSampleAt`. */
-const SAMPLED: Readonly<Partial<Record<RaftBody['type'], number>>> = {
+const SAMPLED_TYPES: Readonly<Partial<Record<RaftBody['type'], number>>> = {
   append: 0,
   'append-reply': 1,
   'append-gap': 2,
@@ -36,7 +36,7 @@ const SAMPLED: Readonly<Partial<Record<RaftBody['type'], number>>> = {
   heartbeat: 4,
   'heartbeat-reply': 5,
 };
-const SAMPLED_COUNT = Object.keys(SAMPLED).length;
+const SAMPLED_COUNT = Object.keys(SAMPLED_TYPES).length;
 
 type RaftState = Pick<Raft, 'role' | 'term' | 'leader' | 'votedFor'>;
 
@@ -49,9 +49,9 @@ export class TraceBuffer {
   /**
    * By peer: when each sampled message type may be recorded again, first for sent messages and then for received ones.
    */
-  readonly #gaps = new Map<string, Float64Array>();
+  readonly #nextSampleAt = new Map<string, Float64Array>();
   #state: RaftState;
-  #stateNumber = 0;
+  #lastStateEventNumber = 0;
 
   constructor(raft: RaftState, now: number) {
     this.#raft = raft;
@@ -66,13 +66,13 @@ export class TraceBuffer {
     if (raft.term === term && raft.leader === leader && raft.votedFor === votedFor && raft.role === role)
       return;
     this.#state = this.#recordState(now);
-    this.#gaps.clear();
+    this.#nextSampleAt.clear();
   }
 
   #recordState(atMs: number): RaftState {
     const { role, term, leader, votedFor } = this.#raft;
     // `votedFor` also contains the storage id, which the trace omits.
-    const note: StateTraceEvent = {
+    const event: StateTraceEvent = {
       type: 'state',
       atMs,
       term,
@@ -80,33 +80,33 @@ export class TraceBuffer {
       leader: leader ?? '',
       votedFor: votedFor?.split('/')[0] ?? '',
     };
-    this.#stateNumber = this.#next;
-    this.#add(note);
+    this.#lastStateEventNumber = this.#next;
+    this.#add(event);
     return { role, term, leader, votedFor };
   }
 
   record(type: MessageTraceEvent['type'], message: RaftMessage, now: number): void {
     const peer = type === 'sent' ? message.to : message.from.node;
-    const sampled = SAMPLED[message.body.type];
+    const sampled = SAMPLED_TYPES[message.body.type];
     if (sampled !== undefined) {
-      const gaps = this.#gaps.get(peer) ?? this.#newGaps(peer);
+      const nextSampleAt = this.#nextSampleAt.get(peer) ?? this.#addSamplingState(peer);
       const position = type === 'sent' ? sampled : SAMPLED_COUNT + sampled;
-      if (now < (gaps[position] as number)) return;
-      gaps[position] = now + SAMPLE_GAP_MS;
+      if (now < (nextSampleAt[position] as number)) return;
+      nextSampleAt[position] = now + SAMPLE_GAP_MS;
     }
-    if (this.#next - this.#stateNumber >= TRACE_EVENTS_MAX / 4) this.#state = this.#recordState(now);
+    if (this.#next - this.#lastStateEventNumber >= TRACE_EVENTS_MAX / 4) this.#state = this.#recordState(now);
     this.#add({ type, atMs: now, peer, ...summarizeMessage(message) });
   }
 
-  #newGaps(peer: string): Float64Array {
-    if (this.#gaps.size >= PEERS_MAX) this.#gaps.clear();
-    const gaps = new Float64Array(2 * SAMPLED_COUNT).fill(Number.NEGATIVE_INFINITY);
-    this.#gaps.set(peer, gaps);
-    return gaps;
+  #addSamplingState(peer: string): Float64Array {
+    if (this.#nextSampleAt.size >= PEERS_MAX) this.#nextSampleAt.clear();
+    const nextSampleAt = new Float64Array(2 * SAMPLED_COUNT).fill(Number.NEGATIVE_INFINITY);
+    this.#nextSampleAt.set(peer, nextSampleAt);
+    return nextSampleAt;
   }
 
-  #add(note: RaftNote): void {
-    this.#events[this.#next % TRACE_EVENTS_MAX] = note;
+  #add(event: RaftNote): void {
+    this.#events[this.#next % TRACE_EVENTS_MAX] = event;
     this.#next += 1;
   }
 

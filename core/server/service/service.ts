@@ -78,7 +78,7 @@ export class Service implements ReplicaListener {
     this.#options = options;
     const { server, replica, counters, telemetry, pauseAwareClock } = options;
     const { storage, clock, logger, endpoint, node: self } = server;
-    const { raft, policy, peers, proposals, room, membership, snapshots } = replica;
+    const { raft, policy, peers, proposals, diskAdmission, membership, snapshots } = replica;
     const memory = this.#memory;
     const names = this.#names;
     const time = new ClusterTime(pauseAwareClock);
@@ -121,10 +121,10 @@ export class Service implements ReplicaListener {
       counters,
       logger,
     });
-    const background = { replica, proposer: deferredReleases, clock: pauseAwareClock };
-    this.#trimmer = new Trimmer({ ...background, storage, time });
-    this.#timekeeper = new Timekeeper({ ...background, time });
-    this.#compactor = new Compactor({ ...background, room });
+    const backgroundTaskOptions = { replica, proposer: deferredReleases, clock: pauseAwareClock };
+    this.#trimmer = new Trimmer({ ...backgroundTaskOptions, storage, time });
+    this.#timekeeper = new Timekeeper({ ...backgroundTaskOptions, time });
+    this.#compactor = new Compactor({ ...backgroundTaskOptions, diskAdmission });
     this.#requests = this.#makeRouter();
     serving.register([
       deferredReleases,
@@ -147,7 +147,7 @@ export class Service implements ReplicaListener {
     const responder = new Responder({ replica, serving, sender: this.#responseSender, guard, counters });
     const sessions = new SessionActivity({ replica, memory, names: this.#names, clock, counters });
     const administration = new Administration({ membership, deferredReleases, responder });
-    const common = { replica, responder, sessions, memory, leaseKeeper, clock };
+    const handlerOptions = { replica, responder, sessions, memory, leaseKeeper, clock };
     const handlers: RequestHandlers = {
       diagnostics: new Diagnostics({
         node: server.node,
@@ -158,9 +158,9 @@ export class Service implements ReplicaListener {
         responder,
         clock: server.clock,
       }),
-      sessionOpens: new SessionOpens({ ...common, proposer: deferredReleases }),
+      sessionOpens: new SessionOpens({ ...handlerOptions, proposer: deferredReleases }),
       operations: new Operations({
-        ...common,
+        ...handlerOptions,
         deferredReleases,
         administration,
         quotas: new Quotas(replica, clock),
@@ -170,8 +170,8 @@ export class Service implements ReplicaListener {
         counters,
         telemetry,
       }),
-      renewals: new Renewals(common),
-      namedLeases: new NamedLeases({ ...common, usedLeases: this.#usedLeases }),
+      renewals: new Renewals(handlerOptions),
+      namedLeases: new NamedLeases({ ...handlerOptions, usedLeases: this.#usedLeases }),
       administration,
       backups: new Backups({ replica, snapshots, storage: server.storage, clock }),
       reads,

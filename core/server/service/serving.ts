@@ -42,7 +42,7 @@ export class Serving {
   #term = 0;
   #lastLeader: string | null = null;
   #leaderChanges = 0;
-  #whenReady: (() => void)[] = [];
+  #readyCallbacks: (() => void)[] = [];
   #components: readonly LeaderComponent[] = [];
 
   constructor(options: ServingOptions) {
@@ -66,8 +66,8 @@ export class Serving {
   get leadership(): ServingState {
     const { self, raft, peers, leaseKeeper, replica } = this.#options;
     // Raft may have lost leadership in this turn, before `syncWithRaft` has stopped the lease keeper.
-    const leads = raft.role === 'leader' && !raft.transferring;
-    const serving = leaseKeeper.serving && leads && !replica.isStopping;
+    const isLeading = raft.role === 'leader' && !raft.transferring;
+    const serving = leaseKeeper.serving && isLeading && !replica.isStopping;
     if (serving) return { serving, leader: '', reason: 'none' };
     const hasOtherLeader = raft.leader !== null && raft.leader !== self;
     const leader = hasOtherLeader ? (peers.addressOf(raft.leader ?? '') ?? '') : '';
@@ -77,7 +77,7 @@ export class Serving {
 
   /** Resolves when this server serves clients, or knows the leader. */
   ready(): Promise<void> {
-    return new Promise((resolve) => this.#whenReady.push(resolve));
+    return new Promise((resolve) => this.#readyCallbacks.push(resolve));
   }
 
   /** Starts serving. `index` is the first entry of this leader's term, which has just been applied. */
@@ -96,22 +96,22 @@ export class Serving {
     const { self, raft, telemetry, logger } = this.#options;
     const { leader, term } = raft;
     if (this.#term !== 0 && (raft.role !== 'leader' || term !== this.#term)) this.#end();
-    telemetry.leader(leader !== null);
+    telemetry.recordLeaderKnown(leader !== null);
     if (leader !== null && leader !== this.#lastLeader) {
       this.#leaderChanges += 1;
       logger.log('info', `the leader is ${leader}`, { term });
       this.#lastLeader = leader;
     }
-    const follows = leader !== null && leader !== self;
-    if (isBootstrapped && (follows || this.#term !== 0))
-      for (const resolve of this.#whenReady.splice(0)) resolve();
+    const isFollowing = leader !== null && leader !== self;
+    if (isBootstrapped && (isFollowing || this.#term !== 0))
+      for (const resolve of this.#readyCallbacks.splice(0)) resolve();
   }
 
   #end(): void {
     const { raft, leaseKeeper, memory, telemetry, clock, logger } = this.#options;
     logger.log('info', 'no longer the leader', { term: raft.term, leader: raft.leader });
     this.#term = 0;
-    telemetry.deposed();
+    telemetry.recordLeadershipLoss();
     leaseKeeper.stopServing();
     for (const component of this.#components) component.stopServing();
     memory.restart(clock.now());

@@ -23,7 +23,7 @@ function peersWith(
     endpoint: endpoint as Endpoint,
     clock,
     counters: new Counters(),
-    home: () => homeNow,
+    resolveHost: () => homeNow,
     configuration: () => ({ clusterId: '', clusterName: '', version: 1, members: [member] }),
   });
 }
@@ -31,12 +31,12 @@ function peersWith(
 test('Peers: when a member sends with a new boot id, the server repeats the handshake at once, and only once', (t) => {
   const suspected: string[] = [];
   const peers = peersWith({ suspect: (to) => suspected.push(to) });
-  peers.heard('n1', from('first'));
-  peers.heard('n1', from('first'));
+  peers.recordContact('n1', from('first'));
+  peers.recordContact('n1', from('first'));
   t.deepEqual(suspected, [member.address]);
   // The member's messages keep it responsive, but the replies would still go to its old boot.
-  peers.heard('n1', from('second'));
-  peers.heard('n1', from('second'));
+  peers.recordContact('n1', from('second'));
+  peers.recordContact('n1', from('second'));
   t.deepEqual(suspected, [member.address, member.address]);
 });
 
@@ -45,7 +45,7 @@ test('Peers: the server suspects even a responsive member, as long as the endpoi
   let spokenTo = 'first';
   let hellos = 0;
   const peers = peersWith({ suspect: (_to, speaks) => void (speaks === spokenTo || hellos++) });
-  peers.heard('n1', from('second'));
+  peers.recordContact('n1', from('second'));
   hellos = 0;
   peers.suspectRestarts();
   t.is(hellos, 1);
@@ -95,13 +95,13 @@ test('Peers.copied: detects a cloned disk if a member requests to join from anot
     { disk = member.storageId, afterMs = 2_500 } = {},
   ): boolean => {
     const id = { ...member, storageId: disk };
-    const before = peers.copied(id, source);
+    const before = peers.detectClone(id, source);
     clock.advance(afterMs);
-    if (home !== null) peers.heard('n1', from(home));
+    if (home !== null) peers.recordContact('n1', from(home));
     clock.advance(500);
-    return before === null && peers.copied(id, source) === member.address;
+    return before === null && peers.detectClone(id, source) === member.address;
   };
-  peers.heard('n1', from('first'));
+  peers.recordContact('n1', from('first'));
   t.false(isCopied(elsewhere('second'), null), 'it has moved');
   t.false(isCopied(elsewhere('third'), 'third'), 'it has two addresses');
   t.false(isCopied(from('fourth'), 'fourth'), 'it has restarted');
@@ -113,8 +113,8 @@ test('Peers.copied: detects a cloned disk if a member requests to join from anot
 test('Peers.copied: a server recognises a clone of its own disk', (t) => {
   const peers = peersWith({ boot: 'own' }, new ManualClock(), member);
   const elsewhere = { keyClass: 'peer', address: '10.0.0.9:7700' } as const;
-  t.is(peers.copied(member, { ...elsewhere, boot: 'copy' }), member.address);
-  t.is(peers.copied(member, { ...elsewhere, boot: 'own' }), null, 'it receives its own message');
+  t.is(peers.detectClone(member, { ...elsewhere, boot: 'copy' }), member.address);
+  t.is(peers.detectClone(member, { ...elsewhere, boot: 'own' }), null, 'it receives its own message');
 });
 
 test('Peers.moved: without a leader, the server replies to a member at its new address, but to only one of two clones of a disk', (t) => {
@@ -123,20 +123,20 @@ test('Peers.moved: without a leader, the server replies to a member at its new a
   const send = (to: string): boolean => sentTo.push(to) > 0;
   const peers = peersWith({ send, suspect: () => {} }, clock);
   const elsewhere: Remote = { boot: 'copy', keyClass: 'peer', address: '10.0.0.9:7700' };
-  peers.heard('n1', from('first'));
-  t.is(peers.moved(member, elsewhere, true), null);
+  peers.recordContact('n1', from('first'));
+  t.is(peers.handleAddressChange(member, elsewhere, true), null);
   clock.advance(3_000);
-  t.is(peers.moved({ ...member, storageId: 'another' }, elsewhere, true), null);
-  t.is(peers.moved(member, elsewhere, false), member.address);
-  t.is(peers.moved(member, elsewhere, false), null, 'the new address is already known');
+  t.is(peers.handleAddressChange({ ...member, storageId: 'another' }, elsewhere, true), null);
+  t.is(peers.handleAddressChange(member, elsewhere, false), member.address);
+  t.is(peers.handleAddressChange(member, elsewhere, false), null, 'the new address is already known');
   peers.send('n1', new Uint8Array(1));
   t.deepEqual(sentTo, [member.address], 'the address stays while there is a leader');
-  t.is(peers.moved(member, elsewhere, true), null);
+  t.is(peers.handleAddressChange(member, elsewhere, true), null);
   peers.send('n1', new Uint8Array(1));
-  peers.heard('n1', from('second'));
+  peers.recordContact('n1', from('second'));
   peers.send('n1', new Uint8Array(1));
   clock.advance(3_000);
-  peers.heard('n1', from('second'));
+  peers.recordContact('n1', from('second'));
   peers.send('n1', new Uint8Array(1));
   t.deepEqual(sentTo.slice(1), [elsewhere.address, elsewhere.address, member.address]);
 });
@@ -147,11 +147,11 @@ test('Peers.moved: the server sends to the address that a member’s name resolv
   });
   const peers = peersWith({ suspect: () => {} });
   const away = { ...from('second'), address: '10.0.0.7:7700' };
-  t.is(peers.moved(member, away, false), member.address);
+  t.is(peers.handleAddressChange(member, away, false), member.address);
   t.is(peers.addressOf('n1'), member.address, 'the sender may run on a clone of its disk');
   t.is(peers.relocatedMember(), null);
   homeNow = away.address;
-  t.is(peers.moved(member, away, false), null, 'reported once');
+  t.is(peers.handleAddressChange(member, away, false), null, 'reported once');
   t.is(peers.addressOf('n1'), away.address);
   t.deepEqual(peers.relocatedMember(), { ...member, address: away.address });
 });
@@ -163,12 +163,16 @@ test('Peers: a member has not moved just because an earlier version spelled its 
     endpoint: { suspect: () => {} } as unknown as Endpoint,
     clock: new ManualClock(),
     counters: new Counters(),
-    home: () => null,
+    resolveHost: () => null,
     configuration: () => ({ clusterId: '', clusterName: '', version: 1, members: [written] }),
   });
   t.is(peers.addressOf('n1'), '[fd00::2]:7700');
   t.is(
-    peers.moved({ node: 'n1', storageId: 'disk' }, { ...from('boot'), address: '[fd00::2]:7700' }, true),
+    peers.handleAddressChange(
+      { node: 'n1', storageId: 'disk' },
+      { ...from('boot'), address: '[fd00::2]:7700' },
+      true,
+    ),
     null,
   );
 });
@@ -181,11 +185,11 @@ test('Peers: late replies to old probes from a returning member do not inflate i
     clock,
   );
   let probes = 0;
-  const roundTrip = () => peers.numbers().find(([name]) => name === 'peer_round_trip_ms.n1')?.[1];
+  const roundTrip = () => peers.metrics().find(([name]) => name === 'peer_round_trip_ms.n1')?.[1];
   const answer = (...numbers: number[]): void => {
     for (const number of numbers) {
-      peers.heard('n1', from('boot'));
-      peers.probed('n1', number);
+      peers.recordContact('n1', from('boot'));
+      peers.recordProbeReply('n1', number);
     }
   };
   const probe = (answerAfterMs: number | null): void => {

@@ -65,7 +65,7 @@ test('Policy: a leader whose disk is full transfers leadership to the best membe
     { ...HEALTHY, matchIndex: 9, silentMs: 600 },
   ]);
   t.true(policy.hasHealthierSuccessor());
-  policy.lead();
+  policy.tick();
   t.deepEqual(transfers, ['n4']);
 });
 
@@ -83,7 +83,7 @@ test("Policy: a leader with an unhealthy disk stays leader if no other member's 
     { ...HEALTHY, stalledMs: 3_000, matchIndex: 9 },
   ]);
   for (const { policy, transfers } of [full, stalled]) {
-    policy.lead();
+    policy.tick();
     t.deepEqual(transfers, []);
   }
 });
@@ -106,7 +106,7 @@ test('Policy: a leader whose disk stalls transfers leadership to a voter whose d
     { ...HEALTHY, stalledMs: 1_200, matchIndex: 9 },
     { ...HEALTHY, roomy: false, matchIndex: 3 },
   ]);
-  policy.lead();
+  policy.tick();
   t.deepEqual(transfers, ['n3']);
 });
 
@@ -114,12 +114,12 @@ test('Policy: a leader whose disk stalls steps down if no server takes over', (t
   const { policy, steppedDownAt, clock } = leader({ space: 'ok', stalledMs: 1_500 }, [
     { ...HEALTHY, matchIndex: 3 },
   ]);
-  policy.lead();
+  policy.tick();
   clock.advance(400);
-  policy.lead();
+  policy.tick();
   t.deepEqual(steppedDownAt, []);
   clock.advance(100);
-  policy.lead();
+  policy.tick();
   t.deepEqual(steppedDownAt, [500]);
 });
 
@@ -128,11 +128,11 @@ test('Policy: a leader whose disk is full transfers leadership as soon as an ear
     { ...HEALTHY, matchIndex: 9 },
   ]);
   transfers.push('manual');
-  policy.lead();
+  policy.tick();
   t.deepEqual(transfers, ['manual']);
   transfers.pop();
   clock.advance(10);
-  policy.lead();
+  policy.tick();
   t.deepEqual(transfers, ['n2']);
 });
 
@@ -143,6 +143,6 @@ test('Policy: a new disk may replace an unresponsive member, but not the leader 
   ]);
   for (const node of ['n1', 'n2', 'n3'])
     policy.recordJoinRequest({ node, storageId: 'new', address: '', heardAt: clock.now() });
-  policy.lead();
+  policy.tick();
   t.deepEqual(proposed, [['n1', 'n2']]);
 });

@@ -15,7 +15,7 @@ function scheduleFor(valueBytes: number) {
     counters: { snapshotBytes: valueBytes } as StorageCounters,
     room: { bytes: 10_000 * MB, reserveBytes: 8 * MB, isShort: false, isScarce: false, walBytes: 0 },
   };
-  const schedule = new SnapshotSchedule({ storage, clock, afterEntries: 100_000, extent: () => extent });
+  const schedule = new SnapshotSchedule({ storage, clock, afterEntries: 100_000, stateSize: () => extent });
   schedule.measured(extent, valueBytes);
   return { schedule, storage, extent, clock };
 }
@@ -55,7 +55,7 @@ test('SnapshotSchedule: after a snapshot that did not fit, a deletion shortens t
   const { schedule, storage, clock } = scheduleFor(1_000);
   storage.room.isShort = true;
   storage.room.walBytes = 5 * MB;
-  schedule.attempted(false);
+  schedule.recordAttempt(false);
   clock.advance(2_000);
   t.false(schedule.isDue(10));
   storage.replacedBytes = 100;

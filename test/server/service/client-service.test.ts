@@ -242,9 +242,9 @@ test('ClientService: an observer that names a session neither keeps it alive nor
     );
   clock.advance(1_000);
   send('observer');
-  t.deepEqual([memory.heardAt(1), writes], [0, 0]);
+  t.deepEqual([memory.lastContactAt(1), writes], [0, 0]);
   send('client');
-  t.deepEqual([memory.heardAt(1), writes], [clock.now(), 1]);
+  t.deepEqual([memory.lastContactAt(1), writes], [clock.now(), 1]);
 });
 
 test('ClientService: the leader limits grants and waiters across all sessions, and still accepts releases at the limit', (t) => {

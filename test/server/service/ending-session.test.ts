@@ -63,7 +63,7 @@ test('when a lock passes to a session whose end is in the log, the leader confir
   t.is(grant?.session, 2);
   leaseKeeper.applied(effects);
   t.is(leaseKeeper.pendingEnds(grant?.token ?? 0), Number.POSITIVE_INFINITY, 'no renewal is granted');
-  t.is(memory.answered({ session: 2, sequence: 1 }, 5)?.grantAttempt, 0, 'so the client must renew');
+  t.is(memory.complete({ session: 2, sequence: 1 }, 5)?.grantAttempt, 0, 'so the client must renew');
 });
 
 test('the leader refuses a request of a session whose end is in the log, and the request blocks no renewal', (t) => {

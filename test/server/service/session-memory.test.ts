@@ -22,11 +22,11 @@ test('SessionMemory: a grant names the newest attempt that came before its entry
     [9, 2],
     [10, 3],
   ] as const)
-    t.is(heard(...arrivals).answered(KEY, entry)?.grantAttempt, attempt, `granted by entry ${entry}`);
+    t.is(heard(...arrivals).complete(KEY, entry)?.grantAttempt, attempt, `granted by entry ${entry}`);
 });
 
 test('SessionMemory: for a long wait, it keeps only the newest of the attempts below the applied index', (t) => {
   const arrivals = [4, 6, 9, 12].map((lastIndex) => ({ lastIndex, appliedIndex: lastIndex }));
   t.is(heard(...arrivals).pending(KEY.session, KEY.sequence)?.received.length, 2);
-  t.is(heard(...arrivals).answered(KEY, 13)?.grantAttempt, 4);
+  t.is(heard(...arrivals).complete(KEY, 13)?.grantAttempt, 4);
 });

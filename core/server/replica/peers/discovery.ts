@@ -39,7 +39,7 @@ export interface DiscoveryOptions {
   readonly logger: Logger;
 }
 
-export type Discovered =
+export type DiscoveryResult =
   /** All peers are empty and this server is first by name: it bootstraps the cluster with these storage ids. */
   | { readonly type: 'found'; readonly storageIds: ReadonlyMap<string, string> }
   | { readonly type: 'join'; readonly clusterId: string }
@@ -48,13 +48,13 @@ export type Discovered =
 type IdentityReply = Extract<PeerMessage, { type: 'am' }>;
 
 export class Discovery {
-  readonly result: Promise<Discovered>;
+  readonly result: Promise<DiscoveryResult>;
   readonly #options: DiscoveryOptions;
   readonly #peerList: readonly string[];
   readonly #replies = new Map<string, IdentityReply>();
-  #resolve: (result: Discovered) => void = () => {};
+  #resolve: (result: DiscoveryResult) => void = () => {};
   #timer: Timer | null = null;
-  #warnAt: number;
+  #nextWarningAt: number;
   /** The address of another server that has this one's name. */
   #duplicateAddress: string | null = null;
   #isDone = false;
@@ -65,7 +65,7 @@ export class Discovery {
     this.result = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    this.#warnAt = options.clock.now() + WARN_EVERY_MS;
+    this.#nextWarningAt = options.clock.now() + WARN_EVERY_MS;
     options.endpoint.onMessage((remote, message) => this.#onMessage(remote, message));
     this.#query();
   }
@@ -75,7 +75,7 @@ export class Discovery {
     this.#timer?.cancel();
   }
 
-  #finish(result: Discovered): void {
+  #finish(result: DiscoveryResult): void {
     if (this.#isDone) return;
     this.stop();
     this.#resolve(result);
@@ -83,10 +83,10 @@ export class Discovery {
 
   #query(): void {
     const { self, peers, join, endpoint, clock } = this.#options;
-    const who = encodePeerMessage({ type: 'who', from: self, peers: this.#peerList });
+    const identityQuery = encodePeerMessage({ type: 'who', from: self, peers: this.#peerList });
     const others = peers.filter((peer) => peer.id !== self.node).map((peer) => peer.address);
     for (const address of new Set([...others, ...join])) {
-      endpoint.send(address, who);
+      endpoint.send(address, identityQuery);
       endpoint.suspect(address);
     }
     this.#warnIfDue();
@@ -95,8 +95,8 @@ export class Discovery {
 
   #warnIfDue(): void {
     const { clock, logger, peers, self, join } = this.#options;
-    if (clock.now() < this.#warnAt) return;
-    this.#warnAt = clock.now() + WARN_EVERY_MS;
+    if (clock.now() < this.#nextWarningAt) return;
+    this.#nextWarningAt = clock.now() + WARN_EVERY_MS;
     if (this.#duplicateAddress !== null) {
       logger.log('error', `another server is also named ${self.node}, so the cluster cannot form`, {
         at: this.#duplicateAddress,
@@ -104,8 +104,9 @@ export class Discovery {
       });
       return;
     }
-    const silent = peers.filter((peer) => peer.id !== self.node && !this.#replies.has(peer.id));
-    const waitsFor = silent.length > 0 ? silent.map((peer) => `${peer.id}=${peer.address}`) : join;
+    const unresponsive = peers.filter((peer) => peer.id !== self.node && !this.#replies.has(peer.id));
+    const waitsFor =
+      unresponsive.length > 0 ? unresponsive.map((peer) => `${peer.id}=${peer.address}`) : join;
     logger.log('warn', 'waiting for all peers before the cluster can form', {
       waitsFor: waitsFor.join(',') || 'the server that bootstraps the cluster',
       do: 'start them, and check addresses, keys and firewalls',
@@ -121,8 +122,14 @@ export class Discovery {
     const { self, clusterName, endpoint } = this.#options;
     if (decoded.value.type === 'who') {
       this.#checkDuplicateName(decoded.value.from, remote);
-      const am = { type: 'am', from: self, clusterName, clusterId: '', peers: this.#peerList } as const;
-      endpoint.reply(remote, encodePeerMessage(am));
+      const identityReply = {
+        type: 'am',
+        from: self,
+        clusterName,
+        clusterId: '',
+        peers: this.#peerList,
+      } as const;
+      endpoint.reply(remote, encodePeerMessage(identityReply));
     }
     if (decoded.value.type === 'am') this.#onReply(decoded.value);
   }
@@ -138,7 +145,7 @@ export class Discovery {
   #checkDuplicateName(sender: ServerId, remote: Remote): void {
     const { self, clock } = this.#options;
     if (sender.node !== self.node || sender.storageId === self.storageId) return;
-    if (this.#duplicateAddress === null) this.#warnAt = clock.now();
+    if (this.#duplicateAddress === null) this.#nextWarningAt = clock.now();
     this.#duplicateAddress = remote.address;
     this.#warnIfDue();
   }

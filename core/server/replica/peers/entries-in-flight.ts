@@ -26,20 +26,24 @@ export class EntriesInFlight {
   has({ to, term, body }: RaftMessage): boolean {
     const ranges = this.#ranges.get(to);
     if (ranges === undefined || body.type !== 'append') return false;
-    const last = body.previousIndex + body.entries.length;
-    let reached = Math.min(body.previousIndex, last - 1);
+    const lastIndex = body.previousIndex + body.entries.length;
+    let coveredIndex = Math.min(body.previousIndex, lastIndex - 1);
     for (const range of ranges) {
-      if (range.term === term && range.previousIndex <= reached) reached = Math.max(reached, range.lastIndex);
+      if (range.term === term && range.previousIndex <= coveredIndex)
+        coveredIndex = Math.max(coveredIndex, range.lastIndex);
     }
-    return reached >= last;
+    return coveredIndex >= lastIndex;
   }
 
   #forget(to: string): void {
     const ranges = this.#ranges.get(to) ?? [];
-    let first = Number.POSITIVE_INFINITY;
-    for (const { isSettled, previousIndex } of ranges) if (!isSettled) first = Math.min(first, previousIndex);
-    const left = ranges.filter(({ isSettled, previousIndex }) => !isSettled || previousIndex > first);
-    if (left.length > 0) this.#ranges.set(to, left);
+    let firstUnsettledIndex = Number.POSITIVE_INFINITY;
+    for (const { isSettled, previousIndex } of ranges)
+      if (!isSettled) firstUnsettledIndex = Math.min(firstUnsettledIndex, previousIndex);
+    const remaining = ranges.filter(
+      ({ isSettled, previousIndex }) => !isSettled || previousIndex > firstUnsettledIndex,
+    );
+    if (remaining.length > 0) this.#ranges.set(to, remaining);
     else this.#ranges.delete(to);
   }
 

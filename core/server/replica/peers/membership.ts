@@ -18,7 +18,7 @@ import { type Policy, withMember, withoutMember } from '../policy.ts';
 /** A member that replied within this time counts as responsive. It exceeds the longest heartbeat interval. */
 const RESPONSIVE_MS = 500;
 
-type Done = (refused: Reason | null) => void;
+type ChangeCallback = (refused: Reason | null) => void;
 
 export interface MembershipOptions {
   readonly self: string;
@@ -31,14 +31,14 @@ export interface MembershipOptions {
 
 export class Membership {
   readonly #options: MembershipOptions;
-  #waiting: { readonly index: number; readonly done: Done }[] = [];
-  #transferCallbacks: Done[] = [];
+  #uncommittedChanges: { readonly index: number; readonly done: ChangeCallback }[] = [];
+  #transferCallbacks: ChangeCallback[] = [];
 
   constructor(options: MembershipOptions) {
     this.#options = options;
   }
 
-  request(request: ClusterChange, done: Done): void {
+  request(request: ClusterChange, done: ChangeCallback): void {
     switch (request.type) {
       case 'member-add':
         return this.#add(request.node, canonicalAddress(request.address), done);
@@ -56,20 +56,21 @@ export class Membership {
    * an operator may be downgrading it. A downgrade continues while this server is paused, so responsiveness is measured
    * on the real clock.
    */
-  #raiseVersion(done: Done): void {
+  #raiseVersion(done: ChangeCallback): void {
     const { raft, self, clock } = this.#options;
     const { configuration, versionMax } = raft;
-    const reports = (node: string): boolean => clock.now() - this.#reportedAt(node) < RESPONSIVE_MS;
-    const supported = configuration.members.map(({ node }) =>
-      node === self ? versionMax : reports(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,
+    const isResponsiveInRealTime = (node: string): boolean =>
+      clock.now() - this.#reportedAt(node) < RESPONSIVE_MS;
+    const supportedVersions = configuration.members.map(({ node }) =>
+      node === self ? versionMax : isResponsiveInRealTime(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,
     );
-    const version = Math.min(...supported);
+    const version = Math.min(...supportedVersions);
     if (version > configuration.version) return this.#propose({ ...configuration, version }, done);
-    if (Math.max(...supported) > configuration.version) return done('version-not-supported');
+    if (Math.max(...supportedVersions) > configuration.version) return done('version-not-supported');
     this.#whenCommitted(raft.log.configurationIndex, done);
   }
 
-  #add(node: string, address: string, done: Done): void {
+  #add(node: string, address: string, done: ChangeCallback): void {
     const { raft, policy } = this.#options;
     const member = findMember(raft.configuration, node);
     if (member !== null && (address === '' || member.address === address)) {
@@ -84,7 +85,7 @@ export class Membership {
     this.#propose(withMember(raft.configuration, learner), done);
   }
 
-  #remove(node: string, done: Done): void {
+  #remove(node: string, done: ChangeCallback): void {
     const { raft } = this.#options;
     const member = findMember(raft.configuration, node);
     if (member === null) return this.#whenCommitted(raft.log.configurationIndex, done);
@@ -101,12 +102,12 @@ export class Membership {
   #hasResponsiveMajority(next: Configuration): boolean {
     const { self, policy } = this.#options;
     const voters = votersOf(next);
-    const heard = voters.filter(({ node, storageId }) => {
+    const responsive = voters.filter(({ node, storageId }) => {
       // This node requests to join with a different storage id, so the voter's disk is lost.
       if ((policy.joiner(node)?.storageId ?? storageId) !== storageId) return false;
       return node === self || this.#isResponsive(node);
     });
-    return heard.length >= majority(voters.length);
+    return responsive.length >= majority(voters.length);
   }
 
   #isResponsive(node: string): boolean {
@@ -118,7 +119,7 @@ export class Membership {
     return this.#options.raft.progress(node)?.reportedAt ?? Number.NEGATIVE_INFINITY;
   }
 
-  #propose(next: Configuration, done: Done): void {
+  #propose(next: Configuration, done: ChangeCallback): void {
     const { raft, logger } = this.#options;
     const index = raft.proposeConfiguration(next);
     if (typeof index !== 'number') return done('change-under-way');
@@ -129,12 +130,12 @@ export class Membership {
     this.#whenCommitted(index, done);
   }
 
-  #whenCommitted(index: number, done: Done): void {
-    this.#waiting.push({ index, done });
+  #whenCommitted(index: number, done: ChangeCallback): void {
+    this.#uncommittedChanges.push({ index, done });
     this.tick();
   }
 
-  #transfer(node: string, done: Done): void {
+  #transfer(node: string, done: ChangeCallback): void {
     const { raft, policy, clock, self } = this.#options;
     if (node === self) return done(null);
     const successor = node === '' ? policy.bestSuccessor({ needsRoom: false }) : node;
@@ -150,9 +151,9 @@ export class Membership {
   /** Called periodically. Completes committed changes and failed transfers. */
   tick(): void {
     const { raft } = this.#options;
-    const ready = this.#waiting.filter((change) => change.index <= raft.commitIndex);
-    this.#waiting = this.#waiting.filter((change) => change.index > raft.commitIndex);
-    for (const { done } of ready) done(null);
+    const committed = this.#uncommittedChanges.filter((change) => change.index <= raft.commitIndex);
+    this.#uncommittedChanges = this.#uncommittedChanges.filter((change) => change.index > raft.commitIndex);
+    for (const { done } of committed) done(null);
     if (raft.role === 'leader' && !raft.transferring) {
       for (const done of this.#transferCallbacks.splice(0)) done('no-successor');
     }
@@ -160,7 +161,7 @@ export class Membership {
 
   /** Called on loss of leadership, which completes a transfer. Clients of other changes retry on the next leader. */
   stopServing(): void {
-    this.#waiting = [];
+    this.#uncommittedChanges = [];
     for (const done of this.#transferCallbacks.splice(0)) done(null);
   }
 }

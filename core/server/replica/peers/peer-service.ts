@@ -43,7 +43,7 @@ export interface PeerServiceOptions {
   readonly raft: Raft;
   readonly peers: Peers;
   readonly policy: Policy;
-  readonly room: DiskAdmission;
+  readonly diskAdmission: DiskAdmission;
   readonly snapshots: Snapshots;
   readonly trace: TraceBuffer;
   readonly endpoint: Endpoint;
@@ -55,10 +55,10 @@ export interface PeerServiceOptions {
 
 export class PeerService {
   readonly #options: PeerServiceOptions;
-  #joinAt = 0;
+  #nextJoinAt = 0;
   #leaderSeenAt: number;
   /** The cloned disks already warned about: the clone's address, by member. */
-  readonly #copies = new Map<string, string>();
+  readonly #warnedClones = new Map<string, string>();
   /** Join replies received since the last leader was known. */
   #joinReplies = 0;
 
@@ -82,14 +82,14 @@ export class PeerService {
     const decoded = decodeRaftMessage(message);
     if (!decoded.ok) return counters.add('malformed');
     const { from, body } = decoded.value;
-    peers.heard(from.node, remote);
+    peers.recordContact(from.node, remote);
     // Without a leader, this server must be able to reply to a member whose address has changed.
     if (this.#isLeaderless) this.#checkAddress(from, remote);
     const now = clock.now();
     trace.record('received', decoded.value, now);
     // No entry may be appended while a snapshot replaces the state. The leader will send these entries again.
     if (body.type === 'append' && snapshots.installing) return;
-    const accepted = body.type === 'append' ? this.#options.room.accepted(body) : body;
+    const accepted = body.type === 'append' ? this.#options.diskAdmission.limitToFreeSpace(body) : body;
     raft.step(accepted === body ? decoded.value : { ...decoded.value, body: accepted }, now);
     trace.observeState(now);
   }
@@ -102,17 +102,17 @@ export class PeerService {
     const { value } = decoded;
     switch (value.type) {
       case 'who': {
-        const am = { type: 'am', from: self, clusterName, clusterId, peers: [] } as const;
-        endpoint.reply(remote, encodePeerMessage(am));
+        const identityReply = { type: 'am', from: self, clusterName, clusterId, peers: [] } as const;
+        endpoint.reply(remote, encodePeerMessage(identityReply));
         return;
       }
       case 'probe':
-        peers.heard(value.from.node, remote);
+        peers.recordContact(value.from.node, remote);
         endpoint.reply(remote, encodePeerMessage({ type: 'probed', from: self, number: value.number }));
         return;
       case 'probed':
-        peers.heard(value.from.node, remote);
-        peers.probed(value.from.node, value.number);
+        peers.recordContact(value.from.node, remote);
+        peers.recordProbeReply(value.from.node, value.number);
         return;
       case 'join':
         policy.recordJoinRequest({
@@ -122,7 +122,7 @@ export class PeerService {
         });
         return this.#onJoinRequest(remote, value.from, message);
       case 'room':
-        return this.#options.room.reported(value);
+        return this.#options.diskAdmission.recordSpaceReport(value);
       case 'no-member':
         return this.#logNotMember(value);
       default:
@@ -139,15 +139,15 @@ export class PeerService {
   #onJoinRequest(remote: Remote, from: ServerId, join: Uint8Array): void {
     const { self, raft, peers, endpoint } = this.#options;
     if (peers.isOtherServer(from.node, remote)) return;
-    const original = peers.copied(from, remote);
-    if (original !== null) return this.#warnClonedDisk(from.node, remote.address, original);
+    const originalAddress = peers.detectClone(from, remote);
+    if (originalAddress !== null) return this.#warnClonedDisk(from.node, remote.address, originalAddress);
     this.#checkAddress(from, remote);
     if (raft.role !== 'leader') {
       if (raft.leader !== null) peers.send(raft.leader, join);
       return;
     }
-    const isSettled = raft.serving && raft.log.configurationIndex <= raft.commitIndex;
-    if (!isSettled || findMember(raft.configuration, from.node) !== null) return;
+    const isConfigurationCommitted = raft.serving && raft.log.configurationIndex <= raft.commitIndex;
+    if (!isConfigurationCommitted || findMember(raft.configuration, from.node) !== null) return;
     endpoint.reply(remote, encodePeerMessage({ type: 'no-member', from: self, seenAt: remote.address }));
   }
 
@@ -159,25 +159,29 @@ export class PeerService {
   /** Warns once, with the remedy, if a member's source address differs from the configured one. */
   #checkAddress(member: ServerId, remote: Remote): void {
     const { peers, logger } = this.#options;
-    const before = peers.moved(member, remote, this.#isLeaderless);
-    if (before === null) return;
-    logger.log('warn', `${member.node} is at ${remote.address}, and the cluster has it at ${before}`, {
-      do: `bramble members add ${member.node}=${remote.address}`,
-    });
+    const configuredAddress = peers.handleAddressChange(member, remote, this.#isLeaderless);
+    if (configuredAddress === null) return;
+    logger.log(
+      'warn',
+      `${member.node} is at ${remote.address}, and the cluster has it at ${configuredAddress}`,
+      {
+        do: `bramble members add ${member.node}=${remote.address}`,
+      },
+    );
   }
 
   /**
    * Warns once that a second server runs on a clone of a member's disk. The cluster ignores the clone: it lacks
    * everything that the member has acknowledged since the disk was copied.
    */
-  #warnClonedDisk(node: string, copy: string, original: string): void {
-    if (this.#copies.get(node) === copy) return;
-    this.#copies.set(node, copy);
+  #warnClonedDisk(node: string, cloneAddress: string, originalAddress: string): void {
+    if (this.#warnedClones.get(node) === cloneAddress) return;
+    this.#warnedClones.set(node, cloneAddress);
     this.#options.logger.log(
       'warn',
-      `${node} is running twice: at ${original}, and at ${copy} on a clone of its disk`,
+      `${node} is running twice: at ${originalAddress}, and at ${cloneAddress} on a clone of its disk`,
       {
-        do: `stop the server at ${copy}; with an empty --data and another --node it can join`,
+        do: `stop the server at ${cloneAddress}; with an empty --data and another --node it can join`,
       },
     );
   }
@@ -190,10 +194,10 @@ export class PeerService {
     // Wait for the second reply: at the first one, a heartbeat from the leader may still be in flight.
     if (this.#joinReplies !== 2) return;
     const leader = from.node;
-    const add = `bramble members add ${self.node}=${seenAt}`;
+    const addCommand = `bramble members add ${self.node}=${seenAt}`;
     if (raft.configuration.members.length === 0)
-      return logger.log('info', 'waiting to be added to the cluster', { leader, do: add });
-    const remedy = `stop it, or add it again: ${add}`;
+      return logger.log('info', 'waiting to be added to the cluster', { leader, do: addCommand });
+    const remedy = `stop it, or add it again: ${addCommand}`;
     logger.log('warn', 'this server was removed from the cluster', { leader, do: remedy });
   }
 
@@ -214,9 +218,9 @@ export class PeerService {
       this.#leaderSeenAt = now;
       this.#joinReplies = 0;
     }
-    const isNamed = findMember(raft.configuration, self.node)?.storageId === self.storageId;
-    if ((isNamed && !this.#isLeaderless) || now < this.#joinAt) return;
-    this.#joinAt = now + JOIN_EVERY_MS;
+    const isMember = findMember(raft.configuration, self.node)?.storageId === self.storageId;
+    if ((isMember && !this.#isLeaderless) || now < this.#nextJoinAt) return;
+    this.#nextJoinAt = now + JOIN_EVERY_MS;
     const join = encodePeerMessage({ type: 'join', from: self, address });
     const members = raft.configuration.members.map((member) => member.address);
     for (const contact of new Set([...contacts, ...members])) {

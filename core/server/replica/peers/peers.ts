@@ -51,7 +51,7 @@ interface Probe {
 
 /** Only replies to this many recent probes count. A slower link is treated as down. */
 const PROBES_KEPT = 16;
-const SMOOTHING = 1 / 8;
+const ROUND_TRIP_SMOOTHING = 1 / 8;
 /** The number of round-trip times kept for each member: two seconds' worth of probes. */
 const RECENT_PROBES = 8;
 
@@ -62,13 +62,13 @@ export interface PeersOptions {
   readonly counters: Counters;
   readonly configuration: () => Configuration;
   /** The address that a member's host name currently resolves to; null if it has no host name. */
-  readonly home: (node: string) => string | null;
+  readonly resolveHost: (node: string) => string | null;
 }
 
 export class Peers {
   readonly #options: PeersOptions;
   readonly #remotes = new Map<string, Remote>();
-  readonly #heardAt = new Map<string, number>();
+  readonly #lastContactAt = new Map<string, number>();
   /** When each member became responsive again after a gap. */
   readonly #resumedAt = new Map<string, number>();
   /** The last contact with each member at its configured address, and its boot id. */
@@ -76,21 +76,21 @@ export class Peers {
   /** The first join request of each member from a different address, and its boot id. */
   readonly #foreignJoinRequests = new Map<string, { readonly at: number; readonly boot: string }>();
   /** Members that are reached at an address other than the configured one, with the last contact there. */
-  readonly #movedTo = new Map<string, { readonly address: string; heardAt: number }>();
+  readonly #movedTo = new Map<string, { readonly address: string; lastContactAt: number }>();
   /** The last unexpected source address of each member. */
   readonly #unexpectedAddresses = new Map<string, string>();
   readonly #probes = new Map<string, Probe>();
   readonly #inFlight = new EntriesInFlight();
-  #probeAt = Number.NEGATIVE_INFINITY;
-  #nextProbe = 1;
+  #nextProbeAt = Number.NEGATIVE_INFINITY;
+  #nextProbeNumber = 1;
 
   constructor(options: PeersOptions) {
     this.#options = { ...options, configuration: withCanonicalAddresses(options.configuration) };
   }
 
   /** Records a message from this node. */
-  heard(node: string, remote: Remote): void {
-    if (!this.#heardAt.has(node) && this.#heardAt.size >= PEERS_KNOWN_MAX) {
+  recordContact(node: string, remote: Remote): void {
+    if (!this.#lastContactAt.has(node) && this.#lastContactAt.size >= PEERS_KNOWN_MAX) {
       this.#options.counters.add('dropped.too-many-peers');
       return;
     }
@@ -99,15 +99,18 @@ export class Peers {
     if (this.#remotes.get(node)?.boot !== remote.boot) this.#suspect(node, remote);
     const now = this.#options.clock.now();
     this.#remotes.set(node, remote);
-    if (now - (this.#heardAt.get(node) ?? Number.NEGATIVE_INFINITY) > OUTAGE_MS)
+    if (now - (this.#lastContactAt.get(node) ?? Number.NEGATIVE_INFINITY) > OUTAGE_MS)
       this.#resumedAt.set(node, now);
-    this.#heardAt.set(node, now);
+    this.#lastContactAt.set(node, now);
     const moved = this.#movedTo.get(node);
-    if (moved?.address === remote.address) moved.heardAt = now;
+    if (moved?.address === remote.address) moved.lastContactAt = now;
     if (findMember(this.#options.configuration(), node)?.address !== remote.address) return;
     this.#lastAtConfiguredAddress.set(node, { at: now, boot: remote.boot });
     // If two servers run on clones of one disk, keep using the current one: it has entries that the other lacks.
-    if (moved !== undefined && (moved.address === remote.address || now - moved.heardAt >= MOVED_AFTER_MS))
+    if (
+      moved !== undefined &&
+      (moved.address === remote.address || now - moved.lastContactAt >= MOVED_AFTER_MS)
+    )
       this.#movedTo.delete(node);
   }
 
@@ -129,14 +132,18 @@ export class Peers {
    *
    * Returns the configured address the first time that a new address is seen, else null.
    */
-  moved({ node, storageId }: ServerId, { address }: Remote, isLeaderless: boolean): string | null {
+  handleAddressChange(
+    { node, storageId }: ServerId,
+    { address }: Remote,
+    isLeaderless: boolean,
+  ): string | null {
     const member = findMember(this.#options.configuration(), node);
     if (member?.storageId !== storageId || member.address === address) return null;
     const now = this.#options.clock.now();
     if (now - (this.#lastAtConfiguredAddress.get(node)?.at ?? Number.NEGATIVE_INFINITY) < MOVED_AFTER_MS)
       return null;
-    if (isLeaderless || this.#options.home(node) === address)
-      this.#movedTo.set(node, { address, heardAt: now });
+    if (isLeaderless || this.#options.resolveHost(node) === address)
+      this.#movedTo.set(node, { address, lastContactAt: now });
     if (this.#unexpectedAddresses.get(node) === address) return null;
     this.#unexpectedAddresses.set(node, address);
     return member.address;
@@ -147,7 +154,7 @@ export class Peers {
    * active after the request, two processes share one storage id; a member that merely moved would send nothing from
    * there. Returns the configured address if there is a clone, else null.
    */
-  copied({ node, storageId }: ServerId, { boot, address }: Remote): string | null {
+  detectClone({ node, storageId }: ServerId, { boot, address }: Remote): string | null {
     const { self, endpoint, clock, configuration } = this.#options;
     const member = findMember(configuration(), node);
     if (member?.storageId !== storageId || member.address === address) return null;
@@ -171,11 +178,11 @@ export class Peers {
 
   /** Returns a member whose host name resolves to its new address, with that address; null if there is none. */
   relocatedMember(): Member | null {
-    const { self, configuration, home } = this.#options;
+    const { self, configuration, resolveHost } = this.#options;
     for (const member of configuration().members) {
       const isSelf = member.node === self.node;
       if (!isSelf && !this.#movedTo.has(member.node)) continue;
-      const address = home(member.node);
+      const address = resolveHost(member.node);
       const isAtNewAddress = isSelf || this.#movedTo.get(member.node)?.address === address;
       if (address !== null && isAtNewAddress && address !== member.address) return { ...member, address };
     }
@@ -202,9 +209,9 @@ export class Peers {
   probe(): void {
     const { clock, endpoint, self } = this.#options;
     const now = clock.now();
-    if (now < this.#probeAt) return;
-    this.#probeAt = now + PROBE_EVERY_MS;
-    const number = this.#nextProbe++;
+    if (now < this.#nextProbeAt) return;
+    this.#nextProbeAt = now + PROBE_EVERY_MS;
+    const number = this.#nextProbeNumber++;
     const message = encodePeerMessage({ type: 'probe', from: self, number });
     const members = this.#others();
     for (const { node, address } of members) {
@@ -215,12 +222,12 @@ export class Peers {
       probe.sentAt.delete(number - PROBES_KEPT);
       endpoint.send(address, message);
     }
-    const named = new Set(members.map(({ node }) => node));
-    for (const node of this.#probes.keys()) if (!named.has(node)) this.#probes.delete(node);
+    const memberNames = new Set(members.map(({ node }) => node));
+    for (const node of this.#probes.keys()) if (!memberNames.has(node)) this.#probes.delete(node);
   }
 
   /** Records the reply to a probe. */
-  probed(node: string, number: number): void {
+  recordProbeReply(node: string, number: number): void {
     const probe = this.#probes.get(node);
     const sentAt = probe?.sentAt.get(number);
     if (probe === undefined || sentAt === undefined) return;
@@ -231,7 +238,9 @@ export class Peers {
     // This probe was delayed by a pause or partition, so it does not measure the link.
     if (sentAt < (this.#resumedAt.get(node) ?? Number.NEGATIVE_INFINITY)) return;
     probe.roundTripMs =
-      probe.roundTripMs === null ? sample : probe.roundTripMs + SMOOTHING * (sample - probe.roundTripMs);
+      probe.roundTripMs === null
+        ? sample
+        : probe.roundTripMs + ROUND_TRIP_SMOOTHING * (sample - probe.roundTripMs);
   }
 
   /**
@@ -254,17 +263,19 @@ export class Peers {
   }
 
   /** Link metrics for each member. */
-  numbers(): MetricSample[] {
+  metrics(): MetricSample[] {
     const { endpoint, clock } = this.#options;
     return this.#others().flatMap(({ node, address }): MetricSample[] => {
       const link = endpoint.watch(address);
-      const way = endpoint.pathInfo(address);
-      const heardAt = this.#heardAt.get(node);
+      const path = endpoint.pathInfo(address);
+      const lastContactAt = this.#lastContactAt.get(node);
       const roundTripMs = this.#probes.get(node)?.roundTripMs ?? null;
       return [
-        ...(heardAt === undefined ? [] : [[`peer_silent_ms.${node}`, clock.now() - heardAt] as const]),
+        ...(lastContactAt === undefined
+          ? []
+          : [[`peer_silent_ms.${node}`, clock.now() - lastContactAt] as const]),
         ...(roundTripMs === null ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
-        ...(way === null ? [] : pathMetrics(node, way)),
+        ...(path === null ? [] : pathMetrics(node, path)),
         [`peer_sent.${node}`, link.datagramsSent],
         [`peer_received.${node}`, link.datagramsReceived],
         [`peer_lost.${node}`, link.datagramsLost],
@@ -291,17 +302,17 @@ export class Peers {
    * Sends a message to a node, or drops it if it cannot be sent. The callback runs as for `Endpoint.send`, and also
    * after a drop.
    */
-  send(node: string, message: Uint8Array, onOver?: OnSettled): void {
+  send(node: string, message: Uint8Array, onSendSettled?: OnSettled): void {
     const { endpoint, counters } = this.#options;
     const address = this.addressOf(node);
     const remote = this.#remotes.get(node);
     const sent =
       address !== undefined
-        ? endpoint.send(address, message, onOver)
+        ? endpoint.send(address, message, onSendSettled)
         : remote !== undefined && endpoint.reply(remote, message);
     if (!sent) counters.add('dropped.peer-message');
     // The endpoint does not report the delivery of a reply.
-    if (!sent || address === undefined) onOver?.(false);
+    if (!sent || address === undefined) onSendSettled?.(false);
   }
 
   /**
@@ -312,7 +323,8 @@ export class Peers {
     const { endpoint, clock } = this.#options;
     const now = clock.now();
     for (const member of this.#others()) {
-      const isSilent = now - (this.#heardAt.get(member.node) ?? Number.NEGATIVE_INFINITY) > SUSPECT_AFTER_MS;
+      const isSilent =
+        now - (this.#lastContactAt.get(member.node) ?? Number.NEGATIVE_INFINITY) > SUSPECT_AFTER_MS;
       endpoint.suspect(member.address, isSilent ? undefined : this.#remotes.get(member.node)?.boot);
     }
   }

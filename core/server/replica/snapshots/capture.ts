@@ -19,7 +19,7 @@ export interface Capture extends SnapshotHead {
 export const nextTurn = (clock: Clock): Promise<void> => new Promise((resolve) => clock.soon(resolve));
 
 /** Runs all steps over as many turns of the event loop as they need. The first turn runs before this returns. */
-export async function inTurns<T>(steps: Steps<T>, clock: Clock): Promise<T> {
+export async function runInTurns<T>(steps: Steps<T>, clock: Clock): Promise<T> {
   for (;;) {
     const step = runTurn(steps, clock);
     if (step.done === true) return step.value;
@@ -38,10 +38,10 @@ export async function encodeView(
 ): Promise<ByteSource> {
   const steps = captureMachine(view);
   const first = runTurn(steps, clock);
-  if (first.done === true) return inTurns(first.value, clock);
-  const thaw = freeze();
+  if (first.done === true) return runInTurns(first.value, clock);
+  const unfreeze = freeze();
   await nextTurn(clock);
-  const rest = await inTurns(steps, clock).finally(thaw);
+  const rest = await runInTurns(steps, clock).finally(unfreeze);
   await nextTurn(clock);
-  return inTurns(rest, clock);
+  return runInTurns(rest, clock);
 }

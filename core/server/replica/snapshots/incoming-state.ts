@@ -19,14 +19,14 @@ import type { Wait } from './state-download.ts';
  * The old and the new state fit in memory together if their total size is within the first limit, and the old state's
  * grants and waiters are within the second.
  */
-export const DOUBLED_BYTES_MAX = 256 * 1_048_576;
+export const TWO_STATES_BYTES_MAX = 256 * 1_048_576;
 const TWO_STATES_HOLDERS_MAX = 100_000;
 
 export type IncomingState = MachineImage | 'spooled';
 
-export function fitsBeside({ counts, kv }: Machine, stateBytes: number): boolean {
+export function bothStatesFitInMemory({ counts, kv }: Machine, stateBytes: number): boolean {
   return (
-    kv.bytes + stateBytes <= DOUBLED_BYTES_MAX && counts.grants + counts.waiters <= TWO_STATES_HOLDERS_MAX
+    kv.bytes + stateBytes <= TWO_STATES_BYTES_MAX && counts.grants + counts.waiters <= TWO_STATES_HOLDERS_MAX
   );
 }
 
@@ -50,12 +50,12 @@ export function* spoolState(input: StreamReader, spool: Spool, wait: Wait): Step
 export async function readSpool(spool: Spool, clock: Clock): Promise<MachineImage> {
   const input = new StreamReader(spool.length);
   const steps = readMachine(input);
-  for (let at = 0; ; ) {
+  for (let offset = 0; ; ) {
     const step = runTurn(steps, clock, () => input.isStarved);
     if (step.done === true) return step.value;
     if (input.isStarved) {
-      input.push(await spool.subarray(at, at + SNAPSHOT_PART_BYTES));
-      at += SNAPSHOT_PART_BYTES;
+      input.push(await spool.subarray(offset, offset + SNAPSHOT_PART_BYTES));
+      offset += SNAPSHOT_PART_BYTES;
     } else await nextTurn(clock);
   }
 }
@@ -65,7 +65,7 @@ export async function readSpool(spool: Spool, clock: Clock): Promise<MachineImag
  * history of key changes.
  */
 export function withoutTables(machine: Machine): Machine {
-  const none = {
+  const emptyTables = {
     sessions: [],
     locks: [],
     entries: [],
@@ -74,5 +74,5 @@ export function withoutTables(machine: Machine): Machine {
     cachedResults: [],
     clientIds: [],
   };
-  return Machine.fromImage({ ...machine.view(), ...none });
+  return Machine.fromImage({ ...machine.view(), ...emptyTables });
 }

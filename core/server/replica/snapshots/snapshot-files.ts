@@ -4,7 +4,7 @@ import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
 
 /** The size of a record's index entry. */
-const INDEX_BYTES = 12;
+const INDEX_ENTRY_BYTES = 12;
 
 /**
  * Returns a manifest that describes this server's record files. It may differ from `logs`, because a follower may trim
@@ -23,7 +23,7 @@ export function manifestOf(storage: Storage, logs: readonly LogInfo[]): LogInfo[
 }
 
 /** Deletes the logs and trims the records that a manifest does not have. Returns whether the files now match it. */
-export function matchFiles(storage: Storage, manifest: readonly LogInfo[]): boolean {
+export function reconcileFiles(storage: Storage, manifest: readonly LogInfo[]): boolean {
   const logsById = new Map(manifest.map((log) => [log.id, log]));
   for (const { id, name, start } of storage.fileStates()) {
     const log = logsById.get(id);
@@ -53,7 +53,7 @@ export function bytesFrom(
   log: LogInfo,
   position: { readonly count: number; readonly bytes: number },
 ): number {
-  return Math.max(0, log.bytes - position.bytes + (log.count - position.count) * INDEX_BYTES);
+  return Math.max(0, log.bytes - position.bytes + (log.count - position.count) * INDEX_ENTRY_BYTES);
 }
 
 /**

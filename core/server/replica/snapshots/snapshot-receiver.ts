@@ -27,10 +27,10 @@ import type { Peers } from '../peers/peers.ts';
 import { bytesFrom } from './snapshot-files.ts';
 import { RETRY_MS, StateDownload, type Wait } from './state-download.ts';
 
-const REPORT_EVERY_BYTES = 16 * 1_048_576;
+const PROGRESS_LOG_EVERY_BYTES = 16 * 1_048_576;
 
 /** A snapshot whose state is decoded. */
-export type Fetched<State> = SnapshotHead & { readonly state: State };
+export type FetchedSnapshot<State> = SnapshotHead & { readonly state: State };
 
 /** The follower's state, as the receiver needs it. Implemented by `Snapshots`. */
 export interface SnapshotTarget<State> {
@@ -46,7 +46,7 @@ export interface SnapshotTarget<State> {
   /** Returns null if the state could not be stored. */
   readState(input: StreamReader, wait: Wait): Steps<State | null>;
   /** Makes the complete snapshot durable and adopts its state. Resolves to false on failure. */
-  install(payload: Fetched<State>): Promise<boolean>;
+  install(payload: FetchedSnapshot<State>): Promise<boolean>;
 }
 
 export interface SnapshotReceiverOptions<State> {
@@ -64,10 +64,10 @@ interface SnapshotFetch<State> {
   readonly from: string;
   readonly index: number;
   readonly sizeBytes: number;
-  readonly download: StateDownload<Fetched<State> | null>;
-  payload: Fetched<State> | null;
+  readonly download: StateDownload<FetchedSnapshot<State> | null>;
+  payload: FetchedSnapshot<State> | null;
   /** The position in the manifest of the log that is being fetched. */
-  at: number;
+  logPosition: number;
   /**
    * True if the local records of the current log diverge from the leader's. The log is then refetched from its start
    * offset.
@@ -88,7 +88,7 @@ export class SnapshotReceiver<State> {
    * The last entry of the newest snapshot whose header has arrived. That snapshot's records may be in the local files,
    * even if it was never installed.
    */
-  #newest = { index: 0, term: 0 };
+  #newestSnapshotEntry = { index: 0, term: 0 };
 
   constructor(options: SnapshotReceiverOptions<State>) {
     this.#options = options;
@@ -108,7 +108,7 @@ export class SnapshotReceiver<State> {
     const fetching = this.#fetching;
     if (fetching === null || fetching.installing || message.from.node !== fetching.from) return;
     if (!('index' in message) || message.index !== fetching.index) return;
-    if (this.#isPast(fetching.index)) {
+    if (this.#isAlreadyApplied(fetching.index)) {
       return this.#end(fetching, true);
     }
     if (message.type === 'snapshot-part') fetching.download.receive(message.offset, message.bytes);
@@ -120,7 +120,7 @@ export class SnapshotReceiver<State> {
     const { index, sizeBytes, from } = offer;
     const current = this.#fetching;
     if (current?.installing === true || (current?.from === from.node && current.index === index)) return;
-    if (this.#isPast(index)) return this.#report({ from: from.node, index }, true);
+    if (this.#isAlreadyApplied(index)) return this.#report({ from: from.node, index }, true);
     logger.log('info', 'fetching a snapshot', { from: from.node, index, bytes: sizeBytes });
     current?.download.cancel();
     const fetching: SnapshotFetch<State> = {
@@ -135,7 +135,7 @@ export class SnapshotReceiver<State> {
         done: (payload) => this.#onState(fetching, payload),
       }),
       payload: null,
-      at: 0,
+      logPosition: 0,
       refetch: false,
       recordsRequestedAt: Number.NEGATIVE_INFINITY,
       waitsForDisk: false,
@@ -147,7 +147,7 @@ export class SnapshotReceiver<State> {
     fetching.download.request();
   }
 
-  #isPast(index: number): boolean {
+  #isAlreadyApplied(index: number): boolean {
     return index <= this.#options.target.appliedIndex;
   }
 
@@ -165,9 +165,10 @@ export class SnapshotReceiver<State> {
     const fetching = this.#fetching;
     if (fetching === null) return;
     if (fetching.installing || fetching.waitsForDisk) return this.#sendKeepAlive(fetching);
-    if (this.#isPast(fetching.index)) this.#end(fetching, true);
+    if (this.#isAlreadyApplied(fetching.index)) this.#end(fetching, true);
     else if (fetching.payload === null) fetching.download.request();
-    else if (this.#options.clock.now() - fetching.recordsRequestedAt > RETRY_MS) this.#nextLog(fetching);
+    else if (this.#options.clock.now() - fetching.recordsRequestedAt > RETRY_MS)
+      this.#fetchNextRecords(fetching);
   }
 
   /**
@@ -188,22 +189,22 @@ export class SnapshotReceiver<State> {
   }
 
   /** Decodes the snapshot's header and state. Returns null if this server refuses the snapshot or cannot store it. */
-  *#decode(input: StreamReader, wait: Wait): Steps<Fetched<State> | null> {
+  *#decode(input: StreamReader, wait: Wait): Steps<FetchedSnapshot<State> | null> {
     const { target } = this.#options;
     const head = yield* input.read(readSnapshotHead);
     const { index, term } = head;
-    if (index > this.#newest.index) this.#newest = { index, term };
+    if (index > this.#newestSnapshotEntry.index) this.#newestSnapshotEntry = { index, term };
     const stateBytes = yield* input.read((reader) => reader.varint());
-    if (!this.#isPast(index) && !target.accepts(head, stateBytes)) return null;
+    if (!this.#isAlreadyApplied(index) && !target.accepts(head, stateBytes)) return null;
     const state = yield* target.readState(input, wait);
     return state === null ? null : { ...head, state };
   }
 
-  #onState(fetching: SnapshotFetch<State>, payload: Fetched<State> | null): void {
-    const isPast = this.#isPast(fetching.index);
-    if (isPast || payload === null) return this.#end(fetching, isPast);
+  #onState(fetching: SnapshotFetch<State>, payload: FetchedSnapshot<State> | null): void {
+    const isAlreadyApplied = this.#isAlreadyApplied(fetching.index);
+    if (isAlreadyApplied || payload === null) return this.#end(fetching, isAlreadyApplied);
     fetching.payload = payload;
-    this.#nextLog(fetching);
+    this.#fetchNextRecords(fetching);
   }
 
   #end(fetching: SnapshotFetch<State>, installed: boolean): void {
@@ -213,9 +214,9 @@ export class SnapshotReceiver<State> {
   }
 
   /** Skips complete logs, and requests the first missing records. */
-  #nextLog(fetching: SnapshotFetch<State>): void {
+  #fetchNextRecords(fetching: SnapshotFetch<State>): void {
     const { self, storage, clock, target } = this.#options;
-    const { logs } = fetching.payload as Fetched<State>;
+    const { logs } = fetching.payload as FetchedSnapshot<State>;
     // Apply backpressure: request no more records while many writes are pending or a local snapshot is being saved.
     if (fetching.waitsForDisk) return;
     if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4 || target.saving) {
@@ -223,21 +224,21 @@ export class SnapshotReceiver<State> {
       clock.after(20, () => {
         fetching.waitsForDisk = false;
         if (this.#fetching !== fetching || fetching.installing) return;
-        if (!this.#isPast(fetching.index)) this.#nextLog(fetching);
+        if (!this.#isAlreadyApplied(fetching.index)) this.#fetchNextRecords(fetching);
       });
       return;
     }
-    for (; fetching.at < logs.length; fetching.at += 1, fetching.refetch = false) {
-      const wanted = logs[fetching.at] as LogInfo;
-      if (this.#isAhead(wanted)) {
+    for (; fetching.logPosition < logs.length; fetching.logPosition += 1, fetching.refetch = false) {
+      const manifestLog = logs[fetching.logPosition] as LogInfo;
+      if (this.#isAhead(manifestLog)) {
         this.#reportCommitted(fetching.from);
         return this.#end(fetching, false);
       }
-      const missing = this.#firstMissing(wanted, fetching.refetch);
+      const missing = this.#firstMissing(manifestLog, fetching.refetch);
       if (missing === null) continue;
       fetching.recordsRequestedAt = clock.now();
       const { index } = fetching;
-      this.#send(fetching, { type: 'records-fetch', from: self, index, log: wanted.id, ...missing });
+      this.#send(fetching, { type: 'records-fetch', from: self, index, log: manifestLog.id, ...missing });
       return;
     }
     this.#install(fetching);
@@ -262,7 +263,7 @@ export class SnapshotReceiver<State> {
    * all records.
    */
   #reportCommitted(leader: string): void {
-    const { index, term } = this.#newest;
+    const { index, term } = this.#newestSnapshotEntry;
     const { self, peers } = this.#options;
     peers.send(leader, encodePeerMessage({ type: 'committed', from: self, index, entryTerm: term }));
   }
@@ -271,51 +272,56 @@ export class SnapshotReceiver<State> {
    * Returns the offset of a log's first missing record and the chain checksum before it, or null if the log is
    * complete. If `any` is true, the log is fetched from its start, so any checksum is accepted.
    */
-  #firstMissing(wanted: LogInfo, refetch: boolean): { start: number; chain: number; any: boolean } | null {
+  #firstMissing(
+    manifestLog: LogInfo,
+    refetch: boolean,
+  ): { start: number; chain: number; any: boolean } | null {
     const { storage } = this.#options;
-    const current = storage.fileState(wanted.id);
-    const fromStart = { start: wanted.start, chain: 0, any: true };
+    const current = storage.fileState(manifestLog.id);
+    const fromStart = { start: manifestLog.start, chain: 0, any: true };
     if (refetch || current === null) {
-      if (wanted.count > 0 || refetch) return fromStart;
-      storage.stage([{ type: 'begin', id: wanted.id, name: wanted.name, start: 0, bytes: 0, chain: 0 }]);
+      if (manifestLog.count > 0 || refetch) return fromStart;
+      storage.stage([
+        { type: 'begin', id: manifestLog.id, name: manifestLog.name, start: 0, bytes: 0, chain: 0 },
+      ]);
       return null;
     }
-    if (current.count === wanted.count && current.chain === wanted.chain) return null;
-    if (current.count >= wanted.count || current.count < wanted.start) return fromStart;
+    if (current.count === manifestLog.count && current.chain === manifestLog.chain) return null;
+    if (current.count >= manifestLog.count || current.count < manifestLog.start) return fromStart;
     return { start: current.count, chain: current.chain, any: false };
   }
 
   #onRecords(fetching: SnapshotFetch<State>, part: Message<'records-part'>): void {
     const { storage, logger, target } = this.#options;
-    const wanted = fetching.payload?.logs[fetching.at];
-    if (wanted === undefined || part.log !== wanted.id) return;
+    const manifestLog = fetching.payload?.logs[fetching.logPosition];
+    if (manifestLog === undefined || part.log !== manifestLog.id) return;
     if (!part.agrees) {
       fetching.refetch = true;
-      return this.#nextLog(fetching);
+      return this.#fetchNextRecords(fetching);
     }
-    const missing = this.#firstMissing(wanted, fetching.refetch);
+    const missing = this.#firstMissing(manifestLog, fetching.refetch);
     if (missing === null || missing.start !== part.start) return;
-    if (!target.hasRoom(bytesFrom(wanted, { count: part.start, bytes: part.bytes })))
+    if (!target.hasRoom(bytesFrom(manifestLog, { count: part.start, bytes: part.bytes })))
       return this.#end(fetching, false);
     if (missing.any) {
-      const { id, name } = wanted;
+      const { id, name } = manifestLog;
       storage.stage([{ type: 'begin', id, name, start: part.start, bytes: part.bytes, chain: part.chain }]);
       fetching.refetch = false;
     } else if (part.chain !== missing.chain) return;
     // The leader may have more records by now. The manifest says where this snapshot ends.
-    const records = part.records.slice(0, wanted.count - part.start);
-    storage.stage(records.map((data) => ({ type: 'record', id: wanted.id, data })));
+    const records = part.records.slice(0, manifestLog.count - part.start);
+    storage.stage(records.map((data) => ({ type: 'record', id: manifestLog.id, data })));
     for (const record of records) fetching.receivedBytes += record.length;
-    if (fetching.receivedBytes - fetching.reportedBytes >= REPORT_EVERY_BYTES) {
+    if (fetching.receivedBytes - fetching.reportedBytes >= PROGRESS_LOG_EVERY_BYTES) {
       fetching.reportedBytes = fetching.receivedBytes;
       logger.log('info', 'fetching records', {
-        log: wanted.name,
+        log: manifestLog.name,
         record: part.start + records.length,
-        of: wanted.count,
+        of: manifestLog.count,
         receivedBytes: fetching.receivedBytes,
       });
     }
-    this.#nextLog(fetching);
+    this.#fetchNextRecords(fetching);
   }
 
   /**
@@ -325,9 +331,9 @@ export class SnapshotReceiver<State> {
   #install(fetching: SnapshotFetch<State>): void {
     fetching.installing = true;
     const { clock, target } = this.#options;
-    const { index, term } = fetching.payload as Fetched<State>;
+    const { index, term } = fetching.payload as FetchedSnapshot<State>;
     clock.soon(() => {
-      if (!this.#isPast(index) && target.termAt(index) !== term) return this.#replace(fetching);
+      if (!this.#isAlreadyApplied(index) && target.termAt(index) !== term) return this.#replace(fetching);
       // Replication has reached the snapshot's last entry, so the leader continues from there. Skip the installation,
       // since the disk may have no space for it.
       this.#end(fetching, true);
@@ -337,7 +343,7 @@ export class SnapshotReceiver<State> {
   #replace(fetching: SnapshotFetch<State>): void {
     const { target, logger } = this.#options;
     const { index, receivedBytes } = fetching;
-    void target.install(fetching.payload as Fetched<State>).then((installed) => {
+    void target.install(fetching.payload as FetchedSnapshot<State>).then((installed) => {
       logger.log('info', installed ? 'installed a snapshot' : 'could not install a snapshot', {
         index,
         receivedBytes,

@@ -7,7 +7,7 @@ import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } fro
 import type { Clock } from '../../../base/ports.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { DiskSpace, Storage } from '../../../storage/interface.ts';
-import { costOf } from '../disk-admission.ts';
+import { diskCostBytes } from '../disk-admission.ts';
 
 /** Writing a state up to this size costs less than a few fsyncs. */
 const SMALL_STATE_BYTES = 262_144;
@@ -15,29 +15,29 @@ const SMALL_STATE_BYTES = 262_144;
 const ITEM_BYTES = 48;
 const ITEM_BYTES_MAX = 512;
 /** A state with this many items uses as much memory as a long Raft log. */
-const MANY_ITEMS = 200_000;
+const LARGE_STATE_ITEMS = 200_000;
 /** The Raft log must exceed the estimated state size by this factor, since the estimate may be too low. */
 const ESTIMATE_MARGIN = 17 / 16;
 /**
  * With less free space than this, the leader may refuse a large record, although the storage does not report low space
  * yet.
  */
-const TIGHT_BYTES = costOf(MESSAGE_BYTES_MAX);
+const NEARLY_FULL_BYTES = diskCostBytes(MESSAGE_BYTES_MAX);
 /** The minimum interval between snapshots on a full disk. */
-const FULL_PAUSE_MS = 1_000;
+const FULL_DISK_INTERVAL_MS = 1_000;
 /** The retry delay after a snapshot that did not fit on the disk. */
-const NO_ROOM_PAUSE_MS = 10_000;
+const NO_SPACE_RETRY_MS = 10_000;
 
-const isTight = ({ isShort, bytes }: DiskSpace): boolean => isShort || bytes < TIGHT_BYTES;
+const isNearlyFull = ({ isShort, bytes }: DiskSpace): boolean => isShort || bytes < NEARLY_FULL_BYTES;
 
 /** The inputs for estimating a state's size. */
-export interface Extent {
+export interface StateSize {
   readonly index: number;
   readonly items: number;
   readonly valueBytes: number;
 }
 
-export function extentOf({ index, counts, kv }: Machine): Extent {
+export function stateSizeOf({ index, counts, kv }: Machine): StateSize {
   const { sessions, grants, waiters, logs, keys, cachedResults } = counts;
   const items = sessions + grants + waiters + logs + keys + cachedResults;
   return { index, items, valueBytes: kv.bytes + kv.changesBytes };
@@ -48,14 +48,14 @@ export interface SnapshotScheduleOptions {
   readonly clock: Clock;
   /** With this many entries after the last snapshot, the Raft log is long enough for a new one. */
   readonly afterEntries: number;
-  readonly extent: () => Extent;
+  readonly stateSize: () => StateSize;
 }
 
 export class SnapshotSchedule {
   readonly #options: SnapshotScheduleOptions;
   /** The last state whose exact size is known. */
-  #measured: Extent & { readonly bytes: number } = { index: 0, items: 0, valueBytes: 0, bytes: 0 };
-  #attempt = { at: Number.NEGATIVE_INFINITY, isSaved: true, replacedBytes: 0 };
+  #measured: StateSize & { readonly bytes: number } = { index: 0, items: 0, valueBytes: 0, bytes: 0 };
+  #lastAttempt = { at: Number.NEGATIVE_INFINITY, isSaved: true, replacedBytes: 0 };
 
   constructor(options: SnapshotScheduleOptions) {
     this.#options = options;
@@ -63,18 +63,18 @@ export class SnapshotSchedule {
 
   /** The estimated size of the encoded state. */
   get stateBytes(): number {
-    const { items, valueBytes } = this.#options.extent();
+    const { items, valueBytes } = this.#options.stateSize();
     const baseline = this.#measured;
     const itemBytes = baseline.bytes - baseline.valueBytes;
-    const added = items - baseline.items;
+    const addedItems = items - baseline.items;
     return (
       valueBytes +
-      Math.ceil(added >= 0 ? itemBytes + added * ITEM_BYTES : (itemBytes * items) / baseline.items)
+      Math.ceil(addedItems >= 0 ? itemBytes + addedItems * ITEM_BYTES : (itemBytes * items) / baseline.items)
     );
   }
 
-  measured(extent: Extent, bytes: number): void {
-    this.#measured = { ...extent, bytes };
+  measured(stateSize: StateSize, bytes: number): void {
+    this.#measured = { ...stateSize, bytes };
   }
 
   /**
@@ -82,12 +82,12 @@ export class SnapshotSchedule {
    * space covers.
    */
   get needsMeasuring(): boolean {
-    const { storage, extent, afterEntries } = this.#options;
-    const { index, items } = extent();
+    const { storage, stateSize, afterEntries } = this.#options;
+    const { index, items } = stateSize();
     const baseline = this.#measured;
-    const tolerated = Math.max(64, baseline.items / 4, storage.room.reserveBytes / 4 / ITEM_BYTES_MAX);
-    const isOld = index - baseline.index >= afterEntries && this.stateBytes > SMALL_STATE_BYTES;
-    return isOld || items - baseline.items > tolerated;
+    const addedItemsMax = Math.max(64, baseline.items / 4, storage.room.reserveBytes / 4 / ITEM_BYTES_MAX);
+    const isMeasurementStale = index - baseline.index >= afterEntries && this.stateBytes > SMALL_STATE_BYTES;
+    return isMeasurementStale || items - baseline.items > addedItemsMax;
   }
 
   /**
@@ -96,7 +96,9 @@ export class SnapshotSchedule {
    */
   outgrowsMemory(entries: number): boolean {
     return (
-      this.#isLong(entries) || this.stateBytes > SNAPSHOT_AFTER_BYTES || this.#measured.items > MANY_ITEMS
+      this.#isLong(entries) ||
+      this.stateBytes > SNAPSHOT_AFTER_BYTES ||
+      this.#measured.items > LARGE_STATE_ITEMS
     );
   }
 
@@ -109,29 +111,33 @@ export class SnapshotSchedule {
     const { storage, clock } = this.#options;
     const { logBytes, replacedBytes, room } = storage;
     const now = clock.now();
-    const isFull = isTight(room);
+    const isFull = isNearlyFull(room);
     const hasMuchGarbage = replacedBytes >= SNAPSHOT_AFTER_BYTES;
-    const isOrdinary = hasMuchGarbage || this.#isLong(entries);
-    if ((!isFull && !isOrdinary) || (entries <= 0 && replacedBytes === 0)) return false;
-    const attempt = this.#attempt;
-    const isLikelyToFail = !attempt.isSaved && replacedBytes <= attempt.replacedBytes;
-    if (now - attempt.at < (isLikelyToFail ? NO_ROOM_PAUSE_MS : FULL_PAUSE_MS)) return false;
+    const isOverThreshold = hasMuchGarbage || this.#isLong(entries);
+    if ((!isFull && !isOverThreshold) || (entries <= 0 && replacedBytes === 0)) return false;
+    const lastAttempt = this.#lastAttempt;
+    const isLikelyToFail = !lastAttempt.isSaved && replacedBytes <= lastAttempt.replacedBytes;
+    if (now - lastAttempt.at < (isLikelyToFail ? NO_SPACE_RETRY_MS : FULL_DISK_INTERVAL_MS)) return false;
     const { stateBytes } = this;
-    if (isOrdinary && (stateBytes <= SMALL_STATE_BYTES || logBytes >= stateBytes * ESTIMATE_MARGIN))
+    if (isOverThreshold && (stateBytes <= SMALL_STATE_BYTES || logBytes >= stateBytes * ESTIMATE_MARGIN))
       return true;
     if (hasMuchGarbage && room.isScarce) return true;
     // A full disk accepts no appends, so the Raft log would never reach its threshold. Take a snapshot if it frees
     // space.
-    const freed = replacedBytes + room.walBytes + storage.counters.snapshotBytes - stateBytes;
-    const worthwhile = replacedBytes > 0 ? 1 : Math.min(SNAPSHOT_FREES_BYTES_MIN, room.reserveBytes / 4);
-    return isFull && freed >= worthwhile;
+    const freedBytes = replacedBytes + room.walBytes + storage.counters.snapshotBytes - stateBytes;
+    const freedBytesMin = replacedBytes > 0 ? 1 : Math.min(SNAPSHOT_FREES_BYTES_MIN, room.reserveBytes / 4);
+    return isFull && freedBytes >= freedBytesMin;
   }
 
   /** Records whether a snapshot was saved or failed for lack of space. */
-  attempted(isSaved: boolean): void {
+  recordAttempt(isSaved: boolean): void {
     const { storage, clock } = this.#options;
     const { replacedBytes, room } = storage;
-    const isSettled = isSaved && replacedBytes === 0 && !isTight(room);
-    this.#attempt = { at: isSettled ? Number.NEGATIVE_INFINITY : clock.now(), isSaved, replacedBytes };
+    const needsNoBackoff = isSaved && replacedBytes === 0 && !isNearlyFull(room);
+    this.#lastAttempt = {
+      at: needsNoBackoff ? Number.NEGATIVE_INFINITY : clock.now(),
+      isSaved,
+      replacedBytes,
+    };
   }
 }

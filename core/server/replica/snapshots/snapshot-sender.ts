@@ -25,7 +25,7 @@ const OFFER_EVERY_MS = 500;
 /** The leader frees an encoded state above this size as soon as the follower has received it. */
 const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
 /** The maximum backoff after a follower refuses a snapshot. */
-const REFUSED_PAUSE_MS_MAX = 8_000;
+const REFUSAL_BACKOFF_MS_MAX = 8_000;
 
 /**
  * The records of one response, from a given offset. `bytes` and `chain` are the log's size and checksum before that
@@ -46,11 +46,11 @@ interface Offer {
    * values in memory.
    */
   bytes: SnapshotBytes | null;
-  heardAt: number;
+  lastContactAt: number;
   /** The positions of the parts in flight. */
   readonly inFlight: Set<string>;
   /** Read-ahead: the records that the follower will most likely request next. */
-  readAhead: { readonly log: number; readonly start: number; readonly found: Promise<Records> } | null;
+  readAhead: { readonly log: number; readonly start: number; readonly result: Promise<Records> } | null;
   /** Until this is called, the records of the snapshot can be read, even if they are trimmed or deleted meanwhile. */
   readonly release: () => void;
 }
@@ -85,10 +85,10 @@ export class SnapshotSender {
    * Followers that refused a snapshot, and when to offer the next. An immediate offer would be refused for the same
    * reason, and each snapshot is expensive for both sides.
    */
-  readonly #refusedBy = new Map<string, number>();
+  readonly #nextOfferAt = new Map<string, number>();
   /** The last backoff, by follower. */
-  readonly #pausesMs = new Map<string, number>();
-  readonly #taking = new Set<string>();
+  readonly #backoffsMs = new Map<string, number>();
+  readonly #capturingFor = new Set<string>();
   #offeredAt = Number.NEGATIVE_INFINITY;
   /** Incremented on loss of leadership, which invalidates captures in progress. */
   #epoch = 0;
@@ -99,7 +99,7 @@ export class SnapshotSender {
 
   /** Whether a snapshot for this member is being taken or offered, or was just refused. */
   isServing(node: string): boolean {
-    return this.#taking.has(node) || this.#offers.has(node) || this.#refusedBy.has(node);
+    return this.#capturingFor.has(node) || this.#offers.has(node) || this.#nextOfferAt.has(node);
   }
 
   /** Takes a snapshot for a member that needs one, and offers it. */
@@ -109,9 +109,9 @@ export class SnapshotSender {
     // Withdraw an earlier offer: the member may be unable to finish it, and must stop fetching it.
     this.#drop(node);
     const release = storage.holdRecords();
-    this.#taking.add(node);
+    this.#capturingFor.add(node);
     void source.take().then((payload) => {
-      this.#taking.delete(node);
+      this.#capturingFor.delete(node);
       if (epoch !== this.#epoch) return release();
       this.#drop(node);
       const bytes = new SnapshotBytes(payload);
@@ -120,7 +120,7 @@ export class SnapshotSender {
         index: payload.index,
         sizeBytes: bytes.length,
         bytes,
-        heardAt: clock.now(),
+        lastContactAt: clock.now(),
         inFlight: new Set(),
         readAhead: null,
         release,
@@ -144,17 +144,17 @@ export class SnapshotSender {
     const now = clock.now();
     if (now - this.#offeredAt < OFFER_EVERY_MS) return;
     this.#offeredAt = now;
-    for (const [node, dueAt] of this.#refusedBy) {
+    for (const [node, dueAt] of this.#nextOfferAt) {
       if (dueAt > now) continue;
-      this.#refusedBy.delete(node);
+      this.#nextOfferAt.delete(node);
       source.finished(node, null);
     }
     for (const [node, offer] of [...this.#offers]) {
-      if (now - offer.heardAt > SNAPSHOT_IDLE_MS) {
+      if (now - offer.lastContactAt > SNAPSHOT_IDLE_MS) {
         logger.log('warn', `${node} stopped fetching its snapshot`, { index: offer.index });
         this.#drop(node);
         source.finished(node, null);
-      } else if (now - offer.heardAt > OFFER_EVERY_MS) this.#offer(node);
+      } else if (now - offer.lastContactAt > OFFER_EVERY_MS) this.#offer(node);
     }
   }
 
@@ -162,21 +162,21 @@ export class SnapshotSender {
     const { node } = message.from;
     const offer = this.#offers.get(node);
     if (offer === undefined || !('index' in message) || message.index !== offer.index) return;
-    offer.heardAt = this.#options.clock.now();
+    offer.lastContactAt = this.#options.clock.now();
     if (message.type === 'snapshot-fetch') this.#sendPart(offer, message);
     else if (message.type === 'records-fetch') void this.#sendRecords(offer, message);
     else if (message.type === 'snapshot-result') this.#onResult(offer, message.installed);
   }
 
-  #onResult({ node, index, heardAt }: Offer, installed: boolean): void {
+  #onResult({ node, index, lastContactAt }: Offer, installed: boolean): void {
     this.#drop(node);
     if (installed) {
-      this.#pausesMs.delete(node);
+      this.#backoffsMs.delete(node);
       return this.#options.source.finished(node, index);
     }
-    const pauseMs = this.#pausesMs.get(node) ?? 0;
-    this.#refusedBy.set(node, heardAt + pauseMs);
-    this.#pausesMs.set(node, Math.min(REFUSED_PAUSE_MS_MAX, Math.max(OFFER_EVERY_MS, 2 * pauseMs)));
+    const backoffMs = this.#backoffsMs.get(node) ?? 0;
+    this.#nextOfferAt.set(node, lastContactAt + backoffMs);
+    this.#backoffsMs.set(node, Math.min(REFUSAL_BACKOFF_MS_MAX, Math.max(OFFER_EVERY_MS, 2 * backoffMs)));
   }
 
   /** Sends a part unless it is already in flight. `position` identifies the part as the follower requested it. */
@@ -202,17 +202,17 @@ export class SnapshotSender {
     const position = `log ${log} ${start} ${any}`;
     if (offer.inFlight.has(position)) return;
     const { readAhead } = offer;
-    const isRead = readAhead?.log === log && readAhead.start === start;
+    const isReadAhead = readAhead?.log === log && readAhead.start === start;
     try {
-      const { bytes, chain, records } = await (isRead ? readAhead.found : this.#read(log, start));
+      const { bytes, chain, records } = await (isReadAhead ? readAhead.result : this.#read(log, start));
       const agrees = any || chain === fetch.chain;
       const reply = { type: 'records-part', from: this.#options.self, index, log, start } as const;
       this.#send(offer, position, { ...reply, agrees, chain, bytes, records: agrees ? records : [] });
       const next = start + records.length;
-      const found = this.#read(log, next);
+      const result = this.#read(log, next);
       // An error is handled when the follower requests these records.
-      found.catch(() => {});
-      offer.readAhead = { log, start: next, found };
+      result.catch(() => {});
+      offer.readAhead = { log, start: next, result };
     } catch (error) {
       if (this.#offers.get(fetch.from.node)?.index !== index) return;
       // The records were trimmed after the snapshot was taken, since the disk had no room to keep them. So the leader
@@ -230,15 +230,15 @@ export class SnapshotSender {
     const { storage } = this.#options;
     const { bytes, chain } = await storage.recordsBefore(log, start);
     const range = { from: start, to: Number.MAX_SAFE_INTEGER, bytesMax: RECORD_BYTES_MAX };
-    const found = await storage.readRecords(log, range);
-    return { bytes, chain, records: found.slice(0, PAGE_RECORDS_MAX) };
+    const result = await storage.readRecords(log, range);
+    return { bytes, chain, records: result.slice(0, PAGE_RECORDS_MAX) };
   }
 
   /** Withdraws all offers. Called on loss of leadership. */
   clear(): void {
     this.#epoch += 1;
-    this.#pausesMs.clear();
-    this.#refusedBy.clear();
+    this.#backoffsMs.clear();
+    this.#nextOfferAt.clear();
     for (const node of [...this.#offers.keys()]) this.#drop(node);
   }
 

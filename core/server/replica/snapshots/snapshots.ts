@@ -24,12 +24,12 @@ import type { DiskAdmission } from '../disk-admission.ts';
 import type { SnapshotHost } from '../interface.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Policy } from '../policy.ts';
-import { type Capture, encodeView, inTurns } from './capture.ts';
-import { fitsBeside, type IncomingState, readSpool, spoolState } from './incoming-state.ts';
-import { manifestOf, matchFiles, missingBytes, trimAhead } from './snapshot-files.ts';
+import { type Capture, encodeView, runInTurns } from './capture.ts';
+import { bothStatesFitInMemory, type IncomingState, readSpool, spoolState } from './incoming-state.ts';
+import { manifestOf, missingBytes, reconcileFiles, trimAhead } from './snapshot-files.ts';
 import type { SnapshotTarget } from './snapshot-receiver.ts';
-import { type Fetched, SnapshotReceiver } from './snapshot-receiver.ts';
-import { extentOf, SnapshotSchedule } from './snapshot-schedule.ts';
+import { type FetchedSnapshot, SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotSchedule, stateSizeOf } from './snapshot-schedule.ts';
 import type { SnapshotSource } from './snapshot-sender.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import type { Wait } from './state-download.ts';
@@ -38,7 +38,7 @@ export interface SnapshotsOptions {
   readonly self: ServerId;
   readonly raft: Raft;
   readonly policy: Policy;
-  readonly room: DiskAdmission;
+  readonly diskAdmission: DiskAdmission;
   readonly storage: Storage;
   readonly clock: Clock;
   /** The clock for transfer timeouts. */
@@ -55,11 +55,11 @@ export interface SnapshotsOptions {
  * How many bytes of applied entries stay in memory when the Raft log is too long to keep whole. A follower that lags by
  * less needs no snapshot.
  */
-const LOG_KEPT_BYTES = 24 * 1_048_576;
+const LOG_IN_MEMORY_BYTES = 24 * 1_048_576;
 /** A follower with a full disk that has accepted no committed entry for this long is offered a snapshot. */
-const STUCK_MS = 3_000;
+const FOLLOWER_STUCK_MS = 3_000;
 /** After a trim, the storage needs up to this long to report the space that a snapshot would free. */
-const TRIM_MS = 1_500;
+const TRIM_SETTLE_MS = 1_500;
 
 export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> {
   readonly #options: SnapshotsOptions;
@@ -76,9 +76,9 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    * How much smaller the offered state is than the local one. The snapshot's records may use that much of the reserved
    * space.
    */
-  #savedBytes = 0;
+  #stateShrinkBytes = 0;
   /** How many captures and installations need the state machine to stay as it is. */
-  #freezes = 0;
+  #freezeCount = 0;
   /** Followers with a full disk that lack committed entries: each one's match index, and since when it is unchanged. */
   #stuck = new Map<string, { readonly matchIndex: number; readonly since: number }>();
 
@@ -90,7 +90,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
       storage,
       clock,
       afterEntries,
-      extent: () => extentOf(replica.machine),
+      stateSize: () => stateSizeOf(replica.machine),
     });
     const transfer = { self, storage, clock: pauseAwareClock, logger, peers };
     this.#sender = new SnapshotSender({ ...transfer, source: this });
@@ -178,7 +178,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     const { raft, storage, clock, replica, afterEntries, onFatal } = this.#options;
     this.#sender.tick();
     this.#receiver.tick();
-    this.#offerToStuck();
+    this.#offerToStuckFollowers();
     if (storage.spool.length > 0 && !this.#receiver.isFetching) storage.spool.clear().catch(onFatal);
     this.saveIfDue();
     if (this.installing || replica.appliedIndex < this.#recoveredIndex) return;
@@ -190,8 +190,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     }
     if (this.#schedule.outgrowsMemory(replica.appliedIndex - raft.snapshotIndex)) {
       // A small `afterEntries` shortens the log in memory too.
-      const keptBytes = Math.min(LOG_KEPT_BYTES, afterEntries * 1_024);
-      raft.forget(replica.appliedIndex, keptBytes, clock.now());
+      const inMemoryBytes = Math.min(LOG_IN_MEMORY_BYTES, afterEntries * 1_024);
+      raft.forget(replica.appliedIndex, inMemoryBytes, clock.now());
     }
   }
 
@@ -199,20 +199,21 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    * A follower with a full disk refuses entries that grow its data (disk-admission.ts), so a later deletion never
    * reaches it. Offers it a snapshot, which covers both the refused entries and the deletion.
    */
-  #offerToStuck(): void {
+  #offerToStuckFollowers(): void {
     const { raft, clock } = this.#options;
     const now = clock.now();
-    const before = this.#stuck;
+    const previouslyStuck = this.#stuck;
     this.#stuck = new Map();
     for (const { node } of raft.configuration.members) {
       const progress = raft.progress(node);
-      if (progress === null || progress.state === 'snapshot' || now - progress.heardAt > STUCK_MS) continue;
+      if (progress === null || progress.state === 'snapshot' || now - progress.heardAt > FOLLOWER_STUCK_MS)
+        continue;
       const { matchIndex } = progress;
-      if (!this.#options.room.isShort(node) || matchIndex >= raft.commitIndex) continue;
-      const previous = before.get(node);
+      if (!this.#options.diskAdmission.isLowOnSpace(node) || matchIndex >= raft.commitIndex) continue;
+      const previous = previouslyStuck.get(node);
       const stuck = previous?.matchIndex === matchIndex ? previous : { matchIndex, since: now };
       this.#stuck.set(node, stuck);
-      if (now - stuck.since >= STUCK_MS && !this.#sender.isServing(node)) this.#sender.begin(node);
+      if (now - stuck.since >= FOLLOWER_STUCK_MS && !this.#sender.isServing(node)) this.#sender.begin(node);
     }
   }
 
@@ -249,7 +250,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   async #save(head: SnapshotHead): Promise<void> {
     const { raft, storage, clock, logger, replica } = this.#options;
     const saved = await storage.saveSnapshot({ ...head, machine: this.#encode() });
-    this.#schedule.attempted(saved);
+    this.#schedule.recordAttempt(saved);
     if (replica.hasEnded) return;
     if (saved) return raft.compact(head.index, clock.now());
     logger.log('warn', 'the disk has no room for a snapshot, so deleted data stays on it', {
@@ -270,7 +271,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   /** Encodes the state as it is now. */
   async #encode(): Promise<ByteSource> {
     const machine = this.#options.replica.machine;
-    const extent = extentOf(machine);
+    const extent = stateSizeOf(machine);
     const source = await encodeView(machine.view(), this.#options.clock, () => this.#freeze());
     if (machine === this.#options.replica.machine) this.#schedule.measured(extent, source.length);
     return source;
@@ -279,42 +280,42 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   /** Suspends applying entries until the returned function is called. Heartbeats and renewals continue. */
   #freeze(): () => void {
     const { raft, replica } = this.#options;
-    this.#freezes += 1;
+    this.#freezeCount += 1;
     raft.installing = true;
     return () => {
-      this.#freezes -= 1;
-      raft.installing = this.#freezes > 0;
+      this.#freezeCount -= 1;
+      raft.installing = this.#freezeCount > 0;
       replica.processReady();
     };
   }
 
   /** Whether this server can read the leader's snapshot and has space for it. Tries to free space if not. */
   accepts({ configuration, logs }: SnapshotHead, stateBytes: number): boolean {
-    const { storage, room, clock, replica } = this.#options;
+    const { storage, diskAdmission, clock, replica } = this.#options;
     const decoded = decodeConfiguration(configuration);
     if (decoded.ok && !replica.supports(decoded.value)) return false;
     // The reserved disk space already covers a state as large as this server's own.
     const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
-    this.#savedBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
+    this.#stateShrinkBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
     const { bytesMin, bytesMax } = missingBytes(storage, logs);
-    const fits = bytesMax + addedBytes <= room.followerBytes;
+    const fits = bytesMax + addedBytes <= diskAdmission.followerFreeBytes;
     storage.requestSpace(fits ? 0 : bytesMax + addedBytes);
     if (fits) return true;
     // Trimmed records free their space only after a local snapshot, which is impossible once the fetch has changed the
     // files. So trim first, and refuse the offer until that snapshot is saved.
     if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
-    if (clock.now() - this.#trimmedAt < TRIM_MS) return false;
+    if (clock.now() - this.#trimmedAt < TRIM_SETTLE_MS) return false;
     const canFree =
       storage.replacedBytes > 0 && manifestOf(storage, replica.machine.logsAfter('', LOGS_MAX).logs);
     return !canFree && this.hasRoom(bytesMin + addedBytes);
   }
 
   hasRoom(bytes: number): boolean {
-    const { room, logger } = this.#options;
-    const roomBytes = Math.floor(room.snapshotBytes + this.#savedBytes);
-    if (bytes <= roomBytes) return true;
+    const { diskAdmission, logger } = this.#options;
+    const availableBytes = Math.floor(diskAdmission.snapshotFreeBytes + this.#stateShrinkBytes);
+    if (bytes <= availableBytes) return true;
     logger.log('warn', 'the disk has no room for the leader’s snapshot', {
-      missingBytes: bytes - roomBytes,
+      missingBytes: bytes - availableBytes,
       do: 'delete or trim a log, or free space on this disk',
     });
     return false;
@@ -324,12 +325,17 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    * Replaces the state with the leader's snapshot, whose records are already in the files. Resolves to false on
    * failure.
    */
-  async install({ state, ...head }: Fetched<IncomingState>): Promise<boolean> {
+  async install({ state, ...head }: FetchedSnapshot<IncomingState>): Promise<boolean> {
     const { raft, policy, storage, clock, replica, onFatal } = this.#options;
     const { index, term } = head;
     // A candidate may win before the snapshot is written, and a leader's log must not be replaced.
-    const follows = raft.role === 'follower' || raft.role === 'learner';
-    if (!follows || index <= replica.appliedIndex || replica.hasEnded || !matchFiles(storage, head.logs))
+    const isFollowing = raft.role === 'follower' || raft.role === 'learner';
+    if (
+      !isFollowing ||
+      index <= replica.appliedIndex ||
+      replica.hasEnded ||
+      !reconcileFiles(storage, head.logs)
+    )
       return false;
     const configuration = decodeConfiguration(head.configuration);
     assert(
@@ -345,7 +351,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
       const saved = await storage.saveSnapshot({ ...head, machine: source });
       if (!saved || replica.hasEnded) return false;
       const machine = await this.#load(state);
-      this.#schedule.measured(extentOf(machine), (await source).length);
+      this.#schedule.measured(stateSizeOf(machine), (await source).length);
       if (replica.hasEnded) return false;
       storage.requestSpace(0);
       replica.replace({ index, term, configuration: configuration.value, machine });
@@ -365,17 +371,20 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    * space in addition to the snapshot itself; without that space, the state is decoded in memory regardless.
    */
   readState(input: StreamReader, wait: Wait): Steps<IncomingState | null> {
-    const { replica, storage, room, onFatal } = this.#options;
-    if (fitsBeside(replica.machine, input.remaining) || room.followerBytes < 2 * input.remaining)
+    const { replica, storage, diskAdmission, onFatal } = this.#options;
+    if (
+      bothStatesFitInMemory(replica.machine, input.remaining) ||
+      diskAdmission.followerFreeBytes < 2 * input.remaining
+    )
       return readMachine(input, (key) => replica.machine.kv.get(key)?.value);
     return spoolState(input, storage.spool, (promise) => wait(promise.catch(onFatal)));
   }
 
   async #load(state: IncomingState): Promise<Machine> {
     const { replica, storage, clock } = this.#options;
-    if (state !== 'spooled') return inTurns(Machine.load(state), clock);
+    if (state !== 'spooled') return runInTurns(Machine.load(state), clock);
     this.#isStateless = true;
     replica.dropTables();
-    return inTurns(Machine.load(await readSpool(storage.spool, clock)), clock);
+    return runInTurns(Machine.load(await readSpool(storage.spool, clock)), clock);
   }
 }

@@ -9,7 +9,7 @@ import type { Clock } from '../../../base/ports.ts';
 import { runTurn, type Steps } from '../../../base/steps.ts';
 
 /** The maximum number of parts that are in flight or waiting for the decoder. */
-const PARTS_AT_ONCE = 4;
+const PARTS_IN_FLIGHT_MAX = 4;
 export const RETRY_MS = 1_000;
 
 /** A decoding step calls this to delay the next step until the promise resolves. */
@@ -28,7 +28,7 @@ export class StateDownload<T> {
   readonly #input: StreamReader;
   readonly #steps: Steps<T>;
   /** The offset of the first part that the decoder has not been given. */
-  #next = 0;
+  #nextOffset = 0;
   readonly #parts = new Map<number, Uint8Array>();
   readonly #requestedAt = new Map<number, number>();
   /** True if the decoder will resume by itself, in the next turn or when its promise resolves. */
@@ -47,8 +47,8 @@ export class StateDownload<T> {
   request(): void {
     const { sizeBytes, clock, request } = this.#options;
     const now = clock.now();
-    const end = Math.min(sizeBytes, this.#next + PARTS_AT_ONCE * SNAPSHOT_PART_BYTES);
-    for (let offset = this.#next; offset < end; offset += SNAPSHOT_PART_BYTES) {
+    const end = Math.min(sizeBytes, this.#nextOffset + PARTS_IN_FLIGHT_MAX * SNAPSHOT_PART_BYTES);
+    for (let offset = this.#nextOffset; offset < end; offset += SNAPSHOT_PART_BYTES) {
       const requestedAt = this.#requestedAt.get(offset) ?? Number.NEGATIVE_INFINITY;
       if (this.#parts.has(offset) || now - requestedAt < RETRY_MS) continue;
       this.#requestedAt.set(offset, now);
@@ -80,10 +80,10 @@ export class StateDownload<T> {
    */
   #feed(): boolean {
     while (this.#input.isStarved) {
-      const part = this.#parts.get(this.#next);
+      const part = this.#parts.get(this.#nextOffset);
       if (part === undefined) return true;
-      this.#parts.delete(this.#next);
-      this.#next += part.length;
+      this.#parts.delete(this.#nextOffset);
+      this.#nextOffset += part.length;
       this.#input.push(part);
     }
     return false;

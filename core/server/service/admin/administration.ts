@@ -21,19 +21,19 @@ export interface AdministrationOptions {
   readonly responder: Responder;
 }
 
-interface Change {
+interface TrackedChange {
   caller: Caller;
   /** Null while the change is in progress. */
-  answer: OperationResult | null;
+  result: OperationResult | null;
 }
 
 /** How many outcomes the leader caches, in case a response is lost. */
-const CHANGES_KEPT = 64;
+const CACHED_OUTCOMES_MAX = 64;
 
 export class Administration {
   readonly #options: AdministrationOptions;
   /** By session and sequence number. */
-  readonly #changes = new Map<string, Change>();
+  readonly #changes = new Map<string, TrackedChange>();
 
   constructor(options: AdministrationOptions) {
     this.#options = options;
@@ -49,13 +49,13 @@ export class Administration {
 
   /** Executes a sequenced change when its entry is first applied. */
   applied(key: string, caller: Caller, change: ClusterChange): void {
-    const tracked: Change = { caller, answer: null };
+    const tracked: TrackedChange = { caller, result: null };
     this.#changes.set(key, tracked);
     const [oldest] = this.#changes.keys();
-    if (this.#changes.size > CHANGES_KEPT) this.#changes.delete(oldest as string);
+    if (this.#changes.size > CACHED_OUTCOMES_MAX) this.#changes.delete(oldest as string);
     this.#execute(change, (refused) => {
       const code = refused === null ? CODES.done : codeOf(refused);
-      tracked.answer = { code, reason: refused ?? 'none', value: 0, ttlMs: 0 };
+      tracked.result = { code, reason: refused ?? 'none', value: 0, ttlMs: 0 };
       this.#sendOutcome(tracked);
     });
   }
@@ -77,9 +77,11 @@ export class Administration {
     return true;
   }
 
-  #sendOutcome({ caller, answer }: Change): void {
+  #sendOutcome({ caller, result }: TrackedChange): void {
     const body =
-      answer === null ? { type: 'ack' as const } : { type: 'answer' as const, answer, grantAttempt: 0 };
+      result === null
+        ? { type: 'ack' as const }
+        : { type: 'answer' as const, answer: result, grantAttempt: 0 };
     this.#options.responder.respond(caller, body);
   }
 

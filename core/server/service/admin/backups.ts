@@ -22,8 +22,8 @@ const SNAPSHOTS_MAX = 4;
  * writes, the server retains only the oldest snapshot that a client has read within RECENT_READ_MS.
  */
 const OVERWRITTEN_BYTES_MAX = 16 * 1_048_576;
-const READING_MS = 2_000;
-const CHECK_MS = 500;
+const RECENT_READ_MS = 2_000;
+const CHECK_INTERVAL_MS = 500;
 /** A snapshot up to this size is retained regardless of writes. */
 const SMALL_STATE_BYTES = 8 * 1_048_576;
 /** The maximum number of requests that share one snapshot. */
@@ -69,15 +69,15 @@ export class Backups {
    * The clients that wait for the capture in progress, by request; null if there is none. Captures run one at a time
    * because a large state is slow to encode.
    */
-  #taking: Map<string, Requester> | null = null;
+  #captureRequesters: Map<string, Requester> | null = null;
   /**
    * The clients that arrived after that capture started, by request. They share the next capture, so no client waits
    * for more than two.
    */
-  #waiting = new Map<string, Requester>();
+  #nextRequesters = new Map<string, Requester>();
   #retained: readonly RetainedSnapshot[] = [];
   /** The record requests whose file reads are in progress. */
-  readonly #reading = new Set<string>();
+  readonly #readsInFlight = new Set<string>();
 
   constructor(options: BackupsOptions) {
     this.#options = options;
@@ -105,19 +105,21 @@ export class Backups {
     this.#options.replica.confirm((confirmed) => {
       // This may be a retry whose snapshot was captured in the meantime.
       if (confirmed === null || serveExisting()) return;
-      const requesters = this.#taking?.has(request) ? this.#taking : this.#waiting;
+      const requesters = this.#captureRequesters?.has(request)
+        ? this.#captureRequesters
+        : this.#nextRequesters;
       // A request beyond the limit is dropped, and the client retries.
       if (requesters.size < REQUESTERS_MAX || requesters.has(request))
         requesters.set(request, { done, fail });
-      if (this.#taking === null) void this.#takeAll();
+      if (this.#captureRequesters === null) void this.#captureUntilAllServed();
     });
   }
 
-  async #takeAll(): Promise<void> {
-    while (this.#waiting.size > 0) {
-      const requesters = this.#waiting;
-      this.#taking = requesters;
-      this.#waiting = new Map();
+  async #captureUntilAllServed(): Promise<void> {
+    while (this.#nextRequesters.size > 0) {
+      const requesters = this.#nextRequesters;
+      this.#captureRequesters = requesters;
+      this.#nextRequesters = new Map();
       try {
         const { index } = await this.#take(new Set(requesters.keys()));
         const first = this.#part(index, 0);
@@ -126,7 +128,7 @@ export class Backups {
         for (const { fail } of requesters.values()) fail(error);
       }
     }
-    this.#taking = null;
+    this.#captureRequesters = null;
   }
 
   async #take(requests: ReadonlySet<string>): Promise<RetainedSnapshot> {
@@ -179,8 +181,8 @@ export class Backups {
     const log = this.#find(index)?.logs.get(id);
     if (log === undefined) return done('history-trimmed');
     // A request beyond the limit is dropped, and the client retries.
-    if (this.#reading.has(request) || this.#reading.size >= FILE_READS_MAX) return;
-    this.#reading.add(request);
+    if (this.#readsInFlight.has(request) || this.#readsInFlight.size >= FILE_READS_MAX) return;
+    this.#readsInFlight.add(request);
     try {
       const to = Math.min(log.count, from + PAGE_RECORDS_MAX);
       const records = await this.#options.storage.readRecords(id, { from, to, bytesMax: PAGE_BYTES_MAX });
@@ -190,13 +192,13 @@ export class Backups {
       // corruption.
       done('history-trimmed');
     } finally {
-      this.#reading.delete(request);
+      this.#readsInFlight.delete(request);
     }
   }
 
   #scheduleExpiry(retained: RetainedSnapshot): void {
     const { clock } = this.#options;
-    clock.after(CHECK_MS, () => {
+    clock.after(CHECK_INTERVAL_MS, () => {
       if (!this.#retained.includes(retained)) return;
       if (this.#pinsTooMuchMemory(retained)) retained.bytes = null;
       if (clock.now() - retained.requestedAt < RETENTION_MS) this.#scheduleExpiry(retained);
@@ -210,7 +212,7 @@ export class Backups {
       retained.overwrittenBytes() < OVERWRITTEN_BYTES_MAX
     )
       return false;
-    const since = this.#options.clock.now() - READING_MS;
+    const since = this.#options.clock.now() - RECENT_READ_MS;
     return retained !== this.#retained.find(({ bytes, readAt }) => bytes !== null && readAt > since);
   }
 

@@ -118,25 +118,25 @@ export class Faults {
 
   #apply(): void {
     const active = [...this.#active.values()];
-    const network = active.filter(({ fault }) => !isDiskFault(fault.kind));
-    this.#injectors?.shaper.shape(network, (address) => this.#peerAt(address));
-    const slow = active.filter(({ fault }) => fault.kind === 'slow-disk');
+    const networkFaults = active.filter(({ fault }) => !isDiskFault(fault.kind));
+    this.#injectors?.shaper.shape(networkFaults, (address) => this.#peerAt(address));
+    const slowDiskFaults = active.filter(({ fault }) => fault.kind === 'slow-disk');
     this.#injectors?.disk.set({
-      delayMs: Math.max(0, ...slow.map(({ fault }) => fault.delayMs)),
+      delayMs: Math.max(0, ...slowDiskFaults.map(({ fault }) => fault.delayMs)),
       full: active.some(({ fault }) => fault.kind === 'full-disk'),
     });
     this.#timer?.cancel();
     this.#timer = null;
     if (active.length === 0) return;
-    const next = Math.min(...active.map(({ endsAt }) => endsAt));
-    this.#timer = this.#clock.after(Math.max(1, next - this.#clock.now()), () => {
+    const nextEndsAt = Math.min(...active.map(({ endsAt }) => endsAt));
+    this.#timer = this.#clock.after(Math.max(1, nextEndsAt - this.#clock.now()), () => {
       this.#expire();
       this.#apply();
     });
   }
 
   #peerAt(address: string): string | null {
-    const member = this.#configuration().members.find((one) => one.address === address);
+    const member = this.#configuration().members.find((candidate) => candidate.address === address);
     return member === undefined || member.node === this.#self ? null : member.node;
   }
 

@@ -21,7 +21,7 @@ interface IncidentClient {
 }
 
 interface Incident extends Pick<LockIncident, 'number' | 'type' | 'lock'> {
-  readonly late: IncidentClient;
+  readonly formerHolder: IncidentClient;
   readonly current: IncidentClient | null;
   readonly at: number;
 }
@@ -41,7 +41,7 @@ function fenceOf(operation: Operation): Fence | null {
 export class Incidents {
   readonly #options: IncidentsOptions;
   #incidents: Incident[] = [];
-  #next = 1;
+  #nextNumber = 1;
   readonly #formerHolders = new Map<number, IncidentClient>();
 
   constructor(options: IncidentsOptions) {
@@ -55,14 +55,14 @@ export class Incidents {
   since(since: number): LockIncident[] {
     const { clock } = this.#options;
     const now = clock.now();
-    const from = since >= this.#next ? 0 : since;
+    const from = since >= this.#nextNumber ? 0 : since;
     return this.#incidents
       .filter(({ number }) => number > from)
-      .map(({ number, type, lock, late, current, at }) => ({
+      .map(({ number, type, lock, formerHolder, current, at }) => ({
         number,
         type,
         lock,
-        ...this.#describe(late),
+        ...this.#describe(formerHolder),
         msAgo: now - at,
         current: current === null ? null : this.#describe(current),
       }));
@@ -77,9 +77,9 @@ export class Incidents {
   applied(command: Command, { ended, hasStaleToken }: Effects): void {
     for (const { session, owner, token, lock, cause } of ended) {
       if (cause === 'released') continue;
-      const late = this.#clientInfo({ session, owner, token });
-      this.#remember(late);
-      if (cause === 'expired') this.#add('lease-expired', lock, late);
+      const formerHolder = this.#clientInfo({ session, owner, token });
+      this.#rememberFormerHolder(formerHolder);
+      if (cause === 'expired') this.#add('lease-expired', lock, formerHolder);
     }
     if (!hasStaleToken || command.type !== 'request') return;
     const fence = fenceOf(command.operation);
@@ -95,17 +95,17 @@ export class Incidents {
     return { token, holder, client: this.#options.names.of(holder) };
   }
 
-  #remember(clientInfo: IncidentClient): void {
+  #rememberFormerHolder(clientInfo: IncidentClient): void {
     if (this.#formerHolders.size >= FORMER_HOLDERS_MAX)
       this.#formerHolders.delete(this.#formerHolders.keys().next().value as number);
     this.#formerHolders.set(clientInfo.token, clientInfo);
   }
 
-  #add(type: LockIncident['type'], lock: string, late: IncidentClient): void {
+  #add(type: LockIncident['type'], lock: string, formerHolder: IncidentClient): void {
     const { replica, clock } = this.#options;
     const [grant] = replica.machine.grants(lock);
     const current = grant === undefined ? null : this.#clientInfo(grant);
-    const incident = { number: this.#next++, type, lock, late, current, at: clock.now() };
+    const incident = { number: this.#nextNumber++, type, lock, late: formerHolder, current, at: clock.now() };
     this.#incidents = [...this.#incidents, incident].slice(-INCIDENTS_MAX);
   }
 }

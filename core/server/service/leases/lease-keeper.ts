@@ -24,7 +24,7 @@ import { isLease } from '../../../state-machine/sessions.ts';
 import { CLIENT_RETRY_MS_MAX, type PauseAwareClock } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
-import { isSpentLease } from './lease-sessions.ts';
+import { isFinishedLease } from './lease-sessions.ts';
 import { LeaseTable } from './lease-table.ts';
 
 /** How often the leader checks for expired sessions. */
@@ -33,10 +33,10 @@ const SESSION_SWEEP_MS = 1_000;
 const RECHECK_MS = 100;
 /**
  * A timer that fires this late indicates a blocked event loop, with datagrams still in the socket buffer. The leader
- * then delays the check by LATE_GRACE_MS.
+ * then delays the check by TIMER_LATE_GRACE_MS.
  */
-const LATE_MS = 25;
-const LATE_GRACE_MS = 50;
+const TIMER_LATE_MS = 25;
+const TIMER_LATE_GRACE_MS = 50;
 
 export interface LeaseKeeperOptions {
   readonly replica: Pick<ReplicatedState, 'machine' | 'version' | 'term'>;
@@ -49,14 +49,14 @@ export class LeaseKeeper {
   readonly leases: LeaseTable;
   readonly #options: LeaseKeeperOptions;
   /** The number of waiters by lock, for locks that have any. */
-  readonly #waiting = new ChurnMap<string, number>();
+  readonly #waiterCounts = new ChurnMap<string, number>();
   /** Locks with expired leases that a non-blocking acquire has requested. They are treated as if they had a waiter. */
-  readonly #tryAcquired = new Set<string>();
+  readonly #triedLocks = new Set<string>();
   /**
    * By fencing token: the number of proposed releases that are not applied yet. Infinity if an unapplied entry ends the
    * grant outright: an expiry, a forced release or the end of the session.
    */
-  readonly #ending = new ChurnMap<number, number>();
+  readonly #pendingEndsByToken = new ChurnMap<number, number>();
   /** The index of the last entry that skipped silent waiters. The next such entry waits until it is applied. */
   #skipEntryIndex = 0;
   #serving = false;
@@ -79,12 +79,12 @@ export class LeaseKeeper {
     const { pauseAwareClock, memory } = this.#options;
     const now = pauseAwareClock.now();
     this.leases.startAll(now);
-    this.#ending.clear();
-    this.#waiting.clear();
-    this.#tryAcquired.clear();
+    this.#pendingEndsByToken.clear();
+    this.#waiterCounts.clear();
+    this.#triedLocks.clear();
     this.#skipEntryIndex = 0;
     memory.restart(now);
-    for (const [lock, length] of machine.queueLengths()) this.#waiting.set(lock, length);
+    for (const [lock, length] of machine.queueLengths()) this.#waiterCounts.set(lock, length);
     this.#serving = true;
     this.#scheduleExpiryCheck(now + RECHECK_MS);
     this.#scheduleSweep();
@@ -107,9 +107,9 @@ export class LeaseKeeper {
   }
 
   #countWaiter(lock: string, change: 1 | -1): void {
-    const count = (this.#waiting.get(lock) ?? 0) + change;
-    if (count === 0) this.#waiting.delete(lock);
-    else this.#waiting.set(lock, count);
+    const count = (this.#waiterCounts.get(lock) ?? 0) + change;
+    if (count === 0) this.#waiterCounts.delete(lock);
+    else this.#waiterCounts.set(lock, count);
   }
 
   /** Updates leases, waiter counts and sessions from the effects of an applied command. */
@@ -119,7 +119,7 @@ export class LeaseKeeper {
     for (const waiter of effects.dequeued) this.#countWaiter(waiter.lock, -1);
     for (const { token } of effects.ended) {
       this.leases.end(token);
-      this.#ending.delete(token);
+      this.#pendingEndsByToken.delete(token);
     }
     for (const session of effects.endedSessions) this.#options.memory.end(session);
     for (const token of effects.bound)
@@ -133,9 +133,9 @@ export class LeaseKeeper {
       if (memory.isEnding(grant.session)) this.markEnding(grant.token, Number.POSITIVE_INFINITY);
     }
     // Check only the locks that changed: scanning all contended locks after each grant is too expensive.
-    const changed = new Set([...effects.queued, ...effects.granted].map(({ lock }) => lock));
-    for (const lock of changed)
-      if (this.#waiting.has(lock)) this.#scheduleExpiryCheck(this.#nextCheckAt(lock, now));
+    const changedLocks = new Set([...effects.queued, ...effects.granted].map(({ lock }) => lock));
+    for (const lock of changedLocks)
+      if (this.#waiterCounts.has(lock)) this.#scheduleExpiryCheck(this.#nextCheckAt(lock, now));
   }
 
   /**
@@ -143,33 +143,33 @@ export class LeaseKeeper {
    * have very different TTLs.
    */
   #nextCheckAt(lock: string, now: number): number {
-    let first = this.#joinableAt(lock, now);
+    let earliestAt = this.#joinableAt(lock, now);
     for (const { token } of this.#options.replica.machine.grants(lock))
-      first = Math.min(first, this.leases.get(token)?.expiresAt ?? now);
-    return Math.max(now, first);
+      earliestAt = Math.min(earliestAt, this.leases.get(token)?.expiresAt ?? now);
+    return Math.max(now, earliestAt);
   }
 
   /** Records a proposed release, forced release or session end. The leader must not confirm a later renewal. */
-  markEnding(token: number, ends: number): void {
-    this.#ending.set(token, (this.#ending.get(token) ?? 0) + ends);
+  markEnding(token: number, releaseCount: number): void {
+    this.#pendingEndsByToken.set(token, (this.#pendingEndsByToken.get(token) ?? 0) + releaseCount);
   }
 
   /** Records an applied release. A reentrant holder keeps its grant, with one pending release fewer. */
   markReleased(token: number): void {
-    const left = (this.#ending.get(token) ?? 0) - 1;
-    if (left > 0) this.#ending.set(token, left);
-    else this.#ending.delete(token);
+    const remaining = (this.#pendingEndsByToken.get(token) ?? 0) - 1;
+    if (remaining > 0) this.#pendingEndsByToken.set(token, remaining);
+    else this.#pendingEndsByToken.delete(token);
   }
 
   /** The number of unapplied releases of this grant; Infinity if an unapplied entry ends it at any reentrancy depth. */
   pendingEnds(token: number): number {
-    return this.#ending.get(token) ?? 0;
+    return this.#pendingEndsByToken.get(token) ?? 0;
   }
 
   /** Whether a grant's lease is unexpired and no unapplied entry ends the grant. */
-  isSecure(token: number): boolean {
+  isLeaseIntact(token: number): boolean {
     const now = this.#options.pauseAwareClock.now();
-    return (this.leases.get(token)?.expiresAt ?? now) > now && !this.#ending.has(token);
+    return (this.leases.get(token)?.expiresAt ?? now) > now && !this.#pendingEndsByToken.has(token);
   }
 
   isSilent(waiter: Waiter, now: number): boolean {
@@ -178,7 +178,7 @@ export class LeaseKeeper {
 
   #silentAfter(waiter: Waiter): number {
     const { memory, pauseAwareClock } = this.#options;
-    const heardAt = memory.waiterHeardAt(waiter.session, waiter.sequence);
+    const heardAt = memory.waiterLastContactAt(waiter.session, waiter.sequence);
     const availableSince = Math.max(memory.servingSince, pauseAwareClock.resumedAt);
     return Math.max(
       heardAt + WAITER_SILENT_INTERVALS * waiter.resendMs,
@@ -198,31 +198,31 @@ export class LeaseKeeper {
       if (this.isSilent(waiter, now)) continue;
       return replica.machine.couldJoin(lock, waiter) ? now : this.#silentAfter(waiter) + 1;
     }
-    return this.#tryAcquired.has(lock) && this.#waiting.has(lock) ? now : Number.POSITIVE_INFINITY;
+    return this.#triedLocks.has(lock) && this.#waiterCounts.has(lock) ? now : Number.POSITIVE_INFINITY;
   }
 
   /**
    * The silent waiters that an entry must list when it frees these locks. Only waiters ahead of the first live
    * exclusive waiter matter, since no waiter behind it can get the lock.
    *
-   * @param listed - waiters that the preceding entries already list, and locks whose waiters are all listed; this call
+   * @param alreadyListed - waiters that the preceding entries already list, and locks whose waiters are all listed; this call
    * adds to it
    */
-  silentWaiters(locks: Iterable<string>, listed = new Set<string | Waiter>()): UnresponsiveWaiter[] {
+  silentWaiters(locks: Iterable<string>, alreadyListed = new Set<string | Waiter>()): UnresponsiveWaiter[] {
     const { pauseAwareClock } = this.#options;
     const silent: UnresponsiveWaiter[] = [];
     for (const lock of locks) {
-      if (listed.has(lock)) continue;
+      if (alreadyListed.has(lock)) continue;
       for (const waiter of this.#options.replica.machine.waiters(lock)) {
-        if (listed.has(waiter)) continue;
+        if (alreadyListed.has(waiter)) continue;
         // A command lists at most COMMAND_LIST_MAX waiters. The next entry that frees the lock lists the rest.
         if (silent.length >= COMMAND_LIST_MAX) return silent;
         if (this.isSilent(waiter, pauseAwareClock.now())) {
           silent.push({ lock, session: waiter.session, owner: waiter.owner });
-          listed.add(waiter);
+          alreadyListed.add(waiter);
         } else if (waiter.mode === 'exclusive') break;
       }
-      listed.add(lock);
+      alreadyListed.add(lock);
     }
     return silent;
   }
@@ -239,18 +239,19 @@ export class LeaseKeeper {
       session === requester.session && owner === requester.owner;
     if (grants.some(isRequester) || this.#hasLiveWaiter(lock, now)) return false;
     const isExpired = ({ token }: Grant): boolean =>
-      (this.leases.get(token)?.expiresAt ?? Number.POSITIVE_INFINITY) <= now && !this.#ending.has(token);
+      (this.leases.get(token)?.expiresAt ?? Number.POSITIVE_INFINITY) <= now &&
+      !this.#pendingEndsByToken.has(token);
     // If the request is compatible with the current holders, only silent waiters can block it.
     if (
       isCompatibleWith(grants, requester)
-        ? replica.version < 2 || !this.#waiting.has(lock)
+        ? replica.version < 2 || !this.#waiterCounts.has(lock)
         : !isCompatibleWith(
             grants.filter((grant) => !isExpired(grant)),
             requester,
           )
     )
       return false;
-    this.#tryAcquired.add(lock);
+    this.#triedLocks.add(lock);
     this.#scheduleExpiryCheck(now);
     return true;
   }
@@ -263,13 +264,13 @@ export class LeaseKeeper {
 
   /**
    * Calls `check` at the given time, after the requests received by then. If the event loop was blocked, the call is
-   * delayed by LATE_GRACE_MS.
+   * delayed by TIMER_LATE_GRACE_MS.
    */
   #at(at: number, check: () => void): Timer {
     const { pauseAwareClock } = this.#options;
     let timer = pauseAwareClock.after(Math.max(1, at - pauseAwareClock.now()), () => {
-      const isLate = pauseAwareClock.now() - at > LATE_MS;
-      if (isLate) timer = pauseAwareClock.after(LATE_GRACE_MS, () => pauseAwareClock.soon(check));
+      const isLate = pauseAwareClock.now() - at > TIMER_LATE_MS;
+      if (isLate) timer = pauseAwareClock.after(TIMER_LATE_GRACE_MS, () => pauseAwareClock.soon(check));
       else pauseAwareClock.soon(check);
     });
     return { cancel: () => timer.cancel() };
@@ -294,44 +295,45 @@ export class LeaseKeeper {
     const machine = this.#options.replica.machine;
     const { pauseAwareClock, replica } = this.#options;
     const now = pauseAwareClock.now();
-    let next = Number.POSITIVE_INFINITY;
+    let nextCheckAt = Number.POSITIVE_INFINITY;
     const expired: { lock: string; token: number }[] = [];
-    const joinable: string[] = [];
-    const tryAcquired = [...this.#tryAcquired].filter((lock) => !this.#waiting.has(lock));
-    for (const lock of [...this.#waiting.keys(), ...tryAcquired]) {
+    const joinableLocks: string[] = [];
+    const triedLocks = [...this.#triedLocks].filter((lock) => !this.#waiterCounts.has(lock));
+    for (const lock of [...this.#waiterCounts.keys(), ...triedLocks]) {
       // Computed once for each lock, since thousands may share it and thousands may wait.
-      let wanted: boolean | null = null;
+      let isWantedCached: boolean | null = null;
       const isWanted = (): boolean => {
-        wanted ??= this.#tryAcquired.has(lock) || this.#hasLiveWaiter(lock, now);
-        return wanted;
+        isWantedCached ??= this.#triedLocks.has(lock) || this.#hasLiveWaiter(lock, now);
+        return isWantedCached;
       };
       const joinableAt = this.#joinableAt(lock, now);
-      if (joinableAt > now) next = Math.min(next, joinableAt);
-      else joinable.push(lock);
+      if (joinableAt > now) nextCheckAt = Math.min(nextCheckAt, joinableAt);
+      else joinableLocks.push(lock);
       for (const grant of machine.grants(lock)) {
         const expiresAt = this.leases.get(grant.token)?.expiresAt ?? Number.POSITIVE_INFINITY;
-        if (expiresAt > now) next = Math.min(next, expiresAt);
-        else if (this.#ending.has(grant.token)) next = Math.min(next, now + RECHECK_MS);
+        if (expiresAt > now) nextCheckAt = Math.min(nextCheckAt, expiresAt);
+        else if (this.#pendingEndsByToken.has(grant.token))
+          nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
         else if (isWanted() && expired.length < COMMAND_LIST_MAX) {
           expired.push({ lock, token: grant.token });
-        } else next = Math.min(next, now + RECHECK_MS);
+        } else nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
       }
     }
-    this.#tryAcquired.clear();
-    next = Math.min(next, this.#collectEphemeralExpiries(now, expired));
+    this.#triedLocks.clear();
+    nextCheckAt = Math.min(nextCheckAt, this.#collectEphemeralExpiries(now, expired));
     if (expired.length > 0) {
       const silent = this.silentWaiters(new Set(expired.map((grant) => grant.lock)));
       const index = this.#propose({ type: 'expire', term: replica.term, grants: expired, silent });
-      if (index === null) next = Math.min(next, now + RECHECK_MS);
+      if (index === null) nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
       else for (const { token } of expired) this.markEnding(token, Number.POSITIVE_INFINITY);
     }
-    if (joinable.length > 0) {
-      next = Math.min(next, now + RECHECK_MS);
+    if (joinableLocks.length > 0) {
+      nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
       if (machine.index >= this.#skipEntryIndex)
         this.#skipEntryIndex =
-          this.#propose({ type: 'pass-over', silent: this.silentWaiters(joinable) }) ?? 0;
+          this.#propose({ type: 'pass-over', silent: this.silentWaiters(joinableLocks) }) ?? 0;
     }
-    if (next !== Number.POSITIVE_INFINITY) this.#scheduleExpiryCheck(next);
+    if (nextCheckAt !== Number.POSITIVE_INFINITY) this.#scheduleExpiryCheck(nextCheckAt);
   }
 
   /**
@@ -341,17 +343,17 @@ export class LeaseKeeper {
   #collectEphemeralExpiries(now: number, expired: { lock: string; token: number }[]): number {
     const machine = this.#options.replica.machine;
     const expiredTokens = new Set(expired.map(({ token }) => token));
-    let next = Number.POSITIVE_INFINITY;
+    let nextCheckAt = Number.POSITIVE_INFINITY;
     for (const token of machine.kv.ephemeralKeyTokens()) {
       const { expiresAt = now } = this.leases.get(token) ?? {};
       const grant = machine.grant(token);
       if (grant === null || expiredTokens.has(token)) continue;
-      if (expiresAt > now) next = Math.min(next, expiresAt);
-      else if (this.#ending.has(token) || expired.length >= COMMAND_LIST_MAX)
-        next = Math.min(next, now + RECHECK_MS);
+      if (expiresAt > now) nextCheckAt = Math.min(nextCheckAt, expiresAt);
+      else if (this.#pendingEndsByToken.has(token) || expired.length >= COMMAND_LIST_MAX)
+        nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
       else expired.push({ lock: grant.lock, token });
     }
-    return next;
+    return nextCheckAt;
   }
 
   #sweepSessions(): void {
@@ -361,10 +363,10 @@ export class LeaseKeeper {
     const now = pauseAwareClock.now();
     // Thousands of sessions that share a lock may expire at once. Listing all its waiters in each entry would take
     // gigabytes, so each waiter is listed only once.
-    const listed = new Set<string | Waiter>();
+    const alreadyListed = new Set<string | Waiter>();
     for (const session of machine.sessions()) {
       if (memory.isEnding(session) || !this.#isExpired(session, now)) continue;
-      this.endSession(session, listed);
+      this.endSession(session, alreadyListed);
     }
     this.#scheduleSweep();
   }
@@ -375,23 +377,23 @@ export class LeaseKeeper {
    */
   #isExpired(session: number, now: number): boolean {
     const { replica, memory } = this.#options;
-    const isSilent = now - memory.heardAt(session) > SESSION_TIMEOUT_MS;
+    const isSilent = now - memory.lastContactAt(session) > SESSION_TIMEOUT_MS;
     if (!isSilent && !isLease(replica.machine.profileOf(session))) return false;
-    if (this.leases.runsFor(session, now)) return false;
+    if (this.leases.hasUnexpiredLease(session, now)) return false;
     if (isSilent) return true;
-    if (isSpentLease(replica.machine, session)) return true;
+    if (isFinishedLease(replica.machine, session)) return true;
     const { grants = [], waiters = [] } = replica.machine.session(session) ?? {};
-    if (grants.length > 0) return !grants.some(({ token }) => this.#ending.has(token));
+    if (grants.length > 0) return !grants.some(({ token }) => this.#pendingEndsByToken.has(token));
     return waiters.length > 0 && waiters.every((waiter) => this.isSilent(waiter, now));
   }
 
   /** Proposes ending a session, unless already proposed. Its grants can then no longer be renewed. */
-  endSession(session: number, listed = new Set<string | Waiter>()): void {
+  endSession(session: number, alreadyListed = new Set<string | Waiter>()): void {
     const machine = this.#options.replica.machine;
     const { memory } = this.#options;
     if (memory.isEnding(session)) return;
     const grants = [...machine.grantsOf(session)];
-    const silent = this.silentWaiters(new Set(grants.map((grant) => grant.lock)), listed);
+    const silent = this.silentWaiters(new Set(grants.map((grant) => grant.lock)), alreadyListed);
     if (this.#propose({ type: 'end-session', session, silent }) === null) return;
     critical(() => {
       memory.markEnding(session);

@@ -13,7 +13,7 @@ import type { Machine } from '../../../state-machine/machine.ts';
 import { isLease } from '../../../state-machine/sessions.ts';
 
 /** The grant or waiter of a named lease; null if it has neither, or if the session is not a named lease. */
-export function claimOf(machine: Machine, session: number): Grant | Waiter | null {
+export function grantOrWaiterOf(machine: Machine, session: number): Grant | Waiter | null {
   if (!isLease(machine.profileOf(session))) return null;
   const { grants = [], waiters = [] } = machine.session(session) ?? {};
   return grants[0] ?? waiters[0] ?? null;
@@ -23,8 +23,8 @@ export function claimOf(machine: Machine, session: number): Grant | Waiter | nul
  * Whether the session is a named lease whose acquire has been executed, and which neither holds the lock nor waits for
  * it.
  */
-export function isSpentLease(machine: Machine, session: number): boolean {
-  if (!isLease(machine.profileOf(session)) || claimOf(machine, session) !== null) return false;
+export function isFinishedLease(machine: Machine, session: number): boolean {
+  if (!isLease(machine.profileOf(session)) || grantOrWaiterOf(machine, session) !== null) return false;
   return (machine.session(session)?.requests.length ?? 0) > 0;
 }
 
@@ -34,7 +34,7 @@ export function leaseConflict(
   session: number,
   request: SharingMode & { readonly lock: string },
 ): Reason | null {
-  const claim = claimOf(machine, session);
+  const claim = grantOrWaiterOf(machine, session);
   if (claim === null) return null;
   if (claim.lock !== request.lock) return 'lease-of-another-lock';
   return claim.mode === request.mode && claim.slots === request.slots ? null : 'lease-of-another-mode';

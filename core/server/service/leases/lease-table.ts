@@ -71,7 +71,7 @@ export class LeaseTable {
   }
 
   /** Whether the session has a lease that is unexpired at `now`. */
-  runsFor(session: number, now: number): boolean {
+  hasUnexpiredLease(session: number, now: number): boolean {
     for (const { token } of this.#machine().grantsOf(session))
       if ((this.get(token)?.expiresAt ?? now) > now) return true;
     return false;

@@ -14,7 +14,7 @@ import type { Caller } from '../requests/caller.ts';
 import type { Responder } from '../requests/responder.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
-import { claimOf } from './lease-sessions.ts';
+import { grantOrWaiterOf } from './lease-sessions.ts';
 import type { UsedLeases } from './used-leases.ts';
 
 type LeaseBody = Extract<RequestBody, { type: 'lease' }>;
@@ -42,7 +42,7 @@ export class NamedLeases {
     const since = clock.now() - ageMs;
     const session = replica.machine.openedBy(lease);
     if (session !== null && action !== 'end')
-      memory.heardLease(session, clock.now(), caller.remote, action !== undefined);
+      memory.recordLeaseRequest(session, clock.now(), caller.remote, action !== undefined);
     // Leadership is confirmed after this attempt arrived, so the response may report it as `confirmedAttempt`.
     responder.whenConfirmed(caller, () => {
       if (replica.version < 4) responder.refuse(caller, CODES.badRequest, 'version-too-low');
@@ -55,7 +55,7 @@ export class NamedLeases {
   #respond(caller: Caller, { lease, action }: LeaseBody, since: number): void {
     const { replica, memory, leaseKeeper, clock, responder } = this.#options;
     const session = replica.machine.openedBy(lease);
-    const claim = session === null ? null : claimOf(replica.machine, session);
+    const claim = session === null ? null : grantOrWaiterOf(replica.machine, session);
     // The lease's acquire is in the log. The client's retry gets its result.
     if (session !== null && claim === null && memory.allPending(session).length > 0)
       return responder.respond(caller, { type: 'ack' });

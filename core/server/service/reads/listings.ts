@@ -19,7 +19,7 @@ export const LISTINGS_MAX = 32;
 /** How long a listing is kept without a request. */
 export const LISTING_IDLE_MS = 30_000;
 /** How long a listing is kept after its last page, in case that response is lost. */
-const LISTING_FINISHED_MS = 2_000;
+const FINISHED_LISTING_TTL_MS = 2_000;
 /**
  * The total size of the overwritten entries that views may retain. The oldest view is exempt, so that one listing
  * always finishes.
@@ -127,11 +127,16 @@ export class Listings {
   }
 
   #ensureCapacity(client: string, type: Listing['type']): boolean {
-    const others = [...this.#open].filter(([, listing]) => listing.type === type);
-    const own = others.filter(([, listing]) => listing.client === client);
-    const full = own.length >= LISTINGS_MAX / 2 ? own : others.length >= LISTINGS_MAX ? others : null;
-    if (full === null) return true;
-    const finished = full.find(([, listing]) => listing.isFinished);
+    const sameType = [...this.#open].filter(([, listing]) => listing.type === type);
+    const ownListings = sameType.filter(([, listing]) => listing.client === client);
+    const listingsAtLimit =
+      ownListings.length >= LISTINGS_MAX / 2
+        ? ownListings
+        : sameType.length >= LISTINGS_MAX
+          ? sameType
+          : null;
+    if (listingsAtLimit === null) return true;
+    const finished = listingsAtLimit.find(([, listing]) => listing.isFinished);
     if (finished === undefined) this.#counters.add('dropped.listing');
     else this.#close(finished[0]);
     return finished !== undefined;
@@ -141,7 +146,9 @@ export class Listings {
     const listing = this.#open.get(id) as Listing;
     listing.isFinished = !more;
     listing.timer?.cancel();
-    listing.timer = this.#clock.after(more ? LISTING_IDLE_MS : LISTING_FINISHED_MS, () => this.#close(id));
+    listing.timer = this.#clock.after(more ? LISTING_IDLE_MS : FINISHED_LISTING_TTL_MS, () =>
+      this.#close(id),
+    );
   }
 
   #close(id: string): void {
@@ -181,7 +188,7 @@ const idOf = (client: string, { type, listing }: ListBody): string => `${client}
 const namesOf = (page: Page): string[] =>
   page.type === 'logs' ? page.logs.map(({ name }) => name) : page.locks.map(({ lock }) => lock);
 
-const itemsOf = (page: Page): number =>
+const countItems = (page: Page): number =>
   page.type === 'logs'
     ? page.logs.length
     : page.locks.reduce((items, { grants, waiters }) => items + grants.length + waiters.length, 0);
@@ -191,9 +198,9 @@ function renderAhead<B extends ListBody>(body: B, first: Page, render: (body: B)
   const pages = new Map([['', first]]);
   let { limit } = body;
   for (
-    let page = first, items = itemsOf(first);
+    let page = first, items = countItems(first);
     page.more && items < RENDERED_ITEMS_MAX;
-    items += itemsOf(page)
+    items += countItems(page)
   ) {
     const names = namesOf(page);
     const after = names.at(-1);

@@ -11,12 +11,12 @@ import type { SessionMemory } from '../sessions/session-memory.ts';
 import type { DeferredReleases } from '../writes/deferred-releases.ts';
 
 /** The maximum numbers of locks, client addresses and client names on one page. */
-const LOCKS_MAX = 100;
-const ADDRESSES_MAX = 1_000;
-const NAMES_MAX = 1_000;
+const PAGE_LOCKS_MAX = 100;
+const PAGE_ADDRESSES_MAX = 1_000;
+const PAGE_NAMES_MAX = 1_000;
 /** The maximum numbers of holders and waiters that are listed for one lock. */
-const HOLDERS_MAX = 10_000;
-const WAITERS_MAX = 1_000;
+const LISTED_HOLDERS_MAX = 10_000;
+const LISTED_WAITERS_MAX = 1_000;
 /** The maximum encoded size of a holder and of a waiter. */
 const HOLDER_BYTES_MAX = 45;
 const WAITER_BYTES_MAX = 17;
@@ -37,22 +37,22 @@ export interface LockListOptions {
 export function listLocks(options: LockListOptions, request: LockListRequest): Page {
   const { machine, leases, deferredReleases, clock } = options;
   const now = clock.now();
-  const page = machine.locksAfter(request.after, Math.min(request.limit, LOCKS_MAX), (token) =>
+  const page = machine.locksAfter(request.after, Math.min(request.limit, PAGE_LOCKS_MAX), (token) =>
     deferredReleases.isAcknowledged(token),
   );
-  const details = new Details(options, request);
+  const details = new PageDetails(options, request);
   const locks: LockInfo[] = [];
   let sizeBytes = 0;
   for (const { lock, grants, waiters } of page.locks) {
     if (sizeBytes > PAGE_BYTES_MAX) return { type: 'locks', locks, more: true, ...details.fields };
     const info = {
       lock,
-      grants: grants.slice(0, HOLDERS_MAX).map((grant) => ({
+      grants: grants.slice(0, LISTED_HOLDERS_MAX).map((grant) => ({
         ...grant,
         remainingMs: (leases.get(grant.token)?.expiresAt ?? now) - now,
       })),
       // A queue may have thousands of waiters, too many for one message.
-      waiters: waiters.slice(0, WAITERS_MAX),
+      waiters: waiters.slice(0, LISTED_WAITERS_MAX),
     };
     sizeBytes += info.grants.length * HOLDER_BYTES_MAX + info.waiters.length * WAITER_BYTES_MAX;
     locks.push(info);
@@ -62,7 +62,7 @@ export function listLocks(options: LockListOptions, request: LockListRequest): P
 }
 
 /** Optional fields of a page. They are sent only on request, because older clients cannot decode them. */
-class Details {
+class PageDetails {
   readonly #options: LockListOptions;
   readonly #request: LockListRequest;
   readonly #addresses = new Map<number, string>();
@@ -92,8 +92,8 @@ class Details {
   #addClient({ session, owner }: Holder): void {
     const { memory, names } = this.#options;
     const address = memory.addressOf(session);
-    if (address !== null && this.#addresses.size < ADDRESSES_MAX) this.#addresses.set(session, address);
-    if (this.#request.names !== true || this.#names.length >= NAMES_MAX) return;
+    if (address !== null && this.#addresses.size < PAGE_ADDRESSES_MAX) this.#addresses.set(session, address);
+    if (this.#request.names !== true || this.#names.length >= PAGE_NAMES_MAX) return;
     const name = names.of({ session, owner });
     if (name !== null) this.#names.push({ session, owner, name });
   }

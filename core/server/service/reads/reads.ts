@@ -36,11 +36,11 @@ import { listLocks } from './lock-list.ts';
 
 /**
  * The memory budget for concurrent file reads: half of one client's send queue. A read counts with the expected size of
- * its page, estimated from the log's average record size, and with at least READING_BYTES_EACH_MIN, which limits
+ * its page, estimated from the log's average record size, and with at least FILE_READ_COST_BYTES_MIN, which limits
  * concurrency to 256. Up to FILE_READS_WAITING_MAX further reads are queued.
  */
-const READING_BYTES_MAX = SEND_QUEUE_BYTES_PER_REMOTE / 2;
-const READING_BYTES_EACH_MIN = READING_BYTES_MAX / 256;
+const FILE_READ_BUDGET_BYTES = SEND_QUEUE_BYTES_PER_REMOTE / 2;
+const FILE_READ_COST_BYTES_MIN = FILE_READ_BUDGET_BYTES / 256;
 const FILE_READS_WAITING_MAX = 4_096;
 const QUEUE_FULL: ResponseBody = {
   type: 'refused',
@@ -60,7 +60,7 @@ type Respond = (response: ResponseBody) => void;
 /** A read that may wait for a change. */
 type LongPoll = Extract<ReadBody, { readonly waitMs: number }>;
 
-interface Parked {
+interface ParkedRead {
   readonly caller: Caller;
   readonly body: LongPoll;
   respond: Respond;
@@ -94,10 +94,10 @@ const logTopic = (log: string): string => `log ${log}`;
 export class Reads {
   readonly #options: ReadsOptions;
   /** Linearizable reads whose index is not applied yet, in the order of their indexes. */
-  #waiting: { readonly index: number; readonly run: () => void }[] = [];
-  readonly #parked = new Map<string, Parked>();
-  readonly #topics = new Map<string, Set<string>>();
-  #readingBytes = 0;
+  #awaitingApply: { readonly index: number; readonly run: () => void }[] = [];
+  readonly #parked = new Map<string, ParkedRead>();
+  readonly #parkedKeysByTopic = new Map<string, Set<string>>();
+  #fileReadBytesInFlight = 0;
   /** File reads that wait for budget, in arrival order. */
   readonly #queuedFileReads: (() => void)[] = [];
   readonly #listings: Listings;
@@ -123,15 +123,15 @@ export class Reads {
       if (index === null)
         return respond({ type: 'refused', code: CODES.unavailable, reason: 'no-leader', leader: '' });
       if (index <= this.#options.replica.appliedIndex) return run();
-      this.#waiting.push({ index, run });
+      this.#awaitingApply.push({ index, run });
     });
   }
 
   /** Called after each applied entry. Runs the reads that waited for its index, and the long polls that it affects. */
   applied(effects: Effects | null): void {
     const appliedIndex = this.#options.replica.appliedIndex;
-    while (this.#waiting.length > 0 && (this.#waiting[0]?.index ?? 0) <= appliedIndex)
-      this.#waiting.shift()?.run();
+    while (this.#awaitingApply.length > 0 && (this.#awaitingApply[0]?.index ?? 0) <= appliedIndex)
+      this.#awaitingApply.shift()?.run();
     if (effects !== null && effects.kvChanges.length > 0) this.#listings.limitRetained();
     if (effects === null || this.#parked.size === 0) return;
     for (const log of effects.changedLogs) this.#wake(logTopic(log));
@@ -196,7 +196,7 @@ export class Reads {
     }
     // This client's send queue is full, so the page would be read and dropped on every retry.
     if (caller.remote.isBusy === true) return respond(QUEUE_FULL);
-    if (this.#readingBytes >= READING_BYTES_MAX) {
+    if (this.#fileReadBytesInFlight >= FILE_READ_BUDGET_BYTES) {
       if (this.#queuedFileReads.length >= FILE_READS_WAITING_MAX) return respond(QUEUE_FULL);
       this.#queuedFileReads.push(() => this.#run(caller, body, respond));
       return;
@@ -204,8 +204,8 @@ export class Reads {
     const to = Math.min(log.count, body.from + Math.min(Math.max(1, body.limit), PAGE_RECORDS_MAX));
     const recordBytes = log.bytes / log.count;
     const pageBytes = Math.min(PAGE_BYTES_MAX, recordBytes * (to - body.from));
-    const bytes = Math.ceil(Math.max(READING_BYTES_EACH_MIN, recordBytes, pageBytes));
-    this.#readingBytes += bytes;
+    const bytes = Math.ceil(Math.max(FILE_READ_COST_BYTES_MIN, recordBytes, pageBytes));
+    this.#fileReadBytesInFlight += bytes;
     critical(() => storage.readRecords(log.id, { from: body.from, to, bytesMax: PAGE_BYTES_MAX }))
       .then(
         (records) =>
@@ -214,8 +214,8 @@ export class Reads {
       )
       .catch((error: unknown) => this.#options.guard.failed(caller, error))
       .finally(() => {
-        this.#readingBytes -= bytes;
-        while (this.#readingBytes < READING_BYTES_MAX && this.#queuedFileReads.length > 0)
+        this.#fileReadBytesInFlight -= bytes;
+        while (this.#fileReadBytesInFlight < FILE_READ_BUDGET_BYTES && this.#queuedFileReads.length > 0)
           this.#queuedFileReads.shift()?.();
       });
     counters.add('reads.records');
@@ -259,7 +259,7 @@ export class Reads {
 
   #park(
     caller: Caller,
-    read: Pick<Parked, 'body' | 'respond' | 'topic'>,
+    read: Pick<ParkedRead, 'body' | 'respond' | 'topic'>,
     timeoutResponse: ResponseBody,
   ): void {
     const key = keyOf(caller);
@@ -270,24 +270,24 @@ export class Reads {
     const waitMs = Math.min(read.body.waitMs, LONG_POLL_MS_MAX);
     const timer = clock.after(waitMs, () => this.#unpark(key)?.respond(timeoutResponse));
     this.#parked.set(key, { ...read, caller, timer, dueAt: clock.now() + waitMs });
-    const keys = this.#topics.get(read.topic);
-    if (keys === undefined) this.#topics.set(read.topic, new Set([key]));
+    const keys = this.#parkedKeysByTopic.get(read.topic);
+    if (keys === undefined) this.#parkedKeysByTopic.set(read.topic, new Set([key]));
     else keys.add(key);
   }
 
-  #unpark(key: string): Parked | null {
+  #unpark(key: string): ParkedRead | null {
     const parked = this.#parked.get(key);
     if (parked === undefined) return null;
     parked.timer.cancel();
     this.#parked.delete(key);
-    const keys = this.#topics.get(parked.topic);
+    const keys = this.#parkedKeysByTopic.get(parked.topic);
     keys?.delete(key);
-    if (keys?.size === 0) this.#topics.delete(parked.topic);
+    if (keys?.size === 0) this.#parkedKeysByTopic.delete(parked.topic);
     return parked;
   }
 
   #wake(topic: string): void {
-    for (const key of [...(this.#topics.get(topic) ?? [])]) {
+    for (const key of [...(this.#parkedKeysByTopic.get(topic) ?? [])]) {
       const parked = this.#unpark(key);
       if (parked === null) continue;
       // If the change does not match, the read is parked again for its remaining time.
@@ -308,7 +308,7 @@ export class Reads {
         leader: '',
       });
     }
-    this.#waiting = [];
+    this.#awaitingApply = [];
     this.#listings.closeAll();
   }
 }

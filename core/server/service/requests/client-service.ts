@@ -70,8 +70,8 @@ export class ClientService implements LeaderComponent {
     const caller: Caller = { remote, request: request.request, attempt: request.attempt };
     if (!mayRequest(remote.keyClass, body))
       return responder.refuse(caller, CODES.badRequest, 'not-allowed-for-this-key');
-    const invalid = validateRequest(body);
-    if (invalid !== null) return responder.refuse(caller, CODES.badRequest, invalid);
+    const invalidReason = validateRequest(body);
+    if (invalidReason !== null) return responder.refuse(caller, CODES.badRequest, invalidReason);
     counters.addKind('request', body.type);
     switch (body.type) {
       case 'ping':

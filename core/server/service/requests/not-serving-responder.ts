@@ -18,7 +18,7 @@ import type { Serving } from '../serving.ts';
 import type { ResponseSender } from './response-sender.ts';
 
 /** The spacing of retries: a constant well above the cost of a refusal, plus this fraction of the event loop lag. */
-const SPACING_MS = 1;
+const RETRY_SPACING_MS = 1;
 const SPACING_LAG_FRACTION = 1 / 10;
 
 export interface NotServingResponderOptions {
@@ -32,7 +32,7 @@ export interface NotServingResponderOptions {
 export class NotServingResponder {
   readonly #options: NotServingResponderOptions;
   /** The retry time given to the most recently refused client. */
-  #nextAt = Number.NEGATIVE_INFINITY;
+  #nextRetryAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: NotServingResponderOptions) {
     this.#options = options;
@@ -58,10 +58,13 @@ export class NotServingResponder {
   #retryAfterMs(): number {
     const { clock, replica } = this.#options;
     const now = clock.now();
-    const nextAt = Math.max(now, this.#nextAt + SPACING_MS + SPACING_LAG_FRACTION * replica.lagMs);
+    const nextRetryAt = Math.max(
+      now,
+      this.#nextRetryAt + RETRY_SPACING_MS + SPACING_LAG_FRACTION * replica.lagMs,
+    );
     // Cap the schedule, so that a past burst of clients does not delay later ones.
-    this.#nextAt = Math.min(nextAt, now + RESEND_CEILING_MS);
-    const waitMs = this.#nextAt - now;
+    this.#nextRetryAt = Math.min(nextRetryAt, now + RESEND_CEILING_MS);
+    const waitMs = this.#nextRetryAt - now;
     return waitMs > NO_LEADER_PAUSE_MS ? waitMs : 0;
   }
 }

@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../../../base/ports.ts';
 import type { DiskAdmission } from '../../replica/disk-admission.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 
-const QUIET_MS = 1_000;
+const KEYS_IDLE_MS = 1_000;
 /** Compacting a smaller history frees too little space to justify a Raft entry. */
 const HISTORY_BYTES_MIN = 32_768;
 
@@ -17,7 +17,7 @@ export interface CompactorOptions {
   readonly replica: ReplicatedState;
   readonly proposer: Proposer;
   readonly clock: Clock;
-  readonly room: Pick<DiskAdmission, 'isAnyShort'>;
+  readonly diskAdmission: Pick<DiskAdmission, 'isAnyShort'>;
 }
 
 export class Compactor {
@@ -29,12 +29,13 @@ export class Compactor {
   }
 
   startServing(): void {
-    const { replica, proposer, clock, room } = this.#options;
+    const { replica, proposer, clock, diskAdmission } = this.#options;
     const { revision } = replica.machine.kv;
-    this.#timer = clock.after(QUIET_MS, () => {
+    this.#timer = clock.after(KEYS_IDLE_MS, () => {
       const { kv } = replica.machine;
       const isDue = kv.revision === revision && kv.changesBytes >= HISTORY_BYTES_MIN;
-      if (isDue && replica.version >= 5 && room.isAnyShort) proposer.propose({ type: 'compact' }, false);
+      if (isDue && replica.version >= 5 && diskAdmission.isAnyLowOnSpace)
+        proposer.propose({ type: 'compact' }, false);
       this.startServing();
     });
   }

@@ -47,12 +47,18 @@ export class Timekeeper {
 
   #dueAtMs(): number {
     const { timeMs, keyExpiries, cachedResults, clientIds } = this.#options.replica.machine;
-    const keyMs = keyExpiries.dueAtMs;
-    const progressMs =
-      keyMs === NEVER ? NEVER : timeMs + Math.min((keyMs - timeMs) / 4, TIME_ENTRY_INTERVAL_MS);
-    const answersMs = cachedResults.bytes > FIRST_ANSWERS_BYTES_MAX / 2 ? cachedResults.dueAtMs : NEVER;
-    const idsMs = clientIds.size > CLIENT_IDS_MAX / 2 ? clientIds.dueAtMs : NEVER;
-    return Math.min(keyMs, Math.max(timeMs + INTERVAL_MS_MIN, Math.min(progressMs, answersMs, idsMs)));
+    const keyExpiryAtMs = keyExpiries.dueAtMs;
+    const checkpointAtMs =
+      keyExpiryAtMs === NEVER
+        ? NEVER
+        : timeMs + Math.min((keyExpiryAtMs - timeMs) / 4, TIME_ENTRY_INTERVAL_MS);
+    const resultExpiryAtMs =
+      cachedResults.bytes > FIRST_ANSWERS_BYTES_MAX / 2 ? cachedResults.dueAtMs : NEVER;
+    const clientIdExpiryAtMs = clientIds.size > CLIENT_IDS_MAX / 2 ? clientIds.dueAtMs : NEVER;
+    return Math.min(
+      keyExpiryAtMs,
+      Math.max(timeMs + INTERVAL_MS_MIN, Math.min(checkpointAtMs, resultExpiryAtMs, clientIdExpiryAtMs)),
+    );
   }
 
   #wakeAt(atMs: number): void {

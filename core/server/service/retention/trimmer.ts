@@ -19,7 +19,7 @@ import type { ClusterTime } from './cluster-time.ts';
 const CHECK_EVERY_MS = 1_000;
 
 /** A log's first offset, and the total size of the records before it. */
-interface Trimmed {
+interface TrimmedPrefix {
   readonly start: number;
   readonly bytes: number;
 }
@@ -32,7 +32,7 @@ export interface TrimmerOptions {
   readonly time: ClusterTime;
 }
 
-function isSame(a: Retention, b: Retention): boolean {
+function isSameRetention(a: Retention, b: Retention): boolean {
   return a.bytes === b.bytes && a.ageMs === b.ageMs;
 }
 
@@ -44,10 +44,10 @@ export class Trimmer {
   /** The index of the last proposed entry. Until it is applied, another check would propose the same trim. */
   #proposedIndex = 0;
   /** The trimmed prefixes read by the last check, by log id. */
-  #trimmed = new Map<number, Trimmed>();
+  #trimmed = new Map<number, TrimmedPrefix>();
 
   /** The index of the last proposed change of a log's limits, by the log's name, until it is applied. */
-  readonly #changes = new Map<string, number>();
+  readonly #retentionChanges = new Map<string, number>();
 
   constructor(options: TrimmerOptions) {
     this.#options = options;
@@ -63,7 +63,7 @@ export class Trimmer {
     this.#epoch += 1;
     this.#timer?.cancel();
     this.#timer = null;
-    this.#changes.clear();
+    this.#retentionChanges.clear();
   }
 
   /** Tracks proposed retention changes. */
@@ -74,8 +74,9 @@ export class Trimmer {
     const { replica } = this.#options;
     const { log, keep } = operation;
     // A client that repeatedly sets the current limits must not block trimming.
-    const isChanging = (this.#changes.get(log) ?? 0) > replica.appliedIndex;
-    if (isChanging || !isSame(keep, replica.machine.keeps.get(log))) this.#changes.set(log, index);
+    const isChanging = (this.#retentionChanges.get(log) ?? 0) > replica.appliedIndex;
+    if (isChanging || !isSameRetention(keep, replica.machine.keeps.get(log)))
+      this.#retentionChanges.set(log, index);
   }
 
   #scheduleCheck(): void {
@@ -89,7 +90,8 @@ export class Trimmer {
 
   async #check(epoch: number): Promise<void> {
     const { replica, time } = this.#options;
-    for (const [name, index] of this.#changes) if (index <= replica.appliedIndex) this.#changes.delete(name);
+    for (const [name, index] of this.#retentionChanges)
+      if (index <= replica.appliedIndex) this.#retentionChanges.delete(name);
     if (replica.appliedIndex < this.#proposedIndex) return;
     const trimmed = this.#trimmed;
     this.#trimmed = new Map();
@@ -99,11 +101,12 @@ export class Trimmer {
       const log = replica.machine.log(name);
       if (log === null || log.start === log.count) continue;
       const keep = replica.machine.keeps.get(name);
-      const tooLarge = await this.#sizeTrimOffset(log, keep, trimmed.get(log.id));
+      const sizeTrimOffset = await this.#sizeTrimOffset(log, keep, trimmed.get(log.id));
       if (epoch !== this.#epoch) return;
       // While the files were read, a client may have changed the limits.
-      if (this.#changes.has(name) || !isSame(keep, replica.machine.keeps.get(name))) continue;
-      const before = Math.max(replica.machine.keeps.agedBefore(name, time.now()), tooLarge);
+      if (this.#retentionChanges.has(name) || !isSameRetention(keep, replica.machine.keeps.get(name)))
+        continue;
+      const before = Math.max(replica.machine.keeps.agedBefore(name, time.now()), sizeTrimOffset);
       if (before > log.start) this.#propose({ type: 'trim', log: log.id, before });
       const { ageMs } = keep;
       if (ageMs !== undefined)
@@ -121,7 +124,7 @@ export class Trimmer {
   async #sizeTrimOffset(
     log: LogInfo,
     { bytes: limitBytes }: Retention,
-    cached: Trimmed | undefined,
+    cached: TrimmedPrefix | undefined,
   ): Promise<number> {
     if (limitBytes === undefined) return 0;
     const { id, start, count, bytes } = log;

@@ -27,7 +27,7 @@ export class SessionActivity {
   touch(session: number, caller?: Caller): boolean {
     const { replica, memory, clock } = this.#options;
     if (session === 0 || !replica.machine.hasSession(session)) return false;
-    memory.heard(session, clock.now(), caller?.remote.address);
+    memory.recordContact(session, clock.now(), caller?.remote.address);
     return true;
   }
 

@@ -17,7 +17,7 @@ export interface PendingRequest {
   attempt: number;
   /** When the first transmission arrived here. */
   readonly arrivedAt: number;
-  heardAt: number;
+  lastContactAt: number;
   /**
    * The attempts received, each with the log's last index on arrival. If entry i grants the lock, the client may time
    * its lease from any attempt that arrived before i was appended. Of the attempts that precede an applied entry, only
@@ -27,11 +27,11 @@ export interface PendingRequest {
 }
 
 export interface SessionRecord {
-  heardAt: number;
+  lastContactAt: number;
   /** Where the session's newest message came from; null before the first one. */
   address: string | null;
   /** When the last request for the session's named lease arrived. */
-  leaseHeardAt: number;
+  leaseRequestedAt: number;
   /** When the lease was last renewed by a request that was not part of an acquire. */
   leaseRenewedAt: number;
   /** The boot ids of the clients that joined the lease with an acquire, in order of their first request. */
@@ -69,9 +69,9 @@ export class SessionMemory {
     let record = this.#records.get(session);
     if (record === undefined) {
       record = {
-        heardAt: this.#servingSince,
+        lastContactAt: this.#servingSince,
         address: null,
-        leaseHeardAt: Number.NEGATIVE_INFINITY,
+        leaseRequestedAt: Number.NEGATIVE_INFINITY,
         leaseRenewedAt: Number.NEGATIVE_INFINITY,
         joiners: [],
         ending: false,
@@ -84,17 +84,17 @@ export class SessionMemory {
     return record;
   }
 
-  heard(session: number, now: number, address: string | null = null): void {
+  recordContact(session: number, now: number, address: string | null = null): void {
     const record = this.#record(session);
-    record.heardAt = now;
+    record.lastContactAt = now;
     record.address = address ?? record.address;
   }
 
   /** Records a request for the session's named lease. It also keeps the lease's waiter alive. */
-  heardLease(session: number, now: number, from: Remote, isJoin: boolean): void {
-    this.heard(session, now, from.address);
+  recordLeaseRequest(session: number, now: number, from: Remote, isJoin: boolean): void {
+    this.recordContact(session, now, from.address);
     const record = this.#record(session);
-    record.leaseHeardAt = now;
+    record.leaseRequestedAt = now;
     if (!isJoin) record.leaseRenewedAt = now;
     else if (!record.joiners.includes(from.boot))
       record.joiners = [...record.joiners, from.boot].slice(-JOINERS_MAX);
@@ -110,18 +110,18 @@ export class SessionMemory {
   }
 
   /** The last contact with the client of a queued acquire. */
-  waiterHeardAt(session: number, sequence: number): number {
+  waiterLastContactAt(session: number, sequence: number): number {
     const record = this.#records.get(session);
-    const heardAt = record?.pending.get(sequence)?.heardAt ?? this.#servingSince;
-    return Math.max(heardAt, record?.leaseHeardAt ?? heardAt);
+    const lastContactAt = record?.pending.get(sequence)?.lastContactAt ?? this.#servingSince;
+    return Math.max(lastContactAt, record?.leaseRequestedAt ?? lastContactAt);
   }
 
   addressOf(session: number): string | null {
     return this.#records.get(session)?.address ?? null;
   }
 
-  heardAt(session: number): number {
-    return this.#records.get(session)?.heardAt ?? this.#servingSince;
+  lastContactAt(session: number): number {
+    return this.#records.get(session)?.lastContactAt ?? this.#servingSince;
   }
 
   markEnding(session: number): void {
@@ -161,7 +161,7 @@ export class SessionMemory {
         attempt: from.attempt,
         slot: key.slot,
         arrivedAt: at.now,
-        heardAt: at.now,
+        lastContactAt: at.now,
         received: [arrival],
       });
       return;
@@ -169,23 +169,23 @@ export class SessionMemory {
     existing.remote = from.remote;
     existing.request = from.request;
     existing.attempt = from.attempt;
-    existing.heardAt = at.now;
+    existing.lastContactAt = at.now;
     // Any entry that can still grant the lock is above appliedIndex, so of the attempts at or below it only the latest
     // matters.
-    const below = existing.received.filter((item) => item.lastIndex <= at.appliedIndex);
-    const above = existing.received.filter(
+    const beforeApplied = existing.received.filter((item) => item.lastIndex <= at.appliedIndex);
+    const afterApplied = existing.received.filter(
       (item) => item.lastIndex > at.appliedIndex && item.lastIndex < at.lastIndex,
     );
-    const best = below.reduce<number>((most, item) => Math.max(most, item.attempt), 0);
+    const latestAttempt = beforeApplied.reduce<number>((highest, item) => Math.max(highest, item.attempt), 0);
     existing.received = [
-      ...(best > 0 ? [{ attempt: best, lastIndex: at.appliedIndex }] : []),
-      ...above,
+      ...(latestAttempt > 0 ? [{ attempt: latestAttempt, lastIndex: at.appliedIndex }] : []),
+      ...afterApplied,
       arrival,
     ];
   }
 
   /** Removes a completed request. Returns where to send its result, or null if no client waits on this server. */
-  answered(
+  complete(
     key: { readonly session: number; readonly sequence: number },
     entryIndex: number,
   ): { readonly pending: PendingRequest; readonly grantAttempt: number } | null {

@@ -8,9 +8,9 @@ import { SESSIONS_MAX, SESSIONS_RESERVED } from '../../../base/limits.ts';
 import type { Effects } from '../../../state-machine/commands.ts';
 import { isLease } from '../../../state-machine/sessions.ts';
 import type { RequestBody } from '../../../wire/client-messages.ts';
-import type { Proposed, Proposer, ReplicatedState } from '../../replica/interface.ts';
+import type { ProposalResult, Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { LeaseKeeper } from '../leases/lease-keeper.ts';
-import { isSpentLease } from '../leases/lease-sessions.ts';
+import { isFinishedLease } from '../leases/lease-sessions.ts';
 import type { Caller } from '../requests/caller.ts';
 import type { Responder } from '../requests/responder.ts';
 import type { SessionActivity } from './session-activity.ts';
@@ -25,7 +25,7 @@ export interface SessionOpensOptions {
   readonly sessions: SessionActivity;
 }
 
-const VERSION_TOO_LOW: Proposed = { refused: 'version-too-low' };
+const VERSION_TOO_LOW: ProposalResult = { refused: 'version-too-low' };
 
 export class SessionOpens {
   readonly #options: SessionOpensOptions;
@@ -43,7 +43,7 @@ export class SessionOpens {
   open(caller: Caller, { nonce, profile }: OpenSession, wantsTable: boolean): void {
     const { replica, proposer, leaseKeeper, responder, sessions } = this.#options;
     const existing = replica.machine.openedBy(nonce);
-    if (existing !== null && isSpentLease(replica.machine, existing)) {
+    if (existing !== null && isFinishedLease(replica.machine, existing)) {
       leaseKeeper.endSession(existing);
       return responder.refuse(caller, CODES.unavailable, 'session-ending');
     }

@@ -31,9 +31,9 @@ export function completeOperation(
     case 'keep-log':
       return completeWrite(operation, context);
     case 'acquire': {
-      const floor =
+      const ttlMsMin =
         context.replica.machine.profileOf(session) === 'coursework' ? COURSEWORK_TTL_MS : TTL_MIN_MS;
-      return operation.ttlMs >= floor ? operation : { ...operation, ttlMs: floor };
+      return operation.ttlMs >= ttlMsMin ? operation : { ...operation, ttlMs: ttlMsMin };
     }
     default:
       return operation;
@@ -56,19 +56,20 @@ function digestOf({ key, operation }: Once, { crypto, replica }: CompletionConte
     return hex(crypto.digest(writer.finish()).subarray(0, DIGEST_BYTES));
   };
   if (operation.type === 'fenced') return digest(operation.operation);
-  const unfenced = digest('fence' in operation ? { ...operation, fence: null } : operation);
-  if (operation.type !== 'batch' || !operation.writes.some(({ type }) => type === 'kv-bind')) return unfenced;
+  const unfencedDigest = digest('fence' in operation ? { ...operation, fence: null } : operation);
+  if (operation.type !== 'batch' || !operation.writes.some(({ type }) => type === 'kv-bind'))
+    return unfencedDigest;
   // During an upgrade, a leader of an earlier release may have executed this same write, with a digest that excludes
   // the token. Use that digest, so that the retry gets the cached result.
-  const isRetry = typeof key === 'string' && replica.machine.cachedResults.digestOf(key) === unfenced;
+  const isRetry = typeof key === 'string' && replica.machine.cachedResults.digestOf(key) === unfencedDigest;
   return isRetry && replica.machine.kv.hasEphemeralKeys(operation.fence?.token ?? 0)
-    ? unfenced
+    ? unfencedDigest
     : digest(operation);
 }
 
 /** Whether the effect of an operation depends on the cluster's time. */
 export function needsTime(operation: Operation, machine: Machine): boolean {
-  const isAged = (log: string): boolean => machine.keeps.get(log).ageMs !== undefined;
+  const hasAgeLimit = (log: string): boolean => machine.keeps.get(log).ageMs !== undefined;
   switch (operation.type) {
     case 'once':
     case 'new-client-id':
@@ -77,10 +78,10 @@ export function needsTime(operation: Operation, machine: Machine): boolean {
     case 'keep-log':
       return operation.keep?.ageMs !== undefined;
     case 'append':
-      return isAged(operation.log);
+      return hasAgeLimit(operation.log);
     case 'batch':
       return operation.writes.some(
-        (write) => write.type === 'kv-expire' || (write.type === 'append' && isAged(write.log)),
+        (write) => write.type === 'kv-expire' || (write.type === 'append' && hasAgeLimit(write.log)),
       );
     default:
       return false;

@@ -16,7 +16,7 @@ import { DEFERRED_RELEASE_DELAY_MS_MAX, DEFERRED_RELEASES_MAX, HOLDERS_MAX } fro
 import type { Clock, Timer } from '../../../base/ports.ts';
 import type { Command, Operation } from '../../../state-machine/commands.ts';
 import { lockOf } from '../../../wire/lock-of.ts';
-import type { Proposed, Proposer, ReplicatedState } from '../../replica/interface.ts';
+import type { ProposalResult, Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { Policy } from '../../replica/policy.ts';
 import type { Proposals } from '../../replica/proposals.ts';
 
@@ -45,7 +45,7 @@ export class DeferredReleases implements Proposer {
   /** The index of the last entry for each lock, until that entry is applied. */
   readonly #pendingLockIndexes = new ChurnMap<string, number>();
   /** Reads that wait until an entry is applied, in the order of the indexes. */
-  #waiting: { readonly index: number; readonly run: () => void }[] = [];
+  #waitingReads: { readonly index: number; readonly run: () => void }[] = [];
   #timer: Timer | null = null;
 
   constructor(options: DeferredReleasesOptions) {
@@ -53,13 +53,13 @@ export class DeferredReleases implements Proposer {
   }
 
   /** Flushes the buffered releases, then proposes the command. */
-  propose(command: Command, growing: boolean): Proposed {
+  propose(command: Command, growing: boolean): ProposalResult {
     const refused = this.flush();
     if (refused !== null) return { refused };
     return this.#append(command, growing);
   }
 
-  #append(command: Command, growing: boolean): Proposed {
+  #append(command: Command, growing: boolean): ProposalResult {
     const proposed = this.#options.proposals.propose(command, growing);
     const lock = command.type === 'request' ? lockOf(command.operation) : null;
     if (lock !== null && 'index' in proposed) this.#pendingLockIndexes.set(lock, proposed.index);
@@ -79,7 +79,7 @@ export class DeferredReleases implements Proposer {
     if (waiter !== undefined) return false;
     // After a pause, this leader may not know that a successor has already revoked the grant.
     if (!this.#options.policy.hasRecentQuorum()) return false;
-    // At HOLDERS_MAX, the released grant would still count and cause the next acquire to be refused.
+    // At LISTED_HOLDERS_MAX, the released grant would still count and cause the next acquire to be refused.
     const { grants, waiters } = machine.counts;
     return grants + waiters < HOLDERS_MAX && this.#buffered.size < DEFERRED_RELEASES_MAX;
   }
@@ -119,7 +119,7 @@ export class DeferredReleases implements Proposer {
     const refused = this.flush();
     if (refused !== null) return refused;
     if (this.#lastIndex <= this.#options.replica.appliedIndex) run();
-    else this.#waiting.push({ index: this.#lastIndex, run });
+    else this.#waitingReads.push({ index: this.#lastIndex, run });
     return null;
   }
 
@@ -129,8 +129,8 @@ export class DeferredReleases implements Proposer {
     this.#timer = clock.after(delayMs, () => {
       this.#timer = null;
       if (this.#buffered.size === 0) return;
-      const leftMs = this.#bufferedSince + DEFERRED_RELEASE_DELAY_MS_MAX - clock.now();
-      if (leftMs >= 1) this.#scheduleFlush(leftMs);
+      const remainingMs = this.#bufferedSince + DEFERRED_RELEASE_DELAY_MS_MAX - clock.now();
+      if (remainingMs >= 1) this.#scheduleFlush(remainingMs);
       else if (this.flush() !== null) this.#scheduleFlush(RETRY_MS);
     });
   }
@@ -142,7 +142,8 @@ export class DeferredReleases implements Proposer {
     if (lock !== null && this.#pendingLockIndexes.get(lock) === index) this.#pendingLockIndexes.delete(lock);
     if (operation.type !== 'release') return;
     this.#acknowledged.delete(operation.token);
-    while (this.#waiting.length > 0 && (this.#waiting[0]?.index ?? 0) <= index) this.#waiting.shift()?.run();
+    while (this.#waitingReads.length > 0 && (this.#waitingReads[0]?.index ?? 0) <= index)
+      this.#waitingReads.shift()?.run();
   }
 
   /** Called on loss of leadership. Clients resend their releases to the next leader. */
@@ -152,7 +153,7 @@ export class DeferredReleases implements Proposer {
     this.#buffered.clear();
     this.#acknowledged.clear();
     this.#pendingLockIndexes.clear();
-    this.#waiting = [];
+    this.#waitingReads = [];
     this.#lastIndex = 0;
   }
 }

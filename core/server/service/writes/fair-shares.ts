@@ -27,15 +27,15 @@ export class FairShares {
     const free = this.#limit - used;
     if (free > this.#limit * RESERVE_FRACTION) return true;
     this.#expire(nowMs);
-    let held = 0;
-    for (const added of this.#periods.values()) held += added.get(sender) ?? 0;
-    return held < free / 2;
+    let senderUsage = 0;
+    for (const usageBySender of this.#periods.values()) senderUsage += usageBySender.get(sender) ?? 0;
+    return senderUsage < free / 2;
   }
 
   charge(sender: string, amount: number, nowMs: number): void {
     const period = this.#expire(nowMs);
-    const added = this.#periods.get(period) ?? new Map<string, number>();
-    this.#periods.set(period, added.set(sender, (added.get(sender) ?? 0) + amount));
+    const usageBySender = this.#periods.get(period) ?? new Map<string, number>();
+    this.#periods.set(period, usageBySender.set(sender, (usageBySender.get(sender) ?? 0) + amount));
   }
 
   clear(): void {

@@ -55,7 +55,7 @@ export interface OperationsOptions {
   readonly telemetry: Telemetry;
 }
 
-/** Whether the acquire would exceed HOLDERS_MAX. A reentrant acquire adds no holder. */
+/** Whether the acquire would exceed LISTED_HOLDERS_MAX. A reentrant acquire adds no holder. */
 function exceedsHolderLimit(machine: Machine, session: number, { owner, lock }: Acquire): boolean {
   const { grants, waiters } = machine.counts;
   if (grants + waiters < HOLDERS_MAX) return false;
@@ -160,8 +160,8 @@ export class Operations {
       return this.#options.responder.refuse(caller, CODES.unavailable, 'lease-expiring');
     if (operation.type === 'acquire' && exceedsHolderLimit(this.#options.replica.machine, session, operation))
       return deny('too-many-grants');
-    const noRoom = quotas.refusal(session, operation);
-    if (noRoom !== null) return deny(noRoom, CODES.unavailable);
+    const quotaRefusal = quotas.refusal(session, operation);
+    if (quotaRefusal !== null) return deny(quotaRefusal, CODES.unavailable);
     let refused: Reason | null = 'internal-error';
     try {
       refused = this.#propose(caller, request, body);
@@ -204,7 +204,8 @@ export class Operations {
     // Record this attempt first: it must precede the entry that may grant the lock.
     this.#recordAttempt(caller, request, slot);
     const willResend = slot !== undefined && answeredBelow === WILL_RETRY;
-    const mayBeDeferred = willResend && operation.type === 'release' && leaseKeeper.isSecure(operation.token);
+    const mayBeDeferred =
+      willResend && operation.type === 'release' && leaseKeeper.isLeaseIntact(operation.token);
     if (mayBeDeferred && deferredReleases.mayDefer(session, operation)) {
       return critical(() => {
         deferredReleases.defer(operation.token, command);
@@ -273,13 +274,13 @@ export class Operations {
       command.operation.type === 'release' &&
       deferredReleases.isAcknowledged(command.operation.token);
     for (const { session, sequence, answer } of effects.answers) {
-      const waiting = memory.answered({ session, sequence }, index);
+      const waiting = memory.complete({ session, sequence }, index);
       if (waiting === null) continue;
       const { pending, grantAttempt } = waiting;
       // A request completed by another command was queued for a lock, so its latency is not measured.
-      const isOwn =
+      const isOwnCommand =
         command.type === 'request' && command.session === session && command.sequence === sequence;
-      if (isOwn && command.operation.type === 'administer')
+      if (isOwnCommand && command.operation.type === 'administer')
         this.#options.administration.applied(`${session}/${sequence}`, pending, command.operation.change);
       else
         this.#options.responder.respond(pending, {
@@ -287,7 +288,7 @@ export class Operations {
           answer: toClientResult(answer, pending.slot),
           grantAttempt,
         });
-      if (isOwn && !isDeferred) telemetry.recordLatency(clock.now() - pending.arrivedAt);
+      if (isOwnCommand && !isDeferred) telemetry.recordLatency(clock.now() - pending.arrivedAt);
     }
     if (command.type === 'request' && command.operation.type === 'release')
       leaseKeeper.markReleased(command.operation.token);
@@ -295,7 +296,7 @@ export class Operations {
     for (const { cause } of effects.ended) counters.addKind('grant', cause);
     counters.add('grant.given', effects.granted.length);
     // The session may have expired or been closed since the proposal. A queued acquire stays pending.
-    if (command.type === 'request' && !effects.executed) this.#notExecuted(command);
+    if (command.type === 'request' && !effects.executed) this.#handleNotExecuted(command);
     for (const session of effects.endedSessions) this.#sessionEnded(session);
   }
 
@@ -304,7 +305,12 @@ export class Operations {
     assert(!this.#options.leaseKeeper.serving, 'the lease keeper must stop first');
   }
 
-  #notExecuted({ session, sequence, answeredBelow, slot }: Extract<Command, { type: 'request' }>): void {
+  #handleNotExecuted({
+    session,
+    sequence,
+    answeredBelow,
+    slot,
+  }: Extract<Command, { type: 'request' }>): void {
     const { memory, replica } = this.#options;
     const pending = memory.pending(session, sequence);
     const { type } = replica.machine.requestState(session, sequence, answeredBelow, slot);

@@ -15,8 +15,8 @@ import type { ReplicatedState } from '../../replica/interface.ts';
 import { FairShares } from './fair-shares.ts';
 
 export class Quotas {
-  readonly #keys = new FairShares(FIRST_ANSWERS_BYTES_MAX, FIRST_ANSWER_KEPT_MS);
-  readonly #ids = new FairShares(CLIENT_IDS_MAX, CLIENT_ID_KEPT_MS);
+  readonly #idempotencyKeyShares = new FairShares(FIRST_ANSWERS_BYTES_MAX, FIRST_ANSWER_KEPT_MS);
+  readonly #clientIdShares = new FairShares(CLIENT_IDS_MAX, CLIENT_ID_KEPT_MS);
   readonly #replica: Pick<ReplicatedState, 'machine'>;
   readonly #clock: Clock;
 
@@ -27,29 +27,29 @@ export class Quotas {
 
   /** Returns the reason if the request exceeds its sender's quota, else null. A retry with a known key is free. */
   refusal(session: number, operation: Operation): Reason | null {
-    const claim = this.#claimOf(session, operation);
-    return claim === null || claim.shares.admits(claim.sender, claim.used, this.#clock.now())
+    const charge = this.#chargeFor(session, operation);
+    return charge === null || charge.shares.admits(charge.sender, charge.used, this.#clock.now())
       ? null
-      : claim.reason;
+      : charge.reason;
   }
 
   /** Charges a proposed request to its sender. */
   charge(session: number, operation: Operation): void {
-    const claim = this.#claimOf(session, operation);
-    claim?.shares.charge(claim.sender, claim.amount, this.#clock.now());
+    const charge = this.#chargeFor(session, operation);
+    charge?.shares.charge(charge.sender, charge.amount, this.#clock.now());
   }
 
   stopServing(): void {
-    this.#keys.clear();
-    this.#ids.clear();
+    this.#idempotencyKeyShares.clear();
+    this.#clientIdShares.clear();
   }
 
-  #claimOf(session: number, operation: Operation): Claim | null {
+  #chargeFor(session: number, operation: Operation): QuotaCharge | null {
     if (operation.type === 'new-client-id') {
       const senderId = Math.floor(operation.sender / 10 ** CLIENT_ID_SALT_DIGITS);
       const sender = senderId === 0 ? `session ${session}` : String(senderId);
       return {
-        shares: this.#ids,
+        shares: this.#clientIdShares,
         sender,
         used: this.#replica.machine.clientIds.size,
         amount: 1,
@@ -60,7 +60,7 @@ export class Quotas {
     const { cachedResults } = this.#replica.machine;
     if (cachedResults.digestOf(operation.key) !== null) return null;
     return {
-      shares: this.#keys,
+      shares: this.#idempotencyKeyShares,
       sender: operation.digest === '' ? `session ${session}` : operation.digest,
       used: cachedResults.bytes,
       amount: estimateResultBytes(operation.key, operation.operation),
@@ -69,7 +69,7 @@ export class Quotas {
   }
 }
 
-interface Claim {
+interface QuotaCharge {
   readonly shares: FairShares;
   readonly sender: string;
   readonly used: number;
