@@ -119,8 +119,7 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
 }
 
 const INCONCLUSIVE_REASONS = {
-  'The check timed out before it had tried all possible orders of the operations.':
-    'The check timed out before it had tried all orders.',
+  'out-of-time': 'The check timed out before it had tried all possible orders of the operations.',
   'too-many-states': 'Too many operations are concurrent: the search exceeded its memory limit.',
   'too-many-fillings':
     'Too many operations have an unknown outcome: the search exceeded its limit of combinations.',

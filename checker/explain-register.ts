@@ -98,8 +98,8 @@ function explainDoubleSwap(subset: readonly RegisterOperation[]): string[] | nul
 }
 
 /**
- * If one write in `subset` had overwritten every write of the value that was read, returns the clause that says so (`but
- * that value had been overwritten: …`). Otherwise returns null.
+ * If one write in `subset` had overwritten every write of the value that was read, returns the clause that says so
+ * (`but that value had been overwritten: …`). Otherwise returns null.
  */
 function explainStaleRead(
   subset: readonly RegisterOperation[],

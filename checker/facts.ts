@@ -15,8 +15,8 @@ import type { Operation } from './history.ts';
 export type Fact =
   | { readonly type: 'record'; readonly log: string; readonly offset: number }
   /**
-   * A read that observed the records below offset `observedBelow`, and found that the log had at most `end` records. `end` is
-   * infinite if the read stopped at its record limit.
+   * A read that observed the records below offset `observedBelow`, and found that the log had at most `end` records.
+   * `end` is infinite if the read stopped at its record limit.
    */
   | { readonly type: 'view'; readonly log: string; readonly observedBelow: number; readonly end: number }
   | {
@@ -90,8 +90,8 @@ function lockReason(a: LockFact, b: LockFact): string | null {
   }
   if (a.token > b.token || a.type === 'refusal') return null;
   if (a.type === 'grant') {
-    return b.type === 'fencing tokens only increase'
-      ? 'tokens only grow'
+    return b.type === 'grant'
+      ? 'fencing tokens only increase'
       : `token ${a.token} is granted before token ${b.token}`;
   }
   if (!a.shared || !b.shared) return `once token ${b.token} is granted, token ${a.token} is invalid`;

@@ -143,8 +143,8 @@ function candidateFilter(log: LogLedger): (append: OperationOf<'append'>, offset
 }
 
 /**
- * Binary search for the last index at which `predicate` is true, or -1. `predicate` must be true for a prefix of the list and
- * false for the rest.
+ * Binary search for the last index at which `predicate` is true, or -1. `predicate` must be true for a prefix of the
+ * list and false for the rest.
  */
 function lastIndex<T>(list: readonly T[], predicate: (item: T) => boolean): number {
   let low = 0;
@@ -231,7 +231,7 @@ class AssignmentSearch {
   constructor(ledger: Ledger, gaps: readonly Gap[]) {
     this.#ledger = ledger;
     this.#gaps = gaps;
-    this.#isInexact = [...ledger.locks.values()].some(({ hasGuessedGrant: guessed }) => guessed);
+    this.#isInexact = [...ledger.locks.values()].some(({ hasGuessedGrant }) => hasGuessedGrant);
   }
 
   *run(): Generator<void, LockVerdict> {

@@ -75,7 +75,8 @@ export class Precedence {
   }
 
   /**
-   * Returns the shortest cycle through each of the first VIOLATIONS_TRACED_MAX nodes that the topological sort could not order.
+   * Returns the shortest cycle through each of the first VIOLATIONS_TRACED_MAX nodes that the topological sort could
+   * not order.
    */
   #cycles(inDegree: Uint32Array): number[][] {
     const cycles: number[][] = [];

@@ -20,14 +20,14 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'a burst of appends exhausts the disk reserve',
     file: 'core/server/replica/disk-admission.ts',
-    from: 'const cost = costOf(dataBytes);',
-    to: "if (this.#options.storage.space === 'ok') return true; const cost = costOf(dataBytes);",
+    from: 'const cost = diskCostBytes(dataBytes);',
+    to: "if (this.#options.storage.space === 'ok') return true; const cost = diskCostBytes(dataBytes);",
     within: 500,
   },
   {
     title: 'a follower with a full disk waits for a snapshot of a deleted log',
     file: 'core/server/replica/snapshots/snapshots.ts',
-    from: 'if (bytes <= roomBytes) return true;',
+    from: 'if (bytes <= availableBytes) return true;',
     to: 'return true;',
     within: 1_000,
   },

@@ -28,8 +28,8 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'a message is sent one write too early',
     file: 'core/server/replica/outbox.ts',
-    from: 'const after = this.#lastWrite;',
-    to: 'const after = this.#lastWrite - 1;',
+    from: 'const awaitedWrite = this.#lastWrite;',
+    to: 'const awaitedWrite = this.#lastWrite - 1;',
     within: 100,
   },
   {

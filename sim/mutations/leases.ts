@@ -121,7 +121,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a shared acquire is blocked by a crashed exclusive waiter',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'else joinable.push(lock);',
+    from: 'else joinableLocks.push(lock);',
     to: '',
     within: 100,
     ...LONG,
@@ -145,7 +145,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a server stall counts toward client timeouts',
     file: 'core/server/pause-aware-clock.ts',
-    from: 'const pausedMs = now - this.#sampledAt - COUNTED_MS_MAX;',
+    from: 'const pausedMs = now - this.#sampledAt - SAMPLE_GAP_MS_MAX;',
     to: 'const pausedMs = 0;',
     within: 10,
     ...LONG,
@@ -177,7 +177,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a lock is stuck because its expiry never reached the log',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: '    this.#ending.clear();\n',
+    from: '    this.#pendingEndsByToken.clear();\n',
     to: '',
     within: 100,
     ...UPGRADE,
@@ -193,7 +193,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a session expires before its lease',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'if (this.leases.runsFor(session, now)) return false;',
+    from: 'if (this.leases.hasUnexpiredLease(session, now)) return false;',
     to: '',
     within: 100,
     ...LONG,
@@ -201,7 +201,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a session never expires',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'this.endSession(session, listed);',
+    from: 'this.endSession(session, alreadyListed);',
     to: '',
     within: 100,
     ...LONG,

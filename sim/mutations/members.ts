@@ -70,7 +70,7 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'the cluster version is raised above what an unresponsive member supports',
     file: 'core/server/replica/peers/membership.ts',
-    from: 'reports(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,',
+    from: 'isResponsiveInRealTime(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,',
     to: '(raft.progress(node)?.versionMax ?? 0),',
     within: 1_000,
     ...UPGRADE,
@@ -97,8 +97,8 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a membership change is acknowledged before it is committed',
     file: 'core/server/replica/peers/membership.ts',
-    from: 'const ready = this.#waiting.filter((change) => change.index <= raft.commitIndex);',
-    to: 'const ready = this.#waiting.filter((change) => change.index <= raft.log.lastIndex);',
+    from: 'const committed = this.#uncommittedChanges.filter((change) => change.index <= raft.commitIndex);',
+    to: 'const committed = this.#uncommittedChanges.filter((change) => change.index <= raft.log.lastIndex);',
     within: 1_000,
   },
 ];

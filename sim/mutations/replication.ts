@@ -51,7 +51,7 @@ export const REPLICATION: readonly Mutation[] = [
   {
     title: 'a snapshot rolls back the records of entries that arrived during its transfer',
     file: 'core/server/replica/snapshots/snapshot-receiver.ts',
-    from: 'if (this.#isPast(fetching.index)) {',
+    from: 'if (this.#isAlreadyApplied(fetching.index)) {',
     to: 'if (false) {',
     within: 100,
     ...STUCK_ENTRIES,

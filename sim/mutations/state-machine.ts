@@ -167,7 +167,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
   {
     title: 'the ephemeral keys of a crashed holder remain while no client waits',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'next = Math.min(next, this.#collectEphemeralExpiries(now, expired));',
+    from: 'nextCheckAt = Math.min(nextCheckAt, this.#collectEphemeralExpiries(now, expired));',
     to: '',
     within: 100,
   },
@@ -188,8 +188,8 @@ export const STATE_MACHINE: readonly Mutation[] = [
   {
     title: 'retention deletes records before their maximum age',
     file: 'core/state-machine/retention.ts',
-    from: 'const limitMs = timeMs - current.keep.ageMs;',
-    to: 'const limitMs = timeMs - current.keep.ageMs / 8;',
+    from: 'const cutoffMs = timeMs - current.keep.ageMs;',
+    to: 'const cutoffMs = timeMs - current.keep.ageMs / 8;',
     within: 40,
     ...RARE_OPERATIONS,
   },

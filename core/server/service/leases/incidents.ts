@@ -105,7 +105,7 @@ export class Incidents {
     const { replica, clock } = this.#options;
     const [grant] = replica.machine.grants(lock);
     const current = grant === undefined ? null : this.#clientInfo(grant);
-    const incident = { number: this.#nextNumber++, type, lock, late: formerHolder, current, at: clock.now() };
+    const incident = { number: this.#nextNumber++, type, lock, formerHolder, current, at: clock.now() };
     this.#incidents = [...this.#incidents, incident].slice(-INCIDENTS_MAX);
   }
 }

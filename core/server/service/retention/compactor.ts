@@ -17,7 +17,7 @@ export interface CompactorOptions {
   readonly replica: ReplicatedState;
   readonly proposer: Proposer;
   readonly clock: Clock;
-  readonly diskAdmission: Pick<DiskAdmission, 'isAnyShort'>;
+  readonly diskAdmission: Pick<DiskAdmission, 'isAnyLowOnSpace'>;
 }
 
 export class Compactor {
