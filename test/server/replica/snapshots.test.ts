@@ -68,7 +68,7 @@ async function install(
       },
     },
     storage: { ...ROOMY, fileStates: () => [], saveSnapshot },
-    room: { followerBytes: ROOMY.room.bytes, snapshotBytes: ROOMY.room.bytes },
+    diskAdmission: { followerFreeBytes: ROOMY.room.bytes, snapshotFreeBytes: ROOMY.room.bytes },
     afterEntries: 1,
     replica: {
       processReady: () => {},
