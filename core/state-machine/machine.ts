@@ -35,6 +35,7 @@ import { Kv } from './kv.ts';
 import { groupByLock, type UnresponsiveByLock } from './lock-records.ts';
 import { type LockState, Locks } from './locks.ts';
 import { Logs } from './logs.ts';
+import { page } from './page.ts';
 import { done, refused } from './results.ts';
 import type { RetentionTable } from './retention.ts';
 import { Sessions } from './sessions.ts';
@@ -479,14 +480,4 @@ export class Machine {
     this.#locks.cancel(lock, { session, owner }, unresponsive, draft);
     return refused(CODES.notHolder, 'wait-cancelled');
   }
-}
-
-/** Returns the first `limit` items, but at least one if there is one, and whether there are more. */
-function page<T>(items: Iterable<T>, limit: number): { items: T[]; more: boolean } {
-  const pageItems: T[] = [];
-  for (const item of items) {
-    if (pageItems.length > 0 && pageItems.length >= limit) return { items: pageItems, more: true };
-    pageItems.push(item);
-  }
-  return { items: pageItems, more: false };
 }
