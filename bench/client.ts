@@ -1,4 +1,5 @@
-// bramble's client for the bench. It is built as `connect` builds it, but exposes its endpoint's counters.
+// The bramble client that the benchmark uses. It is configured like the result of `connect`, but also exposes the
+// number of datagrams sent.
 
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Client } from '#core/client/client.ts';

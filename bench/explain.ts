@@ -7,20 +7,22 @@ import { SLOW_SYNC_MS } from './works.ts';
 
 /** A suggested optimization for each significant category of CPU time. */
 const OPTIMIZATIONS: Readonly<Record<string, string>> = {
-  'garbage collection':
-    'fewer objects for each request, since large buffers no longer wait for the collector',
-  'sealing and opening': 'more messages for each seal, since the call costs more than the bytes',
-  sockets: 'several datagrams for each system call, which Node does not offer: a small native addon',
+  'garbage collection': 'allocate fewer objects per request',
+  'encrypt more messages per cipher call, because the per-call overhead exceeds the per-byte cost':
+    'more messages for each seal, since the call costs more than the bytes',
+  sockets: 'send several datagrams per system call, which needs a native addon because Node has no such API',
   'native code (system calls, thread pool)':
-    'fewer and larger writes and datagrams, since each is a system call',
-  'datagrams and fragments': 'larger datagrams where the path takes them, so that there are fewer fragments',
-  'encoding and decoding': 'entries that are encoded once, for disk and followers alike',
-  files: 'a thread of its own for the log, so that no write goes through the pool',
+    'use fewer and larger writes and datagrams, because each one is a system call',
+  'use larger datagrams where the path MTU allows, to reduce fragmentation':
+    'larger datagrams where the path takes them, so that there are fewer fragments',
+  'encode each entry once, for both the disk and the followers':
+    'entries that are encoded once, for disk and followers alike',
+  files: 'write the WAL from a dedicated thread instead of the thread pool',
 };
 
 const percent = (part: number): string => `${Math.round(part * 100)} %`;
 
-/** Cores that servers and clients together kept busy. */
+/** The average number of cores that the servers and clients used together. */
 function busyCores({ figures }: Figures): number {
   const micro = (figures.serverMicroseconds?.median ?? 0) + (figures.clientMicroseconds?.median ?? 0);
   return ((figures.perSecond?.median ?? 0) * micro) / 1e6;
@@ -46,7 +48,7 @@ const WAITS: Readonly<Record<string, { readonly trips: number; readonly writes: 
 };
 
 const FASTER_CHAIN =
-  'fewer turns of the loop between datagram, write and answer, since each waits for the one before';
+  'reduce the event loop iterations between the request, the disk write and the response, which run in sequence';
 
 /**
  * Describes the minimum latency of an operation for any program that uses Node's sockets and ciphers on this machine.
@@ -60,10 +62,12 @@ function waitText(results: Results, row: string, theirs: number | null): string 
   const { trips, writes } = waits;
   const minimumMs = trips * (1_000 / echoes) + writes * sync;
   const max =
-    theirs === null ? '' : `; they alone allow ${number(1_000 / minimumMs / theirs)} times etcd's rate`;
+    theirs === null
+      ? ''
+      : `; that limits the throughput to ${number(1_000 / minimumMs / theirs)} times etcd's rate`;
   return (
-    `One takes ${number(1_000 / perSecond)} ms, one after the other. Of these ${number(minimumMs)} ms are the least that ${trips} round trips ` +
-    `(${number(1_000 / echoes)} ms each) and ${writes === 1 ? 'a synced write' : `${writes} synced writes`} (${number(sync)} ms) take here${max}. `
+    `Each sequential operation takes ${number(1_000 / perSecond)} ms. At least ${number(minimumMs)} ms of that go to ${trips} round trips ` +
+    `(${number(1_000 / echoes)} ms each) and ${writes === 1 ? 'a synced write' : `${writes} synced writes`} (${number(sync)} ms) on this machine${max}. `
   );
 }
 
@@ -73,7 +77,7 @@ const ONE_SYNC_EACH = ['lock-1-slow', 'lock-shared-slow'];
 function syncBoundText(row: string, theirs: number | null): string {
   if (!ONE_SYNC_EACH.includes(row) || theirs === null) return '';
   const max = 1_000 / SLOW_SYNC_MS;
-  return `Each cycle waits for one sync. Even if all else took no time, that allows ${number(max)} cycles a second: ${number(max / theirs)} times etcd's rate here. `;
+  return `Each cycle waits for one fsync. That alone limits the throughput to ${number(max)} cycles per second, which is ${number(max / theirs)} times etcd's rate in this run. `;
 }
 
 /** Explains an unmet goal with the CPU cost, the profile and a suggested optimization. */
@@ -90,13 +94,13 @@ export function explainUnmetGoal(results: Results, { goal, theirs: theirFigure }
     const busy = busyCores(ours);
     text += `; ${number(busy)} of ${cores} cores are busy`;
     text +=
-      busy > 0.85 * cores ? ', so the processor is the limit. ' : ', so part of the time is spent waiting. ';
+      busy > 0.85 * cores ? ', so the workload is CPU-bound. ' : ', so part of the time is spent waiting. ';
   }
   text += waitText(results, row, theirFigure) + syncBoundText(row, theirFigure);
   const fresh = figure(results, 'memory-fresh', 'bramble', 'residentMebibytes')?.median;
   const own = figure(results, 'memory-fresh', 'bramble', 'ownMebibytes')?.median;
   if (goal.ours[2] === 'residentMebibytes' && fresh !== undefined && own !== undefined) {
-    text += `A server that has just started has ${number(fresh)} MiB. ${number(own)} of them are its own; the rest are pages of the program's file, which it shares with the agent. `;
+    text += `A newly started server uses ${number(fresh)} MiB, of which ${number(own)} MiB are anonymous memory. The rest are pages of the executable, which it shares with the agent. `;
   }
   const profile = results.profiles.find(({ id, role }) => id === goal.profile && role === 'leader');
   if (profile !== undefined) text += `${profileText(profile)} `;
@@ -117,7 +121,8 @@ export function describeKnee({ id, points, unit }: Curve, cores: number): string
     return figures === undefined ? [] : [{ x, figures, rate: figures.figures.perSecond?.median ?? 0 }];
   });
   const [first, last] = [samples[0], samples.at(-1)];
-  if (first === undefined || last === undefined || first === last) return 'Too few points to tell.';
+  if (first === undefined || last === undefined || first === last)
+    return 'The curve has too few points to locate a knee.';
   const at = (x: number): string => quantity(x, unit);
   const cpuMicroseconds = ({ figures }: Figures): number =>
     (figures.serverMicroseconds?.median ?? 0) + (figures.clientMicroseconds?.median ?? 0);
@@ -125,9 +130,9 @@ export function describeKnee({ id, points, unit }: Curve, cores: number): string
     const max = Math.max(...samples.map(({ rate }) => rate));
     const knee = samples.find(({ rate }) => rate >= 0.8 * max) ?? last;
     const shared = knee.figures.figures.perDatagram?.median ?? 1;
-    const cost = `an operation costs ${number(cpuMicroseconds(first.figures))} µs of CPU with ${at(first.x)} and ${number(cpuMicroseconds(knee.figures))} with ${at(knee.x)}, since ${number(shared)} of them share a datagram, and the writes are fewer too`;
+    const cost = `an operation costs ${number(cpuMicroseconds(first.figures))} µs of CPU with ${at(first.x)} and ${number(cpuMicroseconds(knee.figures))} with ${at(knee.x)}, because ${number(shared)} requests share a datagram and disk writes are batched`;
     const busy = `${number(busyCores(knee.figures))} of ${cores} cores are busy`;
-    return `It bends at ${at(knee.x)}, where four fifths of the highest rate are reached and ${busy}; ${cost}.`;
+    return `The knee is at ${at(knee.x)}, where the throughput reaches 80 % of its maximum and ${busy}; ${cost}.`;
   }
   const change = (from: number, to: number): string => `${number(from)} to ${number(to)}`;
   const kneeIndex = samples.findIndex(
@@ -136,12 +141,12 @@ export function describeKnee({ id, points, unit }: Curve, cores: number): string
   const kneePoint = samples[kneeIndex];
   const before = samples[kneeIndex - 1];
   if (kneePoint === undefined || before === undefined) {
-    return `It does not bend: from ${at(first.x)} to ${at(last.x)} the rate goes from ${change(first.rate, last.rate)} a second, with no step of more than a fifth downwards.`;
+    return `The curve has no knee: from ${at(first.x)} to ${at(last.x)} the throughput goes from ${change(first.rate, last.rate)} per second, and never drops by more than 20 % between two points.`;
   }
   const [costBefore, costAfter] = [cpuMicroseconds(before.figures), cpuMicroseconds(kneePoint.figures)];
   const reason =
     costAfter > (1 + KNEE_THRESHOLD) * costBefore
       ? `an operation costs more CPU there, ${change(costBefore, costAfter)} µs`
-      : `an operation costs no more CPU there (${change(costBefore, costAfter)} µs), so it waits: for the disk, or for what is written behind the answers`;
-  return `It bends at ${at(kneePoint.x)}, from ${change(before.rate, kneePoint.rate)} a second: ${reason}.`;
+      : `an operation costs no more CPU there (${change(costBefore, costAfter)} µs), so it waits for the disk or for background writes`;
+  return `The knee is at ${at(kneePoint.x)}, where the throughput drops from ${change(before.rate, kneePoint.rate)} per second: ${reason}.`;
 }

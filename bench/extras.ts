@@ -23,7 +23,7 @@ export async function failover(system: SystemUnderTest, kills: number): Promise<
   try {
     for (let kill = 0; kill < kills; kill++) {
       const leader = await cluster.leader();
-      // The member that was killed before must have caught up, or it could not be elected.
+      // Let the previously killed member catch up, so that it can win the next election.
       await sleep(1_000);
       const next = new Promise<number>((resolve) => {
         onRecovered = resolve;

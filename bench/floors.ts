@@ -43,7 +43,7 @@ export async function echo(options: Omit<EchoOptions, 'port'>): Promise<Round> {
   }
 }
 
-/** One writer that waits for the disk after every write. */
+/** Measures sequential writes of `size` bytes, each followed by an fdatasync. */
 export function syncs(folder: string, { size, seconds }: { size: number; seconds: number }): Round {
   const path = join(folder, 'syncs');
   const file = openSync(path, 'w');

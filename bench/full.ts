@@ -55,7 +55,7 @@ async function slowSyncs(run: Run, { seconds, rounds }: { seconds: number; round
   }
 }
 
-/** `small` shortens the run to a few minutes, to check that all of it works. */
+/** Runs the measurements that only `--full` includes. `small` shortens them to a smoke test of a few minutes. */
 export async function measureRest(
   run: Run,
   { seconds, rounds, small }: { seconds: number; rounds: number; small: boolean },
@@ -68,11 +68,11 @@ export async function measureRest(
     for (let round = 0; round < rounds; round++) all.push(await one());
     return summarize(system, all);
   };
-  await run.row('idle', 'written by an idle server', async () => {
+  await run.row('idle', 'disk writes of an idle server', async () => {
     await Promise.all(run.systems.map(({ cluster }) => cluster.stopGenerators()));
     return idle(run.systems, small ? { settleSeconds: 3, seconds: 5 } : { settleSeconds: 5, seconds: 20 });
   });
-  await run.row('echo', 'UDP echo between two processes, 64 requests on the way', async () => {
+  await run.row('echo', 'UDP echo between two processes, 64 requests in flight', async () => {
     const perDatagram = Math.max(
       1,
       Math.round(figure(run.results, 'append-64', 'bramble', 'perDatagram')?.median ?? 1),
@@ -89,7 +89,7 @@ export async function measureRest(
       ),
     ];
   });
-  await run.row('disk', 'writes that wait for the disk', async () => [
+  await run.row('disk', 'synced disk writes', async () => [
     await repeat('100 B each', () => syncs(run.folder, { size: 100, seconds: seconds / 4 })),
     await repeat('64 kB each', () => syncs(run.folder, { size: 65_536, seconds: seconds / 4 })),
     await repeat(WRITERS, () => writers(run.folder, seconds / 2)),

@@ -19,6 +19,7 @@ interface Goal {
 }
 
 const ETCD = 'etcd (Go)';
+/** These two names identify baselines in saved results. ECHO is an encrypted echo that batches like bramble. */
 export const ECHO = 'sealed, as many to a datagram as bramble has';
 export const WRITERS = 'three writers, every byte twice';
 
@@ -30,15 +31,18 @@ const rate = (title: string, row: string, atLeast: number, profile: string): Goa
   goal(title, row, 'perSecond', { atLeast, profile });
 
 const SMALLER_HEAP =
-  'a smaller young generation of the heap (`--max-semi-space-size`), which costs more collections';
+  "shrink V8's young generation (`--max-semi-space-size`), at the cost of more frequent garbage collections";
 
 const GOALS: readonly Goal[] = [
-  rate('acquire + release, 64 clients, a lock each: cycles a second', 'lock-64', 8, 'lock-64'),
-  goal('the same: p99', 'lock-64', 'p99Ms', { atMost: 1 / 3, profile: 'lock-64' }),
-  rate('acquire + release, 16 clients on one lock: cycles a second', 'lock-shared', 10, 'lock-64'),
-  rate('acquire + release, one client: cycles a second', 'lock-1', 3, 'append-1'),
+  rate('acquire + release, 64 clients, one lock each: cycles per second', 'lock-64', 8, 'lock-64'),
+  goal('acquire + release, 64 clients, one lock each: p99 latency', 'lock-64', 'p99Ms', {
+    atMost: 1 / 3,
+    profile: 'lock-64',
+  }),
+  rate('acquire + release, 16 clients on one lock: cycles per second', 'lock-shared', 10, 'lock-64'),
+  rate('acquire + release, one client: cycles per second', 'lock-1', 3, 'append-1'),
   ...SLOW_WORKLOADS.map(({ id, title }) =>
-    goal(`${title}: cycles a second`, id, 'perSecond', {
+    goal(`${title}: cycles per second`, id, 'perSecond', {
       atLeast: id === 'lock-1-slow' ? 2.5 : 5,
     }),
   ),
@@ -46,35 +50,40 @@ const GOALS: readonly Goal[] = [
     theirs: null,
     atMost: 4_400,
   }),
-  rate('append 100 B, one client: a second', 'append-1', 2, 'append-1'),
-  rate('append 100 B, 64 clients: a second', 'append-64', 5, 'append-64'),
-  rate('append 100 B, 256 clients: a second', 'append-256', 6, 'append-64'),
-  goal('append 64 kB, 16 clients: MB a second', 'append-64k', 'megabytesPerSecond', {
+  rate('append 100 B, one client: appends per second', 'append-1', 2, 'append-1'),
+  rate('append 100 B, 64 clients: appends per second', 'append-64', 5, 'append-64'),
+  rate('append 100 B, 256 clients: appends per second', 'append-256', 6, 'append-64'),
+  goal('append 64 kB, 16 clients: MB per second', 'append-64k', 'megabytesPerSecond', {
     atLeast: 1.2,
     profile: 'append-64k',
   }),
-  goal('the same, beside three writers on that disk', 'append-64k', 'megabytesPerSecond', {
-    theirs: ['disk', WRITERS, 'megabytesPerSecond'],
-    atLeast: 0.5,
-    profile: 'append-64k',
-  }),
-  rate('linearizable reads, 64 clients: a second', 'read-64', 6, 'read-64'),
+  goal(
+    'append 64 kB, 16 clients: MB per second, relative to three plain writers on the same disk',
+    'append-64k',
+    'megabytesPerSecond',
+    {
+      theirs: ['disk', WRITERS, 'megabytesPerSecond'],
+      atLeast: 0.5,
+      profile: 'append-64k',
+    },
+  ),
+  rate('linearizable reads, 64 clients: reads per second', 'read-64', 6, 'read-64'),
   goal('bytes that a member writes for an append of 100 B, 64 clients', 'append-64', 'bytesWritten', {
     atMost: 0.5,
   }),
   goal('bytes that an idle member writes in a minute', 'idle', 'bytesPerMinute', { theirs: null, atMost: 0 }),
   goal('from kill -9 of the leader to the next acknowledged write', 'failover', 'downMs', {
     atMost: 0.2,
-    next: 'a lower bound of the election timeout below 150 ms, where round trips and the loop allow it',
+    next: 'lower the minimum election timeout below 150 ms, where network and event loop latency allow it',
   }),
-  goal('p99 of one client, 5 % of packets lost', 'loss', 'p99Ms', {
+  goal('p99 latency of one client, 5 % of packets lost', 'loss', 'p99Ms', {
     atMost: 1 / 3,
-    next: "a client's first retransmission before 20 ms, where the measured round trip allows it",
+    next: "send a client's first retransmission sooner than after 20 ms, where the measured round trip allows it",
   }),
   goal('memory of a member that has just started, in MiB', 'memory-fresh', 'residentMebibytes', {
     theirs: null,
     atMost: 64,
-    next: "a file of the server's code alone, which would save 4 MiB",
+    next: "bundle the server's code separately, which would save 4 MiB",
   }),
   goal('memory of a member after all requests of the run', 'memory', 'residentMebibytes', {
     atMost: 1,
@@ -84,11 +93,16 @@ const GOALS: readonly Goal[] = [
     atMost: 1,
     next: SMALLER_HEAP,
   }),
-  goal('operations for each second of CPU, 64 clients, beside a sealed echo', 'append-64', 'perCoreSecond', {
-    theirs: ['echo', ECHO, 'perCoreSecond'],
-    atLeast: 0.4,
-    profile: 'append-64',
-  }),
+  goal(
+    'operations per CPU second, 64 clients, relative to an encrypted UDP echo',
+    'append-64',
+    'perCoreSecond',
+    {
+      theirs: ['echo', ECHO, 'perCoreSecond'],
+      atLeast: 0.4,
+      profile: 'append-64',
+    },
+  ),
 ];
 
 export interface Verdict {

@@ -17,7 +17,11 @@ export async function growth(
   run: Run,
   { seconds, small }: { seconds: number; small: boolean },
 ): Promise<void> {
-  const servers = { id: 'grow-servers', title: 'append 100 B, 64 clients, by servers', unit: 'servers' };
+  const servers = {
+    id: 'grow-servers',
+    title: 'append 100 B, 64 clients, by number of servers',
+    unit: 'servers',
+  };
   await run.curve(servers, [3, 5, 7], async () => ({
     measure: async (count) => {
       const system = await run.startBramble(count);
@@ -30,7 +34,7 @@ export async function growth(
     close: async () => {},
   }));
 
-  const clients = { id: 'grow-clients', title: 'append 100 B, by clients', unit: 'clients' };
+  const clients = { id: 'grow-clients', title: 'append 100 B, by number of clients', unit: 'clients' };
   await run.curve(clients, [1, 4, 16, 64, 256, 1_000], async () => {
     const systems = [await run.startBramble()];
     if (run.hasEtcd) systems.push(await run.startEtcd());
@@ -58,13 +62,13 @@ export async function growth(
     };
   const locks = {
     id: 'grow-locks',
-    title: 'acquire + release, 64 clients, by locks held beside',
+    title: 'acquire + release, 64 clients, by number of other held locks',
     unit: 'locks',
   };
   const counts = [1, 100, 1_000, 10_000, ...(small ? [] : [100_000])];
   await run.curve(locks, counts, holderCurve('locks', lock(64)));
 
-  const log = { id: 'grow-log', title: "append 100 B, 16 clients, by the log's length", unit: 'bytes' };
+  const log = { id: 'grow-log', title: 'append 100 B, 16 clients, by log size', unit: 'bytes' };
   const lengths = [1e3, 1e6, 1e7, 1e8, ...(small ? [] : [1e9])];
   await run.curve(log, lengths, holderCurve('bytes', append(16)));
 }

@@ -1,9 +1,9 @@
-// Fills a bramble cluster on command and keeps it filled. Each line of input names the total to reach. The program
-// replies with `done` or an error message:
+// A helper process that fills a bramble cluster with sessions, locks or log data, and holds them. Each input line names
+// a resource and the total to reach. The process replies with `done` or an error message:
 //
 //   sessions 10000     open sessions
 //   locks 100000       held locks
-//   bytes 1000000000   length of the log `bench`
+//   bytes 1000000000   size of the log `bench`
 
 import { createInterface } from 'node:readline';
 import { TTL_MAX_MS } from '#core/base/limits.ts';
@@ -69,7 +69,7 @@ async function fill(target: number): Promise<void> {
   writer ??= (await connectCounted(servers, keyFile)).client;
   const client = writer;
   if (length === 0) {
-    // The records that a warm-up has appended must not count.
+    // Recreate the log, so that records from the warm-up do not count towards its size.
     if ((await client.logs.list()).some((log) => log.name === 'bench')) await client.logs.delete('bench');
     await client.logs.create('bench');
   }

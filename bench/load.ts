@@ -8,11 +8,11 @@ import { createInterface } from 'node:readline';
 import { connectCounted } from './client.ts';
 import { type LoadRequest, quantile, type Result, type Target, type Workload } from './works.ts';
 
-/** One caller's next operation. */
+/** Runs one operation for the caller with this index. */
 type Step = (caller: number) => Promise<void>;
 
 interface Load {
-  /** Sets up what a workload needs. */
+  /** Creates the logs or keys that a workload needs, and returns its operation. */
   prepare(work: Workload): Promise<Step>;
   datagrams?(): number;
   close(): Promise<void>;

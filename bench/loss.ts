@@ -11,7 +11,7 @@ import type { Figures } from './results.ts';
 const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const MODULES = '/usr/lib/uml/modules';
 
-/** `programs`: the folder that buildBramble was given. */
+/** `programs` is the folder into which `buildBramble` wrote the bundled server. */
 export async function loss(
   programs: string,
   { percent, seconds }: { percent: number; seconds: number },
@@ -51,7 +51,7 @@ export async function loss(
     try {
       process.kill(-(guest.pid as number), 'SIGKILL');
     } catch {
-      // The guest has already switched itself off.
+      // The guest has already exited.
     }
   };
   process.on('exit', killGuest);

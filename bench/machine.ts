@@ -1,4 +1,4 @@
-// Describes the machine on which a run was made.
+// Describes the benchmark machine and the software versions, for the report.
 
 import { createRequire } from 'node:module';
 import { cpus, release, totalmem } from 'node:os';

@@ -25,7 +25,16 @@ function workloadsTable(rows: readonly Row[]): string {
     ...(['p50Ms', 'p99Ms', 'leaderMicroseconds', 'followerMicroseconds', 'clientMicroseconds'] as const),
     ...(['bytesWritten', 'perDatagram'] as const),
   ];
-  const head = ['work', 'a second', 'p50 ms', 'p99 ms', 'leader µs', 'follower µs', 'client µs', 'disk B'];
+  const head = [
+    'workload',
+    'per second',
+    'p50 ms',
+    'p99 ms',
+    'leader µs',
+    'follower µs',
+    'client µs',
+    'disk B',
+  ];
   const lines = rows.flatMap(({ title, systems }) =>
     systems.map((one, index) => [
       `${index === 0 ? `**${title}**<br>` : ''}${one.system}`,
@@ -33,7 +42,7 @@ function workloadsTable(rows: readonly Row[]): string {
       ...columns.map((metric) => cell(one.figures[metric])),
     ]),
   );
-  return renderTable([...head, 'to a datagram'], lines);
+  return renderTable([...head, 'requests per datagram'], lines);
 }
 
 function othersTable(rows: readonly Row[]): string {
@@ -46,7 +55,7 @@ function othersTable(rows: readonly Row[]): string {
       return [`${index === 0 ? `**${title}**<br>` : ''}${system}`, cells.join(', ')];
     }),
   );
-  return renderTable(['', 'median (least–most)'], lines);
+  return renderTable(['', 'median (min–max)'], lines);
 }
 
 function goalsTable(all: readonly Verdict[]): string {
@@ -57,7 +66,7 @@ function goalsTable(all: readonly Verdict[]): string {
     goalText(goal),
   ];
   return renderTable(
-    ['goal', 'bramble', 'etcd, or the floor', 'ratio', 'wanted', ''],
+    ['goal', 'bramble', 'etcd or baseline', 'ratio', 'target', ''],
     all.map((one) => [one.goal.title, ...formatCells(one), one.isMet ? 'met' : '**not met**']),
   );
 }
@@ -68,7 +77,7 @@ function profilesTable({ profiles }: Results): string {
     profiles[index]?.parts.find((one) => one.name === name)?.part ?? 0;
   const total = (name: string): number => profiles.reduce((sum, _, index) => sum + cpuShare(index, name), 0);
   return renderTable(
-    ['part of the busy time', ...profiles.map(({ id, role }) => `${id}, ${role}`)],
+    ['share of CPU time', ...profiles.map(({ id, role }) => `${id}, ${role}`)],
     names
       .toSorted((a, b) => total(b) - total(a))
       .map((name) => [name, ...profiles.map((_, index) => `${Math.round(cpuShare(index, name) * 100)} %`)]),
@@ -83,8 +92,8 @@ function groupsText(results: Results): string {
   const one = 1e6 / leader;
   const many = 3e6 / (leader + 2 * follower);
   return (
-    `## Many groups, on paper\n\nBy the formula of [the protocol page](../../docs/internals/protocol.md#request-cost): an append costs the leader ${number(leader)} µs and a follower ${number(follower)} µs ` +
-    `with 64 clients, so one group does at most ${number(one)} a second on servers with a core each, and many groups ${number(many)}, ` +
+    `## Estimated throughput with multiple Raft groups\n\nBy the formula of [the protocol page](../../docs/internals/protocol.md#request-cost): an append costs the leader ${number(leader)} µs and a follower ${number(follower)} µs ` +
+    `with 64 clients, so one group does at most ${number(one)} appends per second on single-core servers, and multiple groups ${number(many)}, ` +
     `${number(many / one)} times as many; with four cores each, as on a Pi, ${number((4 * many) / one)} times. Clients are not counted.`
   );
 }
@@ -94,7 +103,7 @@ function unmetList(results: Results, unmet: readonly Verdict[]): string {
   const rows = Map.groupBy(unmet, ({ goal }) => goal.ours[0]);
   const points = [...rows.values()].map((group) => {
     const names = group.map(
-      ({ goal, value }) => `**${goal.title}** (${number(value)}, wanted ${goalText(goal)})`,
+      ({ goal, value }) => `**${goal.title}** (${number(value)}, target ${goalText(goal)})`,
     );
     const reasons = new Set(group.map((one) => explainUnmetGoal(results, one)));
     return `- ${names.join('; ')}. ${[...reasons][0]}`;
@@ -103,7 +112,7 @@ function unmetList(results: Results, unmet: readonly Verdict[]): string {
 }
 
 const SLOW_TITLE = '## On a slow disk';
-const SLOW_TEXT = `As on a worn card, or one that the system is busy with: strace holds up each return from fdatasync and fsync by ${SLOW_SYNC_MS} ms, for both systems alike. bramble then syncs by fdatasync, as etcd does, and not within the write. Tracing costs CPU, so compare these rates with one another alone.`;
+const SLOW_TEXT = `These workloads simulate a worn or busy SD card: strace delays each return from fdatasync and fsync by ${SLOW_SYNC_MS} ms, for both systems alike. For this, bramble calls fdatasync as etcd does, instead of writing with O_DSYNC. Tracing costs CPU, so compare these rates only with each other.`;
 
 /** `plots` is the path of the plot folder, relative to the page. */
 export function markdown(results: Results, plots: string): string {
@@ -119,35 +128,35 @@ export function markdown(results: Results, plots: string): string {
     ...failures.map(({ title, failure }) => `- ${title}: ${failure}`),
   ];
   const page = [
-    '<!-- Written by `npm run bench -- --report` from the results of `npm run bench -- --full`; not by hand. -->',
+    '<!-- Generated by `npm run bench -- --report` from the results of `npm run bench -- --full`. Do not edit. -->',
     '# Benchmarks',
-    `bramble beside etcd on one machine, in one run: three servers each on loopback, bramble's datagrams sealed, every write fsynced, both driven by a process of its own. ${rounds === 1 ? 'One round' : `${rounds} rounds`} of ${seconds} s each, taking turns, after a warm-up; the figures are medians. Compare within this page, not with another machine's.`,
+    `This run compares bramble and etcd on one machine. Each has three servers on loopback, fsyncs every write and has its own load generator process; bramble's traffic is encrypted. ${rounds === 1 ? 'One round' : `${rounds} rounds`} of ${seconds} s each, alternating between the systems, after a warm-up; the figures are medians. They are not comparable with figures from another machine.`,
     `${machine.processor}, ${machine.cores} cores for servers and clients together, ${machine.memoryGibibytes} GiB, ${machine.kernel}, ${machine.disk}. ${Object.entries(
       versions,
     )
       .map(([name, version]) => `${name} ${version}`)
       .join(
         ', ',
-      )}. ${results.began.slice(0, 10)}, ${results.tookSeconds} s, load ${results.loadBefore} before it began.`,
+      )}. ${results.began.slice(0, 10)}, ${results.tookSeconds} s, load average ${results.loadBefore} at the start.`,
     '## Goals',
-    `${all.length - unmet.length} of ${all.length} are met. Ratios are to etcd's own client in Go, or to what the machine can do at best.`,
+    `${all.length - unmet.length} of ${all.length} goals are met. Ratios are relative to etcd with its Go client, or to a baseline of the machine.`,
     goalsTable(all),
-    ...(unmet.length === 0 ? [] : ['### What is not met, and why']),
+    ...(unmet.length === 0 ? [] : ['### Unmet goals']),
     unmetList(results, unmet),
-    '## Works',
-    `![Operations a second](${plots}/works.svg)`,
-    'µs: CPU for one operation, at the leader, at each follower and at the client. Disk: what each member writes for one operation.',
+    '## Workloads',
+    `![Operations per second](${plots}/works.svg)`,
+    'The µs columns show the CPU time per operation at the leader, at each follower and at the client. The disk column shows the bytes that each member writes per operation.',
     workloadsTable(workloads),
     ...(slow.length === 0 ? [] : [SLOW_TITLE, SLOW_TEXT, workloadsTable(slow)]),
-    ...(others.length === 0 ? [] : ['## Beside the rates', othersTable(others)]),
-    ...(profiles.length === 0 ? [] : ['## Where the time goes', profilesTable(results)]),
-    ...(curves.length === 0 ? [] : ['## How cost grows']),
+    ...(others.length === 0 ? [] : ['## Other measurements', othersTable(others)]),
+    ...(profiles.length === 0 ? [] : ['## CPU profiles', profilesTable(results)]),
+    ...(curves.length === 0 ? [] : ['## Scaling']),
     ...curves.flatMap((curve) => [
       `![${curve.title}](${plots}/${curve.id}.svg)`,
       describeKnee(curve, machine.cores),
     ]),
     groupsText(results),
-    ...(missing.length === 0 ? [] : ['## Left out', missing.join('\n')]),
+    ...(missing.length === 0 ? [] : ['## Skipped or failed measurements', missing.join('\n')]),
   ];
   return `${page.filter((part) => part !== '').join('\n\n')}\n`;
 }

@@ -61,7 +61,7 @@ export function bars(title: string, rows: readonly Row[], metric: Metric): strin
   return svg(title, y, parts);
 }
 
-/** Draws a curve over the quantity that grows. The axis is logarithmic if that grows more than tenfold. */
+/** Draws a line chart of a scaling curve. The x axis is logarithmic if its range spans more than a factor of ten. */
 export function lines(title: string, curve: Curve, metric: Metric): string {
   const [left, right, top, bottom, height] = [40, 110, 56, 56, 310];
   const { unit } = curve;
@@ -101,7 +101,7 @@ export function lines(title: string, curve: Curve, metric: Metric): string {
       .join(' ');
     parts.push(`<path class="l${index}" d="${path}"/>`);
     for (const mark of marks) {
-      // The higher of two lines has its numbers above it, the lower one below.
+      // Put the value labels above the upper line and below the lower line, so that they do not overlap.
       const others = names.filter((other) => other !== name);
       const point = curve.points.find(({ x }) => xAt(x) === mark.x);
       const isLower = others.some(

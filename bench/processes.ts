@@ -1,4 +1,4 @@
-// Starts the bench's processes, stops them however the bench ends, and reads the kernel's counters for them.
+// Starts the benchmark's child processes, stops them even after a failure, and reads their resource usage from /proc.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -49,7 +49,7 @@ export function stdoutLines(child: ChildProcess): Interface {
   return createInterface({ input: child.stdout as NodeJS.ReadableStream });
 }
 
-/** Ports that are free for TCP and UDP. */
+/** Returns `count` loopback ports that are free for both TCP and UDP. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {

@@ -38,7 +38,10 @@ function categorize({ callFrame }: Node, caller: string): string {
   return CATEGORIES.find(([pattern]) => pattern.test(callFrame.url))?.[1] ?? caller;
 }
 
-/** Splits the process's busy time into parts. `from` and `to` are microseconds of the monotonic clock. */
+/**
+ * Returns each category's share of the non-idle CPU time between `from` and `to`, which are microseconds of the
+ * monotonic clock.
+ */
 export function cpuBreakdown(profile: CpuProfile, from = 0, to = Number.POSITIVE_INFINITY): Profile['parts'] {
   const byId = new Map(profile.nodes.map((node) => [node.id, node]));
   const categories = new Map<number, string>();

@@ -3,7 +3,7 @@
 import { verdicts } from './goals.ts';
 import type { Figures, Metric, Results, Row } from './results.ts';
 
-/** Three digits, with commas for thousands. */
+/** Formats a number with two or three significant digits, or as an integer with thousands separators from 100 on. */
 export function number(value: number): string {
   if (value === 0) return '0';
   const size = Math.abs(value);
@@ -24,20 +24,20 @@ export function quantity(value: number, unit: string): string {
 }
 
 const UNITS: Readonly<Record<Metric, string>> = {
-  perSecond: 'a second',
+  perSecond: 'per second',
   p50Ms: 'ms p50',
   p99Ms: 'ms p99',
   leaderMicroseconds: 'µs leader',
   followerMicroseconds: 'µs follower',
   serverMicroseconds: 'µs servers',
   clientMicroseconds: 'µs clients',
-  perCoreSecond: 'a CPU second',
-  bytesWritten: 'B to each disk',
-  perDatagram: 'to a datagram',
+  perCoreSecond: 'per CPU second',
+  bytesWritten: 'B written per member',
+  perDatagram: 'requests per datagram',
   megabytesPerSecond: 'MB/s',
-  bytesPerMinute: 'B a minute',
+  bytesPerMinute: 'B per minute',
   residentMebibytes: 'MiB',
-  ownMebibytes: 'MiB of its own',
+  ownMebibytes: 'MiB anonymous',
   startMs: 'ms to start',
   downMs: 'ms',
 };
@@ -63,12 +63,12 @@ export function goalText({ atLeast, atMost }: { atLeast?: number; atMost?: numbe
   return atLeast === undefined ? `≤ ${number(atMost ?? 0)}` : `≥ ${number(atLeast)}`;
 }
 
-/** Each goal with its ratio. */
+/** Formats one line per goal with its measured ratio, followed by a summary. */
 export function goalsText(results: Results): string {
   const all = verdicts(results);
   const took = `in ${results.tookSeconds} s\n`;
   if (all.length === 0)
-    return `no goal can be judged: each compares with something not measured here; ${took}`;
+    return `no goal can be evaluated, because this run lacks the measurements that they compare; finished ${took}`;
   const lines = all.map(({ goal, value, isMet }) => {
     const suffix = goal.theirs === null ? '' : '×';
     return `${isMet ? 'met    ' : 'not met'} ${`${number(value)}${suffix}`.padStart(7)} (${goalText(goal)})  ${goal.title}`;

@@ -1,6 +1,6 @@
 // The results of a run: one JSON file, rewritten after every row, from which the report and plots are generated.
 
-/** Everything that is measured while a system runs a workload. Names end in their unit. */
+/** The metrics that a benchmark can measure. */
 export type Metric =
   | 'perSecond'
   | 'p50Ms'
@@ -14,7 +14,7 @@ export type Metric =
   | 'perCoreSecond'
   /** Bytes that one member wrote to its disk for one operation. */
   | 'bytesWritten'
-  /** Requests that shared a datagram. */
+  /** The average number of requests per datagram. */
   | 'perDatagram'
   | 'megabytesPerSecond'
   | 'bytesPerMinute'
@@ -48,10 +48,10 @@ export interface Row {
 export interface Curve {
   readonly id: string;
   readonly title: string;
-  /** The unit of the quantity that grows. */
+  /** The unit of the x axis. */
   readonly unit: string;
   readonly points: readonly { readonly x: number; readonly systems: readonly Figures[] }[];
-  /** Why the curve ends early. */
+  /** The error that ended the curve early, if any. */
   readonly failure?: string;
 }
 

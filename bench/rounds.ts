@@ -1,4 +1,4 @@
-// Runs one workload on several systems in alternating rounds, so that a busy moment of the machine affects them all.
+// Runs one workload on several systems in alternating rounds, so that background load on the machine affects them all.
 
 import { type Usage, usage } from './processes.ts';
 import { type Figures, type Metric, summarize } from './results.ts';
@@ -35,7 +35,7 @@ export async function runRound(system: SystemUnderTest, work: Workload, seconds:
   };
 }
 
-/** `rounds` is the number of rounds for each system. */
+/** Runs each system's `rounds` rounds and summarizes them. A system that fails skips its remaining rounds. */
 export async function measure(
   systems: readonly (SystemUnderTest & { readonly rounds: number })[],
   work: Workload,

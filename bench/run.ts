@@ -1,4 +1,4 @@
-// One run of the bench: its folder, its clusters, and its results, which are written after every row.
+// One benchmark run: its temporary folder, its clusters, and its results, which are saved after every row.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -17,7 +17,7 @@ export interface RunOptions {
   /** The run begins no new measurement after this many seconds. */
   readonly secondsMax: number;
   readonly withEtcd: boolean;
-  /** Leaves out every row and curve whose id does not contain this. */
+  /** Only rows and curves whose id contains this string are measured. */
   readonly only: string;
 }
 
@@ -87,13 +87,13 @@ export class Run {
     return { name: 'etcd (Go)', cluster: await startEtcd(this.newFolder('etcd'), { syncMs }) };
   }
 
-  /** A cluster that failed is not used again. */
+  /** Stops a cluster that failed. The next row starts a new one. */
   async drop(cluster: Cluster): Promise<void> {
     await cluster.stop();
     for (const [kind, candidate] of this.#clusters) if (candidate === cluster) this.#clusters.delete(kind);
   }
 
-  /** bramble, and etcd with its Go client. */
+  /** The running shared clusters: bramble, and etcd with its Go client. */
   get systems(): SystemUnderTest[] {
     const names = { bramble: 'bramble', etcd: 'etcd (Go)' } as const;
     return [...this.#clusters].map(([kind, cluster]) => ({
@@ -161,7 +161,7 @@ export class Run {
     process.stdout.write(rowText(row));
   }
 
-  /** Measures a curve point by point; a failure ends it there. */
+  /** Measures a curve point by point, and stops at the first failure. */
   async curve(
     about: Omit<Curve, 'points' | 'failure'>,
     points: readonly number[],

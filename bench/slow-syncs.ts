@@ -15,7 +15,9 @@ export const SEPARATE_SYNCS = fileURLToPath(new URL('./separate-syncs.ts', impor
 export function slowSyncsMissing(): string | null {
   if (firstLine('strace', '--version') === null) return 'needs strace; on Debian: apt-get install strace';
   const { command, args } = withSlowSyncs({ command: 'true', args: [] }, 1);
-  return firstLine(command, ...args) === null ? 'strace may not trace processes here' : null;
+  return firstLine(command, ...args) === null
+    ? 'strace is not permitted to trace processes on this machine'
+    : null;
 }
 
 /** Wraps a program in strace. With `-D`, the program remains the direct child process. */

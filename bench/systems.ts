@@ -86,13 +86,13 @@ async function ready(cluster: Cluster): Promise<Cluster> {
 
 const bundled = (programs: string): string => join(programs, 'main.js');
 
-/** Builds the program as it is shipped. If it ran from its sources, Node's compiler would stay in memory. */
+/** Bundles the server as in a release. A server that runs from source would keep the TypeScript parser in memory. */
 export async function buildBramble(programs: string): Promise<void> {
   writeFileSync(bundled(programs), await bundleProgram({ version: 'bench', commit: '' }, {}, true));
 }
 
 interface BrambleOptions {
-  /** The folder that buildBramble was given; without it the servers run from the sources. */
+  /** The folder into which `buildBramble` wrote the bundle. If absent, the servers run from source. */
   readonly programs?: string;
   readonly servers?: number;
   /** Flags for Node. */
@@ -188,8 +188,8 @@ export function drive({ name, cluster }: SystemUnderTest, role: 'watch' | 'hold'
 }
 
 /**
- * A process that puts load on a cluster and lives as long as the cluster. Users' programs live long too, and in a new
- * process V8 is still compiling.
+ * A load generator process that lives as long as the cluster. Like a long-running application, it is measured after V8
+ * has finished optimizing its code.
  */
 class Generator {
   readonly #name: SystemName;
@@ -206,8 +206,8 @@ class Generator {
   }
 
   /**
-   * The first workload of a kind gets a long warm-up: V8 compiles for 7 s, here and in the servers, and longer on slow
-   * cores.
+   * The first workload of each kind gets a long warm-up, because V8 needs about 7 s to optimize the code in the
+   * generator and the servers, and longer on slow cores.
    */
   #warmUpSeconds({ type, shared, size }: Workload, seconds: number): number {
     const kind = `${type} ${shared} ${size > 1_000}`;
@@ -242,7 +242,7 @@ class Generator {
   }
 }
 
-/** Runs one workload on a system. `on` is called when the measured time begins and when it ends. */
+/** Runs one workload on a system. `onPhase` is called at the start and at the end of the measured interval. */
 export async function load(
   system: SystemUnderTest,
   { work, seconds }: { work: Workload; seconds: number },

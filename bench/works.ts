@@ -15,7 +15,7 @@ export interface NamedWorkload {
   readonly id: string;
   readonly title: string;
   readonly work: Workload;
-  /** Left out of the quick run. */
+  /** If set, the workload runs only with `--full`. */
   readonly full?: true;
 }
 

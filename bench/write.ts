@@ -15,16 +15,16 @@ export const REPORT = `${FOLDER}/report.md`;
 /** The file that `--full` writes and `--report` reads. */
 export const RESULTS = resolvePath('./results/full.json');
 
-/** Every file of the report by its path in the repository. */
+/** Returns the contents of the report and its plots, keyed by path relative to the repository root. */
 export function reportFiles(results: Results): Map<string, string> {
   const workloads = results.rows.filter(({ id }) => WORKLOADS.some((work) => work.id === id));
   const plots = results.curves.map((curve): [string, string] => [
     `${FOLDER}/${curve.id}.svg`,
-    lines(`${curve.title}: operations a second`, curve, 'perSecond'),
+    lines(`${curve.title}: operations per second`, curve, 'perSecond'),
   ]);
   return new Map([
     [REPORT, markdown(results, '.')],
-    [`${FOLDER}/works.svg`, bars('Operations a second, median of the rounds', workloads, 'perSecond')],
+    [`${FOLDER}/works.svg`, bars('Operations per second, median of the rounds', workloads, 'perSecond')],
     ...plots,
   ]);
 }

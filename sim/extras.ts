@@ -22,13 +22,13 @@ import type { ServerProcess } from './world/server-process.ts';
 /** Each run has one of these, chosen by its seed modulo eight. */
 const EXTRAS = [
   'watcher',
-  'errands',
+  'rare-operations',
   'coursework',
   'power-cut',
   'watcher',
   'upgrade',
-  'stale',
-  'crowd',
+  'stale-reader',
+  'shared-client',
 ] as const;
 
 export interface ExtrasOptions {
@@ -59,7 +59,7 @@ export class Extras {
       ? (EXTRAS[options.seed % EXTRAS.length] as (typeof EXTRAS)[number])
       : 'none';
     this.#upgrade = this.name === 'upgrade' ? new Upgrade(options) : null;
-    this.#backups = this.name === 'errands' ? new BackupClient() : null;
+    this.#backups = this.name === 'rare-operations' ? new BackupClient() : null;
   }
 
   watch(node: string, raft: Raft): void {
@@ -82,7 +82,7 @@ export class Extras {
           ]);
         });
         break;
-      case 'errands':
+      case 'rare-operations':
         this.#life = this.#startProcess(async (life, host) => {
           await Promise.all([
             runRareOperations(clientProcess.connect(life, host)),
@@ -95,7 +95,7 @@ export class Extras {
           useCoursework({ open: () => clientProcess.open(life, host), recorder, servers }),
         );
         break;
-      case 'stale':
+      case 'stale-reader':
         this.#life = this.#startProcess((life, host) =>
           readStale(
             clientProcess.connect(life, host),
@@ -103,7 +103,7 @@ export class Extras {
           ),
         );
         break;
-      case 'crowd':
+      case 'shared-client':
         this.#life = this.#startProcess((life, host) => {
           this.#sharedClient = new SharedClient(
             () => clientProcess.connect(life, host),

@@ -1,4 +1,4 @@
-// The progress that every run requires of a healthy cluster: it bootstraps, serves a new client, and converges.
+// Liveness checks: in every run, a healthy cluster must bootstrap, serve a new client, and converge.
 
 import { RefusedError } from '../core/base/errors.ts';
 import { convergedMembers, describeProgress, findDivergence } from './checks/agreement.ts';
@@ -8,7 +8,7 @@ import type { ServerProcess } from './world/server-process.ts';
 /** How long a cluster may take to recover after all faults have healed. */
 export const HEALING_MS_MAX = 60_000;
 
-/** Ends a run with its message as the failure. */
+/** Thrown to abort a run. Its message becomes the run's failure. */
 export class RunAborted extends Error {}
 
 /** Creates the logs that the workload uses. */

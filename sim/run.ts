@@ -14,7 +14,7 @@ import type { ServerProcess } from './world/server-process.ts';
  */
 export type Steps<T = void> = Generator<void, T, void>;
 
-/** The seeds from this one on run elections, consumers and periodic jobs instead of the usual workload. */
+/** Seeds at or above this value run elections, consumers and periodic jobs instead of the usual workload. */
 export const RECIPE_SEEDS_FROM = 1e13;
 
 export interface RunOptions {

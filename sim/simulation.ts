@@ -40,8 +40,8 @@ export const FAULT_KINDS_MIN = 3;
 const WORK_MS = 6_000;
 const WORK_MS_MAX = 60_000;
 /**
- * A watcher must observe the last change within this time. It allows for two unresponsive servers, but not for waiting
- * until the next poll.
+ * A watcher must observe the last change within this time. That is enough to skip two unresponsive servers, but too
+ * short for a watch that misses the notification and waits for its next poll.
  */
 const WATCH_DELAY_MS_MAX = 6_500;
 
@@ -182,7 +182,7 @@ export class Simulation {
         },
         onFailure: (error) => this.#fail(`${server.node} failed: ${(error as Error).stack ?? String(error)}`),
       });
-      server.disk.onSync = () => this.#nemesis?.moment('write', server);
+      server.disk.onSync = () => this.#nemesis?.onTrigger('write', server);
       this.#servers.push(server);
     }
   }
@@ -195,7 +195,7 @@ export class Simulation {
     this.#guarantees.checkExpiry(server.node, server.server.inside);
     const before = this.#invariants.leaders;
     this.#invariants.check(server.node, raft, this.#events.now);
-    if (this.#invariants.leaders !== before) this.#nemesis?.moment('election', server);
+    if (this.#invariants.leaders !== before) this.#nemesis?.onTrigger('election', server);
   }
 
   #makeClients(): void {
@@ -215,7 +215,7 @@ export class Simulation {
         servers: this.#servers.map((server) => server.address),
         prng: this.#prng.fork(),
         rate: this.#rate(),
-        onGranted: () => this.#nemesis?.moment('grant', client),
+        onGranted: () => this.#nemesis?.onTrigger('grant', client),
         onDeadline: (handle, clock) => this.#guarantees.checkDeadline(handle, clock),
         onFailure: (error) =>
           this.#fail(`client ${number} failed: ${(error as Error).stack ?? String(error)}`),

@@ -1,4 +1,4 @@
-// What load.ts, watch.ts and hold.ts do, through etcd's own Go client. Built by etcd.ts.
+// The etcd counterpart of load.ts, watch.ts and hold.ts, using etcd's Go client. etcd.ts builds it.
 package main
 
 import (
@@ -46,7 +46,7 @@ func cpuSeconds() float64 {
 // sessions has one session for each caller that has ever taken a lock.
 var sessions []*concurrency.Session
 
-// steps gives each caller's next operation.
+// steps returns the function that runs one operation of a workload for a caller.
 func steps(ctx context.Context, client *clientv3.Client, told order) []func() {
 	work := told.Work
 	value := strings.Repeat("x", work.Size)
@@ -143,7 +143,7 @@ func watch(ctx context.Context, client *clientv3.Client) {
 	}
 }
 
-// hold opens as many sessions as each line of its input says, in all, and keeps them alive.
+// hold opens sessions up to the total that each input line requests, and keeps them alive.
 func hold(client *clientv3.Client) {
 	held := 0
 	lines := bufio.NewScanner(os.Stdin)

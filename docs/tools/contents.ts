@@ -10,7 +10,7 @@ export interface Chapter {
   readonly pages: readonly { readonly title: string; readonly path: string }[];
 }
 
-/** `first` sets the reading order. Other pages follow by name. */
+/** `first` lists the pages that open a chapter, in reading order. The other pages follow alphabetically. */
 const CHAPTERS = [
   { title: 'Start', files: '*.md', first: 'getting-started install' },
   { title: 'Concepts', files: 'concepts/*.md', first: 'guarantees locks logs key-value' },

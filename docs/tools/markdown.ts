@@ -1,4 +1,4 @@
-/** Builds Markdown that renders alike on a forge and on the site. */
+/** Helpers that build Markdown which renders the same on GitHub, on GitLab and on the documentation site. */
 
 /** Escapes HTML and emphasis outside code spans, since help texts and comments are not written as Markdown. */
 export function prose(text: string): string {

@@ -82,7 +82,7 @@ async function startLab(): Promise<NodeJS.ProcessEnv> {
   const [first] = await Promise.race([once(lines, 'line'), once(started, 'exit').then(() => [''])]);
   if (first === '') throw new Error('The lab did not start.');
   const labInfo = JSON.parse(first) as { servers: { address: string }[]; keyFile: string; console: string };
-  printLine(`The cluster, and what breaks it: ${labInfo.console}`);
+  printLine(`Cluster console, with fault injection: ${labInfo.console}`);
   const addresses = labInfo.servers.map(({ address }) => address);
   return { BRAMBLE_SERVERS: addresses.join(','), BRAMBLE_KEY_FILE: labInfo.keyFile };
 }
@@ -97,7 +97,7 @@ function startComponents(access: NodeJS.ProcessEnv): void {
   for (const number of [1, 2]) {
     supervise(`accounts ${number}`, run('services/main.ts', ['accounts']));
     supervise(`posts ${number}`, run('services/main.ts', ['posts']));
-    // Without a proxy, the first web server has the site's own port.
+    // Without a proxy, the first web server listens on the site's public port.
     const webPort = `${port + number - (hasProxy ? 0 : 1)}`;
     supervise(
       `web ${number}`,

@@ -28,7 +28,7 @@ export interface Backup {
   readonly term: number;
   readonly version: number;
   readonly image: MachineImage;
-  /** The records of each log of the image, from the log's start. */
+  /** For each log in `image.logs`, its records from the log's start offset on. */
   readonly records: readonly (readonly Uint8Array[])[];
 }
 
@@ -91,7 +91,7 @@ export async function takeBackup(user: User): Promise<Backup | null> {
   return captured;
 }
 
-/** Writes the backup to the disk of the workload's only server. Returns the model of what clients must find there. */
+/** Restores the backup onto the disk of the workload's only server. Returns the model of the restored state. */
 export async function restore(workload: Workload, backup: Backup): Promise<Model> {
   const { cluster, environment } = workload;
   const { index, term, version, records } = backup;
@@ -139,7 +139,7 @@ export async function restore(workload: Workload, backup: Backup): Promise<Model
   return restoredModel(backup, image);
 }
 
-/** The content comes from the backup. Only the revisions come from the restored state, which chooses them. */
+/** Builds the model from the backup. Only the revisions come from `restored`, because a restore assigns new ones. */
 function restoredModel({ image, records }: Backup, restored: MachineImage): Model {
   const model = new Model();
   model.revision = restored.revision;

@@ -31,7 +31,7 @@ export interface Environment {
   readonly fail: (problem: string) => void;
 }
 
-/** What a client needs from its machine. */
+/** The endpoint, clock, random source and server addresses from which a client is constructed. */
 export interface Ports {
   readonly endpoint: Endpoint;
   readonly clock: DriftingClock;

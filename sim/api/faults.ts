@@ -80,7 +80,7 @@ export class Faults {
         };
         return this.#revertAfter(2 * forMs, () => (network.conditions = HEALTHY));
       case 'small-packets':
-        // The cluster must work on such a path, so this fault is never reverted.
+        // The cluster must keep working with a small path MTU, so this fault is never reverted.
         network.datagramBytesMax = prng.pick([528, 1_192]);
         return;
       case 'stalled-disk':

@@ -21,13 +21,16 @@ export interface Step {
   readonly isRead: boolean;
   /** Optional steps of one group are interchangeable, so the search tries only the first remaining one. */
   readonly group?: unknown;
-  /** The fencing token that the step grants. Tokens grow, so the search tries no step ahead of a lower one. */
+  /** The fencing token that the step grants. Tokens increase, so the search tries grants only in token order. */
   readonly token?: number | undefined;
   /** Returns why the step is impossible in this state, or null. */
   readonly apply: (model: Model) => string | null;
 }
 
-/** Returns null if the model explains all steps, or else the step at which the longest explanation ends. */
+/**
+ * Returns null if the model accepts some order of the steps. Otherwise, describes the step at which the longest valid
+ * order fails.
+ */
 export function checkSteps(initial: Model, steps: readonly Step[]): string | null {
   const numbers = new Map(steps.map((step, number) => [step, number]));
   /** The states from which no order succeeds, keyed by the remaining steps. */
@@ -66,7 +69,10 @@ export function checkSteps(initial: Model, steps: readonly Step[]): string | nul
   return `the model ${verdict}: ${furthest.problem}`;
 }
 
-/** Applies every read that is valid now. A read changes nothing, so this never excludes an order. */
+/**
+ * Returns the steps without the reads that are valid in the current state. A read changes nothing, so accepting it
+ * early never rules out an order.
+ */
 function withoutReads(model: Model, steps: readonly Step[]): Step[] {
   const remaining: Step[] = [];
   for (const step of steps) {
@@ -76,7 +82,7 @@ function withoutReads(model: Model, steps: readonly Step[]): Step[] {
   return remaining;
 }
 
-/** Returns null if both are equal as JSON, or else a message with both. */
+/** Returns null if the two values are equal as JSON, or else a message that shows both. */
 export function mismatch(expected: unknown, actual: unknown): string | null {
   if (JSON.stringify(expected) === JSON.stringify(actual)) return null;
   return `expected ${abbreviate(expected)}, got ${abbreviate(actual)}`;

@@ -59,11 +59,11 @@ export async function reuseLease(user: User): Promise<void> {
   await eventually(user, attempt, (call) => call.type === 'ok' && call.value.token !== null);
 }
 
-/** A new client can delete everything from full disks, and then the cluster accepts writes again. */
+/** Checks that a new client can delete all data while the disks are full, so that the cluster accepts writes again. */
 export async function freeDisks(user: User): Promise<void> {
   const logs = await eventually(user, () => listLogs(user, {}));
   const isTrimming = user.prng.chance(0.3);
-  // Another program may take all the space that is left, until the deletions are done.
+  // Sometimes simulate another program that takes all remaining space until the deletions are done.
   const disks = user.prng.chance(0.5)
     ? user.workload.cluster.servers
         .filter(({ isUp }) => isUp)
@@ -108,7 +108,7 @@ export async function streamRecords(user: User): Promise<void> {
   }
 }
 
-/** All members catch up, and then have the same state and the same files. */
+/** Waits until all members have caught up, then checks that their state machines and files are equal. */
 export async function converge(user: User): Promise<void> {
   const { cluster } = user.workload;
   const members = (): readonly ServerProcess[] | null => convergedMembers(cluster.servers, cluster.leader);
@@ -132,7 +132,7 @@ export async function converge(user: User): Promise<void> {
   if (problem !== null) throw new Error(problem);
 }
 
-/** A restart writes no more than the server wrote before, however often a log was trimmed. */
+/** Checks that a restart writes no more bytes than the server had written before it, even after many trims of a log. */
 export async function restartAfterTrims(user: User): Promise<void> {
   const { workload } = user;
   const { cluster } = workload;

@@ -38,7 +38,7 @@ export interface Grant {
   readonly holdersMax: number;
 }
 
-/** The numbers that a write returns, or the reason why it is refused. */
+/** A write's results (offsets, revisions or counter values), or the reason why it is rejected. */
 export type Result = readonly number[] | Reason;
 
 /** Rejections that depend on the caller rather than the request, and are not cached for an idempotency key. */
@@ -71,7 +71,10 @@ export class Model {
     });
   }
 
-  /** Equal for equal models. The generator's long strings differ within their first characters. */
+  /**
+   * Serializes the model for comparison. Strings are truncated, because generated values differ in their first
+   * characters.
+   */
   fingerprint(): string {
     return JSON.stringify(this, (_, value: unknown) => {
       if (value instanceof Map) return [...value].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -79,7 +82,7 @@ export class Model {
     });
   }
 
-  /** Executes a request once for its idempotency key or sequence number. `request` identifies its content. */
+  /** Executes a request at most once per idempotency key or sequence number. `request` is equal for equal requests. */
   once(
     { idempotencyKey, clientId = '', sequence = 0 }: OnceOptions,
     request: number,
@@ -204,7 +207,7 @@ export class Model {
     return [];
   }
 
-  /** `untilMs`: the previous limits applied until this time at most. */
+  /** Changes a log's retention. `untilMs` is the latest time at which the previous retention may still have applied. */
   keepLog(name: string, keep: KeepOptions, untilMs: number): Result {
     const log = this.logs.get(name);
     if (log === undefined) return 'no-such-log';

@@ -53,8 +53,8 @@ export interface Plan {
   /** The initial cluster version. */
   readonly version: number;
   /**
-   * Applies to an earlier cluster version. `done`: all servers run the latest binary. `rolling`: they are upgraded one
-   * at a time during the workload. `none`: they keep the old binary.
+   * How the servers are upgraded if `version` is not the latest. `done`: all already run the latest binary. `rolling`:
+   * they are upgraded one at a time during the workload. `none`: they keep the old binary.
    */
   readonly upgrade: 'done' | 'rolling' | 'none';
   /** Whether an operator raises the cluster version during the workload. */
@@ -71,12 +71,12 @@ export interface Plan {
   readonly disks: 'ample' | 'full' | 'retention';
   readonly syncMs: readonly [number, number];
   readonly snapshotAfterEntries: number;
-  /** How often the backup that is taken during the workload is restored. */
+  /** The number of times that the backup taken during the workload is restored. */
   readonly restores: number;
   readonly restartsAfterTrims: boolean;
 }
 
-/** `isSmall`: the limits are scaled down, so that a seed can afford to reach them. */
+/** `isSmall` means that the limits are scaled down (small-limits.ts), so that a run can reach them cheaply. */
 export function drawPlan(prng: Prng, isSmall: boolean): Plan {
   const disks = !isSmall || prng.chance(0.86) ? 'ample' : prng.chance(0.85) ? 'full' : 'retention';
   const servers = prng.chance(disks === 'retention' ? 0.9 : 0.5) ? 1 : 3;

@@ -38,7 +38,9 @@ import { type IssuedValues, LOGS, Workload } from './workload.ts';
 
 /** No run needs this much simulated time, unless a call never returns. */
 const RUN_MS_MAX = 590_000;
-/** Each write with an unknown outcome doubles the states that the model has to consider. */
+/**
+ * The workload stops after this many unknown outcomes, because each one doubles the states that the model must search.
+ */
 const UNKNOWN_MAX = 6;
 
 export interface ApiOptions {
@@ -121,7 +123,7 @@ async function runIncarnations(environment: Environment, first: Plan, counts: Co
     const workload: Workload = new Workload(environment, plan, new Cluster(environment, plan), issued);
     const model = backup === null ? new Model() : await restore(workload, backup);
     if (backup === null) model.createLog(FILE, FILES_LOCK, {});
-    // No number that a client may still hold may be issued again.
+    // A restored cluster must not reissue a fencing token or revision that a client may still hold.
     model.lastToken = Math.max(0, ...issued.tokens.map(({ token }) => token));
     const lowest = Math.min(
       model.revision + 1,
@@ -214,7 +216,7 @@ async function prepare(workload: Workload): Promise<User> {
     const roomBytes = draw();
     for (const { disk } of cluster.servers.slice(0, plan.servers))
       disk.capacityBytes = disk.usedBytes + (prng.chance(0.6) ? roomBytes : draw());
-    // A server needs this long to notice that something else has taken space.
+    // Wait until the servers' periodic check has detected the reduced free space.
     await cluster.clock.pause(2 * SPACE_CHECK_MS);
   }
   return user;

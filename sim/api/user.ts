@@ -17,7 +17,7 @@ import type { Workload } from './workload.ts';
 
 type Outcome<T> =
   | { readonly type: 'ok'; readonly value: T }
-  /** The state does not allow the call. */
+  /** The server rejected the call because of the replicated state, such as a missing key. */
   | { readonly type: 'refused'; readonly reason: Reason }
   /** The call had no effect, for a reason that does not depend on the model's state. */
   | { readonly type: 'failed'; readonly reason: Reason }
@@ -28,13 +28,13 @@ export type Call<T> = Outcome<T> & { readonly label: string; readonly fromMs: nu
 export interface CallOptions {
   /** The cluster version that the call needs; 1 by default. */
   readonly needs?: number;
-  /** The reasons for which the state may refuse the call. */
+  /** The reasons with which the state machine may reject the call. */
   readonly refusals?: readonly Reason[];
-  /** True for a write under a handle that has an idempotency key or a sequence number. */
+  /** True for a write that is fenced by a lock handle and has an idempotency key or a sequence number. */
   readonly isFencedRetry?: boolean;
 }
 
-/** The reason of every signal that a user aborts. */
+/** The abort reason of every signal from `abortAfter`. */
 const ABORTED = new Error('aborted by the user');
 
 export class User {
@@ -75,7 +75,7 @@ export class User {
     return controller.signal;
   }
 
-  /** `what`: the name of the call and its arguments, for messages. */
+  /** Runs a library call and classifies its outcome. `description` is the call's name and arguments, for messages. */
   async call<T>(
     description: readonly unknown[],
     run: () => Promise<T>,
@@ -105,7 +105,7 @@ export class User {
     return { ...outcome, label, fromMs, toMs: workload.now() };
   }
 
-  /** Returns null for an error that nothing justifies. `version`: the cluster version when the call began. */
+  /** Returns null for an error that the plan does not justify. `version` is the cluster version when the call began. */
   #classify(
     error: unknown,
     call: { needs: number; refusals: readonly Reason[]; version: number },
@@ -126,7 +126,7 @@ export class User {
       case 'disk-full':
         return failedIf(workload.plan.disks !== 'ample' || workload.has('injected-faults'));
       case 'too-many-sessions':
-        // Below version 5 each lease takes a session, and only a few are kept for clients.
+        // Below cluster version 5 each lease uses a session, and only a few sessions are reserved for clients.
         return failedIf(
           workload.has('many-clients') || (workload.has('many-grants') && workload.plan.version < 5),
         );

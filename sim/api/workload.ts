@@ -10,7 +10,9 @@ export const KEYS = ['a', 'b', 'dir/a', 'dir/b', 'count'];
 export const LOGS = ['events', 'ledger', 'queue'];
 export const LOCKS = ['x', 'y'];
 
-/** Numbers and cursors that clients got from a cluster, and may still use after it was restored. */
+/**
+ * The tokens, revisions, client ids and cursors that a cluster has issued. Clients may still use them after a restore.
+ */
 export interface IssuedValues {
   readonly tokens: Fence[];
   /** The highest revision that a write returned. */
@@ -69,7 +71,7 @@ export class Workload {
     return this.#parts.get(type) as T;
   }
 
-  /** The simulated time, but later than every earlier result, so that consecutive calls never count as concurrent. */
+  /** Returns the simulated time, adjusted to increase strictly, so that consecutive calls never count as concurrent. */
   now(): number {
     this.#lastMs = Math.max(this.environment.events.now, this.#lastMs + 1e-7);
     return this.#lastMs;
@@ -86,7 +88,7 @@ export class Workload {
     return this.plan.sizes.includes('limit') && prng.chance(0.1) ? '🫐'.repeat(128) : prng.pick(KEYS);
   }
 
-  /** A unique ASCII string of `length` characters, unless that is too short for its number. */
+  /** Returns a unique ASCII string, padded to at least `length` characters. */
   text(length: number): string {
     return `v${this.number().toString(36)}`.padEnd(length, '.');
   }
@@ -96,7 +98,7 @@ export class Workload {
     return length === 0 ? '' : this.text(length);
   }
 
-  /** The smallest record has one byte. */
+  /** Draws a record. A record cannot be empty, so the size `empty` yields one byte. */
   record(): string {
     const length = this.#length(RECORD_BYTES_MAX);
     return length === 0 ? '\n' : this.text(length);
@@ -110,7 +112,7 @@ export class Workload {
       case 'small':
         return prng.between(8, 40);
       case 'datagram':
-        // With its headers, such a request just fits one datagram or just does not.
+        // Including its headers, such a request is just below or just above the size of one datagram.
         return prng.between(1_080, 1_240);
       case 'fragments':
         return prng.between(1_300, Math.min(limit, 4_000));

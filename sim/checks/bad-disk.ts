@@ -24,7 +24,7 @@ const SAMPLE_GAP_MS_MAX = ELECTION_TIMEOUT_CEILING_MS / 2;
 /** The maximum number of heartbeat responses that may wait for one write. */
 const QUEUED_RESPONSES_MAX = 10;
 
-/** The operations that a leader refuses while its disk has no room for them. */
+/** The operations that add data, which a leader must reject while its disk is full. */
 const GROWING: ReadonlySet<string> = new Set<Operation['type']>(['acquire', 'append', 'kv-put', 'kv-cas']);
 
 export interface BadDiskOptions {
@@ -41,12 +41,10 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
   const propose = raft.propose.bind(raft);
   const persisted = raft.persisted.bind(raft);
   let sampledAt = Number.NEGATIVE_INFINITY;
-  /**
-   * `waitsSince`: start of the wait for a write, with none completed since. `fullSince`: when the disk filled up.
-   * `badSince`: when a leadership transfer became due.
-   */
+  /** When the server began to wait for a disk write, with none completed since. */
   let waitsSince = 0;
   let fullSince = 0;
+  /** When a leadership transfer became due. */
   let badSince = 0;
   let queuedResponses = 0;
   let wasCampaigning = false;

@@ -41,6 +41,7 @@ const OVERDUE_MS = 1_000;
 const SAMPLE_INTERVAL_MS = 50;
 const SAMPLE_GAP_MS_MAX = 250;
 
+/** A request below this size always fits in one datagram. */
 const SMALL_BYTES = 500;
 
 /** Operations that free space or unblock other clients. */
@@ -91,9 +92,12 @@ interface LeaderTerm {
    */
   appliedIndex: number;
   readonly entered: Map<number, number>;
-  /** By lock: since when a responsive client has been waiting. */
+  /** By lock: the time since which a responsive client has been waiting for it. */
   readonly awaited: Map<string, number>;
-  /** By token: since when it has had ephemeral keys. A client may attach a key after its lease has expired. */
+  /**
+   * By token: the time since which the grant has had ephemeral keys. A client may attach one after its lease has
+   * expired.
+   */
   bound: Map<number, number>;
   /** By token: when the log last contained an unapplied release or expiry. */
   readonly releasePendingAt: Map<number, number>;
@@ -294,7 +298,8 @@ export class ClientGuarantees {
           };
           if (observed.change !== null && sequence > 0) firstTransmissions.set(number, observed);
           const transmission = `${from.boot} ${id} ${attempt}`;
-          // A large request may come twice, in the parts of two messages.
+          // A large request may legitimately be delivered twice, because it can be reassembled from fragments of two
+          // messages.
           if (requests.has(transmission) && message.length < SMALL_BYTES)
             this.#fail(`${node} accepts a replay of attempt ${attempt} of a request`);
           requests.set(transmission, observed);

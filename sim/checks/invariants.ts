@@ -24,8 +24,8 @@ import type { HardState, LogEntry } from '../../core/raft/types.ts';
 import type { NewSnapshot, Recovered } from '../../core/storage/interface.ts';
 
 /**
- * A learner's last round (Raft dissertation §4.2.1) takes no longer than the longest election timeout. The factor
- * allows for a clock that drifts.
+ * The maximum duration of a learner's last catch-up round (Raft dissertation §4.2.1): the longest election timeout,
+ * plus a margin for clock drift.
  */
 const ROUND_MS_MAX = ELECTION_TIMEOUT_CEILING_MS * 1.1;
 
@@ -68,7 +68,7 @@ interface Durable {
 
 interface Committed {
   readonly term: number;
-  /** The earliest known term in which the entry was committed already. */
+  /** The earliest term in which any server considered the entry committed. */
   readonly byTerm: number;
 }
 
@@ -76,7 +76,7 @@ export class Invariants {
   readonly #fail: (problem: string) => void;
   readonly #views = new Map<string, View>();
   readonly #reported = new Map<string, ReportedState>();
-  /** By storage id. */
+  /** Each disk's durable state, by storage id. */
   readonly #disks = new Map<string, Durable>();
   /** The last log position that each candidate advertised, by term and node. */
   readonly #candidates = new Map<string, { readonly lastIndex: number; readonly lastTerm: number }>();
@@ -187,7 +187,7 @@ export class Invariants {
   /** Checks an outgoing Raft message: the state that it reports must be durable on the sender. */
   sent(raft: Raft, message: RaftMessage): void {
     const { body, from, to, term } = message;
-    // A pre-vote request and a granted reply have a term that no server is in yet.
+    // A pre-vote request and a granted pre-vote reply carry a future term, which need not be durable.
     if (body.type === 'pre-vote' || (body.type === 'pre-vote-reply' && body.granted)) return;
     const reported = this.#reportedState(from.storageId);
     reported.term = Math.max(reported.term, term);

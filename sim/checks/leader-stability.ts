@@ -15,19 +15,17 @@ import type { Raft } from '../../core/raft/raft.ts';
 import { type BadDiskOptions, watchBadDisk } from './bad-disk.ts';
 
 /**
- * A leader checks its quorum on every heartbeat, a third of the election timeout. It needs time for that after a pause.
+ * The interval between checks of a leader. It leaves a resumed leader time for its own quorum check, which runs on
+ * every heartbeat (a third of the election timeout).
  */
 const SAMPLE_INTERVAL_MS = 50;
 const NO_QUORUM_MS_MAX = 3 * ELECTION_TIMEOUT_CEILING_MS;
 
 export class LeaderStability {
   readonly #fail: (problem: string) => void;
-  /**
-   * By term: the number of the leader's latest transfer request.
-   *
-   * `#endedTransfers`, by term and heartbeat round: the highest transfer number that had ended when the heartbeat was sent.
-   */
+  /** By term: the number of the leader's latest leadership transfer request. */
   readonly #transfers = new Map<number, number>();
+  /** By term and heartbeat round: the highest transfer number that had ended when the heartbeat was sent. */
   readonly #endedTransfers = new Map<string, number>();
 
   constructor(fail: (problem: string) => void) {

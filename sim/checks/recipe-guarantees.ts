@@ -15,7 +15,7 @@ import type { Events, Life } from '../world/events.ts';
 export const LOG = 'open';
 export const CONSUMER = 'counter';
 export const JOB_ATTEMPTS = 2;
-/** An observer's default timeout, plus the clock drift. */
+/** The time within which an observer must report a new leader: its default timeout plus the clock drift. */
 const OBSERVER_LAG_MS_MAX = 2_020;
 
 /** The key that the consumer increments for a record. */

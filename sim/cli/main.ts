@@ -41,7 +41,7 @@ Exit code: 0 if at least one seed ran and none found a violation, otherwise 1.
 
 interface Plan {
   readonly first: number;
-  /** Infinity: as many seeds as fit before `untilMs`. */
+  /** The number of seeds to run, or Infinity for as many as fit before `untilMs`. */
   readonly count: number;
   readonly step: number;
   readonly untilMs: number;

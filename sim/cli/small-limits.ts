@@ -21,7 +21,7 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   FAULTS_MAX: 2,
   LONG_POLLS_MAX: 1,
   GRANTS_PER_SESSION_MAX: 8,
-  // Scaled with the limit above, this would be less than the number of requests that a client has in flight.
+  // If scaled like GRANTS_PER_SESSION_MAX, this would be less than the number of requests that a client has in flight.
   SESSION_SLOTS_MAX: 1_000,
   WAITERS_PER_LOCK_MAX: 6,
   FIRST_ANSWERS_BYTES_MAX: 6_000,
@@ -64,7 +64,7 @@ export async function withSmallLimits<T>(load: () => Promise<T>): Promise<T> {
     load(location, context, next) {
       const loaded = next(location, context);
       if (!location.endsWith(QUERY)) return loaded;
-      // The padding keeps every position in the file, on which coverage reports rely.
+      // Pad the replacement to the original length, because coverage reports rely on source positions.
       const source = String(loaded.source).replace(DEFINITION, (definition, name: string) => {
         missing.delete(name);
         return `export const ${name}=${SMALL_LIMITS[name]};`.padEnd(definition.length);

@@ -12,7 +12,7 @@ const LOG = 'open';
 const COUNTER = 'counter';
 const ITERATION_MS_MAX = 1_500;
 
-type Cancellation = 'aborted' | 'left';
+type Cancellation = 'aborted' | 'closed';
 
 export class BackgroundWorkload {
   readonly #recorder: Recorder;
@@ -49,7 +49,7 @@ export class BackgroundWorkload {
     onItem: (item: T) => void,
   ): Promise<void> {
     const controller = new AbortController();
-    const cancellation: Cancellation = entropy.pick(['aborted', 'left']);
+    const cancellation: Cancellation = entropy.pick(['aborted', 'closed']);
     const reason = new UsageError('cancelled by the reader');
     const items = begin(controller.signal);
     let endedAt = Number.POSITIVE_INFINITY;
@@ -64,7 +64,7 @@ export class BackgroundWorkload {
         onItem(item);
       }
       if (endedAt === Number.POSITIVE_INFINITY || cancellation === 'aborted')
-        throw new Error('a following iterator ended without being cancelled');
+        throw new Error('a tail or watch iterator ended without being cancelled');
     } catch (error) {
       if (error !== reason) throw error;
     } finally {

@@ -106,7 +106,7 @@ async function acquireWithRetry({ pickClient, prng, lock }: LeaseUserOptions, le
   const held = await pickClient().leases.renew(lease);
   if (held.token !== null) return held;
   await pickClient().leases.release(lease);
-  // The lock may have been obtained at the last moment.
+  // The outcome is unknown, because the lock may have been granted just before the release.
   throw new UnknownOutcomeError('the user stopped waiting for the lock');
 }
 

@@ -21,7 +21,10 @@ interface Connected {
   readonly clock: DriftingClock;
 }
 
-/** This log is trimmed to its last record, so a server that was down receives a log that starts beyond its own. */
+/**
+ * This log is trimmed to its last record, so a server that was down receives a log whose start is past the end of its
+ * own copy.
+ */
 const TRIMMED_LOG = 'diary';
 
 /** Runs rounds of rare operations until the process is killed. Throws on a violation. */

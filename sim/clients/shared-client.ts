@@ -23,7 +23,7 @@ const PAUSE_MS_MAX = 1_500;
 const WAIT_MS_MAX = 4_000;
 const TTL_MS = 1_600;
 const RELEASE_DELAY_MS_MAX = 30;
-/** Longer than a lease, and than most elections. */
+/** The longest pause of the process. It exceeds the lease TTL and the duration of most elections. */
 const SUSPENDED_MS_MAX = 3_000;
 
 export class SharedClient {

@@ -25,7 +25,7 @@ export interface NemesisOptions {
   ) => void;
 }
 
-/** Longer than any leadership transfer timeout. */
+/** How long the target of a leadership transfer is paused. It exceeds any transfer timeout. */
 const TRANSFER_PAUSE_MS = 900;
 
 export class Nemesis {
@@ -45,16 +45,16 @@ export class Nemesis {
     this.#options = options;
     for (const fault of faults) {
       options.world.events.after(fault.atMs - options.world.events.now, null, () => {
-        if (fault.moment === null) this.inject(fault);
+        if (fault.trigger === null) this.inject(fault);
         else this.#waiting.add(fault);
       });
     }
   }
 
   /** Reports an event at a server or client that may trigger a waiting fault. */
-  moment(moment: Exclude<Trigger, null>, at: ServerProcess | ClientProcess): void {
+  onTrigger(trigger: Exclude<Trigger, null>, at: ServerProcess | ClientProcess): void {
     for (const fault of this.#waiting) {
-      if (fault.moment !== moment) continue;
+      if (fault.trigger !== trigger) continue;
       this.#waiting.delete(fault);
       // Wait briefly, so that the message just sent is in flight.
       this.#options.world.events.after(0.001, null, () => this.inject(fault, at));
@@ -66,16 +66,16 @@ export class Nemesis {
   onSnapshotSave(server: ServerProcess): void {
     const inside = server.server?.inside;
     if (inside?.raft.role === 'leader' && inside.raft.durableIndex < inside.appliedIndex)
-      this.moment('snapshot', server);
+      this.onTrigger('snapshot', server);
   }
 
   sent(server: ServerProcess, { body, to }: RaftMessage): void {
     if (body.type === 'transfer' && this.#delaysTransfer) this.#delay(to);
     if (this.#waiting.size === 0) return;
-    if (body.type === 'vote-reply' && body.granted) this.moment('vote', server);
-    else if (body.type === 'append-reply') this.moment('acknowledgement', server);
+    if (body.type === 'vote-reply' && body.granted) this.onTrigger('vote', server);
+    else if (body.type === 'append-reply') this.onTrigger('acknowledgement', server);
     else if (body.type === 'append' && body.entries.some((entry) => entry.type === 'configuration'))
-      this.moment('configuration', server);
+      this.onTrigger('configuration', server);
   }
 
   /** Pauses the target of a leadership transfer until long after the leader has aborted the transfer. */
@@ -184,7 +184,7 @@ export class Nemesis {
     const { forMs } = fault;
     const { disk } = victim;
     const scheduleRestart = (): true => this.#revertAfter(forMs, () => victim.start());
-    const victims = 'everybody' in fault && fault.everybody ? this.#options.servers : [victim];
+    const victims = 'allServers' in fault && fault.allServers ? this.#options.servers : [victim];
     switch (fault.kind) {
       case 'partition':
         return this.#partition(fault, victim);
@@ -206,12 +206,12 @@ export class Nemesis {
       case 'power-cut':
         for (const host of victims) {
           if (!host.isUp) continue;
-          host.powerCut(fault.remains);
+          host.powerCut(fault.survival);
           this.#revertAfter(forMs, () => host.start());
         }
         return true;
       case 'pause':
-        if (fault.strands) this.#isolateWithClients(victim, forMs);
+        if (fault.strandsClients) this.#isolateWithClients(victim, forMs);
         return this.#pause(victim, forMs);
       case 'slow-disk':
         for (const host of victims) {
@@ -278,15 +278,16 @@ export class Nemesis {
     const cut = (change: 1 | -1): void => {
       for (const { node } of cutOff)
         for (const other of cutFrom) {
-          if (fault.way !== 'in') network.cut(node, other.node, change);
-          if (fault.way !== 'out') network.cut(other.node, node, change);
+          if (fault.direction !== 'in') network.cut(node, other.node, change);
+          if (fault.direction !== 'out') network.cut(other.node, node, change);
         }
     };
     cut(1);
     // If the victim's outgoing links are cut, stall its disk too. It then receives the next leader's entries while its
     // own are still being written.
     const { now } = world.events;
-    if (fault.way === 'out') victim.disk.stalledUntil = Math.max(victim.disk.stalledUntil, now + fault.forMs);
+    if (fault.direction === 'out')
+      victim.disk.stalledUntil = Math.max(victim.disk.stalledUntil, now + fault.forMs);
     return this.#revertAfter(fault.forMs, () => cut(-1));
   }
 

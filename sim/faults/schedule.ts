@@ -37,7 +37,7 @@ export type Trigger =
 interface FaultBase {
   readonly atMs: number;
   readonly forMs: number;
-  readonly moment: Trigger;
+  readonly trigger: Trigger;
   readonly target: Target;
 }
 
@@ -53,18 +53,18 @@ function isNetworkKind(kind: string): kind is NetworkKind {
 
 export type Fault = FaultBase &
   (
-    | { readonly kind: 'partition'; readonly way: 'both' | 'in' | 'out'; readonly from: 'all' | 'one' }
+    | { readonly kind: 'partition'; readonly direction: 'both' | 'in' | 'out'; readonly from: 'all' | 'one' }
     | { readonly kind: NetworkKind; readonly conditions: Partial<Conditions> }
     /** Delays only the large datagrams to one server. */
     | { readonly kind: 'backlog'; readonly clearedMs: number }
     | { readonly kind: 'kill' }
-    | { readonly kind: 'power-cut'; readonly remains: PowerCutSurvival; readonly everybody: boolean }
+    | { readonly kind: 'power-cut'; readonly survival: PowerCutSurvival; readonly allServers: boolean }
     | { readonly kind: 'restart' }
-    /** `strands`: some clients reach only this server, during the pause and for a while after it. */
-    | { readonly kind: 'pause'; readonly strands: boolean }
-    | { readonly kind: 'slow-disk'; readonly syncMs: number; readonly everybody: boolean }
-    | { readonly kind: 'stalled-disk'; readonly everybody: boolean }
-    | { readonly kind: 'full-disk'; readonly everybody: boolean }
+    /** `strandsClients`: some clients reach only this server, during the pause and for a while after it. */
+    | { readonly kind: 'pause'; readonly strandsClients: boolean }
+    | { readonly kind: 'slow-disk'; readonly syncMs: number; readonly allServers: boolean }
+    | { readonly kind: 'stalled-disk'; readonly allServers: boolean }
+    | { readonly kind: 'full-disk'; readonly allServers: boolean }
     | { readonly kind: 'flipped-bit' }
     | { readonly kind: 'wiped-disk' }
     | { readonly kind: 'member-added' }
@@ -103,15 +103,18 @@ const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], NetworkKind>, number>> = {
   'client-moved': 2,
 };
 
-const FALLBACK = { atMs: 0, forMs: 400, moment: null, target: { role: 'leader', pick: 0 } } as const;
+const FALLBACK = { atMs: 0, forMs: 400, trigger: null, target: { role: 'leader', pick: 0 } } as const;
 /** Injected when too few of the scheduled faults found a victim. */
 export const FALLBACK_FAULTS: readonly Fault[] = [
-  { ...FALLBACK, kind: 'partition', way: 'both', from: 'all' },
+  { ...FALLBACK, kind: 'partition', direction: 'both', from: 'all' },
   { ...FALLBACK, kind: 'delay', conditions: { delayMs: 50 } },
   { ...FALLBACK, kind: 'kill' },
 ];
 
-/** The order of kinds determines what a seed draws. These come first regardless of their order in the tables. */
+/**
+ * A seed's schedule depends on the order of the kinds. These always come first, so that existing seeds replay
+ * unchanged.
+ */
 const FIRST_KINDS = ['partition', 'loss', 'duplicate', 'delay'];
 const KINDS = [...new Set([...FIRST_KINDS, ...NETWORK_KINDS, ...Object.keys(WEIGHTS)])] as Fault['kind'][];
 const TRIGGERS: readonly Trigger[] = ['vote', 'acknowledgement', 'election', 'election', 'configuration'];
@@ -157,18 +160,18 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
   const common: FaultBase = {
     atMs,
     forMs: Math.round(prng.chance(0.5) ? 30 + prng.fraction() * 400 : 300 + prng.fraction() * 2_500),
-    moment: prng.chance(0.4) ? prng.pick(TRIGGERS) : null,
+    trigger: prng.chance(0.4) ? prng.pick(TRIGGERS) : null,
     target: { role, pick: prng.between(0, 60) },
   };
   if (isNetworkKind(kind)) return { ...common, kind, conditions: networkFault(kind).conditions(prng) };
   switch (kind) {
     case 'partition': {
-      const way = prng.pick(['both', 'both', 'in', 'out'] as const);
+      const direction = prng.pick(['both', 'both', 'in', 'out'] as const);
       const from = prng.pick(['all', 'all', 'one'] as const);
-      if (way !== 'out' || prng.chance(0.4)) return { ...common, kind, way, from };
+      if (direction !== 'out' || prng.chance(0.4)) return { ...common, kind, direction, from };
       // Long enough for a new leader to be elected and to overwrite the entries that only this server has.
       const forMs = Math.round(1_000 + prng.fraction() * 1_000);
-      return { ...common, kind, way, from: 'all', forMs, moment: 'snapshot' };
+      return { ...common, kind, direction, from: 'all', forMs, trigger: 'snapshot' };
     }
     case 'backlog':
       return {
@@ -181,29 +184,36 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
     case 'power-cut': {
       // Cut the power right after the server has sent a vote or an acknowledgement, which must be durable by then, or
       // in the middle of a write.
-      const remains = prng.pick(['synced', 'synced', 'torn', 'all'] as const);
-      const afterSend = prng.chance(0.7) ? prng.pick(['vote', 'acknowledgement'] as const) : common.moment;
-      const moment = remains === 'torn' ? 'write' : afterSend;
-      return { ...common, kind, moment, remains, everybody: prng.chance(0.15) };
+      const survival = prng.pick(['synced', 'synced', 'torn', 'all'] as const);
+      const afterSend = prng.chance(0.7) ? prng.pick(['vote', 'acknowledgement'] as const) : common.trigger;
+      const trigger = survival === 'torn' ? 'write' : afterSend;
+      return { ...common, kind, trigger, survival, allServers: prng.chance(0.15) };
     }
     case 'pause': {
-      if (prng.chance(0.4)) return { ...common, kind, strands: false };
+      if (prng.chance(0.4)) return { ...common, kind, strandsClients: false };
       // Long enough for a new leader to be elected before this server resumes.
       const forMs = Math.round(600 + prng.fraction() * 1_000);
-      return { ...common, kind, forMs, strands: true, moment: null, target: { role: 'leader', pick: 0 } };
+      return {
+        ...common,
+        kind,
+        forMs,
+        strandsClients: true,
+        trigger: null,
+        target: { role: 'leader', pick: 0 },
+      };
     }
     case 'slow-disk':
-      return { ...common, kind, syncMs: 10 + prng.fraction() * 200, everybody: prng.chance(0.4) };
+      return { ...common, kind, syncMs: 10 + prng.fraction() * 200, allServers: prng.chance(0.4) };
     case 'stalled-disk':
     case 'full-disk':
-      return { ...common, kind, everybody: prng.chance(0.4) };
+      return { ...common, kind, allServers: prng.chance(0.4) };
     case 'client-killed':
     case 'client-paused':
     case 'client-cut':
     case 'client-asleep': {
       // Inject right after the client acquires a lock, for longer than its lease.
-      const moment: Trigger = prng.chance(0.7) ? 'grant' : null;
-      const outage = { ...common, moment, forMs: Math.round(1_800 + prng.fraction() * 2_500) };
+      const trigger: Trigger = prng.chance(0.7) ? 'grant' : null;
+      const outage = { ...common, trigger, forMs: Math.round(1_800 + prng.fraction() * 2_500) };
       return kind === 'client-asleep' ? { ...outage, kind, moves: prng.chance(0.5) } : { ...outage, kind };
     }
     default:

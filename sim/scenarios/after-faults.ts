@@ -24,7 +24,7 @@ const LONG_EVERY = 35;
 const SUSPENSION_EVERY = 9;
 const LOST_RELEASES_EVERY = 11;
 const DENIAL_EVERY = 13;
-/** Ten simulated minutes take about ten seconds. */
+/** This scenario is rare, because ten simulated minutes take about ten seconds of real time. */
 const TEN_MINUTES_EVERY = 105;
 
 export function* runSlowScenarios(seed: number, context: ScenarioContext): Steps {
@@ -53,20 +53,20 @@ export function* runConvergedScenarios(
       yield* overwritePendingWrites(context);
       yield* coldStart(context, members);
       return false;
-    case 'stale':
+    case 'stale-reader':
       yield* leaveOneServer(context);
       return false;
     case 'coursework':
       yield* interruptSnapshotFetch(context);
       return false;
-    case 'errands':
+    case 'rare-operations':
       yield* rejoinWithSlowDisk(context);
       return false;
     case 'upgrade':
       yield* regainLeadership(context);
       yield* retryMembershipChange(context);
       return false;
-    case 'crowd':
+    case 'shared-client':
       yield* changeMembershipEarly(context, members);
       return true;
     case 'watcher':

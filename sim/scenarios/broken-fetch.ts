@@ -43,7 +43,7 @@ export function* interruptSnapshotFetch({
     return fail('two of three servers do not serve while the third is down');
   const { id = 0 } = inside.machine.log(FIRST_LOG) ?? {};
   absent.start();
-  // If the leader still has all entries, it sends them instead of a snapshot. They fill this log as well.
+  // If the leader still has all entries, it sends them instead of a snapshot. The log fills up in either case.
   const hasBegun = (): boolean => absent.storage?.fileState(id)?.count === RECORDS;
   if (!(yield* advance(WORK_MS_MAX, hasBegun)))
     return fail(`${absent.node} receives no records after its restart`);

@@ -13,7 +13,7 @@ import { clientStarter } from './start-client.ts';
 const LOCK = 'awaited';
 const TTL_MS = 1_600;
 const TIMEOUT_MS = 15_000;
-/** Within this time the client has tried each server. */
+/** The time that the client needs to try every server once. */
 const SERVER_SWEEP_MS = 3_000;
 
 export function* rejectFromStaleState(context: ScenarioContext): Steps {

@@ -6,7 +6,10 @@
 import type { ScenarioContext, Steps } from '../run.ts';
 import type { Network } from '../world/network.ts';
 
-/** Only the first datagrams of a run are recorded, because the servers evict their senders first. */
+/**
+ * Only the first datagrams of a run are recorded, because their senders are the first that servers evict from their
+ * replay protection.
+ */
 const RECORDED_MAX = 1_000;
 /** Time for the last of the datagrams to arrive. */
 const DELIVERY_MS = 50;

@@ -73,7 +73,8 @@ function* crashWaiter({ leader, advance, fail }: ScenarioContext, startClient: S
     fail(`lock ${SHORT_LOCK} has expired but is not granted to the only live waiter`);
   next.dead = true;
   yield* advance(2 * SLACK_MS, () => false);
-  // If the crashed client caused a rejection here, the error would fail the run.
+  // The try-lock must succeed. If the crashed holder's expired grant still blocked it, the rejection would fail the
+  // run.
   let isTaken = false;
   const tryLocker = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { try: true });

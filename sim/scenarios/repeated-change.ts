@@ -9,7 +9,7 @@ import { Life } from '../world/events.ts';
 
 const ELECTION_MS_MAX = 10_000;
 const NEW_ADDRESS = '10.0.9.9:7700';
-/** The limit for both changes together. A client waits at least one second for a response. */
+/** The time limit for each address change. A client waits at least one second for a response. */
 const CHANGED_MS_MAX = 900;
 const ANSWERED_MS_MAX = 11_000;
 

@@ -21,7 +21,7 @@ export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
   const absent = servers.find(
     (candidate) => candidate !== currentLeader && raft?.progress(candidate.node)?.member.voter === true,
   );
-  // With only two members, the one that is left could not serve.
+  // With only two members, the remaining one would have no quorum.
   if (raft === undefined || absent === undefined || raft.configuration.members.length < 3) return;
   const usualMs = absent.disk.syncMs;
   let isFinished = false;

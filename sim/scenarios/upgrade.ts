@@ -117,7 +117,7 @@ export class Upgrade {
     };
   }
 
-  /** Whether the raised version is committed. It must be, once every member runs and supports it. */
+  /** Whether the new cluster version is committed, which must happen once all members are up and support it. */
   isFinished(leader: ServerProcess | null): boolean {
     const raft = leader?.server?.inside.raft;
     this.#isRaised ||=

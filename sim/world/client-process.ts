@@ -66,7 +66,9 @@ export class ClientProcess {
     return this.#life;
   }
 
-  /** Creates a client's endpoint and clock. `from` is this client's host, or a host that is exempt from faults. */
+  /**
+   * Creates a client's endpoint and clock on the host `from`: this process's host, or one that is exempt from faults.
+   */
   open(life: Life, from: string): ClientPorts {
     const { world, prng, rate } = this.#options;
     this.#starts += 1;

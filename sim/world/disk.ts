@@ -29,8 +29,9 @@ export class Inode {
   readonly target: string;
   data = new Uint8Array(0);
   size = 0;
-  /** The writes that are not durable yet, in order. `synced` counts the durable ones. */
+  /** The writes that are not durable yet, in order. */
   writes: Write[] = [];
+  /** The number of writes that have become durable. */
   synced = 0;
   links = 0;
   /** The offset of the last synced write. A bit flip after this offset looks like a torn write. */

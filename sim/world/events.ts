@@ -14,7 +14,7 @@ import type { Timer } from '../../core/base/ports.ts';
 /** An interval during which a process's machine was suspended and its clock stopped. */
 export interface Sleep {
   readonly fromMs: number;
-  /** The end of the sleep. Equal to `fromMs` while the machine still sleeps. */
+  /** The end of the suspension. Equal to `fromMs` while the machine is still suspended. */
   toMs: number;
 }
 
@@ -49,6 +49,7 @@ export interface Event extends Timer {
 export class Events {
   /** Milliseconds since the run began. */
   now = 0;
+  /** The number of events that have run. */
   count = 0;
   /** The number of events dequeued, including those that did not run. */
   taken = 0;

@@ -137,7 +137,7 @@ class Mounted implements FileSystem {
   rename(from: string, to: string): Promise<void> {
     return this.#do(() => {
       const node = this.#disk.node(from, 'rename');
-      // POSIX: a rename does nothing if both names belong to one file.
+      // POSIX: a rename does nothing if both names are links to the same file.
       if (this.#disk.find(to) === node) return;
       this.#disk.name(to, node);
       this.#disk.name(from, null);

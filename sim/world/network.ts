@@ -10,12 +10,12 @@ import type { Events, Life } from './events.ts';
 
 export const HEALTHY: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
 
-/** Every heartbeat is shorter than this. */
+/** A backlog delays only datagrams of at least this size. Every heartbeat is smaller. */
 const LONG_BYTES = 110;
 
 export interface Backlog {
   readonly untilMs: number;
-  /** The delayed datagrams arrive within this time after `untilMs`, in any order; 0: all at once. */
+  /** The delayed datagrams arrive in any order within this time after `untilMs`. With 0, they all arrive at once. */
   readonly clearedMs: number;
 }
 

@@ -33,7 +33,10 @@ import { mount } from './mounted.ts';
 import type { Network } from './network.ts';
 
 export const DATA = '/data';
-/** More clients than connect at a time, and fewer than connect during a run. */
+/**
+ * The number of client boot ids that a server remembers. It is enough for all concurrent clients, but low enough that
+ * every run evicts some.
+ */
 const BOOTS_MAX = 12;
 /** The smallest reserve file that a server accepts. Simulated disks are small, and writing the file takes time. */
 const RESERVE_BYTES = 16_384;
@@ -142,7 +145,7 @@ export class ServerProcess {
           this.kill();
           this.#options.onDamage(error);
         } else if (isNoSpace(error)) {
-          // No space for a new directory. The server exits, and the service manager restarts it.
+          // The disk has no space for the data directory. The server exits, and the service manager restarts it.
           this.kill();
           this.#options.world.events.after(1_000, null, () => this.start());
         } else this.#options.onFailure(error);

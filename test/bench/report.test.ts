@@ -87,7 +87,7 @@ const results: Results = {
 
 test('goalsText: if a run measured nothing to compare with, it reports that no goal can be evaluated', (t) => {
   t.regex(goalsText(results), /^\d+ of \d+ goals met, in 700 s$/m);
-  t.regex(goalsText({ ...results, rows: [] }), /^no goal can be judged: /);
+  t.regex(goalsText({ ...results, rows: [] }), /^no goal can be evaluated: /);
 });
 
 test('reportFiles: the report lists goals with their ratios, explains each unmet goal, and names what failed', (t) => {
@@ -100,11 +100,11 @@ test('reportFiles: the report lists goals with their ratios, explains each unmet
       '200 µs at the leader, 90 µs at each follower, 70 µs at the client; 1.8 of 2 cores are busy',
     ),
   );
-  t.true(page.includes('garbage collection 40 %, raft 20 %. Next: fewer objects for each request'));
+  t.true(page.includes('garbage collection 40 %, raft 20 %. Next: allocate fewer objects per request'));
   t.true(page.includes('8,000 (7,000–9,000)'));
   t.true(
     page.includes(
-      'at most 5,000 a second on servers with a core each, and many groups 7,895, 1.6 times as many',
+      'at most 5,000 appends per second on single-core servers, and multiple groups 7,895, 1.6 times as many',
     ),
   );
   for (const said of ['A <fast> one', 'etcd 3.4.23', '- loss: left out', '- failover: no leader'])
@@ -141,11 +141,11 @@ test('verdicts: a goal without measurements is skipped, and a limit is met when 
 test('describeKnee: names the point where a rate falls, and whether CPU or waiting is the cause', (t) => {
   const of = (...points: [number, number, number][]): string =>
     describeKnee(curve('grow-log', 'bytes', points), 2);
-  t.regex(of([1, 100, 10], [10, 95, 10], [100, 90, 10]), /^It does not bend/);
-  t.regex(of([1, 100, 10], [10, 95, 10], [100, 50, 10]), /^It bends at 100 bytes.* it waits/);
+  t.regex(of([1, 100, 10], [10, 95, 10], [100, 90, 10]), /^The curve has no knee/);
+  t.regex(of([1, 100, 10], [10, 95, 10], [100, 50, 10]), /^The knee is at 100 bytes.* it waits/);
   t.regex(
     of([1, 100, 10], [10, 50, 20], [100, 45, 20]),
-    /^It bends at 10 bytes.* costs more CPU there, 10 to 20 µs/,
+    /^The knee is at 10 bytes.* costs more CPU there, 10 to 20 µs/,
   );
 });
 

@@ -55,7 +55,7 @@ export function cliReference(): string {
   );
 }
 
-/** The settings of a family, each with the commands that read it. */
+/** Renders the settings of a command family, each with the commands that read it. */
 function familySection(family: string, members: readonly Command[]): string {
   const hasFile = members.some(({ flags }) => flags.some(({ name }) => name === 'config'));
   const isCommon = (group: readonly unknown[]): boolean => group.length > members.length / 2;

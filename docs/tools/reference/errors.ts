@@ -1,4 +1,7 @@
-/** The reference of result codes and reasons. Each reason has a heading, so that links and the search lead to it. */
+/**
+ * The reference of result codes and error reasons. Each reason has its own heading, so that it can be linked and
+ * searched.
+ */
 
 import { CODE_TABLE } from '../../../core/base/codes.ts';
 import { REASON_TABLE } from '../../../core/base/reasons.ts';

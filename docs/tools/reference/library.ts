@@ -43,7 +43,7 @@ function withoutNoise(type: string): string {
 /** Renders declarations, and collects the types that their signatures mention. */
 class Renderer {
   readonly queue: Declaration[];
-  /** How programs reach an instance of a class, such as `client.kv` for KeyValues. */
+  /** By class name: the expression through which a program accesses an instance, such as `client.kv` for KeyValues. */
   readonly #receivers = new Map<string, string>();
   readonly #elsewhere: ReadonlySet<Statement>;
 
@@ -102,7 +102,7 @@ class Renderer {
     return first === undefined ? code(bare) : `[${code(bare)}](#${slug(first)})`;
   }
 
-  /** Returns the names in `text` that this page describes, and queues those that are new. */
+  /** Returns the type names in `text` that this page documents, and queues any that are not queued yet. */
   #mentioned(source: Source, text: string): string[] {
     const bare = text.replace(/\/\*.*?\*\/|'[^']*'|^type \w+/gs, '');
     return [...new Set(bare.match(/\b[A-Z][a-z]\w*\b(?!\()/g))].flatMap((name) => {
@@ -134,7 +134,10 @@ function signature(source: Source, node: Statement | Member): string {
   return text.replace(/^(?:async )?\*?/, '').replace(/[; ]+$/, '');
 }
 
-/** A long value is left out: the pages on errors and limits have those tables. */
+/**
+ * Returns a constant's declaration. A long initializer is omitted, because the errors and limits pages show those
+ * tables.
+ */
 function constant({ source, node }: Declaration): string {
   const text = textOf(source, node);
   return text.split('\n').length > 14 || text.length > 400 ? text.replace(/ =[ \n].*/s, '') : text;
@@ -150,7 +153,7 @@ function groupOf({ name, node }: Declaration, hasMethods: boolean): string {
 
 const GROUPS = ['Objects', 'Functions', 'Options', 'Types', 'Error classes', 'Constants'];
 
-/** `elsewhere` are the declarations that another page describes. */
+/** Renders the exports of the module `entry`, except for those in `elsewhere`, which another page documents. */
 function packageReference(entry: string, elsewhere: readonly Declaration[]): string {
   const renderer = new Renderer(exportsOf(sourceOf(entry)), elsewhere);
   // Client comes first, because its fields name the other objects.

@@ -1,4 +1,4 @@
-/** The reference of limits: the constants of core/base/limits.ts by section, and the gateway's. */
+/** The reference of limits: the constants of core/base/limits.ts by section, followed by the gateway's limits. */
 
 import { globSync } from 'node:fs';
 import * as limits from '../../../core/base/limits.ts';
@@ -34,7 +34,10 @@ function sectionOf({ source, node }: Declaration): string {
   return sentence(titles.at(-1)?.[1] ?? 'other').slice(0, -1);
 }
 
-/** The gateway keeps each limit in the file that enforces it, as a product of literals. */
+/**
+ * Finds the gateway's limits in its sources. Each is a constant in the file that enforces it, written as a product of
+ * numeric literals.
+ */
 function gatewayRows(): string[][] {
   const paths = globSync('gateway/**/*.ts', { cwd: ROOT }).sort();
   return paths

@@ -1,4 +1,4 @@
-/** `npm run docs:reference`: rewrites the stale pages of the reference. */
+/** `npm run docs:reference`: regenerates the reference pages that are out of date. */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

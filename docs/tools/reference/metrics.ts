@@ -1,4 +1,4 @@
-/** The reference of the agent's metrics, in the sections of their table. */
+/** The reference of the agent's metrics, grouped by the section comments in agent/metrics/table.ts. */
 
 import { METRICS, type Metric } from '../../../agent/metrics/table.ts';
 import { readText } from '../files.ts';

@@ -34,7 +34,7 @@ export function pythonReference(): string {
   const exported: readonly Described[] = JSON.parse(output);
   const sections = exported.map((described) => {
     const { name, members = [] } = described;
-    // An asyncio class does not repeat what its blocking twin documents.
+    // An asyncio class omits the members that its synchronous counterpart already documents.
     const twin = exported.find((other) => `Async${other.name}` === name);
     const shared = members.filter((member) =>
       twin?.members?.some((other) => other.name === member.name && [other.doc, ''].includes(member.doc)),

@@ -78,10 +78,7 @@ export class AccountService implements Accounts {
       if ((await this.#storage.find(author)) === null)
         throw new ServiceFailure('NOT_FOUND', `There is no one called ${author}.`);
       if ((await this.#storage.following(reader)).length >= FOLLOWED_MAX)
-        throw new ServiceFailure(
-          'RESOURCE_EXHAUSTED',
-          `You follow ${FOLLOWED_MAX} people, and more is not possible.`,
-        );
+        throw new ServiceFailure('RESOURCE_EXHAUSTED', `You cannot follow more than ${FOLLOWED_MAX} people.`);
     }
     await this.#storage.follow(reader, author, follows);
     return { names: await this.#storage.following(reader) };

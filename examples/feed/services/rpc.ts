@@ -99,7 +99,7 @@ function toGrpcStatus(error: unknown): { code: status; details: string } {
   if (error instanceof UnavailableError || error instanceof UnknownOutcomeError)
     return { code: status.UNAVAILABLE, details: error.message };
   process.stderr.write(`${error instanceof Error ? error.stack : error}\n`);
-  return { code: status.UNKNOWN, details: 'This went wrong on our side.' };
+  return { code: status.UNKNOWN, details: 'An internal error occurred.' };
 }
 
 // --- client -----------------------------------------------------------------------------------------------------------
@@ -132,7 +132,7 @@ export function remote<Api extends object>(service: string, addresses: () => rea
     }
     const address = registered[turn++ % registered.length];
     if (address === undefined)
-      throw new ServiceFailure('UNAVAILABLE', `The service ${service} is away. Try again soon.`);
+      throw new ServiceFailure('UNAVAILABLE', `The ${service} service is unavailable. Try again soon.`);
     const client = clients.get(address) ?? connectTo(service, address);
     clients.set(address, client);
     return { client, isRegistered: () => addresses().includes(address) };
@@ -208,6 +208,6 @@ function toFailure(error: unknown): ServiceFailure {
   if (error instanceof ServiceFailure) return error;
   const { code, details } = error as ServiceError;
   if (TRANSIENT.includes(code))
-    return new ServiceFailure('UNAVAILABLE', 'The service is away at the moment. Try again soon.');
+    return new ServiceFailure('UNAVAILABLE', 'The service is temporarily unavailable. Try again soon.');
   return new ServiceFailure(status[code] as FailureStatus, details);
 }

@@ -17,7 +17,7 @@ const WAIT_MS = 1_000;
 const accountKey = (name: string): string => `feed/account/${name}`;
 const identityKey = (identity: string): string => `feed/identity/${hash(identity)}`;
 
-/** Names of locks and keys have a limited length and alphabet. */
+/** Hashes arbitrary text into a valid lock or key name, whose length and characters are restricted. */
 function hash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 40);
 }

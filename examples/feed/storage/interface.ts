@@ -38,14 +38,14 @@ export interface Draft {
 }
 
 export interface Post extends Draft {
-  /** Strictly increasing. */
+  /** The post's id. A later post has a higher id. */
   readonly id: number;
 }
 
 export interface Selection {
-  /** Null: all authors. */
+  /** The authors whose posts to return, or null for all authors. */
   readonly authors: ReadonlySet<string> | null;
-  /** Only posts that are older than this one. */
+  /** Return only posts with a lower id than this. */
   readonly before?: number | undefined;
   readonly limit: number;
 }

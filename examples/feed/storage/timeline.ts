@@ -1,4 +1,4 @@
-/** The newest posts in memory, in the order of their ids. The storage on bramble fills it from the log. */
+/** An in-memory list of the newest posts, ordered by id. `ClusterPosts` fills it from the bramble log. */
 
 import type { Post, Selection } from './interface.ts';
 

@@ -21,7 +21,7 @@ function listen() {
     showTimes(list.firstElementChild);
   };
   source.onerror = () => {
-    // The browser itself connects again after a lost connection, but not after an error page.
+    // EventSource reconnects automatically after a lost connection, but not after an HTTP error.
     if (source.readyState === EventSource.CLOSED) setTimeout(follow, 2_000);
   };
 }

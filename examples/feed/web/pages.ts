@@ -5,9 +5,9 @@ import { TEXT_MAX } from '../services/posts.ts';
 import { type Html, html } from './html.ts';
 
 export interface Reader {
-  /** Null: the visitor is not logged in. */
+  /** The user's name, or null if the visitor is not logged in. */
   readonly name: string | null;
-  /** The token that each form on the page carries. */
+  /** The CSRF token that each form on the page submits. */
   readonly form: string;
 }
 
@@ -55,7 +55,7 @@ function menu(name: string, reader: Reader): Html {
 
 const token = ({ form }: Reader): Html => html`<input type="hidden" name="token" value="${form}">`;
 
-/** A circle with the first letter, in a colour that belongs to the name. */
+/** Renders a circle with the user's initial, in a colour derived from the name. */
 function avatar(name: string): Html {
   const hue = [...name].reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % 360, 7);
   return html`<svg class="avatar" viewBox="0 0 40 40" aria-hidden="true"><circle cx="20" cy="20" r="20" fill="hsl(${hue} 45% 42%)"/><text x="20" y="27">${name.slice(0, 1).toUpperCase()}</text></svg>`;
@@ -102,7 +102,7 @@ ${isFull && last !== undefined ? html`<a class="more" href="?before=${last.id}">
 
 // --- pages ------------------------------------------------------------------------------------------------------------
 
-/** The form for a new post. `draft`: what the reader has typed, if it could not be posted. */
+/** Renders the form for a new post. `draft` restores the text of a failed submission; `own` is the user's last post. */
 export function write(reader: Reader, draft: string, own?: PublicPost): Html {
   return html`<form class="write card" method="post" action="/post">
   ${token(reader)}

@@ -1,4 +1,4 @@
-/** Signing in by an OpenID Connect provider: the authorization code flow with PKCE. */
+/** Sign-in through an OpenID Connect provider, using the authorization code flow with PKCE. */
 
 import {
   allowInsecureRequests,
@@ -73,7 +73,7 @@ export class Provider {
     const config = await this.#mapErrors(this.#discover());
     const claims = (await this.#mapErrors(authorizationCodeGrant(config, url, checks))).claims();
     if (claims === undefined)
-      throw new ServiceFailure('UNAUTHENTICATED', `${this.name} did not say who you are.`);
+      throw new ServiceFailure('UNAUTHENTICATED', `${this.name} did not return an ID token.`);
     const { iss, sub, preferred_username: name = '' } = claims;
     return { identity: `${iss} ${sub}`, name: String(name) };
   }
@@ -83,10 +83,7 @@ export class Provider {
       return await pending;
     } catch (error) {
       process.stderr.write(`${this.name}: ${error}\n`);
-      throw new ServiceFailure(
-        'UNAUTHENTICATED',
-        `The sign-in by ${this.name} did not work. Please try again.`,
-      );
+      throw new ServiceFailure('UNAUTHENTICATED', `Signing in with ${this.name} failed. Please try again.`);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** HTTP around the site: reads requests, and writes pages, redirects and streams of events. */
+/** The site's HTTP server: parses requests, and sends pages, redirects and server-sent events. */
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import type { Event, Reply, Site, Visit } from './site.ts';
 
 const FORM_BYTES_MAX = 16_384;
-/** Proxies close idle connections. */
+/** The interval between heartbeats on an event stream, which keep proxies from closing an idle connection. */
 const HEARTBEAT_MS = 15_000;
 /** The maximum lifetime of a stream. Reconnecting renews the session and reloads the reader's follow list. */
 const STREAM_MS = 600_000;
@@ -35,7 +35,7 @@ const HEADERS = {
 export interface ServerOptions {
   /** Whether a reverse proxy passes the client's address in X-Forwarded-For. */
   readonly isBehindProxy: boolean;
-  /** True: browsers reach the site over HTTPS only. */
+  /** Whether browsers reach the site only over HTTPS, so that cookies can have the Secure flag. */
   readonly isSecure: boolean;
 }
 
@@ -53,7 +53,7 @@ export function serveSite(site: Site, options: ServerOptions): Server {
     } catch (error) {
       process.stderr.write(`${error instanceof Error ? error.stack : error}\n`);
       if (response.headersSent) response.destroy();
-      else response.writeHead(500, { 'content-type': 'text/plain' }).end('This went wrong on our side.\n');
+      else response.writeHead(500, { 'content-type': 'text/plain' }).end('An internal error occurred.\n');
     }
   });
 }

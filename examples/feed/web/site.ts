@@ -27,11 +27,11 @@ export interface Visit {
   readonly query: URLSearchParams;
   readonly form: URLSearchParams;
   readonly cookies: ReadonlyMap<string, string>;
-  /** The address of the visitor's machine. */
+  /** The visitor's IP address. */
   readonly address: string;
-  /** `next` of the last event that the browser got before its connection was lost. */
+  /** The Last-Event-ID header: the `next` field of the last event that the browser received before it reconnected. */
   readonly lastEvent: string | undefined;
-  /** Aborts when the visitor leaves. */
+  /** Aborts when the browser closes the connection. */
   readonly signal: AbortSignal;
 }
 
@@ -102,7 +102,7 @@ class RequestHandler {
   readonly #visit: Visit;
   #session: Session;
   #problem: string | null = null;
-  /** The token of the forms on the page. */
+  /** The CSRF token for the forms on this page, created on first use. */
   #form: string | null = null;
 
   constructor(options: SiteOptions, visit: Visit, session: Session) {
@@ -142,7 +142,7 @@ class RequestHandler {
   renderError({ status, message }: ServiceFailure): Reply {
     const { request, form } = this.#visit;
     this.#problem = message;
-    // The post may have been written. With the same token, the same text is not posted again.
+    // The post may have been stored despite the error. Reuse the form token, so that a resubmission is deduplicated.
     if (status === 'UNAVAILABLE') this.#form = form.get('token');
     const isPost = request === 'POST /post' && this.#session.name !== null;
     const isEntry = request.startsWith('POST ') && this.#session.name === null;
@@ -218,7 +218,7 @@ class RequestHandler {
     return { page: this.#frame(name, person(about, posts)) };
   }
 
-  /** New posts as pieces of HTML. */
+  /** Streams new posts as server-sent events that contain HTML fragments. */
   #events(): AsyncIterable<Event> {
     const { query, lastEvent, signal } = this.#visit;
     const of = query.get('of') ?? '';
@@ -240,10 +240,7 @@ class RequestHandler {
     const { form, address } = this.#visit;
     const token = tokens.read<{ visitor: string; id: string }>('form', form.get('token'));
     if (token === null || token.visitor !== this.#session.visitor)
-      throw new ServiceFailure(
-        'INVALID_ARGUMENT',
-        'This form was too old. Here is a new one: please send it again.',
-      );
+      throw new ServiceFailure('INVALID_ARGUMENT', 'This form has expired. Please submit it again.');
     const credentials = { name: parseName(form), password: form.get('password') ?? '', address };
     switch (action) {
       case '/register':
@@ -287,7 +284,7 @@ class RequestHandler {
     const { accounts, tokens } = this.#options;
     const way = tokens.read<SignInState>('way', this.#visit.cookies.get('way'));
     if (way === null)
-      throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please begin again.');
+      throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please start again.');
     const { identity, name } = await this.#provider.completeSignIn(this.#visit.query, way);
     try {
       return this.#enter(await accounts.signIn({ identity, name: '' }));
@@ -307,7 +304,7 @@ class RequestHandler {
     const token = form.get('identity') ?? '';
     const claims = tokens.read<{ identity: string }>('identity', token);
     if (claims === null)
-      throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please begin again.');
+      throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please start again.');
     try {
       return this.#enter(await accounts.signIn({ identity: claims.identity, name: parseName(form) }));
     } catch (error) {
@@ -319,7 +316,7 @@ class RequestHandler {
 
   get #provider(): Provider {
     const { provider } = this.#options;
-    if (provider === null) throw new ServiceFailure('NOT_FOUND', 'This site has no sign-in by a provider.');
+    if (provider === null) throw new ServiceFailure('NOT_FOUND', 'This site has no OpenID Connect provider.');
     return provider;
   }
 }
@@ -331,7 +328,7 @@ async function* toEvents(posts: AsyncIterable<PublicPost>): AsyncGenerator<Event
 function parsePostId(text: string | null): number {
   const number = Number(text ?? 0);
   if (Number.isSafeInteger(number) && number >= 0) return number;
-  throw new ServiceFailure('INVALID_ARGUMENT', 'This address has no number of a post.');
+  throw new ServiceFailure('INVALID_ARGUMENT', 'The URL contains an invalid post id.');
 }
 
 /** Returns the normalized user name from a form. */

@@ -12,7 +12,7 @@ export class Tokens {
     this.#secret = secret;
   }
 
-  /** Content that a browser can read, but not change. A token of one kind is refused as another. */
+  /** Creates a token whose content a browser can read but not modify. It is valid only for the same `kind`. */
   sign(kind: string, content: object, ttlMs: number): string {
     const body = Buffer.from(JSON.stringify({ ...content, until: Date.now() + ttlMs })).toString('base64url');
     return `${body}.${this.#signature(kind, body).toString('base64url')}`;

@@ -36,7 +36,8 @@ async function append(user: User, rpc: RpcCalls, isHolder: boolean): Promise<voi
   const text = user.workload.record();
   const call = await user.call(['rpc.append', text], () => rpc.append(FILE, text));
   const isDone = call.type === 'ok' && call.value === CODES.done;
-  if (isDone && !isHolder && user.workload.isFaultFree) user.check(call, 'it succeeded without the lock');
+  if (isDone && !isHolder && user.workload.isFaultFree)
+    user.check(call, 'the append succeeded without the lock');
   if (!isDone && call.type !== 'unknown') return;
   const apply = ({ logs }: Model): string | null => {
     const log = logs.get(FILE);

@@ -30,7 +30,8 @@ export class GrantRecord {
       toMs: NEVER,
       apply: (model) => {
         const isRequired = this.#end.toMs < NEVER;
-        if (!model.grants.has(token)) return isRequired && token <= model.lastToken ? null : 'it is not held';
+        if (!model.grants.has(token))
+          return isRequired && token <= model.lastToken ? null : 'the grant is not held';
         model.end(token);
         return null;
       },
@@ -49,7 +50,7 @@ export class GrantRecord {
     return this.#end.toMs;
   }
 
-  /** The holder was promised the lock for `remainingMs` from now on. */
+  /** Records a renewal, which guarantees the lock for another `remainingMs`. */
   renewed({ clock }: User, remainingMs: number, ttlMs: number): void {
     if (remainingMs <= 0) return;
     const deadline = clock.now() + remainingMs;
@@ -57,7 +58,7 @@ export class GrantRecord {
     this.#end.fromMs = Math.min(this.#deadlineMs, this.#releasedMs);
   }
 
-  /** A client began to release the grant at this time. */
+  /** Records the time at which a client started to release the grant. */
   releasing(atMs: number): void {
     this.#releasedMs = Math.min(this.#releasedMs, atMs);
     this.#end.fromMs = Math.min(this.#deadlineMs, this.#releasedMs);
@@ -89,7 +90,7 @@ export class Grants {
     return attempt;
   }
 
-  /** Whether the lock may have had a holder or a waiter during the call that the model does not know. */
+  /** Whether the lock may have had a holder or waiter that is missing from the model during the call. */
   isContended(lock: string, call: Call<unknown>, own: object | null = null): boolean {
     const overlaps = this.#attempts.some(
       (other) => other !== own && other.lock === lock && other.fromMs < call.toMs && other.toMs > call.fromMs,

@@ -88,7 +88,7 @@ const REQUESTS: readonly (readonly [Reason, () => RequestBody])[] = [
 export async function makeInvalidCall(user: User): Promise<void> {
   const [reason, run] = user.prng.pick(CALLS);
   const call = await user.call([`${run}`], () => run(user.client), { refusals: [reason] });
-  user.check(call, call.type === 'refused' ? null : `it was not refused with ${reason}`);
+  user.check(call, call.type === 'refused' ? null : `the call was not refused with ${reason}`);
 }
 
 const ABOUT = { action: 'Cannot send an invalid request' };
@@ -103,7 +103,7 @@ async function expectRefusal(
   const { servers, ...ports } = user.workload.cluster.ports(user.life);
   const channel = new Channel({ ...ports, tracker: new LeaderTracker(servers) });
   const call = await user.call(['request', description], () => send(channel), { refusals: [reason] });
-  user.check(call, call.type === 'ok' ? `it was not refused with ${reason}` : null);
+  user.check(call, call.type === 'ok' ? `the request was not refused with ${reason}` : null);
   await channel.close();
 }
 

@@ -19,7 +19,7 @@ export interface NamedLease {
   /** All grants requested under this name. */
   readonly requested: Grant[];
   grantRecord: GrantRecord | null;
-  /** When the first release with an unknown outcome began. It may end any later grant, too. */
+  /** The start time of the first release with an unknown outcome. That release may also end a later grant. */
   indefiniteReleaseMs: number;
   /** The start time of the last renewal that confirmed the lock. */
   renewedMs: number;
@@ -106,7 +106,9 @@ export async function acquireLease(
 
 const isSame = (a: Grant, b: Grant): boolean => a.lock === b.lock && a.holdersMax === b.holdersMax;
 
-/** `grant`: what the response promises; null if that is not known. */
+/**
+ * Records the grant that a lease response reports. `grant` is its expected lock and mode, or null if they are unknown.
+ */
 function recordGrant(
   user: User,
   lease: NamedLease,
@@ -135,7 +137,7 @@ function recordGrant(
 function notHeld(user: User, { grantRecord }: NamedLease, call: Call<unknown>): void {
   if (grantRecord !== null)
     user.observe(call, (model) =>
-      model.grants.has(grantRecord.token) ? `it holds token ${grantRecord.token}` : null,
+      model.grants.has(grantRecord.token) ? `the lease still holds token ${grantRecord.token}` : null,
     );
 }
 
@@ -174,7 +176,7 @@ async function releaseLease(user: User, lease: NamedLease, withinMs: number | nu
   if (call.type === 'refused') notHeld(user, lease, call);
   if (call.type === 'unknown') lease.indefiniteReleaseMs = Math.min(lease.indefiniteReleaseMs, call.fromMs);
   if (call.type !== 'unknown' && !(call.type === 'ok' && call.value)) return;
-  // A lease that was renewed in time must have ended in another way.
+  // The lease was renewed within `withinMs`, so this call cannot have released it: it had already ended.
   if (call.type === 'ok' && withinMs !== null && lease.renewedMs >= call.fromMs - withinMs)
     return notHeld(user, lease, call);
   lease.grantRecord?.releasing(call.fromMs);

@@ -63,7 +63,9 @@ export async function acquire(
     user.handles.push(handle);
     user.check(
       call,
-      handle.held && !handle.signal.aborted && handle.deadline > user.clock.now() ? null : 'it is not held',
+      handle.held && !handle.signal.aborted && handle.deadline > user.clock.now()
+        ? null
+        : 'the new handle does not hold the lock',
     );
     attempt.toMs = call.toMs;
   } else if (call.type === 'refused' && call.reason === 'lock-is-held') {
@@ -129,7 +131,7 @@ export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Pr
     refusals: ['no-such-lock'],
   });
   if (call.type === 'refused')
-    user.observe(call, (model) => (model.holders(lock).length > 0 ? 'it is held' : null));
+    user.observe(call, (model) => (model.holders(lock).length > 0 ? 'the lock is held' : null));
   if (call.type === 'refused' || call.type === 'failed') return call;
   user.change({
     ...call,
@@ -137,7 +139,7 @@ export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Pr
     apply: (model) => {
       const holders = model.holders(lock);
       for (const token of holders) model.end(token);
-      return holders.length === 0 && call.type === 'unknown' ? 'it has no effect' : null;
+      return holders.length === 0 && call.type === 'unknown' ? 'the forced release has no effect' : null;
     },
   });
   return call;

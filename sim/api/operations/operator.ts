@@ -13,7 +13,9 @@ export async function monitor(user: User): Promise<void> {
   const { client, prng, workload } = user;
   const nodes = workload.cluster.servers.map(({ node }) => node);
   const isKnown = (node: string | null): string | null =>
-    nodes.includes(node as string) || (node === null && !workload.isFaultFree) ? null : `it names ${node}`;
+    nodes.includes(node as string) || (node === null && !workload.isFaultFree)
+      ? null
+      : `the response names the unknown node ${node}`;
   switch (prng.pick(['ping', 'status', 'raftNotes', 'incidents'] as const)) {
     case 'ping': {
       const call = await user.call(['ping'], () => client.ping());
@@ -41,12 +43,17 @@ export async function monitor(user: User): Promise<void> {
       const since = prng.pick([0, 1]);
       const call = await user.call(['locks.incidents', since], () => client.locks.incidents(since));
       if (call.type === 'ok')
-        user.check(call, call.value.every(({ number }) => number >= since) ? null : 'too old');
+        user.check(
+          call,
+          call.value.every(({ number }) => number >= since) ? null : 'an incident precedes `since`',
+        );
     }
   }
 }
 
-/** An observer's key allows no access to data, and a gateway's key no change of the cluster. */
+/**
+ * Checks the restricted roles: an observer's key cannot access data, and a gateway's key cannot administer the cluster.
+ */
 export async function useRestrictedKey(user: User): Promise<void> {
   const role = user.prng.pick(['observer', 'gateway'] as const);
   const client = user.connect(role);
@@ -57,7 +64,7 @@ export async function useRestrictedKey(user: User): Promise<void> {
   const call = await user.call([`forbidden for the ${role}`], user.prng.pick(forbidden), {
     refusals: ['not-allowed-for-this-key'],
   });
-  user.check(call, call.type === 'ok' ? 'it was allowed' : null);
+  user.check(call, call.type === 'ok' ? 'the server allowed a call that this role forbids' : null);
   await user.call([`locks.list as ${role}`], () => client.locks.list());
   await client.close();
 }
@@ -91,7 +98,7 @@ export async function changeMembers(user: User): Promise<void> {
   await user.call([`members.${action}`, node], run, { refusals: MEMBER_REFUSALS });
 }
 
-/** Removes n2 while n3 is down. That would leave no majority. */
+/** Tries to remove n2 while n3 is down, which would leave the cluster without a quorum. */
 export async function removeDuringOutage(user: User): Promise<void> {
   const down = user.workload.cluster.servers[2];
   if (down?.isUp !== true || user.prng.chance(0.7)) return;

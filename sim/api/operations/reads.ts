@@ -1,4 +1,4 @@
-/** Every read of keys and logs, linearizable and stale, and the iterations that follow changes. */
+/** The read operations on keys and logs: linearizable and stale reads, watches and tails. */
 
 import { KV_CHANGES_KEPT } from '../../../core/base/limits.ts';
 import type { ListedLog, ReadOptions } from '../../../core/client/data/append-log.ts';
@@ -18,7 +18,7 @@ export function modelEntries({ keys }: Model, prefix: string): KvEntry[] {
   return names.map((key) => ({ key, value: keys.get(key)!.value, revision: keys.get(key)!.revision }));
 }
 
-/** Like `differs`, but it compares long values only once their revisions agree. */
+/** Like `mismatch` for lists of entries, but compares the long values only if their revisions are equal. */
 export function entriesDiffer(expected: readonly KvEntry[], actual: readonly KvEntry[]): string | null {
   for (let at = 0; at < Math.max(expected.length, actual.length); at++) {
     const [a, b] = [expected[at], actual[at]];
@@ -52,13 +52,13 @@ function applyPages(pages: readonly (readonly KvChange[])[]): KvEntry[] {
   return entries.sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
-/** A listing is one snapshot, however many pages it has. */
+/** Lists keys, and checks that all pages together form one consistent snapshot. */
 export async function list(
   user: User,
   prefix = user.prng.pick(PREFIXES),
   options = drawSnapshotOptions(user),
 ): Promise<Call<KvEntry[]>> {
-  // A scan is not restarted when its corrections are compacted, so it runs only without faults.
+  // `kv.scan` fails if the servers compact the changes made during the scan, so use it only in fault-free runs.
   const scans = user.workload.isFaultFree && prefix === 'dir/' && options.stale !== true;
   const { kv } = user.client;
   const call = await user.call([scans ? 'kv.scan' : 'kv.list', prefix, options], async () =>
@@ -133,8 +133,10 @@ function watchProblem(
   const last = seen.at(-1) as KvChange;
   if (last.revision > revision) return `revision ${last.revision} is not reached`;
   for (const [at, change] of seen.entries()) {
-    if (change.revision < (seen[at - 1]?.revision ?? 0)) return `revisions go back: ${abbreviate(seen)}`;
-    // A deletion that the servers have compacted gets the revision at which the watch was.
+    if (change.revision < (seen[at - 1]?.revision ?? 0))
+      return `the watch's revisions decrease: ${abbreviate(seen)}`;
+    // If the servers have compacted a deletion, the watch reports it with its own last revision instead of the real
+    // one.
     if (change.revision <= base || (change.value === null && !mayBeComplete)) continue;
     const real = changes[change.revision - base - 1];
     if (real?.key !== change.key || real.value !== change.value) return mismatch(real, change);
@@ -149,7 +151,7 @@ function watchProblem(
       item.revision < last.revision &&
       !seen.some((change) => change.revision === item.revision),
   );
-  return missed === undefined ? null : `it missed ${abbreviate(missed)}`;
+  return missed === undefined ? null : `the watch missed ${abbreviate(missed)}`;
 }
 
 export async function listLogs(
@@ -181,7 +183,7 @@ export async function listLogs(
 
 type Cursor = IssuedValues['cursors'][number];
 
-/** Where a read begins: at the log's start, at an offset, after a cursor, or before its end. */
+/** Draws a read's start position: the log's start, an offset, a cursor, or the last few records. */
 function drawBegin({ prng, workload }: User): {
   log: string;
   begin: Pick<ReadOptions, 'from' | 'last'>;
@@ -219,7 +221,7 @@ export async function read(user: User, given?: string): Promise<Call<unknown>> {
   const call = await user.call(['read', log, options], () => user.client.read(log, options), READ_REFUSALS);
   const records = call.type === 'ok' ? call.value.records : [];
   const limit = Math.min(options.limit ?? Number.POSITIVE_INFINITY, options.last ?? Number.POSITIVE_INFINITY);
-  user.check(call, records.length > limit ? `${records.length} records` : null);
+  user.check(call, records.length > limit ? `${records.length} records exceed the limit` : null);
   checkRead(user, call, {
     log,
     options,
@@ -279,7 +281,7 @@ function checkRead(
     call,
     records.every(({ offset }, at) => offset === (from ?? first?.offset ?? 0) + at)
       ? null
-      : `offsets ${records.map(({ offset }) => offset)}`,
+      : `unexpected offsets ${records.map(({ offset }) => offset)}`,
   );
   // The first and the last page may be read at different moments.
   observe((model) => {
@@ -289,7 +291,7 @@ function checkRead(
     const isFromStart = from === undefined && options.last === undefined;
     const isPossible =
       first.offset >= log.startMin && (!isFromStart || first.offset <= latestStart(log, call.toMs));
-    return isPossible ? null : `it cannot begin at ${first.offset}`;
+    return isPossible ? null : `the read cannot start at offset ${first.offset}`;
   });
   observe((model) => {
     const log = logOf(model);
@@ -297,9 +299,12 @@ function checkRead(
     const wrong = records.findIndex(({ offset }, at) => log.records[offset]?.text !== texts[at]);
     if (wrong >= 0) return mismatch(log.records[records[wrong]!.offset]?.text, texts[wrong]);
     const end = next ?? (options.last === undefined ? latestStart(log, call.toMs) : log.records.length);
-    return isToEnd && end < log.records.length ? `it ends at ${end} of ${log.records.length} records` : null;
+    return isToEnd && end < log.records.length
+      ? `the read ends at ${end} of ${log.records.length} records`
+      : null;
   });
-  // A record of one byte is not unique, so it does not identify its log.
+  // Save the cursor for later reads, unless the record has one byte: such a record is not unique, so it cannot show
+  // whether the log was recreated.
   if (last !== undefined && last.data.length > 1 && LOGS.includes(name))
     workload.issued.cursors.push({
       log: name,

@@ -23,7 +23,7 @@ import { LOCKS, LOGS } from '../workload.ts';
 /** A write without the options that all writes share. */
 export interface Request {
   readonly description: readonly unknown[];
-  /** The cluster version that it needs. */
+  /** The minimum cluster version that supports the write. */
   readonly needs: number;
   readonly writes: readonly Write[];
   /** `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. */
@@ -147,7 +147,7 @@ export function drawTransaction(user: User): Request {
     return transaction(Array.from({ length: BATCH_WRITES_MAX }, () => ({ add: 'count' })));
   const draw = (): Write => (workload.has('logs') && prng.chance(0.4) ? drawAppend(user) : drawChange(user));
   const writes = Array.from({ length: prng.between(1, 5) }, draw);
-  // Each of a write's three options counts its key again.
+  // Keep the transaction within the size limit. Each of a write's three options may encode its key once more.
   const keys = (): string => writes.map((write) => Object.values(write)[0]).join('');
   while (writes.length > 1 && utf8Bytes(JSON.stringify(writes)) + 3 * utf8Bytes(keys()) > RECORD_BYTES_MAX)
     writes.pop();
@@ -155,7 +155,10 @@ export function drawTransaction(user: User): Request {
   return transaction(fits ? writes : [{ add: 'count' }]);
 }
 
-/** Writes keys from both ends of a listing of several pages, up to the limits on keys and values. */
+/**
+ * Draws writes that fill the key space. They change the first and the last page of a listing together, and eventually
+ * reach the limits on keys and values.
+ */
 export function drawManyKeys({ workload, prng }: User): Request {
   const isLarge = workload.plan.sizes.includes('limit') && prng.chance(0.5);
   const put = (): Write => ({

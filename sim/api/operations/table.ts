@@ -1,6 +1,6 @@
 /**
- * The generator's operations. A new operation or option of the library needs a row here, or a place in one of these
- * operations: test/sim/api/library.integration.ts fails until the generator uses it.
+ * The table of operations that the simulation draws from. A new library method or option needs a row here, or must be
+ * used by an existing operation: test/sim/api/library.integration.ts fails until it is.
  */
 
 import type { Feature, Plan } from '../plan.ts';
@@ -85,7 +85,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['injected-faults', 3, (user) => Promise.all([injectFault(user), injectFault(user)])],
 ];
 
-/** The operations of a plan, each as often as its weight says. */
+/** Returns the operations that a plan enables, each repeated according to its weight. */
 export function weightedOperations({ features }: Plan): Operation[] {
   return OPERATIONS.flatMap(([feature, weight, operation]) =>
     features.includes(feature) ? Array<Operation>(weight).fill(operation) : [],

@@ -71,10 +71,10 @@ export async function perform(
         : execute();
     if (call.type === 'unknown')
       return typeof result === 'string' && cachedResults === model.cachedResults.size
-        ? 'it has no effect'
+        ? 'the write has no effect'
         : null;
     if (call.type === 'ok') return mismatch(result, call.value);
-    // If several things are wrong with a fence, any of them may be reported.
+    // If a fencing token is invalid for several reasons, the server may report any of them.
     const isFenced = FENCE_REASONS.includes(result) && FENCE_REASONS.includes(call.reason);
     return isFenced ? null : mismatch(result, call.reason);
   };
@@ -96,7 +96,8 @@ export async function perform(
 /** Records the step that deletes a key whose TTL expires no earlier than `expiresMs`. */
 export function recordExpiry({ steps }: Workload, key: string, expiresMs: number, toMs: number): void {
   const apply = (model: Model): string | null => {
-    if (model.keys.get(key)?.expiresMs !== expiresMs) return toMs === NEVER ? 'it has no effect' : null;
+    if (model.keys.get(key)?.expiresMs !== expiresMs)
+      return toMs === NEVER ? 'the expiry has no effect' : null;
     model.remove(key);
     return null;
   };
@@ -182,7 +183,8 @@ export async function createManyLogs(user: User): Promise<void> {
 /** Sends many of the largest records at once. */
 export async function burst(user: User): Promise<void> {
   const { workload, prng } = user;
-  // Only a slow disk lets the server's queue overflow, and a calm cluster must not refuse anything.
+  // Only a slow disk lets the server's queue overflow. In a fault-free run no request may be rejected, so stay below
+  // that.
   const mayOverflow = workload.plan.syncMs[0] > 1 && !workload.isFaultFree;
   const burstMax = workload.plan.disks === 'full' ? 20 : mayOverflow ? 50 : 6;
   const request = single(user, { append: 'bulk', data: workload.text(Math.min(RECORD_BYTES_MAX, 20_000)) });

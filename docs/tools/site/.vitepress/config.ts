@@ -14,7 +14,7 @@ function adaptLinks(markdown: MarkdownRenderer): void {
   markdown.core.ruler.push('repository-links', ({ tokens, env }) => {
     const inline = tokens.flatMap(({ children }) => children ?? []);
     for (const html of [...tokens, ...inline].filter(({ type }) => type.startsWith('html_'))) {
-      // Without `./`, Vite takes the path of a picture for the name of a package.
+      // Without `./`, Vite treats an image path as a package name.
       html.content = html.content.replace(/ (src|srcset)="(?![a-z]+:|[./])/g, ' $1="./');
     }
     for (const [index, token] of inline.entries()) {
@@ -51,7 +51,7 @@ export default defineConfig({
   srcExclude: ['coverage/**', 'core/README.md', 'clients/python/README.md', 'test/fixtures/**'],
   cacheDir: join(ROOT, '.artifacts/docs-cache'),
   rewrites: asIndex,
-  // A dead link should not keep a reader from the site. test/docs/site.system.ts finds them, and dead anchors too.
+  // A dead link must not fail the build. test/docs/site.system.ts detects dead links and anchors.
   ignoreDeadLinks: true,
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   markdown: {
