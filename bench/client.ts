@@ -13,7 +13,7 @@ export function openEndpoint(servers: readonly string[], keyFile: string | null)
   return openClientEndpoint({ ...security, logger: SILENT_LOGGER, towards: servers });
 }
 
-export async function connectCounted(
+export async function connectWithCounters(
   servers: readonly string[],
   keyFile: string | null,
   timeoutMs = 30_000,

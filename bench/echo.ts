@@ -20,15 +20,15 @@ export interface EchoOptions {
 const REQUEST_BYTES = 150;
 const RESPONSE_BYTES = 50;
 const ALGORITHM = 'chacha20-poly1305';
-const TAG = { authTagLength: 16 } as const;
+const CIPHER_OPTIONS = { authTagLength: 16 } as const;
 const key = Buffer.alloc(32, 7);
 
-let counter = 0;
+let nonceCounter = 0;
 function seal(plaintext: Buffer, isEncrypted: boolean): Buffer[] {
   if (!isEncrypted) return [plaintext];
   const nonce = Buffer.alloc(12);
-  nonce.writeUIntLE(++counter, 0, 6);
-  const cipher = createCipheriv(ALGORITHM, key, nonce, TAG);
+  nonce.writeUIntLE(++nonceCounter, 0, 6);
+  const cipher = createCipheriv(ALGORITHM, key, nonce, CIPHER_OPTIONS);
   const sealed = cipher.update(plaintext);
   cipher.final();
   return [nonce, sealed, cipher.getAuthTag()];
@@ -36,7 +36,7 @@ function seal(plaintext: Buffer, isEncrypted: boolean): Buffer[] {
 
 function open(datagram: Buffer, isEncrypted: boolean): Buffer {
   if (!isEncrypted) return datagram;
-  const decipher = createDecipheriv(ALGORITHM, key, datagram.subarray(0, 12), TAG);
+  const decipher = createDecipheriv(ALGORITHM, key, datagram.subarray(0, 12), CIPHER_OPTIONS);
   decipher.setAuthTag(datagram.subarray(-16));
   const plaintext = decipher.update(datagram.subarray(12, -16));
   decipher.final();

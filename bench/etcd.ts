@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { programPath } from '#core/node/programs.ts';
-import { firstLine } from './processes.ts';
+import { firstOutputLine } from './processes.ts';
 
 const SOURCES = fileURLToPath(new URL('./etcd', import.meta.url));
 const SERVER = 'go.etcd.io/etcd/server/v3';
@@ -20,7 +20,7 @@ export const ETCD_LOAD = join(FOLDER, 'etcd-load');
 
 /** The first build takes minutes, later ones a second. Returns the reason why etcd is not available, or null. */
 export function buildEtcd(): string | null {
-  const go = firstLine('go', 'version');
+  const go = firstOutputLine('go', 'version');
   if (go === null) return 'Skipping etcd: the go command is not installed';
   mkdirSync(FOLDER, { recursive: true });
   try {

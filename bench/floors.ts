@@ -5,14 +5,14 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { EchoOptions } from './echo.ts';
-import { start, stdoutLines, stop, usage, withTimeout } from './processes.ts';
+import { readUsage, start, stdoutLines, stop, withTimeout } from './processes.ts';
 import type { Metric } from './results.ts';
 
 type Round = Partial<Record<Metric, number>>;
-const ECHO = fileURLToPath(new URL('./echo.ts', import.meta.url));
+const ECHO_SCRIPT = fileURLToPath(new URL('./echo.ts', import.meta.url));
 
-export async function echo(options: Omit<EchoOptions, 'port'>): Promise<Round> {
-  const server = start(process.execPath, [ECHO, 'server', JSON.stringify(options)]);
+export async function measureEcho(options: Omit<EchoOptions, 'port'>): Promise<Round> {
+  const server = start(process.execPath, [ECHO_SCRIPT, 'server', JSON.stringify(options)]);
   const [port] = await withTimeout(
     10,
     'the echo',
@@ -21,22 +21,18 @@ export async function echo(options: Omit<EchoOptions, 'port'>): Promise<Round> {
       .next()
       .then((line) => [Number(line.value)]),
   );
-  const client = start(process.execPath, [ECHO, 'client', JSON.stringify({ ...options, port })]);
+  const client = start(process.execPath, [ECHO_SCRIPT, 'client', JSON.stringify({ ...options, port })]);
   try {
-    const cpu: number[] = [];
-    const reading = (async () => {
+    const serverCpuSeconds: number[] = [];
+    const result = (async () => {
       for await (const line of stdoutLines(client)) {
-        if (!line.startsWith('{')) cpu.push(usage(server).cpu);
+        if (!line.startsWith('{')) serverCpuSeconds.push(readUsage(server).cpuSeconds);
         else return JSON.parse(line) as { operations: number; perSecond: number; cpuSeconds: number };
       }
       throw new Error('the echo client exited without a result');
     })();
-    const { operations, perSecond, cpuSeconds } = await withTimeout(
-      options.seconds + 10,
-      'the echo',
-      reading,
-    );
-    const totalCpuSeconds = cpuSeconds + (cpu[1] ?? 0) - (cpu[0] ?? 0);
+    const { operations, perSecond, cpuSeconds } = await withTimeout(options.seconds + 10, 'the echo', result);
+    const totalCpuSeconds = cpuSeconds + (serverCpuSeconds[1] ?? 0) - (serverCpuSeconds[0] ?? 0);
     return { perSecond, perCoreSecond: operations / totalCpuSeconds, perDatagram: options.perDatagram };
   } finally {
     await Promise.all([stop(server), stop(client)]);
@@ -44,7 +40,10 @@ export async function echo(options: Omit<EchoOptions, 'port'>): Promise<Round> {
 }
 
 /** Measures sequential writes of `size` bytes, each followed by an fdatasync. */
-export function syncs(folder: string, { size, seconds }: { size: number; seconds: number }): Round {
+export function measureSyncedWrites(
+  folder: string,
+  { size, seconds }: { size: number; seconds: number },
+): Round {
   const path = join(folder, 'syncs');
   const file = openSync(path, 'w');
   const data = new Uint8Array(size).fill(120);
@@ -65,7 +64,7 @@ export function syncs(folder: string, { size, seconds }: { size: number; seconds
 }
 
 /** Simulates the disk load of three servers: three writers each write every byte twice, with an fsync per megabyte. */
-export async function writers(folder: string, seconds: number): Promise<Round> {
+export async function measureThreeWriters(folder: string, seconds: number): Promise<Round> {
   const data = new Uint8Array(1_000_000).fill(120);
   const startedAt = performance.now();
   const isOver = (): boolean => performance.now() - startedAt > seconds * 1_000;

@@ -1,14 +1,14 @@
 // The additional measurements of a full run: machine baselines, failover, packet loss, memory, profiles and scaling.
 
-import { failover, idle, memoryWithSessions, profiles } from './extras.ts';
-import { echo, syncs, writers } from './floors.ts';
-import { ECHO, WRITERS } from './goals.ts';
-import { growth } from './growth.ts';
-import { loss } from './loss.ts';
-import { type Figures, figure, summarize } from './results.ts';
+import { measureFailover, measureIdleWrites, measureProfiles, memoryWithSessions } from './extras.ts';
+import { measureEcho, measureSyncedWrites, measureThreeWriters } from './floors.ts';
+import { ECHO_BASELINE, WRITERS_BASELINE } from './goals.ts';
+import { measureScaling } from './growth.ts';
+import { measurePacketLoss } from './loss.ts';
+import { type Figures, findMetric, summarize } from './results.ts';
 import { measure } from './rounds.ts';
 import type { Run } from './run.ts';
-import { slowSyncsMissing } from './slow-syncs.ts';
+import { slowSyncsUnavailableReason } from './slow-syncs.ts';
 import type { SystemUnderTest } from './systems.ts';
 import { SLOW_SYNC_MS, SLOW_WORKLOADS } from './works.ts';
 
@@ -24,18 +24,21 @@ async function measureEachSystem(
       systems.push(await measureOne(system));
     } catch (error) {
       failures.push(`${system.name}: ${(error as Error).message}`);
-      await run.drop(system.cluster);
+      await run.discardCluster(system.cluster);
     }
   }
   return failures.length === 0 ? systems : { systems, failure: failures.join('; ') };
 }
 
 /** Measures the workloads with slow synced writes, in clusters of their own. */
-async function slowSyncs(run: Run, { seconds, rounds }: { seconds: number; rounds: number }): Promise<void> {
+async function measureSlowSyncs(
+  run: Run,
+  { seconds, rounds }: { seconds: number; rounds: number },
+): Promise<void> {
   const workloads = SLOW_WORKLOADS.filter(({ id, title }) => run.shouldRun(id, title));
   if (workloads.length === 0) return;
-  const missing = slowSyncsMissing();
-  if (missing !== null) return run.note(`workloads with slow syncs: ${missing}`);
+  const unavailableReason = slowSyncsUnavailableReason();
+  if (unavailableReason !== null) return run.note(`workloads with slow syncs: ${unavailableReason}`);
   const systems: SystemUnderTest[] = [];
   try {
     systems.push(await run.startBramble(3, SLOW_SYNC_MS));
@@ -56,7 +59,7 @@ async function slowSyncs(run: Run, { seconds, rounds }: { seconds: number; round
 }
 
 /** Runs the measurements that only `--full` includes. `small` shortens them to a smoke test of a few minutes. */
-export async function measureRest(
+export async function measureFullRun(
   run: Run,
   { seconds, rounds, small }: { seconds: number; rounds: number; small: boolean },
 ): Promise<void> {
@@ -70,41 +73,44 @@ export async function measureRest(
   };
   await run.row('idle', 'disk writes of an idle server', async () => {
     await Promise.all(run.systems.map(({ cluster }) => cluster.stopGenerators()));
-    return idle(run.systems, small ? { settleSeconds: 3, seconds: 5 } : { settleSeconds: 5, seconds: 20 });
+    return measureIdleWrites(
+      run.systems,
+      small ? { settleSeconds: 3, seconds: 5 } : { settleSeconds: 5, seconds: 20 },
+    );
   });
   await run.row('echo', 'UDP echo between two processes, 64 requests in flight', async () => {
     const perDatagram = Math.max(
       1,
-      Math.round(figure(run.results, 'append-64', 'bramble', 'perDatagram')?.median ?? 1),
+      Math.round(findMetric(run.results, 'append-64', 'bramble', 'perDatagram')?.median ?? 1),
     );
     const options = { seconds: seconds / 2, inFlight: 64 };
     return [
-      await repeat(ECHO, () => echo({ ...options, isEncrypted: true, perDatagram })),
+      await repeat(ECHO_BASELINE, () => measureEcho({ ...options, isEncrypted: true, perDatagram })),
       await repeat('sealed, one to a datagram', () =>
-        echo({ ...options, isEncrypted: true, perDatagram: 1 }),
+        measureEcho({ ...options, isEncrypted: true, perDatagram: 1 }),
       ),
-      await repeat('bare', () => echo({ ...options, isEncrypted: false, perDatagram: 1 })),
+      await repeat('bare', () => measureEcho({ ...options, isEncrypted: false, perDatagram: 1 })),
       await repeat('sealed, one on the way', () =>
-        echo({ ...options, isEncrypted: true, perDatagram: 1, inFlight: 1 }),
+        measureEcho({ ...options, isEncrypted: true, perDatagram: 1, inFlight: 1 }),
       ),
     ];
   });
   await run.row('disk', 'synced disk writes', async () => [
-    await repeat('100 B each', () => syncs(run.folder, { size: 100, seconds: seconds / 4 })),
-    await repeat('64 kB each', () => syncs(run.folder, { size: 65_536, seconds: seconds / 4 })),
-    await repeat(WRITERS, () => writers(run.folder, seconds / 2)),
+    await repeat('100 B each', () => measureSyncedWrites(run.folder, { size: 100, seconds: seconds / 4 })),
+    await repeat('64 kB each', () => measureSyncedWrites(run.folder, { size: 65_536, seconds: seconds / 4 })),
+    await repeat(WRITERS_BASELINE, () => measureThreeWriters(run.folder, seconds / 2)),
   ]);
   await run.row('failover', 'from kill -9 of the leader to the next acknowledged write', () =>
-    measureEachSystem(run, (system) => failover(system, small ? 2 : 15)),
+    measureEachSystem(run, (system) => measureFailover(system, small ? 2 : 15)),
   );
   await run.row('sessions', 'memory of a server with 10,000 sessions', () =>
     measureEachSystem(run, (system) => memoryWithSessions(system, small ? 1_000 : 10_000)),
   );
   await run.stopClusters();
-  await slowSyncs(run, { seconds, rounds });
-  await profiles(run, seconds);
+  await measureSlowSyncs(run, { seconds, rounds });
+  await measureProfiles(run, seconds);
   await run.row('loss', 'append 100 B, one client, 5 % of packets lost, in user-mode Linux', () =>
-    loss(run.folder, { percent: 5, seconds: small ? 5 : 15 }),
+    measurePacketLoss(run.folder, { percent: 5, seconds: small ? 5 : 15 }),
   );
-  await growth(run, { seconds, small });
+  await measureScaling(run, { seconds, small });
 }

@@ -1,7 +1,7 @@
 // Measures scaling with the number of servers, clients and held locks, and with log length. Each curve uses its own
 // cluster, so that only one variable changes.
 
-import { Holder, memory } from './extras.ts';
+import { measureMemory, ResourceHolder } from './extras.ts';
 import { sleep } from './processes.ts';
 import { type Figures, summarize } from './results.ts';
 import { runRound } from './rounds.ts';
@@ -9,11 +9,11 @@ import type { CurveSetup, Run } from './run.ts';
 import type { SystemUnderTest } from './systems.ts';
 import { append, lock, type Workload } from './works.ts';
 
-async function point(system: SystemUnderTest, work: Workload, seconds: number): Promise<Figures> {
+async function measurePoint(system: SystemUnderTest, work: Workload, seconds: number): Promise<Figures> {
   return summarize(system.name, [await runRound(system, work, seconds)]);
 }
 
-export async function growth(
+export async function measureScaling(
   run: Run,
   { seconds, small }: { seconds: number; small: boolean },
 ): Promise<void> {
@@ -26,7 +26,7 @@ export async function growth(
     measure: async (count) => {
       const system = await run.startBramble(count);
       try {
-        return [await point(system, append(64), seconds)];
+        return [await measurePoint(system, append(64), seconds)];
       } finally {
         await system.cluster.stop();
       }
@@ -40,7 +40,7 @@ export async function growth(
     if (run.hasEtcd) systems.push(await run.startEtcd());
     const measure = async (count: number): Promise<Figures[]> => {
       const figures: Figures[] = [];
-      for (const system of systems) figures.push(await point(system, append(count), seconds));
+      for (const system of systems) figures.push(await measurePoint(system, append(count), seconds));
       return figures;
     };
     return { measure, close: () => Promise.all(systems.map(({ cluster }) => cluster.stop())) };
@@ -51,12 +51,12 @@ export async function growth(
     (resource: string, work: Workload): CurveSetup =>
     async () => {
       const system = await run.startBramble();
-      const holder = new Holder(system);
+      const holder = new ResourceHolder(system);
       const measure = async (count: number): Promise<Figures[]> => {
         await holder.growTo(resource, count, 100);
         await sleep(1_000);
-        const { figures } = await point(system, work, seconds);
-        return [{ system: system.name, figures: { ...figures, ...memory(system).figures } }];
+        const { figures } = await measurePoint(system, work, seconds);
+        return [{ system: system.name, figures: { ...figures, ...measureMemory(system).figures } }];
       };
       return { measure, close: () => Promise.all([holder.stop(), system.cluster.stop()]) };
     };

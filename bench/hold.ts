@@ -13,7 +13,7 @@ import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
 import { Sessions } from '#core/client/session/sessions.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
-import { connectCounted, openEndpoint } from './client.ts';
+import { connectWithCounters, openEndpoint } from './client.ts';
 import type { Target } from './works.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
@@ -38,9 +38,9 @@ async function holdSessions(target: number): Promise<void> {
   const endpoint = channel?.endpoint ?? (await openEndpoint(servers, keyFile));
   const tracker = new LeaderTracker(servers);
   channel ??= new Channel({ endpoint, clock: nodeClock, entropy: nodeEntropy, tracker });
-  const shared = channel;
+  const sharedChannel = channel;
   await runConcurrently(target - sessions.length, 64, async () => {
-    const session = new Sessions(shared, { timeoutMs: 30_000, profile: 'default' });
+    const session = new Sessions(sharedChannel, { timeoutMs: 30_000, profile: 'default' });
     sessions.push(session);
     await session.open({ action: 'Cannot open a session' });
   });
@@ -53,7 +53,7 @@ let locksHeld = 0;
 async function holdLocks(target: number): Promise<void> {
   const first = locksHeld;
   while (holders.length * LOCKS_PER_CLIENT < target)
-    holders.push((await connectCounted(servers, keyFile)).client);
+    holders.push((await connectWithCounters(servers, keyFile)).client);
   await runConcurrently(target - first, 128, async (index) => {
     const serial = first + index;
     // The lease is so long that it needs no renewal while the bench runs.
@@ -64,29 +64,29 @@ async function holdLocks(target: number): Promise<void> {
 
 const RECORD_BYTES = 262_144;
 let writer: Client | null = null;
-let length = 0;
-async function fill(target: number): Promise<void> {
-  writer ??= (await connectCounted(servers, keyFile)).client;
+let logBytes = 0;
+async function fillLog(target: number): Promise<void> {
+  writer ??= (await connectWithCounters(servers, keyFile)).client;
   const client = writer;
-  if (length === 0) {
+  if (logBytes === 0) {
     // Recreate the log, so that records from the warm-up do not count towards its size.
     if ((await client.logs.list()).some((log) => log.name === 'bench')) await client.logs.delete('bench');
     await client.logs.create('bench');
   }
-  const missing = target - length;
-  await runConcurrently(Math.ceil(missing / RECORD_BYTES), 8, async (index) => {
-    const size = Math.min(RECORD_BYTES, missing - index * RECORD_BYTES);
+  const missingBytes = target - logBytes;
+  await runConcurrently(Math.ceil(missingBytes / RECORD_BYTES), 8, async (index) => {
+    const size = Math.min(RECORD_BYTES, missingBytes - index * RECORD_BYTES);
     const data = new Uint8Array(size).fill(120);
     // Retry a failed append. If the first attempt was applied, the log is slightly longer, which is harmless.
     while (!(await client.append('bench', data).catch(() => null)));
-    length += size;
+    logBytes += size;
   });
 }
 
 const handlers: Record<string, (target: number) => Promise<void>> = {
   sessions: holdSessions,
   locks: holdLocks,
-  bytes: fill,
+  bytes: fillLog,
 };
 for await (const line of createInterface({ input: process.stdin })) {
   const [resource = '', target] = line.split(' ');

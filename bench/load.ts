@@ -5,22 +5,22 @@
 // It drives bramble through the client library, or etcd through its Node client if the first argument is `--etcd3`.
 
 import { createInterface } from 'node:readline';
-import { connectCounted } from './client.ts';
+import { connectWithCounters } from './client.ts';
 import { type LoadRequest, quantile, type Result, type Target, type Workload } from './works.ts';
 
 /** Runs one operation for the caller with this index. */
-type Step = (caller: number) => Promise<void>;
+type Operation = (caller: number) => Promise<void>;
 
-interface Load {
+interface LoadDriver {
   /** Creates the logs or keys that a workload needs, and returns its operation. */
-  prepare(work: Workload): Promise<Step>;
+  prepare(work: Workload): Promise<Operation>;
   datagrams?(): number;
   close(): Promise<void>;
 }
 
-async function bramble({ servers, keyFile }: Target): Promise<Load> {
-  const { client, datagrams } = await connectCounted(servers, keyFile);
-  const prepare = async (work: Workload): Promise<Step> => {
+async function brambleDriver({ servers, keyFile }: Target): Promise<LoadDriver> {
+  const { client, datagrams } = await connectWithCounters(servers, keyFile);
+  const prepare = async (work: Workload): Promise<Operation> => {
     if (work.type === 'lock') {
       return async (caller) => {
         const lock = await client.lock(work.shared ? 'bench' : `bench-${caller}`);
@@ -29,8 +29,8 @@ async function bramble({ servers, keyFile }: Target): Promise<Load> {
     }
     if (work.type === 'append') {
       const data = new Uint8Array(Math.max(1, work.size)).fill(120);
-      const present = (await client.logs.list()).some((log) => log.name === 'bench');
-      if (!present) await client.logs.create('bench');
+      const exists = (await client.logs.list()).some((log) => log.name === 'bench');
+      if (!exists) await client.logs.create('bench');
       return async () => void (await client.append('bench', data));
     }
     await client.kv.put('bench', 'x'.repeat(work.size));
@@ -39,10 +39,10 @@ async function bramble({ servers, keyFile }: Target): Promise<Load> {
   return { prepare, datagrams, close: () => client.close() };
 }
 
-async function etcd({ servers }: Target): Promise<Load> {
+async function etcdDriver({ servers }: Target): Promise<LoadDriver> {
   const { Etcd3, EtcdLockFailedError } = await import('etcd3');
   const client = new Etcd3({ hosts: servers.map((server) => `http://${server}`) });
-  const prepare = async (work: Workload): Promise<Step> => {
+  const prepare = async (work: Workload): Promise<Operation> => {
     const value = Buffer.alloc(work.size, 120);
     if (work.type !== 'lock') {
       await client.put('bench').value(value);
@@ -70,17 +70,17 @@ const printLine = (line: string): void => void process.stdout.write(`${line}\n`)
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Runs the workload until V8 has optimized it. With few callers V8 would still be compiling for a minute. */
-async function warmUp(step: Step, { work, warmUpSeconds }: LoadRequest): Promise<void> {
+async function warmUp(operation: Operation, { work, warmUpSeconds }: LoadRequest): Promise<void> {
   const until = performance.now() + warmUpSeconds * 1_000;
   const callers = work.size > 1_000 ? work.clients : Math.max(64, work.clients);
   const repeat = async (_: unknown, caller: number): Promise<void> => {
-    while (performance.now() < until) await step(caller);
+    while (performance.now() < until) await operation(caller);
   };
   await Promise.all(Array.from({ length: callers }, repeat));
 }
 
 async function measure(
-  step: Step,
+  operation: Operation,
   { work, seconds }: LoadRequest,
   datagrams: () => number = () => 0,
 ): Promise<Result> {
@@ -89,7 +89,7 @@ async function measure(
   const callers = Array.from({ length: work.clients }, async (_, caller) => {
     while (state !== 'over') {
       const startedAt = performance.now();
-      await step(caller);
+      await operation(caller);
       if (state === 'measuring') latencies.push(performance.now() - startedAt);
     }
   });
@@ -100,28 +100,28 @@ async function measure(
   await Promise.race([sleep(seconds * 1_000), Promise.all(callers)]);
   state = 'over';
   printLine('end');
-  const elapsed = (performance.now() - before.at) / 1_000;
+  const elapsedSeconds = (performance.now() - before.at) / 1_000;
   const { user, system } = process.cpuUsage(before.cpu);
-  const sent = datagrams() - before.datagrams;
+  const datagramsSent = datagrams() - before.datagrams;
   await Promise.all(callers);
   latencies.sort((a, b) => a - b);
   return {
     operations: latencies.length,
-    perSecond: latencies.length / elapsed,
+    perSecond: latencies.length / elapsedSeconds,
     p50Ms: quantile(latencies, 0.5),
     p99Ms: quantile(latencies, 0.99),
     cpuSeconds: (user + system) / 1e6,
-    datagrams: sent,
+    datagrams: datagramsSent,
   };
 }
 
 const target = JSON.parse(process.argv.at(-1) ?? '') as Target;
-const load = await (process.argv[2] === '--etcd3' ? etcd(target) : bramble(target));
+const load = await (process.argv[2] === '--etcd3' ? etcdDriver(target) : brambleDriver(target));
 for await (const line of createInterface({ input: process.stdin })) {
   const request = JSON.parse(line) as LoadRequest;
-  const step = await load.prepare(request.work);
-  await warmUp(step, request);
-  printLine(JSON.stringify(await measure(step, request, load.datagrams)));
+  const operation = await load.prepare(request.work);
+  await warmUp(operation, request);
+  printLine(JSON.stringify(await measure(operation, request, load.datagrams)));
 }
 await load.close();
 process.exit(0);

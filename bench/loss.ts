@@ -5,18 +5,18 @@ import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { programPath } from '#core/node/programs.ts';
-import { firstLine, withTimeout } from './processes.ts';
+import { firstOutputLine, withTimeout } from './processes.ts';
 import type { Figures } from './results.ts';
 
 const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const MODULES = '/usr/lib/uml/modules';
 
 /** `programs` is the folder into which `buildBramble` wrote the bundled server. */
-export async function loss(
+export async function measurePacketLoss(
   programs: string,
   { percent, seconds }: { percent: number; seconds: number },
 ): Promise<Figures[]> {
-  if (firstLine('linux.uml', '--version') === null) {
+  if (firstOutputLine('linux.uml', '--version') === null) {
     throw new Error('needs user-mode Linux and busybox; on Debian: apt-get install user-mode-linux busybox');
   }
   const settings = {
@@ -30,7 +30,7 @@ export async function loss(
     uml_dir: programs,
     umid: 'loss',
   };
-  const kernel = [
+  const kernelArgs = [
     'mem=1536M',
     'root=/dev/root',
     'rootfstype=hostfs',
@@ -42,7 +42,7 @@ export async function loss(
   ];
   const parameters = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
   // Use a separate session, so that killing the process group stops all of the guest's threads and children.
-  const guest = spawn(programPath('linux.uml'), [...kernel, ...parameters], {
+  const guest = spawn(programPath('linux.uml'), [...kernelArgs, ...parameters], {
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
     env: { ...process.env, TMPDIR: '/dev/shm' },

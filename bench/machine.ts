@@ -3,12 +3,12 @@
 import { createRequire } from 'node:module';
 import { cpus, release, totalmem } from 'node:os';
 import { ETCD_VERSION } from './etcd.ts';
-import { firstLine } from './processes.ts';
+import { firstOutputLine } from './processes.ts';
 import type { Results } from './results.ts';
 
-export function machine(folder: string): Results['machine'] {
+export function describeMachine(folder: string): Results['machine'] {
   const [device = 'unknown', type = ''] = (
-    firstLine('findmnt', '-nro', 'SOURCE,FSTYPE', '-T', folder) ?? ''
+    firstOutputLine('findmnt', '-nro', 'SOURCE,FSTYPE', '-T', folder) ?? ''
   ).split(' ');
   return {
     processor: cpus()[0]?.model ?? 'unknown',
@@ -19,14 +19,14 @@ export function machine(folder: string): Results['machine'] {
   };
 }
 
-export function versions(): Record<string, string> {
+export function softwareVersions(): Record<string, string> {
   const etcd3 = createRequire(import.meta.url)('etcd3/package.json') as { version: string };
-  const commit = firstLine('git', 'rev-parse', '--short', 'HEAD') ?? 'unknown';
+  const commit = firstOutputLine('git', 'rev-parse', '--short', 'HEAD') ?? 'unknown';
   return {
     bramble: commit,
     node: process.version.slice(1),
     etcd: ETCD_VERSION,
-    go: firstLine('go', 'version')?.split(' ')[2]?.replace(/^go/, '') ?? 'none',
+    go: firstOutputLine('go', 'version')?.split(' ')[2]?.replace(/^go/, '') ?? 'none',
     etcd3: etcd3.version,
   };
 }

@@ -4,9 +4,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readOptions } from '../deploy/options.ts';
-import { memory } from './extras.ts';
-import { measureRest } from './full.ts';
-import { machine, versions } from './machine.ts';
+import { measureMemory } from './extras.ts';
+import { measureFullRun } from './full.ts';
+import { describeMachine, softwareVersions } from './machine.ts';
 import { stopAll } from './processes.ts';
 import { goalsText } from './report.ts';
 import type { Results } from './results.ts';
@@ -64,8 +64,8 @@ process.on('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130));
 
 const results: Results = {
-  machine: machine(folder),
-  versions: versions(),
+  machine: describeMachine(folder),
+  versions: softwareVersions(),
   began: new Date().toISOString(),
   loadBefore: Number(readFileSync('/proc/loadavg', 'utf8').split(' ')[0]),
   seconds,
@@ -81,7 +81,7 @@ const secondsMax = Number(values.minutes) * 60;
 const run = new Run({ folder, results, json, secondsMax, withEtcd: !values['no-etcd'], only });
 await run.prepare();
 await run.row('memory-fresh', 'memory of a server that has just started', async () =>
-  run.systems.map(memory),
+  run.systems.map(measureMemory),
 );
 
 /** etcd's client for Node gets only one round: it is shown for information, and no goal compares with it. */
@@ -99,7 +99,7 @@ for (const { id, title, work, full: isFull = false } of WORKLOADS) {
   if (isFull && !full) continue;
   await run.row(id, title, async () => {
     const { figures: systems, failures } = await measure(withNodeClient(run.systems), work, seconds);
-    for (const { system } of failures) await run.drop(system.cluster);
+    for (const { system } of failures) await run.discardCluster(system.cluster);
     if (failures.length === 0) return systems;
     return {
       systems,
@@ -109,9 +109,9 @@ for (const { id, title, work, full: isFull = false } of WORKLOADS) {
 }
 
 await run.row('memory', 'memory of a server after all of these requests', async () =>
-  run.systems.map(memory),
+  run.systems.map(measureMemory),
 );
-if (full) await measureRest(run, { seconds, rounds, small });
+if (full) await measureFullRun(run, { seconds, rounds, small });
 run.save();
 process.stdout.write(`\n${goalsText(results)}`);
 process.exit(0);

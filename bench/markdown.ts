@@ -1,9 +1,9 @@
 // Renders the detailed Markdown report from a run's results.
 
 import { describeKnee, explainUnmetGoal } from './explain.ts';
-import { type Verdict, verdicts } from './goals.ts';
-import { goalText, metricText, number } from './report.ts';
-import { type Figures, figure, type Metric, type Results, type Row, type Spread } from './results.ts';
+import { evaluateGoals, type GoalResult } from './goals.ts';
+import { formatNumber, goalText, metricText } from './report.ts';
+import { type Figures, findMetric, type Metric, type Results, type Row, type Spread } from './results.ts';
 import { SLOW_SYNC_MS, SLOW_WORKLOADS, WORKLOADS } from './works.ts';
 
 function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
@@ -12,12 +12,13 @@ function renderTable(head: readonly string[], rows: readonly (readonly string[])
   return [line(head), line(rule), ...rows.map(line)].join('\n');
 }
 
-const cell = (spread: Spread | undefined): string => (spread === undefined ? '–' : number(spread.median));
+const cell = (spread: Spread | undefined): string =>
+  spread === undefined ? '–' : formatNumber(spread.median);
 
 function rateCell({ figures }: Figures): string {
   const rate = figures.perSecond;
   if (rate === undefined || rate.least === rate.most) return cell(rate);
-  return `${cell(rate)} (${number(rate.least)}–${number(rate.most)})`;
+  return `${cell(rate)} (${formatNumber(rate.least)}–${formatNumber(rate.most)})`;
 }
 
 function workloadsTable(rows: readonly Row[]): string {
@@ -49,7 +50,7 @@ function othersTable(rows: readonly Row[]): string {
   const lines = rows.flatMap(({ title, systems }) =>
     systems.map(({ system, figures }, index) => {
       const cells = Object.entries(figures).map(([metric, { median, least, most }]) => {
-        const range = least === most ? '' : ` (${number(least)}–${number(most)})`;
+        const range = least === most ? '' : ` (${formatNumber(least)}–${formatNumber(most)})`;
         return `${metricText(metric as Metric, median)}${range}`;
       });
       return [`${index === 0 ? `**${title}**<br>` : ''}${system}`, cells.join(', ')];
@@ -58,11 +59,11 @@ function othersTable(rows: readonly Row[]): string {
   return renderTable(['', 'median (min–max)'], lines);
 }
 
-function goalsTable(all: readonly Verdict[]): string {
-  const formatCells = ({ goal, ours, theirs, value }: Verdict): string[] => [
-    number(ours),
-    theirs === null ? '–' : number(theirs),
-    theirs === null ? number(value) : `${number(value)}×`,
+function goalsTable(all: readonly GoalResult[]): string {
+  const formatCells = ({ goal, ours, theirs, value }: GoalResult): string[] => [
+    formatNumber(ours),
+    theirs === null ? '–' : formatNumber(theirs),
+    theirs === null ? formatNumber(value) : `${formatNumber(value)}×`,
     goalText(goal),
   ];
   return renderTable(
@@ -85,25 +86,25 @@ function profilesTable({ profiles }: Results): string {
 }
 
 /** Estimates multi-group throughput from the measured costs, with the formula in docs/internals/protocol.md. */
-function groupsText(results: Results): string {
-  const leader = figure(results, 'append-64', 'bramble', 'leaderMicroseconds')?.median;
-  const follower = figure(results, 'append-64', 'bramble', 'followerMicroseconds')?.median;
+function multiGroupEstimate(results: Results): string {
+  const leader = findMetric(results, 'append-64', 'bramble', 'leaderMicroseconds')?.median;
+  const follower = findMetric(results, 'append-64', 'bramble', 'followerMicroseconds')?.median;
   if (!leader || follower === undefined) return '';
   const one = 1e6 / leader;
-  const many = 3e6 / (leader + 2 * follower);
+  const multiGroupPerSecond = 3e6 / (leader + 2 * follower);
   return (
-    `## Estimated throughput with multiple Raft groups\n\nBy the formula of [the protocol page](../../docs/internals/protocol.md#request-cost): an append costs the leader ${number(leader)} µs and a follower ${number(follower)} µs ` +
-    `with 64 clients, so one group does at most ${number(one)} appends per second on single-core servers, and multiple groups ${number(many)}, ` +
-    `${number(many / one)} times as many; with four cores each, as on a Pi, ${number((4 * many) / one)} times. Clients are not counted.`
+    `## Estimated throughput with multiple Raft groups\n\nBy the formula of [the protocol page](../../docs/internals/protocol.md#request-cost): an append costs the leader ${formatNumber(leader)} µs and a follower ${formatNumber(follower)} µs ` +
+    `with 64 clients, so one group does at most ${formatNumber(one)} appends per second on single-core servers, and multiple groups ${formatNumber(multiGroupPerSecond)}, ` +
+    `${formatNumber(multiGroupPerSecond / one)} times as many; with four cores each, as on a Pi, ${formatNumber((4 * multiGroupPerSecond) / one)} times. Clients are not counted.`
   );
 }
 
 /** Goals for the same workload share one explanation. */
-function unmetList(results: Results, unmet: readonly Verdict[]): string {
+function unmetList(results: Results, unmet: readonly GoalResult[]): string {
   const rows = Map.groupBy(unmet, ({ goal }) => goal.ours[0]);
   const points = [...rows.values()].map((group) => {
     const names = group.map(
-      ({ goal, value }) => `**${goal.title}** (${number(value)}, target ${goalText(goal)})`,
+      ({ goal, value }) => `**${goal.title}** (${formatNumber(value)}, target ${goalText(goal)})`,
     );
     const reasons = new Set(group.map((one) => explainUnmetGoal(results, one)));
     return `- ${names.join('; ')}. ${[...reasons][0]}`;
@@ -111,13 +112,13 @@ function unmetList(results: Results, unmet: readonly Verdict[]): string {
   return points.join('\n');
 }
 
-const SLOW_TITLE = '## On a slow disk';
-const SLOW_TEXT = `These workloads simulate a worn or busy SD card: strace delays each return from fdatasync and fsync by ${SLOW_SYNC_MS} ms, for both systems alike. For this, bramble calls fdatasync as etcd does, instead of writing with O_DSYNC. Tracing costs CPU, so compare these rates only with each other.`;
+const SLOW_DISK_HEADING = '## On a slow disk';
+const SLOW_DISK_INTRODUCTION = `These workloads simulate a worn or busy SD card: strace delays each return from fdatasync and fsync by ${SLOW_SYNC_MS} ms, for both systems alike. For this, bramble calls fdatasync as etcd does, instead of writing with O_DSYNC. Tracing costs CPU, so compare these rates only with each other.`;
 
 /** `plots` is the path of the plot folder, relative to the page. */
-export function markdown(results: Results, plots: string): string {
+export function renderReport(results: Results, plots: string): string {
   const { machine, versions, rows, curves, profiles, notes, seconds, rounds } = results;
-  const all = verdicts(results);
+  const all = evaluateGoals(results);
   const unmet = all.filter(({ isMet }) => !isMet);
   const workloads = rows.filter(({ id }) => WORKLOADS.some((work) => work.id === id));
   const slow = rows.filter(({ id }) => SLOW_WORKLOADS.some((work) => work.id === id));
@@ -147,7 +148,7 @@ export function markdown(results: Results, plots: string): string {
     `![Operations per second](${plots}/works.svg)`,
     'The µs columns show the CPU time per operation at the leader, at each follower and at the client. The disk column shows the bytes that each member writes per operation.',
     workloadsTable(workloads),
-    ...(slow.length === 0 ? [] : [SLOW_TITLE, SLOW_TEXT, workloadsTable(slow)]),
+    ...(slow.length === 0 ? [] : [SLOW_DISK_HEADING, SLOW_DISK_INTRODUCTION, workloadsTable(slow)]),
     ...(others.length === 0 ? [] : ['## Other measurements', othersTable(others)]),
     ...(profiles.length === 0 ? [] : ['## CPU profiles', profilesTable(results)]),
     ...(curves.length === 0 ? [] : ['## Scaling']),
@@ -155,7 +156,7 @@ export function markdown(results: Results, plots: string): string {
       `![${curve.title}](${plots}/${curve.id}.svg)`,
       describeKnee(curve, machine.cores),
     ]),
-    groupsText(results),
+    multiGroupEstimate(results),
     ...(missing.length === 0 ? [] : ['## Skipped or failed measurements', missing.join('\n')]),
   ];
   return `${page.filter((part) => part !== '').join('\n\n')}\n`;

@@ -1,6 +1,6 @@
 // Renders SVG plots for light and dark pages. Every data point is labelled with its value.
 
-import { number, quantity } from './report.ts';
+import { formatNumber, formatQuantity } from './report.ts';
 import type { Curve, Metric, Row } from './results.ts';
 
 const WIDTH = 720;
@@ -14,12 +14,12 @@ const STYLE = `
     .s0 { fill: #4493f8 } .s1 { fill: #f0883e } .l0 { stroke: #4493f8 } .l1 { stroke: #f0883e }
   }`;
 
-const escaped = (text: string): string =>
+const escapeXml = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
 function svg(title: string, height: number, parts: readonly string[]): string {
   const box = `xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}"`;
-  const head = `<svg ${box} role="img">\n<title>${escaped(title)}</title>\n<style>${STYLE}\n</style>`;
+  const head = `<svg ${box} role="img">\n<title>${escapeXml(title)}</title>\n<style>${STYLE}\n</style>`;
   return `${head}\n<rect class="back" width="${WIDTH}" height="${height}" rx="6"/>\n${parts.join('\n')}\n</svg>\n`;
 }
 
@@ -32,11 +32,11 @@ interface Label {
 
 function label(text: string, { x, y, anchor = 'start', kind = '' }: Label): string {
   const classAttribute = kind === '' ? '' : ` class="${kind}"`;
-  return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" text-anchor="${anchor}"${classAttribute}>${escaped(text)}</text>`;
+  return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" text-anchor="${anchor}"${classAttribute}>${escapeXml(text)}</text>`;
 }
 
 /** Draws one bar for each system in each row. Bars are compared within their row. */
-export function bars(title: string, rows: readonly Row[], metric: Metric): string {
+export function barChart(title: string, rows: readonly Row[], metric: Metric): string {
   const parts = [label(title, { x: 16, y: 26 })];
   const [left, right, thickness] = [110, 90, 15];
   let y = 50;
@@ -52,7 +52,7 @@ export function bars(title: string, rows: readonly Row[], metric: Metric): strin
       parts.push(
         label(system, { x: left - 8, y: middle, anchor: 'end', kind: 'faint' }),
         `<rect class="s${index}" x="${left}" y="${y}" width="${width.toFixed(1)}" height="${thickness - 3}" rx="2"/>`,
-        label(number(value), { x: left + width + 6, y: middle }),
+        label(formatNumber(value), { x: left + width + 6, y: middle }),
       );
       y += thickness;
     });
@@ -62,34 +62,34 @@ export function bars(title: string, rows: readonly Row[], metric: Metric): strin
 }
 
 /** Draws a line chart of a scaling curve. The x axis is logarithmic if its range spans more than a factor of ten. */
-export function lines(title: string, curve: Curve, metric: Metric): string {
+export function lineChart(title: string, curve: Curve, metric: Metric): string {
   const [left, right, top, bottom, height] = [40, 110, 56, 56, 310];
   const { unit } = curve;
   const xs = curve.points.map(({ x }) => x);
   const [first = 1, last = 1] = [xs[0], xs.at(-1)];
   const scale = last / first > 10 ? Math.log10 : (x: number): number => x;
-  const part = (x: number): number =>
+  const axisFraction = (x: number): number =>
     last === first ? 0 : (scale(x) - scale(first)) / (scale(last) - scale(first));
-  const xAt = (x: number): number => left + part(x) * (WIDTH - left - right);
+  const xAt = (x: number): number => left + axisFraction(x) * (WIDTH - left - right);
   const names = [...new Set(curve.points.flatMap(({ systems }) => systems.map(({ system }) => system)))];
   const medianAt = (point: Curve['points'][number], name: string): number | undefined =>
     point.systems.find(({ system }) => system === name)?.figures[metric]?.median;
   const values = names.flatMap((name) => curve.points.map((point) => medianAt(point, name) ?? 0));
   const max = Math.max(...values, Number.MIN_VALUE);
-  const floor = height - bottom;
-  const yAt = (value: number): number => floor - (value / max) * (floor - top);
+  const baselineY = height - bottom;
+  const yAt = (value: number): number => baselineY - (value / max) * (baselineY - top);
   const parts = [
     label(title, { x: 16, y: 26 }),
-    `<line class="grid" x1="${left - 12}" x2="${WIDTH - right + 12}" y1="${floor}" y2="${floor}"/>`,
+    `<line class="grid" x1="${left - 12}" x2="${WIDTH - right + 12}" y1="${baselineY}" y2="${baselineY}"/>`,
     ...xs.map((x) =>
-      label(unit === 'bytes' ? quantity(x, unit) : amount(x), {
+      label(unit === 'bytes' ? formatQuantity(x, unit) : abbreviateNumber(x), {
         x: xAt(x),
-        y: floor + 36,
+        y: baselineY + 36,
         anchor: 'middle',
         kind: 'faint',
       }),
     ),
-    label(unit === 'bytes' ? '' : unit, { x: WIDTH - right + 28, y: floor + 36, kind: 'faint' }),
+    label(unit === 'bytes' ? '' : unit, { x: WIDTH - right + 28, y: baselineY + 36, kind: 'faint' }),
   ];
   names.forEach((name, index) => {
     const marks = curve.points.flatMap((point) => {
@@ -109,7 +109,7 @@ export function lines(title: string, curve: Curve, metric: Metric): string {
       );
       parts.push(
         `<circle class="s${index}" cx="${mark.x.toFixed(1)}" cy="${mark.y.toFixed(1)}" r="3.5"/>`,
-        label(number(mark.value), { x: mark.x, y: mark.y + (isLower ? 19 : -9), anchor: 'middle' }),
+        label(formatNumber(mark.value), { x: mark.x, y: mark.y + (isLower ? 19 : -9), anchor: 'middle' }),
       );
     }
     const end = marks.at(-1);
@@ -119,8 +119,8 @@ export function lines(title: string, curve: Curve, metric: Metric): string {
 }
 
 /** Writes 1,000,000 as 1M. */
-function amount(value: number): string {
-  if (value >= 1e9) return `${number(value / 1e9)}G`;
-  if (value >= 1e6) return `${number(value / 1e6)}M`;
-  return value >= 1e4 ? `${number(value / 1e3)}k` : number(value);
+function abbreviateNumber(value: number): string {
+  if (value >= 1e9) return `${formatNumber(value / 1e9)}G`;
+  if (value >= 1e6) return `${formatNumber(value / 1e6)}M`;
+  return value >= 1e4 ? `${formatNumber(value / 1e3)}k` : formatNumber(value);
 }

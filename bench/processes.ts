@@ -8,28 +8,28 @@ import { createServer } from 'node:net';
 import { createInterface, type Interface } from 'node:readline';
 import { programPath } from '#core/node/programs.ts';
 
-const started = new Set<ChildProcess>();
-const errors = new WeakMap<ChildProcess, string>();
+const runningChildren = new Set<ChildProcess>();
+const stderrTails = new WeakMap<ChildProcess, string>();
 
 /** Kills every process that this module started. It also runs after a failure. */
 export function stopAll(): void {
-  for (const child of started) child.kill('SIGKILL');
+  for (const child of runningChildren) child.kill('SIGKILL');
 }
 
 export function start(command: string, args: readonly string[]): ChildProcess {
   const child = spawn(programPath(command), [...args], { stdio: ['pipe', 'pipe', 'pipe'] });
-  started.add(child);
-  child.on('close', () => started.delete(child));
+  runningChildren.add(child);
+  child.on('close', () => runningChildren.delete(child));
   child.stdin?.on('error', () => {});
   // Drain the output, so that a full pipe cannot block the child. A caller that wants the output can listen too.
   child.stdout?.resume();
-  child.stderr?.on('data', (data) => errors.set(child, `${stderrTail(child)}${data}`.slice(-500)));
+  child.stderr?.on('data', (data) => stderrTails.set(child, `${stderrTail(child)}${data}`.slice(-500)));
   return child;
 }
 
 /** The last output of a process on stderr. */
 export function stderrTail(child: ChildProcess): string {
-  return errors.get(child) ?? '';
+  return stderrTails.get(child) ?? '';
 }
 
 /** The grace period before a stopping process gets SIGKILL. */
@@ -37,7 +37,7 @@ const STOP_MS_MAX = 15_000;
 
 /** Stops a child and waits for it to exit. Pass null as `signal` if its shutdown is already in progress. */
 export async function stop(child: ChildProcess, signal: NodeJS.Signals | null = 'SIGKILL'): Promise<void> {
-  if (!started.has(child)) return;
+  if (!runningChildren.has(child)) return;
   const closed = once(child, 'close');
   if (signal !== null) child.kill(signal);
   const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
@@ -57,11 +57,11 @@ export async function freePorts(count: number): Promise<number[]> {
     await once(tcp, 'listening');
     const { port } = tcp.address() as { port: number };
     const udp = createSocket('udp4').bind(port, '127.0.0.1');
-    const free = await Promise.race([
+    const isFree = await Promise.race([
       once(udp, 'listening').then(() => true),
       once(udp, 'error').then(() => false),
     ]);
-    if (free && !ports.includes(port)) ports.push(port);
+    if (isFree && !ports.includes(port)) ports.push(port);
     udp.close();
     tcp.close();
   }
@@ -70,28 +70,28 @@ export async function freePorts(count: number): Promise<number[]> {
 
 export interface Usage {
   /** CPU seconds taken so far (utime and stime of proc(5), in ticks of 10 ms). */
-  readonly cpu: number;
+  readonly cpuSeconds: number;
   /** Bytes written to disks so far (`write_bytes` of proc(5)). */
-  readonly written: number;
+  readonly writtenBytes: number;
   readonly residentBytes: number;
-  readonly ownBytes: number;
+  readonly anonymousBytes: number;
 }
 
-export function usage({ pid }: ChildProcess): Usage {
+export function readUsage({ pid }: ChildProcess): Usage {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const io = readFileSync(`/proc/${pid}/io`, 'utf8');
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   return {
-    cpu: (Number(fields[11]) + Number(fields[12])) / 100,
-    written: Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0),
+    cpuSeconds: (Number(fields[11]) + Number(fields[12])) / 100,
+    writtenBytes: Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0),
     residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
-    ownBytes: Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
+    anonymousBytes: Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
   };
 }
 
 /** The first line that a command prints; null if it cannot be run. */
-export function firstLine(command: string, ...args: string[]): string | null {
+export function firstOutputLine(command: string, ...args: string[]): string | null {
   try {
     return (
       execFileSync(programPath(command), args, {

@@ -1,26 +1,29 @@
 // Formats a run's results for a terminal. The Markdown report shares the number formatting.
 
-import { verdicts } from './goals.ts';
+import { evaluateGoals } from './goals.ts';
 import type { Figures, Metric, Results, Row } from './results.ts';
 
 /** Formats a number with two or three significant digits, or as an integer with thousands separators from 100 on. */
-export function number(value: number): string {
+export function formatNumber(value: number): string {
   if (value === 0) return '0';
-  const size = Math.abs(value);
-  if (size >= 100) return Math.round(value).toLocaleString('en-US');
-  return String(Number(value.toPrecision(size >= 10 ? 3 : 2)));
+  const magnitude = Math.abs(value);
+  if (magnitude >= 100) return Math.round(value).toLocaleString('en-US');
+  return String(Number(value.toPrecision(magnitude >= 10 ? 3 : 2)));
 }
 
-const BYTES: readonly (readonly [size: number, name: string])[] = [
+const BYTE_UNITS: readonly (readonly [size: number, name: string])[] = [
   [1e9, 'GB'],
   [1e6, 'MB'],
   [1e3, 'kB'],
 ];
 
 /** Formats the quantity that grows along a curve: 1 client, 64 clients, 1 GB. */
-export function quantity(value: number, unit: string): string {
-  const [size, name] = (unit === 'bytes' && BYTES.find(([least]) => value >= least)) || [1, unit];
-  return `${number(value / size)} ${value === 1 ? name.replace(/s$/, '') : name}`;
+export function formatQuantity(value: number, unit: string): string {
+  const [magnitude, name] = (unit === 'bytes' && BYTE_UNITS.find(([unitBytes]) => value >= unitBytes)) || [
+    1,
+    unit,
+  ];
+  return `${formatNumber(value / magnitude)} ${value === 1 ? name.replace(/s$/, '') : name}`;
 }
 
 const UNITS: Readonly<Record<Metric, string>> = {
@@ -43,12 +46,13 @@ const UNITS: Readonly<Record<Metric, string>> = {
 };
 
 export function metricText(metric: Metric, value: number): string {
-  return `${number(value)} ${UNITS[metric]}`;
+  return `${formatNumber(value)} ${UNITS[metric]}`;
 }
 
 function figuresText({ system, figures }: Figures): string {
-  const parts = Object.entries(figures).map(([metric, { median, least, most }], index) => {
-    const range = index === 0 && least !== most ? ` (${number(least)} to ${number(most)})` : '';
+  const parts = Object.entries(figures).map(([metric, { median, least: unitBytes, most }], index) => {
+    const range =
+      index === 0 && unitBytes !== most ? ` (${formatNumber(unitBytes)} to ${formatNumber(most)})` : '';
     return `${metricText(metric as Metric, median)}${range}`;
   });
   return `  ${system.padEnd(11)} ${parts.join(', ')}\n`;
@@ -60,19 +64,19 @@ export function rowText({ title, systems, failure }: Row): string {
 }
 
 export function goalText({ atLeast, atMost }: { atLeast?: number; atMost?: number }): string {
-  return atLeast === undefined ? `≤ ${number(atMost ?? 0)}` : `≥ ${number(atLeast)}`;
+  return atLeast === undefined ? `≤ ${formatNumber(atMost ?? 0)}` : `≥ ${formatNumber(atLeast)}`;
 }
 
 /** Formats one line per goal with its measured ratio, followed by a summary. */
 export function goalsText(results: Results): string {
-  const all = verdicts(results);
-  const took = `in ${results.tookSeconds} s\n`;
+  const all = evaluateGoals(results);
+  const durationText = `in ${results.tookSeconds} s\n`;
   if (all.length === 0)
-    return `no goal can be evaluated, because this run lacks the measurements that they compare; finished ${took}`;
+    return `no goal can be evaluated, because this run lacks the measurements that they compare; finished ${durationText}`;
   const lines = all.map(({ goal, value, isMet }) => {
     const suffix = goal.theirs === null ? '' : '×';
-    return `${isMet ? 'met    ' : 'not met'} ${`${number(value)}${suffix}`.padStart(7)} (${goalText(goal)})  ${goal.title}`;
+    return `${isMet ? 'met    ' : 'not met'} ${`${formatNumber(value)}${suffix}`.padStart(7)} (${goalText(goal)})  ${goal.title}`;
   });
-  const met = all.filter(({ isMet }) => isMet).length;
-  return `${lines.join('\n')}\n${met} of ${all.length} goals met, ${took}`;
+  const metCount = all.filter(({ isMet }) => isMet).length;
+  return `${lines.join('\n')}\n${metCount} of ${all.length} goals met, ${durationText}`;
 }

@@ -84,7 +84,7 @@ export interface Results {
   readonly profiles: Profile[];
 }
 
-export function figure(results: Results, id: string, system: string, metric: Metric): Spread | null {
+export function findMetric(results: Results, id: string, system: string, metric: Metric): Spread | null {
   const row = results.rows.find((entry) => entry.id === id);
   return row?.systems.find((entry) => entry.system === system)?.figures[metric] ?? null;
 }

@@ -1,8 +1,8 @@
 // Runs one workload on several systems in alternating rounds, so that background load on the machine affects them all.
 
-import { type Usage, usage } from './processes.ts';
+import { readUsage, type Usage } from './processes.ts';
 import { type Figures, type Metric, summarize } from './results.ts';
-import { load, type SystemUnderTest } from './systems.ts';
+import { runLoad, type SystemUnderTest } from './systems.ts';
 import type { Workload } from './works.ts';
 
 type Round = Partial<Record<Metric, number>>;
@@ -12,24 +12,28 @@ export async function runRound(system: SystemUnderTest, work: Workload, seconds:
   const { members } = system.cluster;
   const leader = await system.cluster.leader();
   const samples: Usage[][] = [];
-  const result = await load(system, { work, seconds }, () => samples.push(members.map(usage)));
+  const result = await runLoad(system, { work, seconds }, () => samples.push(members.map(readUsage)));
   const [before = [], after = []] = samples;
   const operations = Math.max(1, result.operations);
-  const cpuUsed = members.map((_, index) => (after[index]?.cpu ?? 0) - (before[index]?.cpu ?? 0));
-  const written = members.map((_, index) => (after[index]?.written ?? 0) - (before[index]?.written ?? 0));
+  const cpuSecondsUsed = members.map(
+    (_, index) => (after[index]?.cpuSeconds ?? 0) - (before[index]?.cpuSeconds ?? 0),
+  );
+  const writtenBytes = members.map(
+    (_, index) => (after[index]?.writtenBytes ?? 0) - (before[index]?.writtenBytes ?? 0),
+  );
   const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
-  const followers = cpuUsed.filter((_, index) => index !== leader);
-  const micro = (cpu: number): number => (cpu * 1e6) / operations;
+  const followers = cpuSecondsUsed.filter((_, index) => index !== leader);
+  const microsecondsPerOperation = (cpu: number): number => (cpu * 1e6) / operations;
   return {
     perSecond: result.perSecond,
     p50Ms: result.p50Ms,
     p99Ms: result.p99Ms,
-    leaderMicroseconds: micro(cpuUsed[leader] ?? 0),
-    followerMicroseconds: micro(sum(followers) / followers.length),
-    serverMicroseconds: micro(sum(cpuUsed)),
-    clientMicroseconds: micro(result.cpuSeconds),
-    perCoreSecond: operations / Math.max(0.01, sum(cpuUsed) + result.cpuSeconds),
-    bytesWritten: sum(written) / members.length / operations,
+    leaderMicroseconds: microsecondsPerOperation(cpuSecondsUsed[leader] ?? 0),
+    followerMicroseconds: microsecondsPerOperation(sum(followers) / followers.length),
+    serverMicroseconds: microsecondsPerOperation(sum(cpuSecondsUsed)),
+    clientMicroseconds: microsecondsPerOperation(result.cpuSeconds),
+    perCoreSecond: operations / Math.max(0.01, sum(cpuSecondsUsed) + result.cpuSeconds),
+    bytesWritten: sum(writtenBytes) / members.length / operations,
     ...(work.type === 'append' ? { megabytesPerSecond: (result.perSecond * work.size) / 1e6 } : {}),
     ...(result.datagrams ? { perDatagram: operations / result.datagrams } : {}),
   };
@@ -44,20 +48,20 @@ export async function measure(
   readonly figures: Figures[];
   readonly failures: readonly { system: SystemUnderTest; error: Error }[];
 }> {
-  const all = new Map<SystemUnderTest, Round[]>(systems.map((system) => [system, []]));
+  const roundsBySystem = new Map<SystemUnderTest, Round[]>(systems.map((system) => [system, []]));
   const failures: { system: SystemUnderTest; error: Error }[] = [];
   for (let round = 0; round < Math.max(...systems.map((system) => system.rounds)); round++) {
     for (const system of systems) {
       if (round >= system.rounds || failures.some((failure) => failure.system === system)) continue;
       try {
-        all.get(system)?.push(await runRound(system, work, seconds));
+        roundsBySystem.get(system)?.push(await runRound(system, work, seconds));
       } catch (error) {
         failures.push({ system, error: error as Error });
       }
     }
   }
-  const figures = [...all]
-    .filter(([, done]) => done.length > 0)
-    .map(([{ name }, done]) => summarize(name, done));
+  const figures = [...roundsBySystem]
+    .filter(([, completedRounds]) => completedRounds.length > 0)
+    .map(([{ name }, completedRounds]) => summarize(name, completedRounds));
   return { figures, failures };
 }

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildEtcd, ETCD_VERSION } from './etcd.ts';
-import { quantity, rowText } from './report.ts';
+import { formatQuantity, rowText } from './report.ts';
 import type { Curve, Figures, Results, Row } from './results.ts';
 import { buildBramble, type Cluster, type SystemUnderTest, startBramble, startEtcd } from './systems.ts';
 
@@ -33,9 +33,9 @@ export class Run {
   readonly #options: RunOptions;
   readonly #beganAt = performance.now();
   readonly #clusters = new Map<'bramble' | 'etcd', Cluster>();
-  readonly #wanted = new Set<'bramble' | 'etcd'>(['bramble']);
+  readonly #requiredClusters = new Set<'bramble' | 'etcd'>(['bramble']);
   #hasEtcd = false;
-  #started = 0;
+  #folderCount = 0;
 
   constructor(options: RunOptions) {
     this.#options = options;
@@ -45,16 +45,16 @@ export class Run {
 
   /** Returns a unique folder path for a new cluster. */
   newFolder(name: string): string {
-    return join(this.folder, `${name}-${++this.#started}`);
+    return join(this.folder, `${name}-${++this.#folderCount}`);
   }
 
   /** Starts the clusters to compare. Skips etcd if it is unavailable. */
   async prepare(): Promise<void> {
-    const missing = this.#options.withEtcd ? this.#buildEtcd() : 'Skipping etcd: --no-etcd is set';
-    if (missing === null) {
-      this.#wanted.add('etcd');
+    const skipReason = this.#options.withEtcd ? this.#buildEtcd() : 'Skipping etcd: --no-etcd is set';
+    if (skipReason === null) {
+      this.#requiredClusters.add('etcd');
       this.#hasEtcd = true;
-    } else this.note(missing);
+    } else this.note(skipReason);
     await buildBramble(this.folder);
     await this.#startMissing();
   }
@@ -66,7 +66,7 @@ export class Run {
 
   /** Before the next row, restarts each cluster that failed or did not start. */
   async #startMissing(): Promise<void> {
-    for (const kind of this.#wanted) {
+    for (const kind of this.#requiredClusters) {
       if (this.#clusters.has(kind)) continue;
       try {
         const { cluster } = kind === 'bramble' ? await this.startBramble() : await this.startEtcd();
@@ -88,7 +88,7 @@ export class Run {
   }
 
   /** Stops a cluster that failed. The next row starts a new one. */
-  async drop(cluster: Cluster): Promise<void> {
+  async discardCluster(cluster: Cluster): Promise<void> {
     await cluster.stop();
     for (const [kind, candidate] of this.#clusters) if (candidate === cluster) this.#clusters.delete(kind);
   }
@@ -104,7 +104,7 @@ export class Run {
 
   /** Stops the shared clusters permanently. Later measurements start their own. */
   async stopClusters(): Promise<void> {
-    this.#wanted.clear();
+    this.#requiredClusters.clear();
     await Promise.all([...this.#clusters.values()].map((cluster) => cluster.stop()));
     this.#clusters.clear();
   }
@@ -126,7 +126,7 @@ export class Run {
     if (json === null) return;
     mkdirSync(dirname(json), { recursive: true });
     // An error may include a stack trace, so strip this machine's paths.
-    writeFileSync(json, `${JSON.stringify(this.results, rounded, 1).replaceAll(ROOT, '')}\n`);
+    writeFileSync(json, `${JSON.stringify(this.results, roundingReplacer, 1).replaceAll(ROOT, '')}\n`);
   }
 
   #hasTime(): boolean {
@@ -163,40 +163,40 @@ export class Run {
 
   /** Measures a curve point by point, and stops at the first failure. */
   async curve(
-    about: Omit<Curve, 'points' | 'failure'>,
+    description: Omit<Curve, 'points' | 'failure'>,
     points: readonly number[],
     open: CurveSetup,
   ): Promise<void> {
-    if (!this.shouldRun(about.id, about.title)) return;
-    let curve: Curve = { ...about, points: [] };
+    if (!this.shouldRun(description.id, description.title)) return;
+    let curve: Curve = { ...description, points: [] };
     const index = this.results.curves.push(curve) - 1;
-    let opened: Awaited<ReturnType<CurveSetup>> | null = null;
+    let activeCurve: Awaited<ReturnType<CurveSetup>> | null = null;
     try {
-      opened = await open();
+      activeCurve = await open();
       for (const x of points) {
         if (!this.#hasTime())
           throw new Error(
-            `${quantity(x, about.unit)} and above were skipped, because the time limit was reached`,
+            `${formatQuantity(x, description.unit)} and above were skipped, because the time limit was reached`,
           );
-        const systems = await opened.measure(x);
+        const systems = await activeCurve.measure(x);
         curve = { ...curve, points: [...curve.points, { x, systems }] };
         this.results.curves[index] = curve;
         this.save();
-        const title = `${about.title}: ${quantity(x, about.unit)}`;
-        process.stdout.write(rowText({ id: about.id, title, systems }));
+        const title = `${description.title}: ${formatQuantity(x, description.unit)}`;
+        process.stdout.write(rowText({ id: description.id, title, systems }));
       }
     } catch (error) {
       const failure = (error as Error).message;
       this.results.curves[index] = { ...curve, failure };
       this.save();
-      process.stdout.write(`${about.title}: ${failure}\n`);
+      process.stdout.write(`${description.title}: ${failure}\n`);
     } finally {
-      await opened?.close();
+      await activeCurve?.close();
     }
   }
 }
 
 /** Rounds to four digits, since the measurements are no more precise than that. */
-function rounded(_: string, value: unknown): unknown {
+function roundingReplacer(_: string, value: unknown): unknown {
   return typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(4)) : value;
 }

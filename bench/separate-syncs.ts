@@ -7,26 +7,26 @@ type Done = (error: Error | null, ...values: unknown[]) => void;
 
 const { O_DSYNC } = fs.constants;
 const { open, write, close } = fs;
-const synced = new Set<number>();
+const dsyncDescriptors = new Set<number>();
 
 Object.assign(fs, {
   open(path: string, flags: string | number, mode: number | undefined, done: Done): void {
     const isSynced = typeof flags === 'number' && (flags & O_DSYNC) === O_DSYNC;
     open(path, isSynced ? flags & ~O_DSYNC : flags, mode, (error, descriptor) => {
-      if (error === null && isSynced) synced.add(descriptor);
+      if (error === null && isSynced) dsyncDescriptors.add(descriptor);
       done(error, descriptor);
     });
   },
   write(descriptor: number, ...rest: unknown[]): void {
     const done = rest.pop() as Done;
-    const end: Done = (error, ...values) => {
+    const syncThenDone: Done = (error, ...values) => {
       if (error !== null) done(error);
       else fs.fdatasync(descriptor, (failure) => done(failure, ...values));
     };
-    Reflect.apply(write, fs, [descriptor, ...rest, synced.has(descriptor) ? end : done]);
+    Reflect.apply(write, fs, [descriptor, ...rest, dsyncDescriptors.has(descriptor) ? syncThenDone : done]);
   },
   close(descriptor: number, done: Done): void {
-    synced.delete(descriptor);
+    dsyncDescriptors.delete(descriptor);
     close(descriptor, done);
   },
 });

@@ -1,7 +1,7 @@
 // Simulates a slow disk equally for both systems: strace delays each return from fdatasync and fsync.
 
 import { fileURLToPath } from 'node:url';
-import { firstLine } from './processes.ts';
+import { firstOutputLine } from './processes.ts';
 
 export interface Program {
   readonly command: string;
@@ -12,10 +12,11 @@ export interface Program {
 export const SEPARATE_SYNCS = fileURLToPath(new URL('./separate-syncs.ts', import.meta.url));
 
 /** Returns the reason why syncs cannot be delayed on this machine, or null. */
-export function slowSyncsMissing(): string | null {
-  if (firstLine('strace', '--version') === null) return 'needs strace; on Debian: apt-get install strace';
+export function slowSyncsUnavailableReason(): string | null {
+  if (firstOutputLine('strace', '--version') === null)
+    return 'needs strace; on Debian: apt-get install strace';
   const { command, args } = withSlowSyncs({ command: 'true', args: [] }, 1);
-  return firstLine(command, ...args) === null
+  return firstOutputLine(command, ...args) === null
     ? 'strace is not permitted to trace processes on this machine'
     : null;
 }

@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundleProgram } from '../deploy/build/bundle.ts';
-import { connectCounted } from './client.ts';
+import { connectWithCounters } from './client.ts';
 import { ETCD_LOAD, ETCD_SERVER } from './etcd.ts';
 import { freePorts, sleep, start, stderrTail, stdoutLines, stop, withTimeout } from './processes.ts';
 import { type Program, SEPARATE_SYNCS, withSlowSyncs } from './slow-syncs.ts';
@@ -21,7 +21,7 @@ export class Cluster {
   readonly addresses: readonly string[];
   readonly keyFile: string | null;
   readonly members: ChildProcess[];
-  readonly generators = new Map<SystemName, Generator>();
+  readonly generators = new Map<SystemName, LoadGenerator>();
   readonly #program: (index: number) => Program;
   readonly #findLeader: () => Promise<number>;
 
@@ -63,18 +63,18 @@ export class Cluster {
 
   /** Ends the load generators. Once this resolves, their sessions are gone from the cluster. */
   async stopGenerators(): Promise<void> {
-    const ending = [...this.generators.values()].map((generator) => generator.end());
+    const shutdowns = [...this.generators.values()].map((generator) => generator.end());
     this.generators.clear();
-    await Promise.all(ending);
+    await Promise.all(shutdowns);
   }
 
   async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    const loading = [...this.generators.values()].map((generator) => generator.kill());
-    await Promise.all([...loading, ...this.members.map((member) => stop(member, signal))]);
+    const generatorKills = [...this.generators.values()].map((generator) => generator.kill());
+    await Promise.all([...generatorKills, ...this.members.map((member) => stop(member, signal))]);
   }
 }
 
-async function ready(cluster: Cluster): Promise<Cluster> {
+async function awaitLeaderOrStop(cluster: Cluster): Promise<Cluster> {
   try {
     await cluster.leader();
     return cluster;
@@ -84,11 +84,11 @@ async function ready(cluster: Cluster): Promise<Cluster> {
   }
 }
 
-const bundled = (programs: string): string => join(programs, 'main.js');
+const bundlePath = (programs: string): string => join(programs, 'main.js');
 
 /** Bundles the server as in a release. A server that runs from source would keep the TypeScript parser in memory. */
 export async function buildBramble(programs: string): Promise<void> {
-  writeFileSync(bundled(programs), await bundleProgram({ version: 'bench', commit: '' }, {}, true));
+  writeFileSync(bundlePath(programs), await bundleProgram({ version: 'bench', commit: '' }, {}, true));
 }
 
 interface BrambleOptions {
@@ -106,7 +106,7 @@ export async function startBramble(
   folder: string,
   { programs, servers = 3, flags = [], syncMs = 0 }: BrambleOptions = {},
 ): Promise<Cluster> {
-  const entry = programs === undefined ? ENTRY : bundled(programs);
+  const entry = programs === undefined ? ENTRY : bundlePath(programs);
   mkdirSync(folder, { recursive: true });
   const addresses = (await freePorts(servers)).map((port) => `127.0.0.1:${port}`);
   const peers = addresses.map((address, index) => `n${index + 1}=${address}`).join(',');
@@ -116,12 +116,15 @@ export async function startBramble(
     const node = `n${index + 1}`;
     const nodeFlags = ['--node', node, '--listen', addresses[index] ?? '', '--data', join(folder, node)];
     const server = [entry, 'server', ...nodeFlags, '--peers', peers, '--key-file', keyFile];
-    const fast = { command: process.execPath, args: [...flags, ...server] };
-    if (syncMs === 0) return fast;
-    return withSlowSyncs({ ...fast, args: ['--import', SEPARATE_SYNCS, ...fast.args] }, syncMs);
+    const plainProgram = { command: process.execPath, args: [...flags, ...server] };
+    if (syncMs === 0) return plainProgram;
+    return withSlowSyncs(
+      { ...plainProgram, args: ['--import', SEPARATE_SYNCS, ...plainProgram.args] },
+      syncMs,
+    );
   };
   const findLeader = async (): Promise<number> => {
-    const { client } = await connectCounted(addresses, keyFile, 3_000);
+    const { client } = await connectWithCounters(addresses, keyFile, 3_000);
     try {
       const { leader, members } = await client.status();
       const isHealthy =
@@ -132,7 +135,7 @@ export async function startBramble(
     }
   };
   const cluster = new Cluster({ addresses, keyFile, program, findLeader });
-  return ready(cluster);
+  return awaitLeaderOrStop(cluster);
 }
 
 export async function startEtcd(
@@ -155,8 +158,8 @@ export async function startEtcd(
       'log-level': 'error',
     };
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-    const fast = { command: ETCD_SERVER, args };
-    return syncMs === 0 ? fast : withSlowSyncs(fast, syncMs);
+    const plainProgram = { command: ETCD_SERVER, args };
+    return syncMs === 0 ? plainProgram : withSlowSyncs(plainProgram, syncMs);
   };
   const findLeader = async (): Promise<number> => {
     const output = await Promise.all(
@@ -165,11 +168,11 @@ export async function startEtcd(
     return output.findIndex((text) => /^etcd_server_is_leader 1$/m.test(text));
   };
   const cluster = new Cluster({ addresses, keyFile: null, program, findLeader });
-  return ready(cluster);
+  return awaitLeaderOrStop(cluster);
 }
 
 /** The program that drives a system. The caller adds the Target, in JSON, as the last argument. */
-function driver(name: SystemName, role: 'load' | 'watch' | 'hold'): Program {
+function driverProgram(name: SystemName, role: 'load' | 'watch' | 'hold'): Program {
   if (name === 'etcd (Go)') return { command: ETCD_LOAD, args: [role] };
   const args = [resolvePath(`./${role}.ts`), ...(name === 'etcd (Node)' ? ['--etcd3'] : [])];
   return { command: process.execPath, args };
@@ -181,8 +184,8 @@ export interface SystemUnderTest {
 }
 
 /** Starts a helper process that runs until it is stopped. */
-export function drive({ name, cluster }: SystemUnderTest, role: 'watch' | 'hold'): ChildProcess {
-  const { command, args } = driver(name, role);
+export function startHelper({ name, cluster }: SystemUnderTest, role: 'watch' | 'hold'): ChildProcess {
+  const { command, args } = driverProgram(name, role);
   const { addresses: servers, keyFile } = cluster;
   return start(command, [...args, JSON.stringify({ servers, keyFile } satisfies Target)]);
 }
@@ -191,14 +194,14 @@ export function drive({ name, cluster }: SystemUnderTest, role: 'watch' | 'hold'
  * A load generator process that lives as long as the cluster. Like a long-running application, it is measured after V8
  * has finished optimizing its code.
  */
-class Generator {
+class LoadGenerator {
   readonly #name: SystemName;
   readonly #child: ChildProcess;
   readonly #lines: AsyncIterator<string>;
   readonly #warmedUp = new Set<string>();
 
   constructor({ name, cluster }: SystemUnderTest) {
-    const { command, args } = driver(name, 'load');
+    const { command, args } = driverProgram(name, 'load');
     const { addresses: servers, keyFile } = cluster;
     this.#name = name;
     this.#child = start(command, [...args, JSON.stringify({ servers, keyFile } satisfies Target)]);
@@ -243,13 +246,13 @@ class Generator {
 }
 
 /** Runs one workload on a system. `onPhase` is called at the start and at the end of the measured interval. */
-export async function load(
+export async function runLoad(
   system: SystemUnderTest,
   { work, seconds }: { work: Workload; seconds: number },
   onPhase: (phase: 'begin' | 'end') => void = () => {},
 ): Promise<Result> {
   const { generators } = system.cluster;
-  const generator = generators.get(system.name) ?? new Generator(system);
+  const generator = generators.get(system.name) ?? new LoadGenerator(system);
   generators.set(system.name, generator);
   try {
     return await generator.run(work, seconds, onPhase);

@@ -1,11 +1,11 @@
 // Starts a write to bramble every 10 ms without waiting for earlier ones. For each acknowledged write, it prints the
 // start and response times in wall-clock milliseconds.
 
-import { connectCounted } from './client.ts';
+import { connectWithCounters } from './client.ts';
 import type { Target } from './works.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
-const { client } = await connectCounted(servers, keyFile);
+const { client } = await connectWithCounters(servers, keyFile);
 const timer = setInterval(() => {
   const startedAt = Date.now();
   client.kv.put('watch', 'x').then(

@@ -82,6 +82,6 @@ export interface Result {
 }
 
 /** The quantile `part` (0 to 1) of the sorted values, or 0 if there are no values. */
-export function quantile(sorted: readonly number[], part: number): number {
-  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))] ?? 0;
+export function quantile(sorted: readonly number[], fraction: number): number {
+  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? 0;
 }

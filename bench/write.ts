@@ -3,8 +3,8 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { markdown } from './markdown.ts';
-import { bars, lines } from './plot.ts';
+import { renderReport } from './markdown.ts';
+import { barChart, lineChart } from './plot.ts';
 import type { Results } from './results.ts';
 import { WORKLOADS } from './works.ts';
 
@@ -20,11 +20,11 @@ export function reportFiles(results: Results): Map<string, string> {
   const workloads = results.rows.filter(({ id }) => WORKLOADS.some((work) => work.id === id));
   const plots = results.curves.map((curve): [string, string] => [
     `${FOLDER}/${curve.id}.svg`,
-    lines(`${curve.title}: operations per second`, curve, 'perSecond'),
+    lineChart(`${curve.title}: operations per second`, curve, 'perSecond'),
   ]);
   return new Map([
-    [REPORT, markdown(results, '.')],
-    [`${FOLDER}/works.svg`, bars('Operations per second, median of the rounds', workloads, 'perSecond')],
+    [REPORT, renderReport(results, '.')],
+    [`${FOLDER}/works.svg`, barChart('Operations per second, median of the rounds', workloads, 'perSecond')],
     ...plots,
   ]);
 }

@@ -13,20 +13,20 @@ export class RunAborted extends Error {}
 
 /** Creates the logs that the workload uses. */
 export function* createLogs({ administer, advance, servers }: ScenarioContext): Steps {
-  const missing = ['ledger', 'open'];
-  for (let tries = 0; tries < 10 && missing.length > 0; tries++) {
+  const missingLogs = ['ledger', 'open'];
+  for (let tries = 0; tries < 10 && missingLogs.length > 0; tries++) {
     administer(async (client) => {
-      for (const log of [...missing]) {
+      for (const log of [...missingLogs]) {
         const creation = client.logs.create(log, log === 'ledger' ? { guard: 'ledger' } : {});
         await creation.catch((error: unknown) => {
           if (!(error instanceof RefusedError) || error.reason !== 'log-exists') throw error;
         });
-        missing.shift();
+        missingLogs.shift();
       }
     });
-    yield* advance(3_000, () => missing.length === 0);
+    yield* advance(3_000, () => missingLogs.length === 0);
   }
-  if (missing.length > 0)
+  if (missingLogs.length > 0)
     throw new RunAborted(`the cluster did not bootstrap within 30 s: ${describeProgress(servers)}`);
 }
 
@@ -62,9 +62,9 @@ export function* awaitConvergence({
       `the servers had not converged a minute after all faults healed: ${describeProgress(servers)}`,
     );
   const members = converged() as readonly ServerProcess[];
-  let written = 0;
-  for (const { storage } of members) void storage?.filesWritten().then(() => written++);
-  yield* advance(10_000, () => written === members.length);
+  let flushedCount = 0;
+  for (const { storage } of members) void storage?.filesWritten().then(() => flushedCount++);
+  yield* advance(10_000, () => flushedCount === members.length);
   const divergence = findDivergence(members);
   if (divergence !== null) throw new RunAborted(divergence);
   return members;

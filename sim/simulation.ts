@@ -37,7 +37,7 @@ export const LEADERS_MIN = 2;
 export const ENTRIES_MIN = 100;
 export const FAULT_KINDS_MIN = 3;
 
-const WORK_MS = 6_000;
+const WORKLOAD_MS = 6_000;
 const WORK_MS_MAX = 60_000;
 /**
  * A watcher must observe the last change within this time. That is enough to skip two unresponsive servers, but too
@@ -67,7 +67,7 @@ export class Simulation {
   readonly #world: World;
   readonly #servers: ServerProcess[] = [];
   readonly #clients: ClientProcess[] = [];
-  readonly #drifts: boolean;
+  readonly #hasClockDrift: boolean;
   readonly #extras: Extras;
   readonly #faults: readonly Fault[];
   #nemesis: Nemesis | null = null;
@@ -85,8 +85,8 @@ export class Simulation {
     this.#guarantees = new ClientGuarantees(this.#events, this.#invariants, (problem) => this.#fail(problem));
     const hasRecipes = options.seed >= RECIPE_SEEDS_FROM && options.releasesOnly !== true;
     this.#recipes = hasRecipes ? new RecipeGuarantees(this.#events, (problem) => this.#fail(problem)) : null;
-    this.#drifts = prng.chance(0.5);
-    this.#faults = drawFaults(prng.fork(), { fromMs: 200, toMs: WORK_MS - 500 }, options.kinds ?? null);
+    this.#hasClockDrift = prng.chance(0.5);
+    this.#faults = drawFaults(prng.fork(), { fromMs: 200, toMs: WORKLOAD_MS - 500 }, options.kinds ?? null);
     const hasBacklog = this.#faults.some(({ kind }) => kind === 'backlog');
     this.#world = {
       events: this.#events,
@@ -134,8 +134,8 @@ export class Simulation {
   }
 
   /** Draws a clock rate within the drift that the service tolerates between two clocks. */
-  #rate(): number {
-    return this.#drifts ? 1 + (this.#prng.fraction() - 0.5) * 0.005 : 1;
+  #drawClockRate(): number {
+    return this.#hasClockDrift ? 1 + (this.#prng.fraction() - 0.5) * 0.005 : 1;
   }
 
   /** Most runs have three servers, since a run with five takes nearly twice the time. */
@@ -158,7 +158,7 @@ export class Simulation {
         peers: isInitialMember ? peers : [],
         join: isInitialMember ? [] : peers.map((peer) => peer.address),
         prng: this.#prng.fork(),
-        rate: this.#rate(),
+        rate: this.#drawClockRate(),
         onRecovered: (storage) =>
           watchDisk(server.node, storage, this.#invariants, () => this.#nemesis?.onSnapshotSave(server)),
         onDamage: (error) => this.#fail(`${server.node} reports a corrupt disk: ${error.message}`),
@@ -214,7 +214,7 @@ export class Simulation {
         recipes: this.#recipes,
         servers: this.#servers.map((server) => server.address),
         prng: this.#prng.fork(),
-        rate: this.#rate(),
+        rate: this.#drawClockRate(),
         onGranted: () => this.#nemesis?.onTrigger('grant', client),
         onDeadline: (handle, clock) => this.#guarantees.checkDeadline(handle, clock),
         onFailure: (error) =>
@@ -253,12 +253,14 @@ export class Simulation {
 
   *#runAll(): Steps {
     const startedAt = this.#events.now;
-    const prepared = this.#faults.map((fault) => ({ ...fault, atMs: fault.atMs + startedAt }));
-    const chosen = this.#options.faults;
-    this.#startNemesis(prepared.filter((_, index) => chosen == null || chosen.includes(index)));
+    const scheduledFaults = this.#faults.map((fault) => ({ ...fault, atMs: fault.atMs + startedAt }));
+    const selectedIndexes = this.#options.faults;
+    this.#startNemesis(
+      scheduledFaults.filter((_, index) => selectedIndexes == null || selectedIndexes.includes(index)),
+    );
     for (const client of this.#clients) client.start();
     this.#extras.begin();
-    yield* this.#work(startedAt);
+    yield* this.#runWorkload(startedAt);
     yield* this.#drainClients();
     yield* checkLiveness(this.#context);
     if (this.#recipes !== null) {
@@ -278,7 +280,7 @@ export class Simulation {
 
   #faultCounts(): ReadonlyMap<FaultKind, number> {
     const faultCounts = new Map<FaultKind, number>(this.#nemesis?.faultCounts);
-    if (this.#drifts) faultCounts.set('clock-drift', 1);
+    if (this.#hasClockDrift) faultCounts.set('clock-drift', 1);
     return faultCounts;
   }
 
@@ -339,9 +341,9 @@ export class Simulation {
   }
 
   /** Runs the workload until the faults have ended and the minimum coverage is reached. */
-  *#work(startedAt: number): Steps {
+  *#runWorkload(startedAt: number): Steps {
     const nemesis = this.#nemesis as Nemesis;
-    yield* this.#advance(startedAt + WORK_MS - this.#events.now);
+    yield* this.#advance(startedAt + WORKLOAD_MS - this.#events.now);
     // Inject the fallback faults if too few scheduled faults found a target.
     for (const fault of this.#options.faults?.length === 0 ? [] : FALLBACK_FAULTS) {
       if (nemesis.faultCounts.size >= FAULT_KINDS_MIN) break;

@@ -30,8 +30,8 @@ const CHAPTERS = [
 ];
 
 export function chapters(): Chapter[] {
-  return CHAPTERS.map(({ title, files, first }) => {
-    const order = first.split(' ');
+  return CHAPTERS.map(({ title, files, first: leadingPages }) => {
+    const order = leadingPages.split(' ');
     const rank = (path: string): number => order.indexOf(basename(path, '.md')) + 1 || order.length + 1;
     const pages = globSync(`docs/${files}`, { cwd: ROOT })
       .filter((path) => path !== 'docs/README.md')

@@ -1,7 +1,7 @@
 /** Helpers that build Markdown which renders the same on GitHub, on GitLab and on the documentation site. */
 
 /** Escapes HTML and emphasis outside code spans, since help texts and comments are not written as Markdown. */
-export function prose(text: string): string {
+export function escapeProse(text: string): string {
   return text.replace(
     /(`[^`]*`)|[<*]|(?<![\w-])--[a-z][a-z-]*|https?:\/\/[^\s,;)]*[^\s,;.)]/g,
     (match, span) => {
@@ -19,18 +19,20 @@ export function sentence(text: string): string {
   return text.replace(/^[a-z]/, (letter) => letter.toUpperCase()).replace(/[^.]$/, '$&.');
 }
 
-export function fenced(language: string, text: string): string {
+export function codeBlock(language: string, text: string): string {
   return `\`\`\`${language}\n${text.trimEnd()}\n\`\`\``;
 }
 
 /** Returns '' for no rows. Columns without content are left out. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return '';
-  const used = head.flatMap((_, column) => (rows.some((row) => row[column] !== '') ? [column] : []));
+  const nonEmptyColumns = head.flatMap((_, column) =>
+    rows.some((row) => row[column] !== '') ? [column] : [],
+  );
   const cell = (text = ''): string => text.replace(/\s+/g, ' ').replaceAll('|', '\\|');
   const line = (row: readonly string[]): string =>
-    `| ${used.map((column) => cell(row[column])).join(' | ')} |`;
-  return [line(head), `|${'---|'.repeat(used.length)}`, ...rows.map(line)].join('\n');
+    `| ${nonEmptyColumns.map((column) => cell(row[column])).join(' | ')} |`;
+  return [line(head), `|${'---|'.repeat(nonEmptyColumns.length)}`, ...rows.map(line)].join('\n');
 }
 
 /** Joins the blocks that are not empty. */

@@ -17,7 +17,7 @@ import { findProgram } from '../../core/node/programs.ts';
 const ROOT = join(import.meta.dirname, '..', '..');
 const { FEED_HOST: host = '127.0.0.1', FEED_PORT = '8080' } = process.env;
 const port = Number(FEED_PORT);
-const site = process.env.FEED_URL ?? `http://${host}:${port}`;
+const siteUrl = process.env.FEED_URL ?? `http://${host}:${port}`;
 const haproxy = findProgram('haproxy');
 const hasProxy = haproxy !== null;
 
@@ -27,7 +27,7 @@ const printLine = (line: string): void => void process.stdout.write(`${line}\n`)
 
 const components = new Map<string, ChildProcess>();
 /** The components that have started listening at least once. */
-const ready = new Set<string>();
+const readyComponents = new Set<string>();
 let lab: ChildProcess | null = null;
 let isStopping = false;
 
@@ -38,7 +38,7 @@ function supervise(name: string, start: () => ChildProcess): void {
   const startedAt = performance.now();
   components.set(name, child);
   const markReady = (): void => {
-    ready.add(name);
+    readyComponents.add(name);
     printLine(`${name}: process ${child.pid}`);
   };
   // The feed's processes print a line when they are listening. HAProxy prints nothing.
@@ -76,19 +76,23 @@ async function startLab(): Promise<NodeJS.ProcessEnv> {
   mkdirSync(folder, { recursive: true });
   const args = [join(ROOT, 'bin', 'main.js'), 'lab', '--no-workload', '--json', '--dir', folder];
   // Detached, so that Ctrl-C reaches only this process, which then stops the others in order.
-  const started = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
-  lab = started;
-  const lines = createInterface({ input: started.stdout });
-  const [first] = await Promise.race([once(lines, 'line'), once(started, 'exit').then(() => [''])]);
-  if (first === '') throw new Error('The lab did not start.');
-  const labInfo = JSON.parse(first) as { servers: { address: string }[]; keyFile: string; console: string };
+  const labProcess = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
+  lab = labProcess;
+  const lines = createInterface({ input: labProcess.stdout });
+  const [firstLine] = await Promise.race([once(lines, 'line'), once(labProcess, 'exit').then(() => [''])]);
+  if (firstLine === '') throw new Error('The lab did not start.');
+  const labInfo = JSON.parse(firstLine) as {
+    servers: { address: string }[];
+    keyFile: string;
+    console: string;
+  };
   printLine(`Cluster console, with fault injection: ${labInfo.console}`);
   const addresses = labInfo.servers.map(({ address }) => address);
   return { BRAMBLE_SERVERS: addresses.join(','), BRAMBLE_KEY_FILE: labInfo.keyFile };
 }
 
-function startComponents(access: NodeJS.ProcessEnv): void {
-  const environment = { ...process.env, ...access, FEED_HOST: host, FEED_URL: site };
+function startComponents(clusterEnvironment: NodeJS.ProcessEnv): void {
+  const environment = { ...process.env, ...clusterEnvironment, FEED_HOST: host, FEED_URL: siteUrl };
   const run = (file: string, args: string[], extra: NodeJS.ProcessEnv = {}) => {
     const env = { ...environment, ...extra };
     const stdio = ['ignore', 'pipe', 'inherit', 'ipc'] as const;
@@ -139,8 +143,8 @@ async function start(): Promise<void> {
       ({ ok }) => ok,
       () => false,
     );
-  while (ready.size < components.size || !(await isServing())) await sleep(100);
-  printLine(`The site is at ${site}. Kill any of its processes to test failover. Ctrl-C stops them all.`);
+  while (readyComponents.size < components.size || !(await isServing())) await sleep(100);
+  printLine(`The site is at ${siteUrl}. Kill any of its processes to test failover. Ctrl-C stops them all.`);
 }
 
 if (process.argv.length > 2) {

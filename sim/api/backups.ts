@@ -32,7 +32,7 @@ export interface Backup {
   readonly records: readonly (readonly Uint8Array[])[];
 }
 
-async function copy(client: Client): Promise<Backup> {
+async function downloadBackup(client: Client): Promise<Backup> {
   const payload = decodeSnapshotPayload(await client.state());
   if (!payload.ok) throw new Error(`a backup cannot be read: ${payload.problem}`);
   const { index, term, logs } = payload.value;
@@ -43,13 +43,13 @@ async function copy(client: Client): Promise<Backup> {
   if (!image.ok || !configuration.ok) throw new Error('the state in a backup cannot be read');
   const records: Uint8Array[][] = [];
   for (const { id, name, start, count } of logs) {
-    const copied: Uint8Array[] = [];
-    while (start + copied.length < count) {
-      const page = await client.recordsOf(index, { id, from: start + copied.length });
+    const logRecords: Uint8Array[] = [];
+    while (start + logRecords.length < count) {
+      const page = await client.recordsOf(index, { id, from: start + logRecords.length });
       if (page.length === 0) throw new Error(`a backup lacks records of log ${name}`);
-      copied.push(...page);
+      logRecords.push(...page);
     }
-    records.push(copied);
+    records.push(logRecords);
   }
   return { index, term, version: configuration.value.version, image: image.value, records };
 }
@@ -57,14 +57,14 @@ async function copy(client: Client): Promise<Backup> {
 /** Takes a backup and checks that it is a consistent snapshot of all keys and logs. Returns null if the call fails. */
 export async function takeBackup(user: User): Promise<Backup | null> {
   const { isFaultFree } = user.workload;
-  let captured: Backup | null = null;
+  let backup: Backup | null = null;
   const run = async (): Promise<number> => {
-    captured = await copy(user.client);
-    return captured.index;
+    backup = await downloadBackup(user.client);
+    return backup.index;
   };
   const call = await user.call(['backup'], run, { refusals: isFaultFree ? [] : ['history-trimmed'] });
-  if (captured === null) return null;
-  const { image, records } = captured as Backup;
+  if (backup === null) return null;
+  const { image, records } = backup as Backup;
   user.observe(call, (model) => {
     const bound = [...model.keys].flatMap(([key, { token }]) => (token === 0 ? [] : key)).sort();
     const problem =
@@ -88,7 +88,7 @@ export async function takeBackup(user: User): Promise<Backup | null> {
     }
     return null;
   });
-  return captured;
+  return backup;
 }
 
 /** Restores the backup onto the disk of the workload's only server. Returns the model of the restored state. */

@@ -161,7 +161,7 @@ export class Cluster {
   }
 
   /** Waits until `isDone` returns true, for at most `forMs`. Returns whether it did. */
-  async until(isDone: () => boolean, forMs: number): Promise<boolean> {
+  async waitUntil(isDone: () => boolean, forMs: number): Promise<boolean> {
     const untilMs = this.clock.now() + forMs;
     while (!isDone()) {
       if (this.clock.now() >= untilMs) return false;

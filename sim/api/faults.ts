@@ -14,22 +14,23 @@ export class Faults {
   readonly #workload: Workload;
   readonly #prng: Prng;
   readonly #reverts = new Set<() => void>();
-  #remaining: number;
+  #remainingFaults: number;
 
   constructor(workload: Workload) {
     this.#workload = workload;
     this.#prng = workload.environment.prng.fork();
-    this.#remaining = workload.plan.faults.length === 0 ? 0 : this.#prng.between(1, 4);
+    this.#remainingFaults = workload.plan.faults.length === 0 ? 0 : this.#prng.between(1, 4);
   }
 
   /** Called when a user begins a call. `isFencedRetry`: the library may retry it in a new session, without its lock. */
   maybeInject(user: User, isFencedRetry: boolean): void {
     const { plan, cluster, environment } = this.#workload;
     const prng = this.#prng;
-    const sleeps = isFencedRetry && plan.faults.includes('client-sleeps');
-    if (this.#remaining === 0 || !(sleeps || prng.chance(3 / (plan.users * plan.callsPerUser)))) return;
-    this.#remaining -= 1;
-    const fault = sleeps ? 'client-sleeps' : prng.pick(plan.faults);
+    const shouldSleep = isFencedRetry && plan.faults.includes('client-sleeps');
+    if (this.#remainingFaults === 0 || !(shouldSleep || prng.chance(3 / (plan.users * plan.callsPerUser))))
+      return;
+    this.#remainingFaults -= 1;
+    const fault = shouldSleep ? 'client-sleeps' : prng.pick(plan.faults);
     const isClientFault = fault === 'lost-response' || fault === 'client-sleeps';
     const cancel = cluster.clock.after(isClientFault ? 0 : prng.fraction() * 2 * plan.syncMs[1], () => {
       this.#reverts.delete(revert);
@@ -118,7 +119,7 @@ export class Faults {
   /** Starts a server once the process `life` has ended. */
   async #restart(server: ServerProcess, life: { readonly dead: boolean }): Promise<void> {
     const { cluster, environment } = this.#workload;
-    if (!(await cluster.until(() => life.dead, 30_000))) environment.fail(`${server.node} does not stop`);
+    if (!(await cluster.waitUntil(() => life.dead, 30_000))) environment.fail(`${server.node} does not stop`);
     server.start();
   }
 
@@ -132,7 +133,7 @@ export class Faults {
       if (life === null) continue;
       server.stop();
       await this.#restart(server, life);
-      await cluster.until(() => server.server !== null, 2_000);
+      await cluster.waitUntil(() => server.server !== null, 2_000);
     }
   }
 
@@ -146,7 +147,7 @@ export class Faults {
 
   /** Reverts all faults now. */
   heal(): void {
-    this.#remaining = 0;
+    this.#remainingFaults = 0;
     for (const revert of this.#reverts) revert();
   }
 }

@@ -32,41 +32,51 @@ export interface Step {
  * order fails.
  */
 export function checkSteps(initial: Model, steps: readonly Step[]): string | null {
-  const numbers = new Map(steps.map((step, number) => [step, number]));
+  const stepIndexes = new Map(steps.map((step, number) => [step, number]));
   /** The states from which no order succeeds, keyed by the remaining steps. */
   const deadEnds = new Map<string, Set<string>>();
   let tries = 0;
-  let furthest = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
+  let furthestFailure = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
 
-  const search = (model: Model, given: readonly Step[]): boolean => {
-    const remaining = withoutReads(model, given);
-    const [due] = remaining;
-    if (due === undefined || due.toMs === NEVER) return true;
-    const position = (): string => remaining.map((step) => numbers.get(step)).join();
-    if (deadEnds.size > 0 && deadEnds.get(position())?.has(model.fingerprint()) === true) return false;
+  const search = (model: Model, pendingSteps: readonly Step[]): boolean => {
+    const remaining = withoutReads(model, pendingSteps);
+    const [earliestEnding] = remaining;
+    if (earliestEnding === undefined || earliestEnding.toMs === NEVER) return true;
+    const remainingKey = (): string => remaining.map((step) => stepIndexes.get(step)).join();
+    if (deadEnds.size > 0 && deadEnds.get(remainingKey())?.has(model.fingerprint()) === true) return false;
     const groups = new Set<unknown>();
-    const lowest = Math.min(...remaining.map(({ token = NEVER, toMs }) => (toMs === NEVER ? NEVER : token)));
+    const lowestToken = Math.min(
+      ...remaining.map(({ token = NEVER, toMs }) => (toMs === NEVER ? NEVER : token)),
+    );
     for (const step of remaining) {
-      if ((step.token ?? 0) > lowest) continue;
-      if (step.isRead || step.fromMs > due.toMs || groups.has(step.group)) continue;
+      if ((step.token ?? 0) > lowestToken) continue;
+      if (step.isRead || step.fromMs > earliestEnding.toMs || groups.has(step.group)) continue;
       if (step.group !== undefined) groups.add(step.group);
       if (++tries > TRIES_MAX) return false;
       const next = model.copy();
       const others = (): Step[] => remaining.filter((other) => other !== step);
       if (step.apply(next) === null && search(next, others())) return true;
     }
-    const isAhead = (due.token ?? 0) > lowest;
-    const problem = due.apply(model.copy()) ?? (isAhead ? `it precedes the grant of token ${lowest}` : null);
-    if (problem !== null && due.toMs > furthest.toMs)
-      furthest = { toMs: due.toMs, problem: `${due.label}, at ${due.toMs.toFixed(3)} ms: ${problem}` };
-    deadEnds.set(position(), (deadEnds.get(position()) ?? new Set<string>()).add(model.fingerprint()));
+    const isAhead = (earliestEnding.token ?? 0) > lowestToken;
+    const problem =
+      earliestEnding.apply(model.copy()) ??
+      (isAhead ? `it precedes the grant of token ${lowestToken}` : null);
+    if (problem !== null && earliestEnding.toMs > furthestFailure.toMs)
+      furthestFailure = {
+        toMs: earliestEnding.toMs,
+        problem: `${earliestEnding.label}, at ${earliestEnding.toMs.toFixed(3)} ms: ${problem}`,
+      };
+    deadEnds.set(
+      remainingKey(),
+      (deadEnds.get(remainingKey()) ?? new Set<string>()).add(model.fingerprint()),
+    );
     return false;
   };
 
   const byEnd = steps.toSorted((a, b) => (a.toMs === b.toMs ? a.fromMs - b.fromMs : a.toMs - b.toMs));
   if (search(initial, byEnd)) return null;
   const verdict = tries > TRIES_MAX ? `found no order in ${TRIES_MAX} tries` : 'cannot explain';
-  return `the model ${verdict}: ${furthest.problem}`;
+  return `the model ${verdict}: ${furthestFailure.problem}`;
 }
 
 /**
@@ -90,9 +100,9 @@ export function mismatch(expected: unknown, actual: unknown): string | null {
 
 /** Formats a value as JSON with long strings truncated. */
 export function abbreviate(value: unknown): string {
-  const short = (_: string, part: unknown): unknown => {
+  const truncate = (_: string, part: unknown): unknown => {
     if (part instanceof Uint8Array) return `${part.length} bytes`;
     return typeof part === 'string' && part.length > 32 ? `${part.slice(0, 12)}…(${part.length})` : part;
   };
-  return JSON.stringify(value, short)?.slice(0, 600) ?? '';
+  return JSON.stringify(value, truncate)?.slice(0, 600) ?? '';
 }

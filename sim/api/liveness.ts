@@ -7,20 +7,20 @@ import type { ServerProcess } from '../world/server-process.ts';
 import { acquireLease, Leases } from './operations/leases.ts';
 import { forceRelease } from './operations/locks.ts';
 import { list, listLogs, read } from './operations/reads.ts';
-import { createLog, deleteLog, single, trimLog } from './operations/requests.ts';
+import { createLog, deleteLog, singleWrite, trimLog } from './operations/requests.ts';
 import { perform } from './operations/writes.ts';
 import type { Call, User } from './user.ts';
 import { LOCKS } from './workload.ts';
 
-const RECOVERY_MS = 60_000;
+const RECOVERY_MS_MAX = 60_000;
 
-/** Retries a call until `isDone` accepts it. Throws if that takes longer than RECOVERY_MS. */
+/** Retries a call until `isDone` accepts it. Throws if that takes longer than RECOVERY_MS_MAX. */
 export async function eventually<T>(
   user: User,
   attempt: () => Promise<Call<T>>,
   isDone = ({ type }: Call<T>): boolean => type === 'ok' || type === 'refused',
 ): Promise<Call<T>> {
-  const untilMs = user.clock.now() + RECOVERY_MS;
+  const untilMs = user.clock.now() + RECOVERY_MS_MAX;
   for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 3_000)) {
     const call = await attempt();
     if (isDone(call)) return call;
@@ -47,7 +47,7 @@ export async function readAll(user: User): Promise<void> {
 export async function reuseLease(user: User): Promise<void> {
   const { workload } = user;
   const leases = workload
-    .part(Leases)
+    .singleton(Leases)
     .all.filter(({ name, grantRecord }) => name !== undefined && grantRecord !== null);
   if (leases.length === 0 || workload.has('many-grants') || workload.cluster.version < CLUSTER_VERSION)
     return;
@@ -75,7 +75,7 @@ export async function freeDisks(user: User): Promise<void> {
     await eventually(user, () => perform(user, isTrimming ? trimLog(name, count) : deleteLog(name)));
   const keys = await eventually(user, () => list(user, '', {}));
   for (const { key } of keys.type === 'ok' ? keys.value : [])
-    await eventually(user, () => perform(user, single(user, { delete: key })));
+    await eventually(user, () => perform(user, singleWrite(user, { delete: key })));
   for (const { disk, bytes } of disks) disk.capacityBytes = bytes;
 }
 
@@ -86,7 +86,7 @@ export async function outgrowFollower(user: User): Promise<void> {
   const follower = cluster.servers.find((server) => server !== cluster.leader) as ServerProcess;
   follower.kill();
   for (let bytes = 0; bytes < 5 * RESERVE_BYTES_MAX; bytes += RECORD_BYTES_MAX)
-    await perform(user, single(user, { append: 'bulk', data: workload.text(RECORD_BYTES_MAX) }));
+    await perform(user, singleWrite(user, { append: 'bulk', data: workload.uniqueText(RECORD_BYTES_MAX) }));
   follower.disk.capacityBytes = follower.disk.usedBytes + 3 * RESERVE_BYTES_MAX;
   follower.start();
   await user.clock.pause(1_000);
@@ -95,14 +95,14 @@ export async function outgrowFollower(user: User): Promise<void> {
 /** Checks that a log whose retention limit is 70% of the free space never fills the disk. */
 export async function streamRecords(user: User): Promise<void> {
   const { workload, prng } = user;
-  const roomBytes = 8 * RESERVE_BYTES_MAX;
+  const freeBytes = 8 * RESERVE_BYTES_MAX;
   for (const { disk } of workload.cluster.servers)
-    disk.capacityBytes = disk.usedBytes + RESERVE_BYTES_MAX + roomBytes;
+    disk.capacityBytes = disk.usedBytes + RESERVE_BYTES_MAX + freeBytes;
   await eventually(user, () =>
-    perform(user, createLog('bulk', { keep: { bytes: Math.floor(0.7 * roomBytes) } })),
+    perform(user, createLog('bulk', { keep: { bytes: Math.floor(0.7 * freeBytes) } })),
   );
-  for (let bytes = 0; bytes < 1.5 * roomBytes; bytes += RECORD_BYTES_MAX) {
-    const request = single(user, { append: 'bulk', data: workload.text(RECORD_BYTES_MAX) });
+  for (let bytes = 0; bytes < 1.5 * freeBytes; bytes += RECORD_BYTES_MAX) {
+    const request = singleWrite(user, { append: 'bulk', data: workload.uniqueText(RECORD_BYTES_MAX) });
     await eventually(user, () => perform(user, request));
     await user.clock.pause(prng.between(0, 100));
   }
@@ -113,20 +113,20 @@ export async function converge(user: User): Promise<void> {
   const { cluster } = user.workload;
   const members = (): readonly ServerProcess[] | null => convergedMembers(cluster.servers, cluster.leader);
   for (let isSettled = false; !isSettled; ) {
-    if (!(await cluster.until(() => members() !== null, RECOVERY_MS)))
+    if (!(await cluster.waitUntil(() => members() !== null, RECOVERY_MS_MAX)))
       throw new Error(
         `after a minute without faults the servers have not converged: ${describeProgress(cluster.servers)}`,
       );
-    const applied = describeProgress(cluster.servers);
-    let writing = 0;
+    const progressBefore = describeProgress(cluster.servers);
+    let pendingFlushes = 0;
     for (const { storage } of members() ?? []) {
-      writing += 1;
-      void storage?.filesWritten().then(() => writing--);
+      pendingFlushes += 1;
+      void storage?.filesWritten().then(() => pendingFlushes--);
     }
-    if (!(await cluster.until(() => writing === 0, RECOVERY_MS)))
+    if (!(await cluster.waitUntil(() => pendingFlushes === 0, RECOVERY_MS_MAX)))
       throw new Error('after a minute without faults a server has not written its files');
     // An expiry or a trim may have been applied meanwhile.
-    isSettled = describeProgress(cluster.servers) === applied;
+    isSettled = describeProgress(cluster.servers) === progressBefore;
   }
   const problem = findDivergence(members() ?? []);
   if (problem !== null) throw new Error(problem);
@@ -140,19 +140,21 @@ export async function restartAfterTrims(user: User): Promise<void> {
   await eventually(user, () => perform(user, createLog('jobs')));
   for (let offset = 0; offset < rounds; offset++) {
     await eventually(user, () =>
-      perform(user, single(user, { append: 'jobs', data: workload.text(recordBytes) })),
+      perform(user, singleWrite(user, { append: 'jobs', data: workload.uniqueText(recordBytes) })),
     );
     await eventually(user, () => perform(user, trimLog('jobs', offset)));
   }
   await converge(user);
   const server = user.prng.pick(convergedMembers(cluster.servers, cluster.leader) ?? []);
-  const before = server.storage?.counters.bytesWritten ?? 0;
+  const bytesBefore = server.storage?.counters.bytesWritten ?? 0;
   workload.isFaultFree = false;
   server.stop();
-  await cluster.until(() => !server.isUp, RECOVERY_MS);
+  await cluster.waitUntil(() => !server.isUp, RECOVERY_MS_MAX);
   server.start();
   await converge(user);
-  const after = server.storage?.counters.bytesWritten ?? 0;
-  if (after > before + 2 * rounds * recordBytes)
-    throw new Error(`${server.node} wrote ${after} bytes at its restart, and ${before} in total before it`);
+  const bytesAfter = server.storage?.counters.bytesWritten ?? 0;
+  if (bytesAfter > bytesBefore + 2 * rounds * recordBytes)
+    throw new Error(
+      `${server.node} wrote ${bytesAfter} bytes at its restart, and ${bytesBefore} in total before it`,
+    );
 }

@@ -88,26 +88,26 @@ export class Model {
     request: number,
     execute: () => Result,
   ): Result {
-    const highest = this.sequences.get(clientId) ?? 0;
-    if (sequence <= highest - SEQUENCE_WINDOW) return 'sequence-too-old';
+    const highestSequence = this.sequences.get(clientId) ?? 0;
+    if (sequence <= highestSequence - SEQUENCE_WINDOW) return 'sequence-too-old';
     const key = idempotencyKey ?? `${sequence}@${clientId}`;
-    const first = this.cachedResults.get(key);
-    if (first !== undefined) return first.request === request ? first.result : 'key-of-another-request';
+    const cached = this.cachedResults.get(key);
+    if (cached !== undefined) return cached.request === request ? cached.result : 'key-of-another-request';
     const result = execute();
     if (FENCE_REASONS.includes(result)) return result;
     this.cachedResults.set(key, { request, result });
-    this.sequences.set(clientId, Math.max(highest, sequence));
+    this.sequences.set(clientId, Math.max(highestSequence, sequence));
     return result;
   }
 
   /** Executes all writes or none. */
   transact(writes: readonly Write[], fence: Fence | null, atMs: number): Result {
-    const refusal = this.#fence(writes, fence);
+    const refusal = this.#checkFence(writes, fence);
     if (refusal !== null) return refusal;
     const draft = this.copy();
     const results: number[] = [];
     for (const write of writes) {
-      const result = 'append' in write ? draft.#append(write, atMs) : draft.#change(write);
+      const result = 'append' in write ? draft.#append(write, atMs) : draft.#changeKey(write);
       if (typeof result === 'string') return result;
       if (!('append' in write || 'delete' in write)) {
         const token = write.bound === true ? (fence?.token ?? 0) : 0;
@@ -120,19 +120,21 @@ export class Model {
     return results;
   }
 
-  #fence(writes: readonly Write[], fence: Fence | null): Reason | null {
+  #checkFence(writes: readonly Write[], fence: Fence | null): Reason | null {
     const guards = writes.flatMap((write) => ('append' in write && this.logs.get(write.append)?.guard) || []);
     if (fence === null) return guards.length > 0 ? 'token-required' : null;
     const grant = this.grants.get(fence.token);
     if (grant?.lock !== fence.lock) return 'token-not-current';
-    const bound = writes.flatMap((write) => ('bound' in write && write.bound === true ? keyOf(write) : []));
-    if (writes.every((write) => !('append' in write) && bound.includes(keyOf(write)))) return null;
+    const ephemeralKeys = writes.flatMap((write) =>
+      'bound' in write && write.bound === true ? keyOf(write) : [],
+    );
+    if (writes.every((write) => !('append' in write) && ephemeralKeys.includes(keyOf(write)))) return null;
     if (grant.holdersMax === Number.POSITIVE_INFINITY) return 'token-is-shared';
     if (guards.some((guard) => guard !== fence.lock)) return 'not-guarded-by-this-lock';
     return guards.length > 0 && grant.holdersMax > 1 ? 'token-is-shared' : null;
   }
 
-  #change(write: Exclude<Write, { append: string }>): number | Reason {
+  #changeKey(write: Exclude<Write, { append: string }>): number | Reason {
     const key = keyOf(write);
     const entry = this.keys.get(key);
     const ifRevision = 'ifRevision' in write ? write.ifRevision : undefined;
@@ -223,8 +225,8 @@ export class Model {
   grant(token: number, grant: Grant): string | null {
     if (token <= this.lastToken) return `token ${this.lastToken} was granted before`;
     const holders = this.holders(grant.lock);
-    const allowed = holders.map((held) => (this.grants.get(held) as Grant).holdersMax);
-    if (holders.length >= Math.min(grant.holdersMax, ...allowed))
+    const holderLimits = holders.map((held) => (this.grants.get(held) as Grant).holdersMax);
+    if (holders.length >= Math.min(grant.holdersMax, ...holderLimits))
       return `held by token ${holders.join(', ')}`;
     this.grants.set(token, grant);
     this.lastToken = token;
@@ -232,10 +234,10 @@ export class Model {
   }
 
   /** Ends a grant and deletes its ephemeral keys. */
-  end(token: number): void {
+  endGrant(token: number): void {
     this.grants.delete(token);
-    const bound = [...this.keys].flatMap(([key, entry]) => (entry.token === token ? key : []));
-    for (const key of bound.sort()) this.remove(key);
+    const ephemeralKeys = [...this.keys].flatMap(([key, entry]) => (entry.token === token ? key : []));
+    for (const key of ephemeralKeys.sort()) this.remove(key);
   }
 }
 

@@ -58,7 +58,7 @@ export interface Plan {
    */
   readonly upgrade: 'done' | 'rolling' | 'none';
   /** Whether an operator raises the cluster version during the workload. */
-  readonly raises: boolean;
+  readonly raisesVersion: boolean;
   readonly users: number;
   readonly callsPerUser: number;
   /** The longest pause between two calls of a user. */
@@ -81,17 +81,17 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
   const disks = !isSmall || prng.chance(0.86) ? 'ample' : prng.chance(0.85) ? 'full' : 'retention';
   const servers = prng.chance(disks === 'retention' ? 0.9 : 0.5) ? 1 : 3;
   const features = (Object.keys(FEATURES) as Feature[]).filter((name) => prng.chance(FEATURES[name]));
-  const isOld = disks !== 'retention' && prng.chance(0.3);
-  const upgrade = isOld ? prng.pick(['done', 'done', 'rolling', 'none'] as const) : 'done';
+  const isOldVersion = disks !== 'retention' && prng.chance(0.3);
+  const upgrade = isOldVersion ? prng.pick(['done', 'done', 'rolling', 'none'] as const) : 'done';
   const faults = prng.chance(0.45) ? [] : FAULTS.filter(() => prng.chance(0.25));
   const sizes = SIZES.filter((size) => prng.chance(size === 'limit' && !isSmall ? 0.03 : 0.4));
   if (disks === 'full') features.push('logs', 'bursts');
   if (!features.some((name) => FEATURES[name] >= 0.3 && name !== 'idempotency')) features.push('keys');
   return {
     servers,
-    version: isOld ? prng.pick([1, 2, 3, CLUSTER_VERSION - 1, CLUSTER_VERSION - 1]) : CLUSTER_VERSION,
+    version: isOldVersion ? prng.pick([1, 2, 3, CLUSTER_VERSION - 1, CLUSTER_VERSION - 1]) : CLUSTER_VERSION,
     upgrade,
-    raises: isOld && prng.chance(0.5),
+    raisesVersion: isOldVersion && prng.chance(0.5),
     users: prng.between(1, 4),
     callsPerUser: prng.between(6, 24),
     pauseMs: prng.pick(servers === 1 ? [0, 20, 200, 900] : [0, 5, 20, 100]),

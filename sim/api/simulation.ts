@@ -29,7 +29,7 @@ import { Model } from './model.ts';
 import { FILE } from './operations/coursework.ts';
 import { close } from './operations/locks.ts';
 import { raiseVersion } from './operations/operator.ts';
-import { createLog, drawCreateLog, single } from './operations/requests.ts';
+import { createLog, drawCreateLog, singleWrite } from './operations/requests.ts';
 import { weightedOperations } from './operations/table.ts';
 import { perform } from './operations/writes.ts';
 import { drawPlan, type Plan } from './plan.ts';
@@ -41,7 +41,7 @@ const RUN_MS_MAX = 590_000;
 /**
  * The workload stops after this many unknown outcomes, because each one doubles the states that the model must search.
  */
-const UNKNOWN_MAX = 6;
+const UNKNOWN_OUTCOMES_MAX = 6;
 
 export interface ApiOptions {
   readonly seed: number;
@@ -84,10 +84,11 @@ export function simulateApi({ seed, settle, isSmall, log, observer = {} }: ApiOp
   const fail = (problem: string): void => {
     failure ??= `at ${events.now.toFixed(3)} ms: ${problem}`;
   };
-  const timed = log && ((line: string): void => log(`${events.now.toFixed(3).padStart(10)} ${line}`));
+  const timestampedLog =
+    log && ((line: string): void => log(`${events.now.toFixed(3).padStart(10)} ${line}`));
   log?.(`${isSmall ? 'small' : 'real'} limits, ${JSON.stringify(plan)}`);
   events.soon(null, () => {
-    runIncarnations({ events, prng, observer, log: timed ?? null, fail }, plan, counts).then(
+    runIncarnations({ events, prng, observer, log: timestampedLog ?? null, fail }, plan, counts).then(
       () => (isDone = true),
       (error: Error) => fail(error.constructor === Error ? error.message : `${error.stack}`),
     );
@@ -125,19 +126,19 @@ async function runIncarnations(environment: Environment, first: Plan, counts: Co
     if (backup === null) model.createLog(FILE, FILES_LOCK, {});
     // A restored cluster must not reissue a fencing token or revision that a client may still hold.
     model.lastToken = Math.max(0, ...issued.tokens.map(({ token }) => token));
-    const lowest = Math.min(
+    const lowestRevision = Math.min(
       model.revision + 1,
       ...Array.from(model.keys.values(), ({ revision }) => revision),
     );
-    if (lowest <= issued.revision) throw new Error(`a restore uses revision ${lowest} again`);
+    if (lowestRevision <= issued.revision) throw new Error(`a restore uses revision ${lowestRevision} again`);
     const faults = new Faults(workload);
-    const captured: Backup | null = await runIncarnation(
+    const takenBackup: Backup | null = await runIncarnation(
       workload,
       faults,
       backup === null && plan.restores > 0,
     );
-    backup ??= captured;
-    count(counts, workload, [...faults.injected, ...(incarnation > 0 ? ['restore'] : [])]);
+    backup ??= takenBackup;
+    addCounts(counts, workload, [...faults.injected, ...(incarnation > 0 ? ['restore'] : [])]);
     workload.cluster.end();
     const problem = [() => checkSteps(model, workload.steps), ...workload.checks].reduce<string | null>(
       (found, check) => found ?? check(),
@@ -147,7 +148,7 @@ async function runIncarnations(environment: Environment, first: Plan, counts: Co
   }
 }
 
-function count(counts: Counts, { cluster, outcomes }: Workload, faults: Iterable<string>): void {
+function addCounts(counts: Counts, { cluster, outcomes }: Workload, faults: Iterable<string>): void {
   counts.leaders += cluster.terms.size;
   counts.entries += cluster.leader?.server?.inside.appliedIndex ?? 0;
   counts.operations += outcomes.ok + outcomes.refused + outcomes.failed + outcomes.unknown;
@@ -168,24 +169,26 @@ async function runIncarnation(
   ];
   const operator = new User(workload, 'operator');
   const [backup] = await Promise.all([
-    operate(operator, faults, needsBackup),
-    ...users.map((user) => work(user, faults)),
+    runOperator(operator, faults, needsBackup),
+    ...users.map((user) => runUser(user, faults)),
   ]);
   faults.heal();
   // The auditor has no session yet, like a command that was just started.
   const auditor = new User(workload, 'auditor');
   await readAll(auditor);
   if (plan.disks !== 'ample') await freeDisks(auditor);
-  await eventually(auditor, () => perform(auditor, single(auditor, { put: 'b', value: workload.text(0) })));
+  await eventually(auditor, () =>
+    perform(auditor, singleWrite(auditor, { put: 'b', value: workload.uniqueText(0) })),
+  );
   await reuseLease(auditor);
   if (plan.restartsAfterTrims && cluster.version === CLUSTER_VERSION) await restartAfterTrims(auditor);
-  let captured = backup;
-  for (let tries = 0; needsBackup && captured === null; tries++) {
+  let takenBackup = backup;
+  for (let tries = 0; needsBackup && takenBackup === null; tries++) {
     if (tries === 10) throw new Error('no backup succeeds');
-    captured = await takeBackup(auditor);
+    takenBackup = await takeBackup(auditor);
   }
   await converge(auditor);
-  return captured;
+  return takenBackup;
 }
 
 /** Starts the servers, creates the logs, and limits the disks. Returns the first user. */
@@ -198,12 +201,12 @@ async function prepare(workload: Workload): Promise<User> {
     // A client that connects before the cluster has bootstrapped must be served as soon as possible.
     const { isFaultFree } = workload;
     workload.isFaultFree = false;
-    const early = new User(workload, 'early');
-    await eventually(early, () => early.call(['logs.list'], () => early.client.logs.list()));
-    await early.client.close();
+    const earlyUser = new User(workload, 'early');
+    await eventually(earlyUser, () => earlyUser.call(['logs.list'], () => earlyUser.client.logs.list()));
+    await earlyUser.client.close();
     workload.isFaultFree = isFaultFree;
   }
-  if (!(await cluster.until(isReady, 30_000))) throw new Error('the cluster did not bootstrap');
+  if (!(await cluster.waitUntil(isReady, 30_000))) throw new Error('the cluster did not bootstrap');
   if (prng.chance(plan.servers === 1 ? 0.5 : 1)) cluster.servers[plan.servers]?.start();
   const user = new User(workload, 'user-1');
   if (workload.has('logs')) await Promise.all(LOGS.map((name) => perform(user, drawCreateLog(user, name))));
@@ -213,21 +216,21 @@ async function prepare(workload: Workload): Promise<User> {
     await outgrowFollower(user);
   else if (plan.disks === 'full') {
     const draw = (): number => Math.floor(RESERVE_BYTES_MAX * (3 + 3 * prng.fraction()));
-    const roomBytes = draw();
+    const freeBytes = draw();
     for (const { disk } of cluster.servers.slice(0, plan.servers))
-      disk.capacityBytes = disk.usedBytes + (prng.chance(0.6) ? roomBytes : draw());
+      disk.capacityBytes = disk.usedBytes + (prng.chance(0.6) ? freeBytes : draw());
     // Wait until the servers' periodic check has detected the reduced free space.
     await cluster.clock.pause(2 * SPACE_CHECK_MS);
   }
   return user;
 }
 
-async function work(user: User, faults: Faults): Promise<void> {
+async function runUser(user: User, faults: Faults): Promise<void> {
   const { workload, prng, clock } = user;
   const { plan, outcomes } = workload;
   const operations = weightedOperations(plan);
   user.onCall = (isFencedRetry) => faults.maybeInject(user, isFencedRetry);
-  for (let calls = 0; calls < plan.callsPerUser && outcomes.unknown < UNKNOWN_MAX; calls++) {
+  for (let calls = 0; calls < plan.callsPerUser && outcomes.unknown < UNKNOWN_OUTCOMES_MAX; calls++) {
     await clock.pause(prng.fraction() * plan.pauseMs);
     await prng.pick(operations)(user);
   }
@@ -235,18 +238,18 @@ async function work(user: User, faults: Faults): Promise<void> {
 }
 
 /** Upgrades the servers, raises the cluster version and takes a backup, while the users work. */
-async function operate(user: User, faults: Faults, needsBackup: boolean): Promise<Backup | null> {
+async function runOperator(user: User, faults: Faults, needsBackup: boolean): Promise<Backup | null> {
   const { workload, prng, clock } = user;
   const { plan, cluster } = workload;
   const pause = (): Promise<void> =>
     clock.pause((prng.fraction() * plan.callsPerUser * (plan.pauseMs + 5)) / 2);
   const upgrading = plan.upgrade === 'rolling' ? faults.upgrade() : null;
   const backingUp = needsBackup ? pause().then(() => takeBackup(user)) : null;
-  if (plan.raises) {
+  if (plan.raisesVersion) {
     await pause();
     const call = await raiseVersion(user);
-    const isDue = call.type === 'ok' && plan.upgrade === 'done' && workload.isFaultFree;
-    user.check(call, isDue && cluster.version < CLUSTER_VERSION ? 'the version is not raised' : null);
+    const mustBeRaised = call.type === 'ok' && plan.upgrade === 'done' && workload.isFaultFree;
+    user.check(call, mustBeRaised && cluster.version < CLUSTER_VERSION ? 'the version is not raised' : null);
   }
   await upgrading;
   return backingUp;

@@ -27,7 +27,7 @@ export type Call<T> = Outcome<T> & { readonly label: string; readonly fromMs: nu
 
 export interface CallOptions {
   /** The cluster version that the call needs; 1 by default. */
-  readonly needs?: number;
+  readonly minVersion?: number;
   /** The reasons with which the state machine may reject the call. */
   readonly refusals?: readonly Reason[];
   /** True for a write that is fenced by a lock handle and has an idempotency key or a sequence number. */
@@ -83,7 +83,7 @@ export class User {
   ): Promise<Call<T>> {
     const { workload } = this;
     const { log, fail } = workload.environment;
-    const { needs = 1, refusals = [], isFencedRetry = false } = options;
+    const { minVersion = 1, refusals = [], isFencedRetry = false } = options;
     const label = `${this.life.name} ${description[0]}(${description.slice(1).map(abbreviate).join(', ')})`;
     const version = workload.cluster.version;
     const fromMs = workload.now();
@@ -93,10 +93,11 @@ export class User {
     try {
       outcome = { type: 'ok', value: await run() };
       log?.(`${label} = ${abbreviate(outcome.value)}`);
-      if (workload.cluster.version < needs) fail(`${label} succeeded below cluster version ${needs}`);
+      if (workload.cluster.version < minVersion)
+        fail(`${label} succeeded below cluster version ${minVersion}`);
     } catch (error) {
       log?.(`${label} threw ${String(error)}`);
-      const classified = this.#classify(error, { needs, refusals, version });
+      const classified = this.#classify(error, { minVersion, refusals, version });
       if (classified === null)
         fail(`${label} must not throw ${error instanceof BrambleError ? error : (error as Error).stack}`);
       outcome = classified ?? { type: 'unknown', reason: 'none' };
@@ -108,7 +109,7 @@ export class User {
   /** Returns null for an error that the plan does not justify. `version` is the cluster version when the call began. */
   #classify(
     error: unknown,
-    call: { needs: number; refusals: readonly Reason[]; version: number },
+    call: { minVersion: number; refusals: readonly Reason[]; version: number },
   ): Outcome<never> | null {
     const { workload } = this;
     if (error === ABORTED) return { type: 'failed', reason: 'none' };
@@ -122,7 +123,7 @@ export class User {
     if (error instanceof UsageError) return null;
     switch (reason) {
       case 'version-too-low':
-        return failedIf(call.version < call.needs);
+        return failedIf(call.version < call.minVersion);
       case 'disk-full':
         return failedIf(workload.plan.disks !== 'ample' || workload.has('injected-faults'));
       case 'too-many-sessions':

@@ -29,7 +29,7 @@ export interface IssuedValues {
     readonly log: string;
     readonly cursor: string;
     readonly offset: number;
-    readonly text: string;
+    readonly uniqueText: string;
     readonly workload: Workload;
   }[];
 }
@@ -43,14 +43,14 @@ export class Workload {
   /** Checks that need the whole history. Each returns a problem, or null. */
   readonly checks: (() => string | null)[] = [];
   /** The last entry that a user saw of each key. Conditional writes use it, so that they succeed often. */
-  readonly seen = new Map<string, { readonly value: string; readonly revision: number }>();
+  readonly lastSeenEntries = new Map<string, { readonly drawValue: string; readonly revision: number }>();
   /** The last offset that a user saw of each log. */
-  readonly offsets = new Map<string, number>();
+  readonly lastSeenOffsets = new Map<string, number>();
   /** How many calls had each kind of outcome. */
   readonly outcomes = { ok: 0, refused: 0, failed: 0, unknown: 0 };
   isFaultFree: boolean;
-  readonly #parts = new Map<unknown, unknown>();
-  #numbers = 0;
+  readonly #singletons = new Map<unknown, unknown>();
+  #counter = 0;
   #lastMs = 0;
 
   constructor(environment: Environment, plan: Plan, cluster: Cluster, issued: IssuedValues) {
@@ -66,9 +66,9 @@ export class Workload {
   }
 
   /** Returns this workload's singleton of a class that holds the state of a group of operations. */
-  part<T>(type: new (workload: Workload) => T): T {
-    if (!this.#parts.has(type)) this.#parts.set(type, new type(this));
-    return this.#parts.get(type) as T;
+  singleton<T>(type: new (workload: Workload) => T): T {
+    if (!this.#singletons.has(type)) this.#singletons.set(type, new type(this));
+    return this.#singletons.get(type) as T;
   }
 
   /** Returns the simulated time, adjusted to increase strictly, so that consecutive calls never count as concurrent. */
@@ -78,33 +78,33 @@ export class Workload {
   }
 
   /** A number that is unique in the run. */
-  number(): number {
-    return ++this.#numbers + 1_000 * Math.floor(this.environment.events.now);
+  uniqueNumber(): number {
+    return ++this.#counter + 1_000 * Math.floor(this.environment.events.now);
   }
 
-  key(): string {
+  drawKey(): string {
     const { prng } = this.environment;
     // The longest allowed key, in four-byte characters.
     return this.plan.sizes.includes('limit') && prng.chance(0.1) ? '🫐'.repeat(128) : prng.pick(KEYS);
   }
 
   /** Returns a unique ASCII string, padded to at least `length` characters. */
-  text(length: number): string {
-    return `v${this.number().toString(36)}`.padEnd(length, '.');
+  uniqueText(length: number): string {
+    return `v${this.uniqueNumber().toString(36)}`.padEnd(length, '.');
   }
 
-  value(): string {
-    const length = this.#length(VALUE_BYTES_MAX);
-    return length === 0 ? '' : this.text(length);
+  drawValue(): string {
+    const length = this.#drawLength(VALUE_BYTES_MAX);
+    return length === 0 ? '' : this.uniqueText(length);
   }
 
   /** Draws a record. A record cannot be empty, so the size `empty` yields one byte. */
-  record(): string {
-    const length = this.#length(RECORD_BYTES_MAX);
-    return length === 0 ? '\n' : this.text(length);
+  drawRecord(): string {
+    const length = this.#drawLength(RECORD_BYTES_MAX);
+    return length === 0 ? '\n' : this.uniqueText(length);
   }
 
-  #length(limit: number): number {
+  #drawLength(limit: number): number {
     const { prng } = this.environment;
     switch (prng.chance(0.4) ? 'small' : prng.pick(this.plan.sizes)) {
       case 'empty':

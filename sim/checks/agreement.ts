@@ -18,8 +18,8 @@ export function convergedMembers(
   if (raft === undefined || !raft.serving) return null;
   const { configuration, log, commitIndex } = raft;
   const members = servers.filter((server) => findMember(configuration, server.node) !== null);
-  const agree = members.every(({ server }) => server?.inside.appliedIndex === log.lastIndex);
-  return agree && log.configurationIndex <= commitIndex ? members : null;
+  const areCaughtUp = members.every(({ server }) => server?.inside.appliedIndex === log.lastIndex);
+  return areCaughtUp && log.configurationIndex <= commitIndex ? members : null;
 }
 
 /** Describes a divergence between two servers, or returns null. All servers must have flushed their files. */
@@ -39,9 +39,9 @@ export function findDivergence(servers: readonly ServerProcess[]): string | null
       const path = `${DATA}/files/${name}`;
       const [expected, actual] = [first.disk.read(path), other.disk.read(path)];
       // Segment boundaries differ between servers and files/ has only the last segment, so compare suffixes.
-      const isWhole = start === 0 && !hasSegments(first, id) && !hasSegments(other, id);
-      const size = isWhole ? undefined : Math.min(expected?.length ?? 0, actual?.length ?? 0);
-      if (expected === null || actual === null || !equalBytes(last(expected, size), last(actual, size)))
+      const comparesWholeFile = start === 0 && !hasSegments(first, id) && !hasSegments(other, id);
+      const size = comparesWholeFile ? undefined : Math.min(expected?.length ?? 0, actual?.length ?? 0);
+      if (expected === null || actual === null || !equalBytes(suffix(expected, size), suffix(actual, size)))
         return `file ${name} differs between ${first.node} and ${other.node}`;
     }
   }
@@ -52,7 +52,7 @@ function hasSegments({ disk }: ServerProcess, id: number): boolean {
   return disk.list(`${DATA}/store`).some((name) => name.startsWith(`${id}-`) && name.split('-').length > 2);
 }
 
-function last(bytes: Uint8Array, size = bytes.length): Uint8Array {
+function suffix(bytes: Uint8Array, size = bytes.length): Uint8Array {
   return bytes.subarray(bytes.length - size);
 }
 

@@ -25,7 +25,12 @@ const SAMPLE_GAP_MS_MAX = ELECTION_TIMEOUT_CEILING_MS / 2;
 const QUEUED_RESPONSES_MAX = 10;
 
 /** The operations that add data, which a leader must reject while its disk is full. */
-const GROWING: ReadonlySet<string> = new Set<Operation['type']>(['acquire', 'append', 'kv-put', 'kv-cas']);
+const DATA_ADDING_OPERATIONS: ReadonlySet<string> = new Set<Operation['type']>([
+  'acquire',
+  'append',
+  'kv-put',
+  'kv-cas',
+]);
 
 export interface BadDiskOptions {
   readonly node: string;
@@ -42,10 +47,10 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
   const persisted = raft.persisted.bind(raft);
   let sampledAt = Number.NEGATIVE_INFINITY;
   /** When the server began to wait for a disk write, with none completed since. */
-  let waitsSince = 0;
+  let writePendingSince = 0;
   let fullSince = 0;
   /** When a leadership transfer became due. */
-  let badSince = 0;
+  let transferDueSince = 0;
   let queuedResponses = 0;
   let wasCampaigning = false;
   let transferredAt = Number.NEGATIVE_INFINITY;
@@ -57,13 +62,13 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
     return transferTo(to, now, options);
   };
   raft.persisted = (update, now) => {
-    waitsSince = now;
+    writePendingSince = now;
     queuedResponses = 0;
     persisted(update, now);
   };
   raft.propose = (type, data) => {
     // Space may have been freed since the last sample.
-    if (isFull() && sampledAt - fullSince > DETECTION_MS && type === 'command' && isGrowing(data))
+    if (isFull() && sampledAt - fullSince > DETECTION_MS && type === 'command' && addsData(data))
       fail(`${node} accepts a write that adds data although its disk is full`);
     return propose(type, data);
   };
@@ -78,29 +83,31 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
     const isContinuous = now - sampledAt <= SAMPLE_GAP_MS_MAX;
     const isStillLeader = raft.role === 'leader' && isContinuous;
     sampledAt = now;
-    if (!isContinuous || raft.durableIndex === raft.log.lastIndex) waitsSince = now;
+    if (!isContinuous || raft.durableIndex === raft.log.lastIndex) writePendingSince = now;
     const isCampaigning = raft.role === 'pre-candidate' || raft.role === 'candidate';
     if (
       isCampaigning &&
       !wasCampaigning &&
       isSyncBlocked() &&
       !isFull() &&
-      now - waitsSince > STALL_LIMIT_MS + DETECTION_MS
+      now - writePendingSince > STALL_LIMIT_MS + DETECTION_MS
     )
       fail(`${node} campaigns although its disk is stalled`);
     wasCampaigning = isCampaigning;
     if (!isStillLeader || !isFull()) fullSince = now;
-    const isStalled = now - waitsSince > STALL_LIMIT_MS;
-    if (!isStillLeader || !(isStalled || fullSince < now) || !hasSuccessor(raft, now)) badSince = now;
-    if (now - badSince > DETECTION_MS && now - transferredAt > TRANSFER_RETRY_MS)
+    const isStalled = now - writePendingSince > STALL_LIMIT_MS;
+    if (!isStillLeader || !(isStalled || fullSince < now) || !hasSuccessor(raft, now)) transferDueSince = now;
+    if (now - transferDueSince > DETECTION_MS && now - transferredAt > TRANSFER_RETRY_MS)
       fail(`${node} does not transfer leadership although its disk is ${isStalled ? 'stalled' : 'full'}`);
     return result;
   };
 }
 
-function isGrowing(data: Uint8Array): boolean {
+function addsData(data: Uint8Array): boolean {
   const decoded = decodeCommand(data);
-  return decoded.ok && decoded.value.type === 'request' && GROWING.has(decoded.value.operation.type);
+  return (
+    decoded.ok && decoded.value.type === 'request' && DATA_ADDING_OPERATIONS.has(decoded.value.operation.type)
+  );
 }
 
 /** Whether the leader is in contact with a voter whose disk is known to be healthy. */

@@ -14,7 +14,7 @@ import type { DriftingClock } from '../world/clock.ts';
  */
 const TIMER_MARGIN_MS = 1;
 
-export interface Connected {
+export interface ConnectedClient {
   readonly client: Client;
   readonly clock: DriftingClock;
   readonly entropy: Prng;
@@ -31,13 +31,13 @@ export class CallDeadlines {
    * Records that the whole process was paused. Calls in flight get one more timeout period, because they may have
    * several steps.
    */
-  suspended(): void {
+  recordSuspension(): void {
     this.#suspensions += 1;
   }
 
   /** Runs a call that must settle within `withinMs` and before its client is closed. */
   async withDeadline<T>(
-    { client, clock }: Connected,
+    { client, clock }: ConnectedClient,
     { what, withinMs }: { readonly what: string; readonly withinMs: number },
     run: () => Promise<T>,
   ): Promise<T> {
@@ -66,7 +66,7 @@ export class CallDeadlines {
   }
 
   /** Closes a client that is still in use, and checks that all of its calls have settled. */
-  async close(connected: Connected): Promise<void> {
+  async close(connected: ConnectedClient): Promise<void> {
     const { client, clock, timeoutMs } = connected;
     const withinMs = timeoutMs + 2 * CLOSE_TIMEOUT_MS;
     await this.withDeadline(connected, { what: 'closing', withinMs }, () => client.close());

@@ -26,7 +26,7 @@ import type { Endpoint } from '../../core/transport/interface.ts';
 import { decodeRequest, decodeResponse, MESSAGE_FAMILIES } from '../../core/wire/client-codec.ts';
 import type { RequestBody } from '../../core/wire/client-messages.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
-import { GUARDED } from '../clients/simulated-client.ts';
+import { GUARDED_LOGS } from '../clients/simulated-client.ts';
 import type { DriftingClock } from '../world/clock.ts';
 import type { Events } from '../world/events.ts';
 import { checkRejection } from './denials.ts';
@@ -36,16 +36,16 @@ import type { Invariants } from './invariants.ts';
 const ROUNDING_MS = 0.001;
 
 /** If a client is waiting, an expired lease must be revoked within this time. */
-const OVERDUE_MS = 1_000;
+const REVOCATION_DELAY_MS_MAX = 1_000;
 /** The interval between checks of a leader's locks. A gap above SAMPLE_GAP_MS_MAX means that the server was paused. */
 const SAMPLE_INTERVAL_MS = 50;
 const SAMPLE_GAP_MS_MAX = 250;
 
 /** A request below this size always fits in one datagram. */
-const SMALL_BYTES = 500;
+const UNFRAGMENTED_BYTES_MAX = 500;
 
 /** Operations that free space or unblock other clients. */
-const FREEING: ReadonlySet<string> = new Set<Operation['type']>([
+const FREEING_OPERATIONS: ReadonlySet<string> = new Set<Operation['type']>([
   ...(['release', 'force-release', 'cancel', 'take-back', 'close-session'] as const),
   ...(['delete-log', 'trim-log', 'kv-delete'] as const),
 ]);
@@ -76,7 +76,7 @@ interface FirstWaiter {
   readonly token: number;
 }
 
-interface Queues {
+interface LockQueues {
   readonly index: number;
   readonly first: ReadonlyMap<string, FirstWaiter>;
 }
@@ -93,31 +93,31 @@ interface LeaderTerm {
   appliedIndex: number;
   readonly entered: Map<number, number>;
   /** By lock: the time since which a responsive client has been waiting for it. */
-  readonly awaited: Map<string, number>;
+  readonly awaitedSinceByLock: Map<string, number>;
   /**
    * By token: the time since which the grant has had ephemeral keys. A client may attach one after its lease has
    * expired.
    */
-  bound: Map<number, number>;
+  ephemeralKeysSince: Map<number, number>;
   /** By token: when the log last contained an unapplied release or expiry. */
   readonly releasePendingAt: Map<number, number>;
 }
 
-type Inside = Server['inside'];
+type ServerState = Server['inside'];
 
 export class ClientGuarantees {
   readonly #events: Events;
   readonly #invariants: Invariants;
   readonly #fail: (problem: string) => void;
   /** By token: the earliest possible time of the lease's start or last renewal. */
-  readonly #leases = new Map<number, number>();
-  #tokens = 0;
+  readonly #leaseStartTimes = new Map<number, number>();
+  #issuedTokenCount = 0;
   /** By server, as of the last check: its applied index, and each lock's first waiter and latest token. */
-  readonly #queues = new Map<string, Queues>();
+  readonly #queues = new Map<string, LockQueues>();
   /** By server, while it serves as leader. */
   readonly #leaderTerms = new Map<string, LeaderTerm>();
   /** When each acquire request last reached a server, keyed by server, session and sequence number. */
-  readonly #waiters = new Map<string, number>();
+  readonly #acquireArrivalTimes = new Map<string, number>();
 
   constructor(events: Events, invariants: Invariants, fail: (problem: string) => void) {
     this.#events = events;
@@ -127,9 +127,9 @@ export class ClientGuarantees {
 
   /** Records the number of fencing tokens that a server has issued so far. */
   recordIssuedTokens(tokens: number): void {
-    while (this.#tokens < tokens) {
-      this.#tokens += 1;
-      this.#leases.set(this.#tokens, this.#events.now);
+    while (this.#issuedTokenCount < tokens) {
+      this.#issuedTokenCount += 1;
+      this.#leaseStartTimes.set(this.#issuedTokenCount, this.#events.now);
     }
   }
 
@@ -141,7 +141,7 @@ export class ClientGuarantees {
     if (timeMs > this.#events.now * (1 + CLOCK_DRIFT_MAX) + 1)
       this.#fail(`${node} has a cluster time of ${timeMs} ms, but only ${this.#events.now} ms have elapsed`);
     const first = new Map<string, FirstWaiter>();
-    for (const lock of Object.keys(GUARDED)) {
+    for (const lock of Object.keys(GUARDED_LOGS)) {
       const [waiter] = machine.waiters(lock);
       if (waiter === undefined) continue;
       const { session, sequence, mode } = waiter;
@@ -166,7 +166,7 @@ export class ClientGuarantees {
   }
 
   /** Checks that a serving leader revokes expired leases that have a responsive waiter or ephemeral keys. */
-  checkExpiry(node: string, inside: Inside): void {
+  checkExpiry(node: string, inside: ServerState): void {
     const { raft, machine, appliedIndex } = inside;
     const { now } = this.#events;
     const previous = this.#leaderTerms.get(node);
@@ -184,31 +184,34 @@ export class ClientGuarantees {
           sampledAt: now,
           appliedIndex,
           entered: new Map(),
-          awaited: new Map(),
-          bound: new Map(),
+          awaitedSinceByLock: new Map(),
+          ephemeralKeysSince: new Map(),
           releasePendingAt: new Map(),
         };
     leaderTerm.sampledAt = now;
     recordReentries(leaderTerm, inside);
     this.#leaderTerms.set(node, leaderTerm);
-    leaderTerm.bound = new Map(
-      Array.from(machine.kv.ephemeralKeyTokens(), (token) => [token, leaderTerm.bound.get(token) ?? now]),
+    leaderTerm.ephemeralKeysSince = new Map(
+      Array.from(machine.kv.ephemeralKeyTokens(), (token) => [
+        token,
+        leaderTerm.ephemeralKeysSince.get(token) ?? now,
+      ]),
     );
-    for (const [token, boundSince] of leaderTerm.bound) {
+    for (const [token, boundSince] of leaderTerm.ephemeralKeysSince) {
       if (this.#isOverdue(leaderTerm, inside, token, boundSince))
         this.#fail(`${node} has not deleted the keys of token ${token}, whose lease has expired`);
     }
-    for (const lock of Object.keys(GUARDED)) {
+    for (const lock of Object.keys(GUARDED_LOGS)) {
       const isAwaited = [...machine.waiters(lock)].some(
         ({ session, sequence, resendMs }) =>
-          now - (this.#waiters.get(`${node} ${session} ${sequence}`) ?? 0) < 2 * resendMs,
+          now - (this.#acquireArrivalTimes.get(`${node} ${session} ${sequence}`) ?? 0) < 2 * resendMs,
       );
       if (!isAwaited) {
-        leaderTerm.awaited.delete(lock);
+        leaderTerm.awaitedSinceByLock.delete(lock);
         continue;
       }
-      const awaitedSince = leaderTerm.awaited.get(lock) ?? now;
-      leaderTerm.awaited.set(lock, awaitedSince);
+      const awaitedSince = leaderTerm.awaitedSinceByLock.get(lock) ?? now;
+      leaderTerm.awaitedSinceByLock.set(lock, awaitedSince);
       for (const { token } of machine.grants(lock)) {
         if (this.#isOverdue(leaderTerm, inside, token, awaitedSince))
           this.#fail(
@@ -219,19 +222,22 @@ export class ClientGuarantees {
   }
 
   /** Whether the leader should have revoked a grant by now, given a reason to do so since `wantedSince`. */
-  #isOverdue(leaderTerm: LeaderTerm, inside: Inside, token: number, wantedSince: number): boolean {
+  #isOverdue(leaderTerm: LeaderTerm, inside: ServerState, token: number, wantedSince: number): boolean {
     const { now } = this.#events;
     const grant = inside.machine.grant(token);
     const startedAt = Math.max(
       leaderTerm.since,
-      this.#leases.get(token) ?? 0,
+      this.#leaseStartTimes.get(token) ?? 0,
       leaderTerm.entered.get(token) ?? 0,
     );
     const expiresAt = startedAt + (grant?.ttlMs ?? 0) * (1 + 2 * CLOCK_DRIFT_MAX);
     if (now < expiresAt) return false;
     // The leader first applies a release that is in its log, even if the holder acquired the lock twice.
-    if (endInLog(inside, token, 1) !== null) leaderTerm.releasePendingAt.set(token, now);
-    return now - Math.max(expiresAt, wantedSince, leaderTerm.releasePendingAt.get(token) ?? 0) >= OVERDUE_MS;
+    if (findEndingEntry(inside, token, 1) !== null) leaderTerm.releasePendingAt.set(token, now);
+    return (
+      now - Math.max(expiresAt, wantedSince, leaderTerm.releasePendingAt.get(token) ?? 0) >=
+      REVOCATION_DELAY_MS_MAX
+    );
   }
 
   /** Checks a client's assumption that it holds a lock until `deadline`, on its own clock. */
@@ -240,7 +246,7 @@ export class ClientGuarantees {
     clock: DriftingClock,
   ): void {
     const countedFrom = clock.toWorld(deadline - ttlMs * (1 - CLOCK_DRIFT_MAX));
-    const startedAt = this.#leases.get(token) ?? 0;
+    const startedAt = this.#leaseStartTimes.get(token) ?? 0;
     if (countedFrom <= startedAt + ROUNDING_MS) return;
     this.#fail(
       `the holder of token ${token} counts its deadline from ${countedFrom.toFixed(3)}, after its lease began at ${startedAt.toFixed(3)}`,
@@ -258,11 +264,11 @@ export class ClientGuarantees {
     raft.ready = (now) => {
       const result = ready(now);
       for (const { id, index } of result.confirmed) {
-        const needed = observed.get(id) ?? 0;
+        const requiredIndex = observed.get(id) ?? 0;
         observed.delete(id);
-        if (index < needed)
+        if (index < requiredIndex)
           this.#fail(
-            `${node} confirms a read at entry ${index}, but ${needed} was committed when the read was requested`,
+            `${node} confirms a read at entry ${index}, but ${requiredIndex} was committed when the read was requested`,
           );
       }
       return result;
@@ -273,7 +279,10 @@ export class ClientGuarantees {
   watchResponses(
     node: string,
     endpoint: Endpoint,
-    { inside, servers }: { readonly inside: () => Inside | null; readonly servers: () => readonly Inside[] },
+    {
+      inside,
+      servers,
+    }: { readonly inside: () => ServerState | null; readonly servers: () => readonly ServerState[] },
   ): void {
     const onMessage = endpoint.onMessage.bind(endpoint);
     const reply = endpoint.reply.bind(endpoint);
@@ -285,7 +294,7 @@ export class ClientGuarantees {
         if (request?.ok === true) {
           const { request: id, attempt, session, sequence, body } = request.value;
           const token = body.type === 'renew' ? body.token : null;
-          const number = `${session} ${sequence}`;
+          const requestKey = `${session} ${sequence}`;
           const observed = {
             session,
             sequence,
@@ -294,17 +303,17 @@ export class ClientGuarantees {
             term: this.#invariants.latestTerm,
             forbiddenReasons: forbiddenReasonsFor(body),
             change: membershipChange(body),
-            committed: firstTransmissions.get(number)?.committed ?? this.#invariants.committed,
+            committed: firstTransmissions.get(requestKey)?.committed ?? this.#invariants.committed,
           };
-          if (observed.change !== null && sequence > 0) firstTransmissions.set(number, observed);
+          if (observed.change !== null && sequence > 0) firstTransmissions.set(requestKey, observed);
           const transmission = `${from.boot} ${id} ${attempt}`;
           // A large request may legitimately be delivered twice, because it can be reassembled from fragments of two
           // messages.
-          if (requests.has(transmission) && message.length < SMALL_BYTES)
+          if (requests.has(transmission) && message.length < UNFRAGMENTED_BYTES_MAX)
             this.#fail(`${node} accepts a replay of attempt ${attempt} of a request`);
           requests.set(transmission, observed);
           if (body.type === 'operation' && body.operation.type === 'acquire')
-            this.#waiters.set(`${node} ${session} ${sequence}`, this.#events.now);
+            this.#acquireArrivalTimes.set(`${node} ${session} ${sequence}`, this.#events.now);
         }
         handler(from, message);
       });
@@ -314,15 +323,15 @@ export class ClientGuarantees {
         const { request: id, attempt, body } = response.value;
         if (body.type === 'renewed') {
           const renewal = requests.get(`${to.boot} ${id} ${body.confirmedAttempt}`);
-          if (renewal !== undefined) this.#renewed(node, inside(), renewal);
+          if (renewal !== undefined) this.#checkRenewal(node, inside(), renewal);
         } else if (body.type === 'leased') {
           const renewal = requests.get(`${to.boot} ${id} ${body.confirmedAttempt}`);
           if (renewal !== undefined && body.token > 0)
-            this.#renewed(node, inside(), { ...renewal, token: body.token });
+            this.#checkRenewal(node, inside(), { ...renewal, token: body.token });
         } else if (body.type === 'changed' || (body.type === 'answer' && body.answer.code === 0)) {
-          this.#changed(node, inside(), requests.get(`${to.boot} ${id} ${attempt}`));
+          this.#checkMembershipChange(node, inside(), requests.get(`${to.boot} ${id} ${attempt}`));
         } else if (body.type === 'ack') {
-          this.#inFlight(node, inside(), requests.get(`${to.boot} ${id} ${attempt}`));
+          this.#checkInProgress(node, inside(), requests.get(`${to.boot} ${id} ${attempt}`));
         } else if (body.type === 'refused') {
           const observed = requests.get(`${to.boot} ${id} ${attempt}`);
           if (observed?.forbiddenReasons.includes(body.reason) === true)
@@ -338,20 +347,20 @@ export class ClientGuarantees {
     };
   }
 
-  #renewed(node: string, inside: Inside | null, renewal: ObservedRequest): void {
+  #checkRenewal(node: string, inside: ServerState | null, renewal: ObservedRequest): void {
     const token = renewal.token as number;
-    this.#leases.set(token, this.#events.now);
+    this.#leaseStartTimes.set(token, this.#events.now);
     if (inside === null) return;
     const { term } = inside.raft;
     if (renewal.term > term)
       this.#fail(
         `${node} renews token ${token} in term ${term}, but term ${renewal.term} had a leader when the request arrived`,
       );
-    const end = endInLog(inside, token);
+    const end = findEndingEntry(inside, token);
     if (end !== null) this.#fail(`${node} renews token ${token}, but entry ${end} of its log ends it`);
   }
 
-  #inFlight(node: string, inside: Inside | null, observed: ObservedRequest | undefined): void {
+  #checkInProgress(node: string, inside: ServerState | null, observed: ObservedRequest | undefined): void {
     if (inside === null || observed === undefined || observed.sequence === 0) return;
     const { session, sequence, slot } = observed;
     const { raft, machine, appliedIndex } = inside;
@@ -368,20 +377,27 @@ export class ClientGuarantees {
       );
   }
 
-  #changed(node: string, inside: Inside | null, observed: ObservedRequest | undefined): void {
+  #checkMembershipChange(
+    node: string,
+    inside: ServerState | null,
+    observed: ObservedRequest | undefined,
+  ): void {
     if (inside === null || observed === undefined || observed.change === null) return;
     const { change, committed } = observed;
     if (this.#invariants.wasCommitted(change, committed)) return;
     // The server may have committed the change during this event, before the invariant checker has seen it.
     const { log, commitIndex } = inside.raft;
     if ((findMember(log.configurationAt(commitIndex), change.node) !== null) === change.isMember) return;
-    const what = `${change.isMember ? 'a' : 'no'} member now`;
-    this.#fail(`${node} reports that ${change.node} is ${what}, but that change is not committed`);
+    const membershipText = `${change.isMember ? 'a' : 'no'} member now`;
+    this.#fail(`${node} reports that ${change.node} is ${membershipText}, but that change is not committed`);
   }
 }
 
 /** Scans the log for re-entries, because the matching release may already have been applied. */
-function recordReentries(leaderTerm: LeaderTerm, { raft: { log }, machine, appliedIndex }: Inside): void {
+function recordReentries(
+  leaderTerm: LeaderTerm,
+  { raft: { log }, machine, appliedIndex }: ServerState,
+): void {
   const first = Math.max(leaderTerm.appliedIndex, log.snapshotIndex) + 1;
   leaderTerm.appliedIndex = appliedIndex;
   for (const { type, data } of log.slice(first, Math.max(first, appliedIndex + 1))) {
@@ -405,14 +421,18 @@ function membershipChange(body: RequestBody): ObservedRequest['change'] {
 function forbiddenReasonsFor(body: RequestBody): readonly Reason[] {
   if ('stale' in body && body.stale) return ['not-leader', 'no-leader'];
   if (body.type !== 'operation') return [];
-  return FREEING.has(body.operation.type) ? ['disk-full'] : [];
+  return FREEING_OPERATIONS.has(body.operation.type) ? ['disk-full'] : [];
 }
 
 /**
  * Returns the index of the unapplied entry that is certain to end a grant, or null. `entered` overrides the number of
  * releases required, which defaults to the grant's depth.
  */
-function endInLog({ raft, machine, appliedIndex }: Inside, token: number, entered?: number): number | null {
+function findEndingEntry(
+  { raft, machine, appliedIndex }: ServerState,
+  token: number,
+  entered?: number,
+): number | null {
   const { log } = raft;
   const grant = machine.grant(token);
   let depth = entered ?? grant?.depth ?? 1;

@@ -6,7 +6,7 @@
 import type { Reason } from '../../core/base/codes.ts';
 import type { Server } from '../../core/server/server.ts';
 
-type Inside = Server['inside'];
+type ServerState = Server['inside'];
 
 interface ObservedRequest {
   readonly session: number;
@@ -20,22 +20,22 @@ interface ObservedRequest {
 export function checkRejection(
   { session, sequence, slot, token }: ObservedRequest,
   reason: Reason,
-  { inside, servers }: { readonly inside: Inside | null; readonly servers: readonly Inside[] },
+  { inside, servers }: { readonly inside: ServerState | null; readonly servers: readonly ServerState[] },
 ): string | null {
   if (session === 0) return null;
   const appliedIndex = inside?.appliedIndex ?? 0;
-  const others = servers.filter((server) => server.appliedIndex > appliedIndex);
+  const serversAhead = servers.filter((server) => server.appliedIndex > appliedIndex);
   if (reason === 'session-unknown' || reason === 'token-not-current') {
-    const isAlive = others.some(
+    const isAlive = serversAhead.some(
       ({ machine }) =>
         machine.hasSession(session) && (token === null || machine.grant(token)?.session === session),
     );
-    const what = token === null ? `session ${session}` : `token ${token} of session ${session}`;
-    const problem = `reports ${what} as ended at entry ${appliedIndex}, but a server with a higher applied index still has it`;
+    const subject = token === null ? `session ${session}` : `token ${token} of session ${session}`;
+    const problem = `reports ${subject} as ended at entry ${appliedIndex}, but a server with a higher applied index still has it`;
     return isAlive ? problem : null;
   }
   if (reason !== 'above-window') return null;
-  for (const { machine } of others) {
+  for (const { machine } of serversAhead) {
     const { type } = machine.requestState(session, sequence, 0, slot);
     if (type === 'unseen' || type === 'answered')
       return `rejects request ${sequence} of session ${session}, which is ${type} on a server with a higher applied index`;

@@ -27,20 +27,20 @@ import type { NewSnapshot, Recovered } from '../../core/storage/interface.ts';
  * The maximum duration of a learner's last catch-up round (Raft dissertation §4.2.1): the longest election timeout,
  * plus a margin for clock drift.
  */
-const ROUND_MS_MAX = ELECTION_TIMEOUT_CEILING_MS * 1.1;
+const CATCH_UP_ROUND_MS_MAX = ELECTION_TIMEOUT_CEILING_MS * 1.1;
 
 /** The state of one server incarnation at the last check. */
-interface View {
+interface LastObservedState {
   raft: Raft | null;
   term: number;
   commitIndex: number;
   lastIndex: number;
   lastTerm: number;
-  ledTerm: number;
+  lastTermAsLeader: number;
   /** The terms of the log's entries, by index. */
   terms: number[];
   /** The history of the log's last index, with the time of each change. */
-  lengths: { readonly at: number; readonly lastIndex: number }[];
+  lastIndexHistory: { readonly at: number; readonly lastIndex: number }[];
 }
 
 /** The state that a server has reported to its peers as durable. */
@@ -58,7 +58,7 @@ interface Change {
 }
 
 /** The state that is definitely on disk: what the server recovered at startup, plus all writes synced since. */
-interface Durable {
+interface DurableState {
   hardState: HardState;
   readonly terms: number[];
   /** A snapshot covers all entries up to this one. */
@@ -66,18 +66,18 @@ interface Durable {
   readonly writes: (Change & { readonly write: number })[];
 }
 
-interface Committed {
+interface CommittedEntry {
   readonly term: number;
   /** The earliest term in which any server considered the entry committed. */
-  readonly byTerm: number;
+  readonly committedByTerm: number;
 }
 
 export class Invariants {
   readonly #fail: (problem: string) => void;
-  readonly #views = new Map<string, View>();
+  readonly #views = new Map<string, LastObservedState>();
   readonly #reported = new Map<string, ReportedState>();
   /** Each disk's durable state, by storage id. */
-  readonly #disks = new Map<string, Durable>();
+  readonly #disks = new Map<string, DurableState>();
   /** The last log position that each candidate advertised, by term and node. */
   readonly #candidates = new Map<string, { readonly lastIndex: number; readonly lastTerm: number }>();
   /** The leader of each term. */
@@ -85,7 +85,7 @@ export class Invariants {
   #latestTerm = 0;
   /** By term and index: a checksum of the entry, together with the term of the entry before it. */
   readonly #entries = new Map<string, number>();
-  readonly #committed: (Committed | undefined)[] = [];
+  readonly #committed: (CommittedEntry | undefined)[] = [];
   /** The committed configurations, in order. */
   readonly #configurations: { readonly index: number; readonly data: Uint8Array }[] = [];
 
@@ -196,14 +196,14 @@ export class Invariants {
       this.#fail(`${from.node} sends a message in term ${term}, but its disk has term ${stored.term}`);
     if (body.type === 'vote') {
       this.#candidates.set(`${term} ${from.node}`, body);
-      this.#voted(message, from.node, stored);
+      this.#recordVote(message, from.node, stored);
     } else if (body.type === 'vote-reply' && body.granted) {
-      this.#voted(message, to, stored);
+      this.#recordVote(message, to, stored);
       this.#checkVote(raft, message);
-    } else if (body.type === 'append-reply') this.#acknowledged(raft, message, body.durableIndex);
+    } else if (body.type === 'append-reply') this.#recordAcknowledgement(raft, message, body.durableIndex);
   }
 
-  #voted({ from, term }: RaftMessage, candidate: string, stored: HardState | undefined): void {
+  #recordVote({ from, term }: RaftMessage, candidate: string, stored: HardState | undefined): void {
     const { votes } = this.#reportedState(from.storageId);
     const previous = votes.get(term);
     if (previous !== undefined && previous !== candidate)
@@ -225,7 +225,7 @@ export class Invariants {
     );
   }
 
-  #acknowledged(raft: Raft, { from, term }: RaftMessage, index: number): void {
+  #recordAcknowledgement(raft: Raft, { from, term }: RaftMessage, index: number): void {
     const reported = this.#reportedState(from.storageId);
     // A reply from an earlier term may refer to entries that have since been overwritten.
     if (raft.term !== term || index <= reported.ackedIndex) return;
@@ -237,7 +237,16 @@ export class Invariants {
   check(node: string, raft: Raft, now: number): void {
     let view = this.#views.get(node);
     if (view === undefined || view.raft !== raft) {
-      view = { raft, term: 0, commitIndex: 0, lastIndex: 0, lastTerm: 0, ledTerm: 0, terms: [], lengths: [] };
+      view = {
+        raft,
+        term: 0,
+        commitIndex: 0,
+        lastIndex: 0,
+        lastTerm: 0,
+        lastTermAsLeader: 0,
+        terms: [],
+        lastIndexHistory: [],
+      };
       this.#views.set(node, view);
     }
     const { term, commitIndex, log } = raft;
@@ -247,24 +256,24 @@ export class Invariants {
     }
     if (log.lastIndex !== view.lastIndex || log.lastTerm !== view.lastTerm) {
       this.#checkLog(node, raft, view, now);
-      view.lengths.push({ at: now, lastIndex: log.lastIndex });
+      view.lastIndexHistory.push({ at: now, lastIndex: log.lastIndex });
     }
     if (commitIndex !== view.commitIndex) this.#checkCommit(node, raft, view);
     const { durableIndex } = raft;
     if (
       durableIndex > log.snapshotIndex &&
-      !this.#holds(raft.self.storageId, durableIndex, log.term(durableIndex))
+      !this.#isOnDisk(raft.self.storageId, durableIndex, log.term(durableIndex))
     )
       this.#fail(
         `${node} considers entry ${durableIndex} of term ${log.term(durableIndex)} durable, but it is not on disk`,
       );
-    if (raft.role === 'leader' && view.ledTerm !== term) {
-      view.ledTerm = term;
+    if (raft.role === 'leader' && view.lastTermAsLeader !== term) {
+      view.lastTermAsLeader = term;
       this.#checkLeader(node, raft);
     }
   }
 
-  #checkLog(node: string, raft: Raft, view: View, now: number): void {
+  #checkLog(node: string, raft: Raft, view: LastObservedState, now: number): void {
     const { log, self } = raft;
     let index = log.lastIndex;
     for (; index > log.snapshotIndex; index--) {
@@ -277,13 +286,13 @@ export class Invariants {
           node,
           raft,
           index,
-          view.lengths.findLast(({ at }) => at < now - ROUND_MS_MAX),
+          view.lastIndexHistory.findLast(({ at }) => at < now - CATCH_UP_ROUND_MS_MAX),
         );
       const key = `${term}/${index}`;
-      const content = crc32c(entry?.data ?? new Uint8Array()) * 64 + ((log.term(index - 1) ?? 0) % 64);
+      const checksum = crc32c(entry?.data ?? new Uint8Array()) * 64 + ((log.term(index - 1) ?? 0) % 64);
       const previous = this.#entries.get(key);
-      if (previous === undefined) this.#entries.set(key, content);
-      else if (previous !== content)
+      if (previous === undefined) this.#entries.set(key, checksum);
+      else if (previous !== checksum)
         this.#fail(`entry ${index} of term ${term} differs between ${node} and another server`);
     }
     const { configurationIndex: at } = log;
@@ -309,10 +318,10 @@ export class Invariants {
     if (commitIndex >= index) return;
     if (log.term(commitIndex) !== term)
       this.#fail(`${node} changes the members before an entry of its term ${term} is committed`);
-    const between = log.slice(commitIndex + 1, index).find((entry) => entry.type === 'configuration');
-    if (between !== undefined)
+    const pendingChange = log.slice(commitIndex + 1, index).find((entry) => entry.type === 'configuration');
+    if (pendingChange !== undefined)
       this.#fail(
-        `${node} proposes a membership change at entry ${index} while entry ${between.index} is uncommitted`,
+        `${node} proposes a membership change at entry ${index} while entry ${pendingChange.index} is uncommitted`,
       );
     const before = log.configurationAt(index - 1);
     for (const { node: member, storageId } of votersOf(log.configurationAt(index))) {
@@ -320,14 +329,18 @@ export class Invariants {
       const disk = raft.progress(member)?.disk;
       if (isPromoted && (disk?.roomy === false || (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS))
         this.#fail(`${node} promotes ${member}, which reports a full or stalled disk`);
-      const needed = Math.min(earlier?.lastIndex ?? 0, commitIndex);
-      if (!isPromoted || needed <= log.snapshotIndex || this.#holds(storageId, needed, log.term(needed)))
+      const requiredIndex = Math.min(earlier?.lastIndex ?? 0, commitIndex);
+      if (
+        !isPromoted ||
+        requiredIndex <= log.snapshotIndex ||
+        this.#isOnDisk(storageId, requiredIndex, log.term(requiredIndex))
+      )
         continue;
-      this.#fail(`${node} promotes ${member}, which has not caught up to entry ${needed}`);
+      this.#fail(`${node} promotes ${member}, which has not caught up to entry ${requiredIndex}`);
     }
   }
 
-  #holds(storageId: string, index: number, term: number | null): boolean {
+  #isOnDisk(storageId: string, index: number, term: number | null): boolean {
     const disk = this.#disks.get(storageId);
     return disk !== undefined && (disk.snapshotIndex >= index || disk.terms[index] === term);
   }
@@ -343,21 +356,21 @@ export class Invariants {
     // was committed, so a majority of the previous configuration also suffices.
     const hasQuorum = [log.configuration, log.configurationAt(commitIndex)].some((configuration) => {
       const voters = votersOf(configuration);
-      const holding = voters.filter(({ storageId }) => this.#holds(storageId, commitIndex, term));
-      return holding.length >= majority(voters.length);
+      const replicas = voters.filter(({ storageId }) => this.#isOnDisk(storageId, commitIndex, term));
+      return replicas.length >= majority(voters.length);
     });
     if (!hasQuorum)
       this.#fail(`${node} commits entry ${commitIndex}, which no majority of the voters has on disk`);
   }
 
   /** Records an entry that is committed for the first time. */
-  #recordCommitted({ log, term: byTerm }: Raft, index: number, term: number): void {
-    this.#committed[index] = { term, byTerm };
+  #recordCommitted({ log, term: committedByTerm }: Raft, index: number, term: number): void {
+    this.#committed[index] = { term, committedByTerm };
     const [entry] = index > log.snapshotIndex ? log.slice(index, index + 1) : [];
     if (entry?.type === 'configuration') this.#configurations.push({ index, data: entry.data });
   }
 
-  #checkCommit(node: string, raft: Raft, view: View): void {
+  #checkCommit(node: string, raft: Raft, view: LastObservedState): void {
     const { commitIndex, log, term } = raft;
     if (commitIndex < view.commitIndex)
       this.#fail(`${node} had committed up to ${view.commitIndex}, now ${commitIndex}`);
@@ -371,7 +384,8 @@ export class Invariants {
         this.#fail(
           `entry ${index} is committed with term ${previous.term}, but with term ${entryTerm} on ${node}`,
         );
-      else if (term < previous.byTerm) this.#committed[index] = { term: entryTerm, byTerm: term };
+      else if (term < previous.committedByTerm)
+        this.#committed[index] = { term: entryTerm, committedByTerm: term };
     }
     // The leader may have learned from another server that an entry of an older term is committed, without counting
     // replicas.
@@ -395,9 +409,10 @@ export class Invariants {
     this.#latestTerm = Math.max(this.#latestTerm, term);
     for (let index = log.snapshotIndex + 1; index < this.#committed.length; index++) {
       const committed = this.#committed[index];
-      if (committed === undefined || committed.byTerm >= term || log.term(index) === committed.term) continue;
+      if (committed === undefined || committed.committedByTerm >= term || log.term(index) === committed.term)
+        continue;
       this.#fail(
-        `${node} leads term ${term} without entry ${index}, committed in term ${committed.byTerm} or before`,
+        `${node} leads term ${term} without entry ${index}, committed in term ${committed.committedByTerm} or before`,
       );
       return;
     }

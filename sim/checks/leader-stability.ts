@@ -42,7 +42,7 @@ export class LeaderStability {
   #watchMessages(node: string, raft: Raft): void {
     const step = raft.step.bind(raft);
     const ready = raft.ready.bind(raft);
-    const contact = { term: 0, at: Number.NEGATIVE_INFINITY, over: 0 };
+    const contact = { term: 0, at: Number.NEGATIVE_INFINITY, endedTransfer: 0 };
     /**
      * For each pre-vote request, in order: whether the server had a live leader when it arrived. Every request gets a
      * reply.
@@ -51,25 +51,28 @@ export class LeaderStability {
     raft.step = (message, now) => {
       const { body, from } = message;
       const { term } = raft;
-      const follows = contact.term === term && now - contact.at < ELECTION_TIMEOUT_FLOOR_MS;
-      const hasLeader = follows || raft.role === 'leader';
+      const hasRecentContact = contact.term === term && now - contact.at < ELECTION_TIMEOUT_FLOOR_MS;
+      const hasLeader = hasRecentContact || raft.role === 'leader';
       if (body.type === 'pre-vote') hadLeader.push(hasLeader);
       step(message, now);
       if (
         body.type === 'vote' &&
         hasLeader &&
         raft.term > term &&
-        body.transfer <= (follows ? contact.over : 0)
+        body.transfer <= (hasRecentContact ? contact.endedTransfer : 0)
       )
         this.#fail(
           `${node} lets ${from.node} depose the leader of term ${term}, despite recent contact with it`,
         );
       if ((body.type !== 'append' && body.type !== 'heartbeat') || message.term !== raft.term) return;
-      if (contact.term !== raft.term) contact.over = 0;
+      if (contact.term !== raft.term) contact.endedTransfer = 0;
       contact.term = raft.term;
       contact.at = now;
       if (body.type === 'heartbeat')
-        contact.over = Math.max(contact.over, this.#endedTransfers.get(`${raft.term} ${body.round}`) ?? 0);
+        contact.endedTransfer = Math.max(
+          contact.endedTransfer,
+          this.#endedTransfers.get(`${raft.term} ${body.round}`) ?? 0,
+        );
     };
     raft.ready = (now) => {
       const result = ready(now);

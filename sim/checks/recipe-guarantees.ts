@@ -22,24 +22,24 @@ const OBSERVER_LAG_MS_MAX = 2_020;
 export const counterKey = (offset: number): string => `consumed/${offset}`;
 
 /** A lock, and the number of times that its machine had been suspended before it was requested. */
-export interface Holding {
+export interface HeldLock {
   readonly lock: LockHandle;
   readonly life: Life;
   readonly sleeps: number;
 }
 
-const isValid = ({ lock, life, sleeps }: Holding): boolean =>
+const isValid = ({ lock, life, sleeps }: HeldLock): boolean =>
   !life.dead && life.sleeps.length === sleeps && lock.held;
 
 export class RecipeGuarantees {
   readonly #events: Events;
   readonly #fail: (problem: string) => void;
-  readonly #holdings: Holding[] = [];
+  readonly #heldLocks: HeldLock[] = [];
   readonly #observers = new Map<Life, { readonly state: ElectionState; readonly token: number }>();
   readonly #attempts = new Map<string, number>();
-  readonly #succeeded = new Set<string>();
-  #leaders = 0;
-  #appended = 0;
+  readonly #succeededPeriods = new Set<string>();
+  #leaderCount = 0;
+  #appendedCount = 0;
 
   constructor(events: Events, fail: (problem: string) => void) {
     this.#events = events;
@@ -47,24 +47,24 @@ export class RecipeGuarantees {
   }
 
   /** Called when a process starts to act as the leader, the consumer or the job. */
-  onActive(role: string, holding: Holding): void {
-    const { lock } = holding;
-    if (!isValid(holding) || this.#holdings.some((other) => other.lock === lock)) return;
-    const rival = this.#holdings.find((other) => other.lock.name === lock.name && isValid(other));
+  onActive(role: string, heldLock: HeldLock): void {
+    const { lock } = heldLock;
+    if (!isValid(heldLock) || this.#heldLocks.some((other) => other.lock === lock)) return;
+    const rival = this.#heldLocks.find((other) => other.lock.name === lock.name && isValid(other));
     if (rival !== undefined)
       this.#fail(`two ${role} at once, with tokens ${rival.lock.token} and ${lock.token}`);
-    this.#holdings.push(holding);
+    this.#heldLocks.push(heldLock);
   }
 
-  onElected(holding: Holding): void {
-    this.#leaders += 1;
-    this.onActive('leaders', holding);
+  onElected(heldLock: HeldLock): void {
+    this.#leaderCount += 1;
+    this.onActive('leaders', heldLock);
     this.#events.after(OBSERVER_LAG_MS_MAX, null, () => {
       for (const [life, { state }] of this.#observers) {
         if (life.dead || life.paused || life.sleeps.length > 0 || state.type !== 'leader') continue;
-        if (state.leader.token < holding.lock.token)
+        if (state.leader.token < heldLock.lock.token)
           this.#fail(
-            `${life.name} still reports leader ${state.leader.token}, long after ${holding.lock.token} won`,
+            `${life.name} still reports leader ${state.leader.token}, long after ${heldLock.lock.token} won`,
           );
       }
     });
@@ -77,9 +77,9 @@ export class RecipeGuarantees {
     this.#observers.set(life, { state, token });
   }
 
-  onJobStarted(period: string, holding: Holding): void {
-    this.onActive('runs of the job', holding);
-    if (this.#succeeded.has(period) && isValid(holding))
+  onJobStarted(period: string, heldLock: HeldLock): void {
+    this.onActive('runs of the job', heldLock);
+    if (this.#succeededPeriods.has(period) && isValid(heldLock))
       this.#fail(`the job runs after its success in ${period}`);
     const attempts = (this.#attempts.get(period) ?? 0) + 1;
     this.#attempts.set(period, attempts);
@@ -88,27 +88,27 @@ export class RecipeGuarantees {
 
   onJobSucceeded(period: string): void {
     if (!this.#attempts.has(period)) this.#fail(`the job has succeeded in ${period} without a run`);
-    this.#succeeded.add(period);
+    this.#succeededPeriods.add(period);
   }
 
   onAppended(offset: number): void {
-    this.#appended = Math.max(this.#appended, offset + 1);
+    this.#appendedCount = Math.max(this.#appendedCount, offset + 1);
   }
 
   /** Checks the final state, after every process has consumed the log to its end. */
   checkFinalState({ kv }: Machine): void {
     const entry = kv.get(`${CONSUMERS_PREFIX}${LOG}@${CONSUMER}`);
     const position = parseCursor((entry && parsePosition(entry))?.cursor ?? '').offset;
-    if (position < this.#appended)
-      this.#fail(`the consumer stopped at ${position} of ${this.#appended} records`);
+    if (position < this.#appendedCount)
+      this.#fail(`the consumer stopped at ${position} of ${this.#appendedCount} records`);
     for (let offset = 0; offset <= position; offset++) {
       const commits = Number(kv.get(counterKey(offset))?.value ?? 0);
       if (commits !== (offset < position ? 1 : 0))
         this.#fail(`record ${offset} was committed ${commits} times`);
     }
-    if (this.#leaders === 0 || position === 0 || this.#attempts.size === 0)
+    if (this.#leaderCount === 0 || position === 0 || this.#attempts.size === 0)
       this.#fail(
-        `too little progress: ${this.#leaders} leaders, ${position} records, ${this.#attempts.size} periods`,
+        `too little progress: ${this.#leaderCount} leaders, ${position} records, ${this.#attempts.size} periods`,
       );
   }
 }

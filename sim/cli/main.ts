@@ -48,25 +48,25 @@ interface Plan {
   readonly faults: readonly number[] | null;
   readonly releasesOnly: boolean;
   readonly isApi: boolean;
-  readonly shrinks: boolean;
-  readonly logs: boolean;
+  readonly shouldShrink: boolean;
+  readonly shouldLog: boolean;
 }
 
 async function* runSeeds(plan: Plan): AsyncGenerator<SeedReport> {
-  const { first, count, step, untilMs, faults, releasesOnly, shrinks, logs } = plan;
+  const { first, count, step, untilMs, faults, releasesOnly, shouldShrink, shouldLog } = plan;
   const log = (line: string): void => {
-    if (logs) process.stderr.write(`${line}\n`);
+    if (shouldLog) process.stderr.write(`${line}\n`);
   };
   for (let number = 0; number < count && performance.now() < untilMs; number += step) {
     const seed = first + number;
     if (plan.isApi) {
-      yield toApiReport(await runApiSeed(seed, logs ? { log } : {}));
+      yield toApiReport(await runApiSeed(seed, shouldLog ? { log } : {}));
       continue;
     }
     const run = await runSeed(seed, { faults, releasesOnly, log });
     if (run.failure === null) yield toReport(run, null);
     else if (releasesOnly) yield toReport(run, `${replayCommand(seed, null)} --releases`);
-    else if (!shrinks || faults !== null) yield toReport(run, replayCommand(seed, faults));
+    else if (!shouldShrink || faults !== null) yield toReport(run, replayCommand(seed, faults));
     else {
       const shrunk = await shrink(run, (subset) => runSeed(seed, { faults: subset }));
       yield toReport(shrunk.run, replayCommand(seed, shrunk.faults));
@@ -150,13 +150,13 @@ async function main(): Promise<number> {
       : values.faults === 'none'
         ? []
         : values.faults.split(',').map((each) => parseInteger(each, 'faults'));
-  const shrinks = values['no-shrink'] !== true;
+  const shouldShrink = values['no-shrink'] !== true;
   const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
-  const logs = values.log === true;
+  const shouldLog = values.log === true;
   const releasesOnly = values.releases === true;
   const isApi = values.api === true;
   const summary = new Summary({ hasMinimums: !releasesOnly && !isApi });
-  const show = (report: SeedReport): void => {
+  const printReport = (report: SeedReport): void => {
     summary.add(report);
     if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
     else if (report.failure !== null)
@@ -166,17 +166,19 @@ async function main(): Promise<number> {
     else if (count === 1) process.stdout.write(`${details(report)}\n`);
   };
   const drain = async (reports: AsyncIterable<SeedReport>): Promise<void> => {
-    for await (const report of reports) show(report);
+    for await (const report of reports) printReport(report);
   };
   const step = values.step === undefined ? 1 : parseInteger(values.step, 'step');
   if (jobs === 1)
-    await drain(runSeeds({ first, count, step, untilMs, faults, releasesOnly, isApi, shrinks, logs }));
+    await drain(
+      runSeeds({ first, count, step, untilMs, faults, releasesOnly, isApi, shouldShrink, shouldLog }),
+    );
   else {
-    const shared = [
+    const sharedArgs = [
       '--json',
       '--step',
       String(jobs),
-      ...(shrinks ? [] : ['--no-shrink']),
+      ...(shouldShrink ? [] : ['--no-shrink']),
       ...(values.for === undefined ? [] : ['--for', values.for]),
       ...(releasesOnly ? ['--releases'] : []),
       ...(isApi ? ['--api'] : []),
@@ -184,7 +186,7 @@ async function main(): Promise<number> {
     await Promise.all(
       Array.from({ length: jobs }, (_, job) => {
         const seeds = count === Number.POSITIVE_INFINITY ? [] : ['--seeds', String(count - job)];
-        return drain(runInChild([...shared, ...seeds, '--seed', String(first + job)]));
+        return drain(runInChild([...sharedArgs, ...seeds, '--seed', String(first + job)]));
       }),
     );
   }

@@ -49,8 +49,8 @@ export class Summary {
   #entries = 0;
   #entriesMin = Number.POSITIVE_INFINITY;
   #operations = 0;
-  #inconclusive = 0;
-  #kindsMin = Number.POSITIVE_INFINITY;
+  #inconclusiveCount = 0;
+  #faultKindsMin = Number.POSITIVE_INFINITY;
   readonly #faults = new Map<string, number>();
 
   readonly #hasMinimums: boolean;
@@ -69,12 +69,12 @@ export class Summary {
       this.failures += 1;
       return;
     }
-    if (report.verdict !== 'linearizable') this.#inconclusive += 1;
+    if (report.verdict !== 'linearizable') this.#inconclusiveCount += 1;
     this.#leaders += leaders;
     this.#entries += entries;
     this.#leadersMin = Math.min(this.#leadersMin, leaders);
     this.#entriesMin = Math.min(this.#entriesMin, entries);
-    this.#kindsMin = Math.min(this.#kindsMin, Object.keys(faults).length);
+    this.#faultKindsMin = Math.min(this.#faultKindsMin, Object.keys(faults).length);
     for (const [kind, count] of Object.entries(faults))
       this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + count);
   }
@@ -87,11 +87,11 @@ export class Summary {
     const { seeds, failures } = this;
     const hours = this.#simulatedMs / 3_600_000;
     const faults = [...this.#faults].sort((a, b) => b[1] - a[1]).map(([kind, count]) => `${kind} ${count}`);
-    const formatMinimum = (value: number, needed: number): string =>
-      `at least ${value === Number.POSITIVE_INFINITY ? 0 : value} per seed, required ${needed}`;
+    const formatMinimum = (value: number, required: number): string =>
+      `at least ${value === Number.POSITIVE_INFINITY ? 0 : value} per seed, required ${required}`;
     const coverage = [
       `${this.#leaders} leaders (${formatMinimum(this.#leadersMin, LEADERS_MIN)}), ${this.#entries} entries committed (${formatMinimum(this.#entriesMin, ENTRIES_MIN)}), ${this.#operations} operations`,
-      `faults by kind (${formatMinimum(this.#kindsMin, FAULT_KINDS_MIN)}): ${faults.join(', ') || 'none'}`,
+      `faults by kind (${formatMinimum(this.#faultKindsMin, FAULT_KINDS_MIN)}): ${faults.join(', ') || 'none'}`,
     ];
     return [
       `${seeds} ${seeds === 1 ? 'seed' : 'seeds'}: ${hours.toFixed(2)} simulated hours in ${(tookMs / 1_000).toFixed(0)} s (${(this.#simulatedMs / tookMs).toFixed(0)} times as fast)`,
@@ -101,7 +101,9 @@ export class Summary {
             `${this.#leaders} leaders, ${this.#entries} entries committed, ${this.#operations} operations`,
             ...(faults.length > 0 ? [`faults by kind: ${faults.join(', ')}`] : []),
           ]),
-      ...(this.#inconclusive > 0 ? [`${this.#inconclusive} histories exceeded the checker's limits`] : []),
+      ...(this.#inconclusiveCount > 0
+        ? [`${this.#inconclusiveCount} histories exceeded the checker's limits`]
+        : []),
       seeds === 0
         ? 'NOTHING WAS RUN: give --seeds 1 or more, or --for more time'
         : failures === 0

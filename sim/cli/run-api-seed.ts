@@ -8,14 +8,14 @@ import { withSmallLimits } from './small-limits.ts';
 const REAL_LIMITS_EVERY = 5;
 
 const load = (): Promise<typeof Simulation> => import('../api/simulation.ts');
-let small: Promise<typeof Simulation> | null = null;
+let smallLimitsModule: Promise<typeof Simulation> | null = null;
 
 export async function runApiSeed(
   seed: number,
   options: Pick<Simulation.ApiOptions, 'log' | 'observer'> = {},
 ): Promise<Simulation.ApiRun> {
   const isSmall = seed % REAL_LIMITS_EVERY !== 0;
-  if (isSmall) small ??= withSmallLimits(load);
-  const { simulateApi } = await (isSmall ? small! : load());
+  if (isSmall) smallLimitsModule ??= withSmallLimits(load);
+  const { simulateApi } = await (isSmall ? smallLimitsModule! : load());
   return inMacrotask(() => simulateApi({ ...options, seed, settle, isSmall }));
 }

@@ -4,7 +4,7 @@ import type { Run } from '../run.ts';
 
 const RUNS_MAX = 80;
 
-export interface Shrunk {
+export interface ShrinkResult {
   readonly run: Run;
   /** The remaining faults, as indexes into the seed's schedule. */
   readonly faults: readonly number[];
@@ -17,8 +17,8 @@ export interface Shrunk {
 export async function shrink(
   failed: Run,
   runWith: (faults: readonly number[]) => Promise<Run>,
-): Promise<Shrunk> {
-  let best: Shrunk = { run: failed, faults: failed.schedule.map((_, index) => index) };
+): Promise<ShrinkResult> {
+  let best: ShrinkResult = { run: failed, faults: failed.schedule.map((_, index) => index) };
   let runs = 0;
   const attempt = async (faults: readonly number[]): Promise<boolean> => {
     runs += 1;
@@ -29,8 +29,8 @@ export async function shrink(
   };
   for (let size = Math.ceil(best.faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < best.faults.length && runs < RUNS_MAX; ) {
-      const without = [...best.faults.slice(0, at), ...best.faults.slice(at + size)];
-      if (!(await attempt(without))) at += size;
+      const remainingFaults = [...best.faults.slice(0, at), ...best.faults.slice(at + size)];
+      if (!(await attempt(remainingFaults))) at += size;
     }
   }
   return best;

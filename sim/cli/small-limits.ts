@@ -5,7 +5,7 @@
 
 import { registerHooks } from 'node:module';
 
-const QUERY = '?small-limits';
+const URL_SUFFIX = '?small-limits';
 
 /** Sizes are mostly 1/128 of the real ones, so they keep their ratios. */
 export const SMALL_LIMITS: Readonly<Record<string, number>> = {
@@ -48,7 +48,7 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   RECORDS_SYNC_BYTES: 8_192,
 };
 
-const DEFINITION = new RegExp(`^export const (${Object.keys(SMALL_LIMITS).join('|')}) = [^;]+;`, 'gm');
+const LIMIT_DEFINITION = new RegExp(`^export const (${Object.keys(SMALL_LIMITS).join('|')}) = [^;]+;`, 'gm');
 
 /** Runs an import. The module and everything that it imports are loaded again, with small limits. */
 export async function withSmallLimits<T>(load: () => Promise<T>): Promise<T> {
@@ -57,15 +57,15 @@ export async function withSmallLimits<T>(load: () => Promise<T>): Promise<T> {
   const hooks = registerHooks({
     resolve(specifier, context, next) {
       const resolved = next(specifier, context);
-      const isSmall = isFirst || context.parentURL?.endsWith(QUERY) === true;
+      const isSmall = isFirst || context.parentURL?.endsWith(URL_SUFFIX) === true;
       isFirst = false;
-      return isSmall ? { ...resolved, url: resolved.url + QUERY } : resolved;
+      return isSmall ? { ...resolved, url: resolved.url + URL_SUFFIX } : resolved;
     },
     load(location, context, next) {
       const loaded = next(location, context);
-      if (!location.endsWith(QUERY)) return loaded;
+      if (!location.endsWith(URL_SUFFIX)) return loaded;
       // Pad the replacement to the original length, because coverage reports rely on source positions.
-      const source = String(loaded.source).replace(DEFINITION, (definition, name: string) => {
+      const source = String(loaded.source).replace(LIMIT_DEFINITION, (definition, name: string) => {
         missing.delete(name);
         return `export const ${name}=${SMALL_LIMITS[name]};`.padEnd(definition.length);
       });

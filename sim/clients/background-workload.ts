@@ -5,7 +5,7 @@
 
 import { UsageError } from '../../core/base/errors.ts';
 import type { KvChange } from '../../core/state-machine/commands.ts';
-import type { CallDeadlines, Connected } from '../checks/call-deadlines.ts';
+import type { CallDeadlines, ConnectedClient } from '../checks/call-deadlines.ts';
 import type { Recorder } from './recorder.ts';
 
 const LOG = 'open';
@@ -27,12 +27,12 @@ export class BackgroundWorkload {
   }
 
   /** Runs one random operation. Throws on a violation. */
-  async act(connected: Connected): Promise<void> {
+  async act(connected: ConnectedClient): Promise<void> {
     const { client, entropy, timeoutMs } = connected;
     const operations: readonly (readonly [string, () => Promise<unknown>, number])[] = [
-      ['following a log', () => this.#follow(connected), ITERATION_MS_MAX],
+      ['following a log', () => this.#tailLog(connected), ITERATION_MS_MAX],
       ['watching keys', () => this.#watch(connected), ITERATION_MS_MAX + timeoutMs],
-      ['counting', () => this.#count(connected), 2 * timeoutMs],
+      ['counting', () => this.#incrementCounter(connected), 2 * timeoutMs],
       ['reading', () => this.#read(connected), 2 * timeoutMs],
       ['requesting the status', () => client.status({ everyMember: entropy.chance(0.5) }), 2 * timeoutMs],
       ['listing locks', () => client.locks.list(entropy.between(0, 3)), timeoutMs],
@@ -44,7 +44,7 @@ export class BackgroundWorkload {
 
   /** Iterates for a random time, then cancels the iterator, which must stop immediately. */
   async #iterate<T>(
-    { clock, entropy }: Connected,
+    { clock, entropy }: ConnectedClient,
     begin: (signal: AbortSignal) => AsyncGenerator<T, void, undefined>,
     onItem: (item: T) => void,
   ): Promise<void> {
@@ -74,7 +74,7 @@ export class BackgroundWorkload {
       throw new Error(`an iterator that was ${cancellation} ends ${clock.now() - endedAt} ms later`);
   }
 
-  #follow(connected: Connected): Promise<void> {
+  #tailLog(connected: ConnectedClient): Promise<void> {
     const { client, entropy } = connected;
     let next = entropy.between(0, this.#records.length);
     return this.#iterate(
@@ -96,7 +96,7 @@ export class BackgroundWorkload {
     this.#records[offset] = text;
   }
 
-  async #read({ client, entropy }: Connected): Promise<void> {
+  async #read({ client, entropy }: ConnectedClient): Promise<void> {
     const knownCount = this.#records.length;
     const from = entropy.between(0, knownCount);
     const { records, next, count } = await client.read(LOG, { from, limit: entropy.pick([0, 1, 7, 4_096]) });
@@ -109,7 +109,7 @@ export class BackgroundWorkload {
   }
 
   /** Each revision changes exactly one key, so a watch on all keys must report every revision. */
-  async #watch(connected: Connected): Promise<void> {
+  async #watch(connected: ConnectedClient): Promise<void> {
     const { client, entropy } = connected;
     let last: number | null = null;
     if (entropy.chance(0.5)) last = (await client.kv.put('watched', `${entropy.fraction()}`)).revision;
@@ -133,7 +133,7 @@ export class BackgroundWorkload {
   }
 
   /** Increments a shared counter. A lost update shows up in the history. */
-  async #count({ client }: Connected): Promise<void> {
+  async #incrementCounter({ client }: ConnectedClient): Promise<void> {
     const recorder = this.#recorder;
     const request = { client: recorder.newClient(), key: COUNTER };
     const entry = await recorder.record(

@@ -12,7 +12,7 @@ import { decodeResponse } from '../../core/wire/client-codec.ts';
 import type { ClientProcess } from '../world/client-process.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import type { Recorder } from './recorder.ts';
-import { GUARDED } from './simulated-client.ts';
+import { GUARDED_LOGS } from './simulated-client.ts';
 
 /** The pauses between two calls. The longest exceeds the lease. */
 const PAUSES_MS = [10, 100, 400, 2_400];
@@ -53,7 +53,7 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
   const pause = (): Promise<void> => clock.pause(entropy.pick(PAUSES_MS) * entropy.fraction());
   const client = recorder.newClient();
   const append = async (token: number, data: string): Promise<void> => {
-    const log = entropy.pick(GUARDED[FILES_LOCK] as readonly string[]);
+    const log = entropy.pick(GUARDED_LOGS[FILES_LOCK] as readonly string[]);
     await recorder.record(
       { client, op: 'append', key: log, arg: { data, lock: FILES_LOCK, token } },
       () => call(calls.append(log, data)),

@@ -22,10 +22,10 @@ export type Send<T> = (client: Client) => Promise<T>;
 /** Returns the common result. If neither attempt succeeded, throws the most informative error. */
 export async function sendTwice<T>({ clients, clock, prng }: DuplicateOptions, send: Send<T>): Promise<T> {
   const [firstClient, secondClient] = clients;
-  const first = settled(send(firstClient));
+  const first = toSettled(send(firstClient));
   if (prng.chance(0.7)) await first;
   if (prng.chance(0.3)) await clock.pause(prng.fraction() * PAUSE_MS_MAX);
-  const outcomes = [await settled(send(secondClient)), await first];
+  const outcomes = [await toSettled(send(secondClient)), await first];
   const results = outcomes.flatMap((outcome) => ('value' in outcome ? [JSON.stringify(outcome.value)] : []));
   if (results[0] !== results.at(-1))
     throw new Error(`a duplicate request returned different results: ${results.join(' and ')}`);
@@ -49,7 +49,7 @@ const VERSION_TOO_LOW: Reason = 'version-too-low';
 
 type Settled<T> = { readonly value: T } | { readonly error: BrambleError };
 
-function settled<T>(pending: Promise<T>): Promise<Settled<T>> {
+function toSettled<T>(pending: Promise<T>): Promise<Settled<T>> {
   return pending.then(
     (value) => ({ value }),
     (error: unknown) => {

@@ -6,14 +6,14 @@
  */
 
 import { BrambleError, RefusedError } from '../../core/base/errors.ts';
-import type { Connected } from '../checks/call-deadlines.ts';
+import type { ConnectedClient } from '../checks/call-deadlines.ts';
 
 const LOG = 'serial';
 const PAUSE_MS_MAX = 120;
 const RECORDS_MAX = 8;
 
 /** Publishes one generation after another until the process is killed. */
-export async function publish({ client, clock, entropy }: Connected): Promise<void> {
+export async function publish({ client, clock, entropy }: ConnectedClient): Promise<void> {
   for (let generation = 1; ; generation++) {
     try {
       await client.logs.delete(LOG).catch((error: unknown) => {
@@ -36,7 +36,7 @@ export async function publish({ client, clock, entropy }: Connected): Promise<vo
  * Follows the log with random processing delays. After an interruption, resumes from the last record's cursor. Throws
  * on a violation.
  */
-export async function subscribe({ client, clock, entropy }: Connected): Promise<void> {
+export async function subscribe({ client, clock, entropy }: ConnectedClient): Promise<void> {
   let cursor: string | undefined;
   let generation = '';
   let next = 0;

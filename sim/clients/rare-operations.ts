@@ -16,7 +16,7 @@ const PAUSE_MS = 200;
 const RETENTION_BYTES = 50;
 const RETENTION_MS = 1_500;
 
-interface Connected {
+interface ConnectedClient {
   readonly client: Client;
   readonly clock: DriftingClock;
 }
@@ -28,7 +28,7 @@ interface Connected {
 const TRIMMED_LOG = 'diary';
 
 /** Runs rounds of rare operations until the process is killed. Throws on a violation. */
-export async function runRareOperations({ client, clock }: Connected): Promise<void> {
+export async function runRareOperations({ client, clock }: ConnectedClient): Promise<void> {
   for (let number = 1; ; number++) {
     try {
       await appendAndTrim(client, number);
@@ -49,7 +49,7 @@ async function appendAndTrim(client: Client, number: number): Promise<void> {
 }
 
 /** Checks that retention keeps a log's last record, regardless of its size, until it reaches `keep.ageMs`. */
-async function checkRetention({ client, clock }: Connected, name: string): Promise<void> {
+async function checkRetention({ client, clock }: ConnectedClient, name: string): Promise<void> {
   await client.logs.create(name, { keep: { bytes: RETENTION_BYTES, ageMs: RETENTION_MS } });
   for (let number = 0; number < 4; number++) {
     const startedAt = clock.now();
@@ -66,7 +66,7 @@ async function checkRetention({ client, clock }: Connected, name: string): Promi
   await client.logs.delete(name);
 }
 
-async function checkLogLifecycle({ client, clock }: Connected, name: string): Promise<void> {
+async function checkLogLifecycle({ client, clock }: ConnectedClient, name: string): Promise<void> {
   const { logs, locks } = client;
   await logs.create(name, { guard: name });
   const first = await client.lock(name, { ttlMs: TTL_MS });

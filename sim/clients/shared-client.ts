@@ -12,13 +12,13 @@ import { BrambleError, UnknownOutcomeError, UsageError } from '../../core/base/e
 import type { LockHandle } from '../../core/client/lock/lock.ts';
 import type { LockOptions } from '../../core/client/lock/locks.ts';
 import type { Machine } from '../../core/state-machine/machine.ts';
-import { CallDeadlines, type Connected } from '../checks/call-deadlines.ts';
+import { CallDeadlines, type ConnectedClient } from '../checks/call-deadlines.ts';
 import { BackgroundWorkload } from './background-workload.ts';
 import type { Recorder } from './recorder.ts';
-import { GUARDED } from './simulated-client.ts';
+import { GUARDED_LOGS } from './simulated-client.ts';
 
 /** More users than one session's request window holds. */
-const USERS = 14;
+const USER_COUNT = 14;
 const PAUSE_MS_MAX = 1_500;
 const WAIT_MS_MAX = 4_000;
 const TTL_MS = 1_600;
@@ -27,17 +27,17 @@ const RELEASE_DELAY_MS_MAX = 30;
 const SUSPENDED_MS_MAX = 3_000;
 
 export class SharedClient {
-  readonly #connect: () => Connected;
+  readonly #connect: () => ConnectedClient;
   readonly #recorder: Recorder;
   readonly #deadlines = new CallDeadlines();
   readonly #background: BackgroundWorkload;
   /** Pauses the process, as Ctrl-Z does. */
   readonly #suspend: (forMs: number) => void;
-  #connected: Connected;
+  #connected: ConnectedClient;
   #stopping = false;
-  #activeUsers = USERS;
+  #activeUsers = USER_COUNT;
 
-  constructor(connect: () => Connected, recorder: Recorder, suspend: (forMs: number) => void) {
+  constructor(connect: () => ConnectedClient, recorder: Recorder, suspend: (forMs: number) => void) {
     this.#connect = connect;
     this.#recorder = recorder;
     this.#background = new BackgroundWorkload(recorder, this.#deadlines);
@@ -51,16 +51,16 @@ export class SharedClient {
 
   /** Runs until `stop` is called. Throws on a violation. */
   async work(): Promise<void> {
-    await Promise.all(Array.from({ length: USERS }, () => this.#user()));
+    await Promise.all(Array.from({ length: USER_COUNT }, () => this.#runUser()));
   }
 
-  async #user(): Promise<void> {
+  async #runUser(): Promise<void> {
     while (!this.#stopping) {
       const { client, clock, entropy } = this.#connected;
       await clock.pause(entropy.fraction() * PAUSE_MS_MAX);
       try {
         if (entropy.chance(0.01)) {
-          this.#deadlines.suspended();
+          this.#deadlines.recordSuspension();
           this.#suspend(entropy.fraction() * SUSPENDED_MS_MAX);
         }
         if (entropy.chance(0.3)) await this.#background.act(this.#connected);
@@ -76,10 +76,10 @@ export class SharedClient {
     this.#activeUsers -= 1;
   }
 
-  async #useLock(connected: Connected): Promise<void> {
+  async #useLock(connected: ConnectedClient): Promise<void> {
     const { client, clock, entropy } = connected;
     const recorder = this.#recorder;
-    const name = entropy.pick(Object.keys(GUARDED));
+    const name = entropy.pick(Object.keys(GUARDED_LOGS));
     const number = recorder.newClient();
     const arg = { shared: entropy.chance(0.3), owner: `${number}`, depth: 1 };
     const controller = new AbortController();
@@ -138,7 +138,7 @@ export class SharedClient {
         throw new Error(`an append is rejected, although lock ${name} was held until its release`);
   }
 
-  async #releaseAfterDelay(handle: LockHandle, connected: Connected): Promise<void> {
+  async #releaseAfterDelay(handle: LockHandle, connected: ConnectedClient): Promise<void> {
     const { clock, entropy } = connected;
     if (entropy.chance(0.5)) await clock.pause(entropy.fraction() * RELEASE_DELAY_MS_MAX);
     await this.#release(handle, connected);
@@ -148,7 +148,7 @@ export class SharedClient {
    * Allows four request timeouts: the client first waits for its pending appends, and may also have to release the lock
    * for users that re-entered it.
    */
-  async #release(handle: LockHandle, connected: Connected): Promise<void> {
+  async #release(handle: LockHandle, connected: ConnectedClient): Promise<void> {
     const call = { what: `releasing lock ${handle.name}`, withinMs: 4 * connected.timeoutMs };
     try {
       await this.#deadlines.withDeadline(connected, call, () => handle.release());
@@ -162,7 +162,7 @@ export class SharedClient {
    * Re-enters a lock that another user may be about to release. After a successful re-entry, the client holds the lock
    * until both have released it.
    */
-  async #reenter(connected: Connected, handle: LockHandle): Promise<void> {
+  async #reenter(connected: ConnectedClient, handle: LockHandle): Promise<void> {
     const call = { what: `re-entering lock ${handle.name}`, withinMs: connected.timeoutMs };
     try {
       await this.#deadlines.withDeadline(connected, call, () => handle.reenter());
@@ -172,10 +172,10 @@ export class SharedClient {
     }
   }
 
-  async #append(connected: Connected, handle: LockHandle): Promise<void> {
+  async #append(connected: ConnectedClient, handle: LockHandle): Promise<void> {
     const { client, entropy, timeoutMs } = connected;
     const { name: lock, token } = handle;
-    const log = entropy.pick(GUARDED[lock] as readonly string[]);
+    const log = entropy.pick(GUARDED_LOGS[lock] as readonly string[]);
     const number = this.#recorder.newClient();
     const data = `${number} in the crowd`;
     await this.#recorder.record(
@@ -196,7 +196,7 @@ export class SharedClient {
    */
   findLeak(machine: Machine): string | null {
     if (this.#activeUsers > 0) return `${this.#activeUsers} running users`;
-    for (const lock of Object.keys(GUARDED)) {
+    for (const lock of Object.keys(GUARDED_LOGS)) {
       const [waiter] = machine.waiters(lock);
       if (waiter !== undefined) return `session ${waiter.session} waiting for lock ${lock}`;
       const [grant] = machine.grants(lock);

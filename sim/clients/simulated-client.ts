@@ -17,12 +17,12 @@ import { runTransaction } from './transactions.ts';
 import { type Ends, type Names, Worker } from './worker.ts';
 
 /** The logs that each lock guards. */
-export const GUARDED: Readonly<Record<string, readonly string[]>> = {
+export const GUARDED_LOGS: Readonly<Record<string, readonly string[]>> = {
   files: ['file_0', 'file_1'],
   ledger: ['ledger'],
 };
-const NAMES: Names = { locks: GUARDED, open: ['open'], keys: ['a', 'b'] };
-const LARGE_BYTES = 4_000;
+const NAMES: Names = { locks: GUARDED_LOGS, open: ['open'], keys: ['a', 'b'] };
+const LARGE_RECORD_BYTES = 4_000;
 
 export type OnDeadline = (
   held: Pick<LockHandle, 'token' | 'ttlMs' | 'deadline'>,
@@ -80,11 +80,11 @@ export class SimulatedClient extends Worker {
     return sendTwice({ clients: [client, secondClient()], clock, prng }, send);
   }
 
-  protected override async useLock(chosen: string): Promise<void> {
+  protected override async useLock(drawnLock: string): Promise<void> {
     const { clock, profile, semaphore, prng, onGranted, onDeadline } = this.#environment;
     if (prng.chance(0.2)) return semaphore.use(this.#environment);
     // Three out of four acquires use the same lock, to create contention.
-    const lock = prng.chance(0.5) ? 'files' : chosen;
+    const lock = prng.chance(0.5) ? 'files' : drawnLock;
     if (prng.chance(0.1)) return this.#useNamedLease(lock);
     const shared = prng.chance(profile.shared);
     const owner = this.recorded.unique();
@@ -229,7 +229,7 @@ export class SimulatedClient extends Worker {
   /** Occasionally returns a record that spans several datagrams. */
   protected override nextRecord(): string {
     const text = this.recorded.unique();
-    return this.#environment.prng.chance(0.03) ? text.padEnd(LARGE_BYTES, '.') : text;
+    return this.#environment.prng.chance(0.03) ? text.padEnd(LARGE_RECORD_BYTES, '.') : text;
   }
 
   protected override useKey(key: string): Promise<void> {

@@ -8,7 +8,7 @@ import type { Write } from '../../core/client/data/transaction.ts';
 import type { DriftingClock } from '../world/clock.ts';
 
 const COUNTER_KEY = 'tally';
-const PAIR = ['pair/1', 'pair/2'];
+const PAIR_KEYS = ['pair/1', 'pair/2'];
 /** The maximum delay between a read and its conditional write, during which other clients may change the key. */
 const CONFLICT_WINDOW_MS = 300;
 
@@ -23,15 +23,19 @@ interface Writer {
 
 /** Sends a request through two clients, which must get the same result. */
 type SendTwice = <T>(send: (client: Client) => Promise<T>) => Promise<T>;
-type Record = <T>(
+type RecordCall = <T>(
   request: Omit<Asked, 'client'>,
   run: () => Promise<T>,
   result: (value: T) => unknown,
 ) => Promise<T>;
 
-export async function runTransaction(writer: Writer, sendTwice: SendTwice, record: Record): Promise<void> {
+export async function runTransaction(
+  writer: Writer,
+  sendTwice: SendTwice,
+  record: RecordCall,
+): Promise<void> {
   const roll = writer.prng.between(0, 3);
-  if (roll === 0) await count(writer, sendTwice, record);
+  if (roll === 0) await incrementCounter(writer, sendTwice, record);
   else if (roll === 1) await writePair(writer);
   else await putIfUnchanged(writer, record);
 }
@@ -40,10 +44,10 @@ export async function runTransaction(writer: Writer, sendTwice: SendTwice, recor
  * Increments a counter that starts at 0. Each sum occurs once, like a log offset, so the history records the increment
  * as an append.
  */
-async function count(
+async function incrementCounter(
   { client, prng, value: data }: Writer,
   sendTwice: SendTwice,
-  record: Record,
+  record: RecordCall,
 ): Promise<void> {
   const once = { idempotencyKey: `count ${data}` };
   await record(
@@ -61,7 +65,7 @@ async function writePair({ client, prng, value }: Writer): Promise<void> {
   if (prng.chance(0.7)) {
     // Sometimes include an operation that fails, which must abort the whole transaction.
     const failing = prng.chance(0.4) ? [{ delete: 'never there' }] : [];
-    const [first, second] = PAIR.map((put) => ({ put, value })) as [Write, Write];
+    const [first, second] = PAIR_KEYS.map((put) => ({ put, value })) as [Write, Write];
     await client.write([first, ...failing, second]).catch((error: unknown) => {
       if (!(error instanceof RefusedError)) throw error;
     });
@@ -73,7 +77,10 @@ async function writePair({ client, prng, value }: Writer): Promise<void> {
 }
 
 /** Puts a value only if the key's revision is unchanged since the client read it. */
-async function putIfUnchanged({ client, clock, prng, key, value }: Writer, record: Record): Promise<void> {
+async function putIfUnchanged(
+  { client, clock, prng, key, value }: Writer,
+  record: RecordCall,
+): Promise<void> {
   const entry = await client.kv.get(key);
   await clock.pause(prng.fraction() * CONFLICT_WINDOW_MS);
   await record(

@@ -7,22 +7,22 @@ import { BrambleError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { Machine } from '../../core/state-machine/machine.ts';
-import type { Connected } from '../checks/call-deadlines.ts';
+import type { ConnectedClient } from '../checks/call-deadlines.ts';
 import type { DriftingClock } from '../world/clock.ts';
 
 /** The delay before restarting a watch. */
-const PAUSE_MS = 100;
+const RESTART_DELAY_MS = 100;
 
 export class Watcher {
   readonly #log: string;
   readonly #client: Client;
   readonly #clock: DriftingClock;
-  #next = 0;
+  #nextOffset = 0;
   readonly #values = new Map<string, string>();
   readonly #entropy: Prng;
   #revision: number | null = null;
 
-  constructor(log: string, { client, clock, entropy }: Connected) {
+  constructor(log: string, { client, clock, entropy }: ConnectedClient) {
     this.#log = log;
     this.#client = client;
     this.#clock = clock;
@@ -32,7 +32,7 @@ export class Watcher {
   /** Watches until its process ends. */
   async watch(): Promise<void> {
     await Promise.all([
-      this.#restartForever(() => this.#follow()),
+      this.#restartForever(() => this.#tailLog()),
       this.#restartForever(() => this.#watchKeys()),
     ]);
   }
@@ -45,17 +45,17 @@ export class Watcher {
       } catch (error) {
         if (!(error instanceof BrambleError)) throw error;
       }
-      await this.#clock.pause(PAUSE_MS);
+      await this.#clock.pause(RESTART_DELAY_MS);
     }
   }
 
-  async #follow(): Promise<void> {
-    for await (const { offset } of this.#client.tail(this.#log, { from: this.#next, follow: true })) {
-      if (offset !== this.#next)
+  async #tailLog(): Promise<void> {
+    for await (const { offset } of this.#client.tail(this.#log, { from: this.#nextOffset, follow: true })) {
+      if (offset !== this.#nextOffset)
         throw new Error(
-          `the reader that follows log ${this.#log} gets record ${offset} after ${this.#next - 1}`,
+          `the reader that follows log ${this.#log} gets record ${offset} after ${this.#nextOffset - 1}`,
         );
-      this.#next += 1;
+      this.#nextOffset += 1;
     }
   }
 
@@ -63,8 +63,8 @@ export class Watcher {
   async #watchKeys(): Promise<void> {
     const values = this.#values;
     const since = this.#revision;
-    const begin = since === null ? { initial: true } : { since, keys: values.keys() };
-    for await (const { key, value, revision } of this.#client.kv.watch('', begin)) {
+    const startOptions = since === null ? { initial: true } : { since, keys: values.keys() };
+    for await (const { key, value, revision } of this.#client.kv.watch('', startOptions)) {
       if (value === null) values.delete(key);
       else values.set(key, value);
       this.#revision = revision;
@@ -75,7 +75,7 @@ export class Watcher {
   /** Describes a part of the state that the client has not observed yet, or returns null. */
   unobserved(machine: Machine): string | null {
     const { count = 0 } = machine.log(this.#log) ?? {};
-    if (this.#next < count) return `record ${this.#next} of log ${this.#log}, which has ${count}`;
+    if (this.#nextOffset < count) return `record ${this.#nextOffset} of log ${this.#log}, which has ${count}`;
     const { entries } = machine.kv.list('', '', Number.POSITIVE_INFINITY);
     const missed = entries.find(({ key, value }) => this.#values.get(key) !== value);
     if (missed !== undefined) return `the value of key ${missed.key}`;

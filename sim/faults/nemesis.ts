@@ -26,19 +26,19 @@ export interface NemesisOptions {
 }
 
 /** How long the target of a leadership transfer is paused. It exceeds any transfer timeout. */
-const TRANSFER_PAUSE_MS = 900;
+const TRANSFER_TARGET_PAUSE_MS = 900;
 
 export class Nemesis {
   /** The number of injected faults, by kind. */
   readonly faultCounts = new Map<FaultKind, number>();
   readonly #options: NemesisOptions;
-  readonly #waiting = new Set<Fault>();
+  readonly #faultsAwaitingTrigger = new Set<Fault>();
   readonly #activeFaults = new Set<() => void>();
   readonly #conditions = new Set<Partial<Conditions>>();
   /** The number of membership changes in flight. */
   #changesInFlight = 0;
   /** Whether to pause the target of the next leadership transfer. */
-  #delaysTransfer = false;
+  #pausesTransferTarget = false;
   #isHealed = false;
 
   constructor(options: NemesisOptions, faults: readonly Fault[]) {
@@ -46,16 +46,16 @@ export class Nemesis {
     for (const fault of faults) {
       options.world.events.after(fault.atMs - options.world.events.now, null, () => {
         if (fault.trigger === null) this.inject(fault);
-        else this.#waiting.add(fault);
+        else this.#faultsAwaitingTrigger.add(fault);
       });
     }
   }
 
   /** Reports an event at a server or client that may trigger a waiting fault. */
   onTrigger(trigger: Exclude<Trigger, null>, at: ServerProcess | ClientProcess): void {
-    for (const fault of this.#waiting) {
+    for (const fault of this.#faultsAwaitingTrigger) {
       if (fault.trigger !== trigger) continue;
-      this.#waiting.delete(fault);
+      this.#faultsAwaitingTrigger.delete(fault);
       // Wait briefly, so that the message just sent is in flight.
       this.#options.world.events.after(0.001, null, () => this.inject(fault, at));
       return;
@@ -70,8 +70,8 @@ export class Nemesis {
   }
 
   sent(server: ServerProcess, { body, to }: RaftMessage): void {
-    if (body.type === 'transfer' && this.#delaysTransfer) this.#delay(to);
-    if (this.#waiting.size === 0) return;
+    if (body.type === 'transfer' && this.#pausesTransferTarget) this.#pauseTransferTarget(to);
+    if (this.#faultsAwaitingTrigger.size === 0) return;
     if (body.type === 'vote-reply' && body.granted) this.onTrigger('vote', server);
     else if (body.type === 'append-reply') this.onTrigger('acknowledgement', server);
     else if (body.type === 'append' && body.entries.some((entry) => entry.type === 'configuration'))
@@ -79,19 +79,19 @@ export class Nemesis {
   }
 
   /** Pauses the target of a leadership transfer until long after the leader has aborted the transfer. */
-  #delay(node: string): void {
-    this.#delaysTransfer = false;
+  #pauseTransferTarget(node: string): void {
+    this.#pausesTransferTarget = false;
     const successor = this.#options.servers.find((server) => server.node === node);
     // Wait briefly, so that the transfer request is in flight.
     this.#options.world.events.after(0.001, null, () => {
-      if (successor !== undefined && !this.#isHealed) this.#pause(successor, TRANSFER_PAUSE_MS);
+      if (successor !== undefined && !this.#isHealed) this.#pause(successor, TRANSFER_TARGET_PAUSE_MS);
     });
   }
 
   /** Reverts all active faults, cancels the remaining ones, and restarts all servers that are down. */
   heal(): void {
     this.#isHealed = true;
-    this.#waiting.clear();
+    this.#faultsAwaitingTrigger.clear();
     for (const undo of [...this.#activeFaults]) undo();
     for (const server of this.#options.servers) if (server.starts > 0) server.start();
   }
@@ -110,25 +110,26 @@ export class Nemesis {
 
   /** Calls `undo` exactly once: after `forMs`, or earlier on `heal`. */
   #revertAfter(forMs: number, undo: () => void): true {
-    const once = (): void => {
-      if (this.#activeFaults.delete(once)) undo();
+    const revertOnce = (): void => {
+      if (this.#activeFaults.delete(revertOnce)) undo();
     };
-    this.#activeFaults.add(once);
-    this.#options.world.events.after(forMs, null, once);
+    this.#activeFaults.add(revertOnce);
+    this.#options.world.events.after(forMs, null, revertOnce);
     return true;
   }
 
   get leader(): ServerProcess | null {
-    let best: ServerProcess | null = null;
+    let newestLeader: ServerProcess | null = null;
     for (const server of this.#options.servers) {
       const raft = server.server?.inside.raft;
       if (raft?.role !== 'leader') continue;
-      if (best === null || raft.term > (best.server?.inside.raft.term ?? 0)) best = server;
+      if (newestLeader === null || raft.term > (newestLeader.server?.inside.raft.term ?? 0))
+        newestLeader = server;
     }
-    return best;
+    return newestLeader;
   }
 
-  #victim({ target }: Fault, at: ServerProcess | null): ServerProcess | null {
+  #chooseVictim({ target }: Fault, at: ServerProcess | null): ServerProcess | null {
     if (at !== null) return at;
     const { leader } = this;
     if (target.role === 'leader' && leader !== null) return leader;
@@ -157,7 +158,7 @@ export class Nemesis {
             this.#changesInFlight -= 1;
           });
         };
-        this.#delaysTransfer ||= kind === 'transfer' && fault.target.role !== 'follower';
+        this.#pausesTransferTarget ||= kind === 'transfer' && fault.target.role !== 'follower';
         requestChange({ type, node: chosen.node });
         // A second administrator requests a concurrent change.
         const other = servers[(fault.target.pick + 1) % servers.length] as ServerProcess;
@@ -171,10 +172,10 @@ export class Nemesis {
       case 'client-asleep':
       case 'client-moved': {
         const chosen = clients[fault.target.pick % clients.length] as ClientProcess;
-        return this.#client(at instanceof ClientProcess ? at : chosen, fault);
+        return this.#applyClientFault(at instanceof ClientProcess ? at : chosen, fault);
       }
       default: {
-        const victim = this.#victim(fault, at instanceof ClientProcess ? null : at);
+        const victim = this.#chooseVictim(fault, at instanceof ClientProcess ? null : at);
         return victim !== null && this.#applyServerFault(fault, victim);
       }
     }
@@ -230,7 +231,7 @@ export class Nemesis {
         }
         return true;
       case 'full-disk':
-        for (const host of victims) this.#fill(host.disk, forMs);
+        for (const host of victims) this.#fillDisk(host.disk, forMs);
         return true;
       case 'flipped-bit':
         if (!this.#canLoseDisk(victim)) return false;
@@ -324,7 +325,7 @@ export class Nemesis {
     return this.#revertAfter(forMs, () => cut(-1));
   }
 
-  #client(client: ClientProcess, fault: Fault): boolean {
+  #applyClientFault(client: ClientProcess, fault: Fault): boolean {
     const { kind, forMs } = fault;
     const { events, network } = this.#options.world;
     const { life } = client;
@@ -349,7 +350,7 @@ export class Nemesis {
     }
   }
 
-  #fill(disk: Disk, forMs: number): void {
+  #fillDisk(disk: Disk, forMs: number): void {
     disk.capacityBytes = disk.usedBytes + 512;
     this.#revertAfter(forMs, () => {
       disk.capacityBytes = Number.POSITIVE_INFINITY;

@@ -136,9 +136,9 @@ function drawKinds(prng: Prng): Fault['kind'][] {
 export function drawFaults(
   prng: Prng,
   span: { readonly fromMs: number; readonly toMs: number },
-  only: readonly Fault['kind'][] | null,
+  fixedKinds: readonly Fault['kind'][] | null,
 ): Fault[] {
-  const kinds = only === null ? drawKinds(prng) : only;
+  const kinds = fixedKinds === null ? drawKinds(prng) : fixedKinds;
   const weights = kinds.map((kind) => (isNetworkKind(kind) ? networkFault(kind).weight : WEIGHTS[kind]));
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   const faults: Fault[] = [];

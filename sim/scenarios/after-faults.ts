@@ -20,19 +20,19 @@ import { deliverDelayedEntries } from './stuck-entries.ts';
 import { suspendClient } from './suspended-client.ts';
 import { stallWithUnappliedEntries } from './unapplied-entries.ts';
 
-const LONG_EVERY = 35;
-const SUSPENSION_EVERY = 9;
-const LOST_RELEASES_EVERY = 11;
-const DENIAL_EVERY = 13;
+const LONG_RUN_EVERY_SEEDS = 35;
+const SUSPENSION_EVERY_SEEDS = 9;
+const LOST_RELEASES_EVERY_SEEDS = 11;
+const STALE_REJECTION_EVERY_SEEDS = 13;
 /** This scenario is rare, because ten simulated minutes take about ten seconds of real time. */
-const TEN_MINUTES_EVERY = 105;
+const LATE_RETRY_EVERY_SEEDS = 105;
 
 export function* runSlowScenarios(seed: number, context: ScenarioContext): Steps {
-  if (seed % LONG_EVERY === 0) yield* longRun(context);
-  if (seed % SUSPENSION_EVERY === 0) yield* suspendClient(context);
-  if (seed % LOST_RELEASES_EVERY === 0) yield* loseReleases(seed, context);
-  if (seed % DENIAL_EVERY === 0) yield* rejectFromStaleState(context);
-  if (seed % TEN_MINUTES_EVERY === 0) yield* retryAfterTenMinutes(context, clientStarter(context));
+  if (seed % LONG_RUN_EVERY_SEEDS === 0) yield* longRun(context);
+  if (seed % SUSPENSION_EVERY_SEEDS === 0) yield* suspendClient(context);
+  if (seed % LOST_RELEASES_EVERY_SEEDS === 0) yield* loseReleases(seed, context);
+  if (seed % STALE_REJECTION_EVERY_SEEDS === 0) yield* rejectFromStaleState(context);
+  if (seed % LATE_RETRY_EVERY_SEEDS === 0) yield* retryAfterTenMinutes(context, clientStarter(context));
 }
 
 interface ConvergedRun {

@@ -29,8 +29,8 @@ export function* interruptSnapshotFetch({
   const others = servers.filter(
     (candidate) => candidate !== oldLeader && voters.some(({ node }) => node === candidate.node),
   );
-  const [absent, other] = others as [ServerProcess, ServerProcess];
-  absent.kill();
+  const [restartedServer, other] = others as [ServerProcess, ServerProcess];
+  restartedServer.kill();
   let isDone = false;
   administer(async (client) => {
     for (const log of [...LATER_LOGS, FIRST_LOG]) {
@@ -42,14 +42,14 @@ export function* interruptSnapshotFetch({
   if (!(yield* advance(WORK_MS_MAX, () => isDone)))
     return fail('two of three servers do not serve while the third is down');
   const { id = 0 } = inside.machine.log(FIRST_LOG) ?? {};
-  absent.start();
+  restartedServer.start();
   // If the leader still has all entries, it sends them instead of a snapshot. The log fills up in either case.
-  const hasBegun = (): boolean => absent.storage?.fileState(id)?.count === RECORDS;
-  if (!(yield* advance(WORK_MS_MAX, hasBegun)))
-    return fail(`${absent.node} receives no records after its restart`);
+  const hasFirstLog = (): boolean => restartedServer.storage?.fileState(id)?.count === RECORDS;
+  if (!(yield* advance(WORK_MS_MAX, hasFirstLog)))
+    return fail(`${restartedServer.node} receives no records after its restart`);
   oldLeader.kill();
   other.kill();
   other.start();
   if (!(yield* advance(RECOVERY_MS_MAX, () => leader()?.server?.inside.raft.serving === true)))
-    fail(`${absent.node} and ${other.node} form a majority but do not serve`);
+    fail(`${restartedServer.node} and ${other.node} form a majority but do not serve`);
 }

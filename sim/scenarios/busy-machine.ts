@@ -19,12 +19,12 @@ export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartC
   const voters = leader()?.server?.inside.raft.configuration.members.filter(({ voter }) => voter) ?? [];
   // With fewer voters, the others cannot elect a leader while this one is down.
   if (voters.length < 3) return;
-  let queued = 0;
+  let queuedCount = 0;
   const sharedClient = startClient(async ({ client, clock }) => {
     const wait = async (number: number): Promise<void> => {
       for (;;) {
         const onQueued = (): void => {
-          queued += 1;
+          queuedCount += 1;
         };
         await client
           .lock(`busy_${number % LOCKS}`, { ttlMs: 10_000, onQueued })
@@ -34,7 +34,7 @@ export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartC
     };
     await Promise.all(Array.from({ length: WAITERS }, (_, number) => wait(number)));
   });
-  yield* advance(QUEUED_MS_MAX, () => queued >= WAITERS - LOCKS);
+  yield* advance(QUEUED_MS_MAX, () => queuedCount >= WAITERS - LOCKS);
   for (const { life } of servers) if (life !== null) life.datagramMs = DATAGRAM_MS;
   const killedLeader = leader();
   killedLeader?.kill();

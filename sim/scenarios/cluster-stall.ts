@@ -24,8 +24,8 @@ const LEADER_HEAD_START_MS = 20;
 
 export function* stallCluster(options: ScenarioContext, startClient: StartClient): Steps {
   const { events, network, servers, leader, advance, fail } = options;
-  const served: number[] = [];
-  let arrived = 0;
+  const grantOrder: number[] = [];
+  let arrivedCount = 0;
   let isReleasing = false;
   let isIndefinite = false;
   /** A call may fail if the client's timeout is short. The queue order then proves nothing. */
@@ -35,52 +35,53 @@ export function* stallCluster(options: ScenarioContext, startClient: StartClient
   };
   const holder = startClient(async ({ client, clock }) => {
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS });
-    arrived += 1;
+    arrivedCount += 1;
     while (!isReleasing) await clock.pause(10);
     await handle.release().catch(markIndefinite);
   });
-  yield* advance(SLACK_MS, () => arrived === 1);
+  yield* advance(SLACK_MS, () => arrivedCount === 1);
   const waiters: Life[] = [];
   for (let number = 0; number < WAITERS; number++) {
     const onQueued = (): void => {
-      arrived += 1;
+      arrivedCount += 1;
     };
     const waiter = startClient(async ({ client }) => {
       try {
         const handle = await client.lock(LOCK, { ttlMs: 1_600, onQueued });
-        served.push(number);
+        grantOrder.push(number);
         await handle.release();
       } catch (error) {
         markIndefinite(error);
       }
     });
-    yield* advance(SLACK_MS, () => arrived === 2 + number);
+    yield* advance(SLACK_MS, () => arrivedCount === 2 + number);
     waiters.push(waiter);
   }
-  const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
+  const idleClient = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
   yield* advance(SLACK_MS, () => false);
   const sessions = (): readonly number[] => leader()?.server?.inside.machine.sessions() ?? [];
   const existingSessions = sessions();
 
-  const first = leader();
+  const oldLeader = leader();
   network.conditions = { ...HEALTHY, loss: 1 };
   for (const { life } of servers) if (life !== null) life.paused = true;
   yield* advance(STALL_MS, () => false);
   network.conditions = HEALTHY;
   isReleasing = true;
-  if (first?.life != null) events.resume(first.life);
+  if (oldLeader?.life != null) events.resume(oldLeader.life);
   yield* advance(LEADER_HEAD_START_MS, () => false);
   for (const { life } of servers) if (life?.paused === true) events.resume(life);
 
-  const isServed = yield* advance(DRAIN_MS, () => served.length === WAITERS || isIndefinite);
-  const order = served.join(', ');
+  const isServed = yield* advance(DRAIN_MS, () => grantOrder.length === WAITERS || isIndefinite);
+  const order = grantOrder.join(', ');
   if (!isServed)
     return fail(
       `after a cluster-wide stall, not all waiters acquired lock ${LOCK}, only: ${order || 'none'}`,
     );
-  if (!isIndefinite && order !== Array.from(served.keys()).join(', '))
+  if (!isIndefinite && order !== Array.from(grantOrder.keys()).join(', '))
     return fail(`after a cluster-wide stall, the waiters acquired lock ${LOCK} in the order ${order}`);
-  const ended = existingSessions.filter((session) => !sessions().includes(session));
-  if (ended.length > 0) fail(`sessions ${ended.join(', ')} expired because of a cluster-wide stall`);
-  for (const life of [holder, ...waiters, idle]) life.dead = true;
+  const expiredSessions = existingSessions.filter((session) => !sessions().includes(session));
+  if (expiredSessions.length > 0)
+    fail(`sessions ${expiredSessions.join(', ')} expired because of a cluster-wide stall`);
+  for (const life of [holder, ...waiters, idleClient]) life.dead = true;
 }

@@ -12,8 +12,8 @@ export function* coldStart(
 ): Steps {
   for (const server of members) server.powerCut('synced');
   for (const server of members) server.start();
-  const serve = (): boolean =>
+  const isServing = (): boolean =>
     members.every(({ server }) => server !== null) && leader()?.server?.inside.raft.serving === true;
-  if (!(yield* advance(RECOVERY_MS_MAX, serve)))
+  if (!(yield* advance(RECOVERY_MS_MAX, isServing)))
     fail(`the servers do not serve a minute after a power cut: ${describeProgress(members)}`);
 }

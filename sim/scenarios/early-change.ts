@@ -17,14 +17,14 @@ export function* changeMembershipEarly(
 ): Steps {
   const oldLeader = leader();
   const raft = oldLeader?.server?.inside.raft;
-  const wiped = members.find((member) => member !== oldLeader);
-  if (!oldLeader || !raft || !wiped) return;
+  const wipedServer = members.find((member) => member !== oldLeader);
+  if (!oldLeader || !raft || !wipedServer) return;
   if (members.length < 3 || raft.configuration.members.some(({ voter }) => !voter)) return;
-  for (const server of [oldLeader, wiped]) server.kill();
-  wiped.wipe();
-  for (const server of [oldLeader, wiped]) server.start();
+  for (const server of [oldLeader, wipedServer]) server.kill();
+  wipedServer.wipe();
+  for (const server of [oldLeader, wipedServer]) server.start();
   if (!(yield* advance(ELECTION_MS_MAX, () => leader() !== null))) return;
-  const stalled = members.filter((member) => member !== leader() && member !== wiped);
-  for (const { disk } of stalled) disk.stalledUntil = events.now + STALL_MS;
+  const stalledServers = members.filter((member) => member !== leader() && member !== wipedServer);
+  for (const { disk } of stalledServers) disk.stalledUntil = events.now + STALL_MS;
   yield* advance(STALL_MS, () => false);
 }

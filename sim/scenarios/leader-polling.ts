@@ -11,7 +11,7 @@ import type { StartClient } from './start-client.ts';
 const WAITERS = 100;
 const QUEUED_MS_MAX = 20_000;
 const ELECTION_MS_MAX = 60_000;
-const STEPPED_DOWN_MS_MAX = 5_000;
+const STEP_DOWN_MS_MAX = 5_000;
 /** Time for every request to detect the outage. */
 const DETECTION_MS = 5_000;
 const MEASUREMENT_MS = 5_000;
@@ -20,21 +20,21 @@ const REQUESTS_MAX = 300;
 
 export function* countLeaderPolls(options: ScenarioContext, startClient: StartClient): Steps {
   const { network, servers, leader, advance, fail } = options;
-  let queued = 0;
-  let sent = (): number => 0;
+  let queuedCount = 0;
+  let messagesSent = (): number => 0;
   const sharedClient = startClient(async ({ client, endpoint }) => {
-    sent = () => endpoint.counters.messagesSent;
+    messagesSent = () => endpoint.counters.messagesSent;
     const onQueued = (): void => {
-      queued += 1;
+      queuedCount += 1;
     };
     const wait = () => client.lock('in_turns', { ttlMs: 60_000, onQueued }).catch(() => {});
     await Promise.all(Array.from({ length: WAITERS + 1 }, wait));
   });
   function* count(outage: string): Steps {
     yield* advance(DETECTION_MS, () => false);
-    const before = sent();
+    const before = messagesSent();
     yield* advance(MEASUREMENT_MS, () => false);
-    const requests = sent() - before;
+    const requests = messagesSent() - before;
     if (requests > REQUESTS_MAX)
       fail(
         `${WAITERS} pending acquires of one client send ${requests} requests in ${MEASUREMENT_MS} ms while ${outage}`,
@@ -44,14 +44,14 @@ export function* countLeaderPolls(options: ScenarioContext, startClient: StartCl
     for (const from of servers)
       for (const to of servers) if (from !== to) network.cut(from.node, to.node, change);
   };
-  yield* advance(QUEUED_MS_MAX, () => queued >= WAITERS);
+  yield* advance(QUEUED_MS_MAX, () => queuedCount >= WAITERS);
   network.conditions = { ...HEALTHY, loss: 1 };
   yield* count('no server responds');
   network.conditions = HEALTHY;
   cutServers(1);
   // A leader that is the only voter does not step down.
   const isLeaderless = (): boolean => servers.every(({ server }) => server?.inside.raft.serving !== true);
-  if (yield* advance(STEPPED_DOWN_MS_MAX, isLeaderless)) yield* count('no server leads');
+  if (yield* advance(STEP_DOWN_MS_MAX, isLeaderless)) yield* count('no server leads');
   cutServers(-1);
   sharedClient.dead = true;
   yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);

@@ -61,10 +61,10 @@ function* crashWaiter({ leader, advance, fail }: ScenarioContext, startClient: S
   );
   yield* advance(SLACK_MS, () => isQueued);
   waiter.dead = true;
-  const held = tokens();
+  const heldTokens = tokens();
   yield* advance(2 * SLACK_MS, () => false);
-  if (held === '' || tokens() !== held)
-    return fail(`token ${held} of lock ${SHORT_LOCK} was revoked on behalf of a crashed waiter`);
+  if (heldTokens === '' || tokens() !== heldTokens)
+    return fail(`token ${heldTokens} of lock ${SHORT_LOCK} was revoked on behalf of a crashed waiter`);
   const next = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS });
     isGranted = true;
@@ -75,12 +75,12 @@ function* crashWaiter({ leader, advance, fail }: ScenarioContext, startClient: S
   yield* advance(2 * SLACK_MS, () => false);
   // The try-lock must succeed. If the crashed holder's expired grant still blocked it, the rejection would fail the
   // run.
-  let isTaken = false;
+  let isAcquired = false;
   const tryLocker = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { try: true });
-    isTaken = true;
+    isAcquired = true;
   });
-  yield* advance(SLACK_MS, () => isTaken);
+  yield* advance(SLACK_MS, () => isAcquired);
   tryLocker.dead = true;
 }
 
@@ -89,37 +89,37 @@ function* crashWaiter({ leader, advance, fail }: ScenarioContext, startClient: S
  * overtake the writer, and must get the lock once the writer has crashed, although no grant ends.
  */
 function* waitBehindWriter({ leader, advance, fail }: ScenarioContext, startClient: StartClient): Steps {
-  let arrived = 0;
-  let isJoined = false;
+  let arrivedCount = 0;
+  let hasReaderAcquired = false;
   const onQueued = (): void => {
-    arrived += 1;
+    arrivedCount += 1;
   };
   const holder = startClient(({ client }) => client.lock(SHORT_LOCK, { shared: true }).then(onQueued));
-  yield* advance(SLACK_MS, () => arrived === 1);
+  yield* advance(SLACK_MS, () => arrivedCount === 1);
   const writer = startClient(({ client }) => client.lock(SHORT_LOCK, { onQueued }).then(() => {}));
-  yield* advance(SLACK_MS, () => arrived === 2);
+  yield* advance(SLACK_MS, () => arrivedCount === 2);
   const reader = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { shared: true, onQueued });
-    isJoined = true;
+    hasReaderAcquired = true;
   });
-  if (!(yield* advance(SLACK_MS, () => arrived === 3)))
-    return fail(`only ${arrived} of three clients hold or wait for lock ${SHORT_LOCK}`);
-  if (yield* advance(SLACK_MS, () => isJoined))
+  if (!(yield* advance(SLACK_MS, () => arrivedCount === 3)))
+    return fail(`only ${arrivedCount} of three clients hold or wait for lock ${SHORT_LOCK}`);
+  if (yield* advance(SLACK_MS, () => hasReaderAcquired))
     return fail(`a reader got lock ${SHORT_LOCK} ahead of a waiting writer`);
   writer.dead = true;
-  if (!(yield* advance(SLACK_MS, () => isJoined)))
+  if (!(yield* advance(SLACK_MS, () => hasReaderAcquired)))
     return fail(`a reader of lock ${SHORT_LOCK} is blocked by a crashed writer`);
   const grants = [...(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [])];
   if (grants.length !== 2)
     return fail(`two readers share lock ${SHORT_LOCK}, but it has ${grants.length} grants`);
   // The first reader's lease expires, while the second keeps renewing its own.
   holder.dead = true;
-  let isTaken = false;
+  let isAcquired = false;
   const next = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK);
-    isTaken = true;
+    isAcquired = true;
   });
-  if (yield* advance(SLACK_MS, () => isTaken))
+  if (yield* advance(SLACK_MS, () => isAcquired))
     fail(`a reader of lock ${SHORT_LOCK} lost it because another reader's lease expired`);
   for (const life of [reader, next]) life.dead = true;
 }
@@ -140,23 +140,24 @@ function* waitForLongLease(
   const sessions = (): number[] => leader()?.server?.inside.machine.sessions() ?? [];
   const existingSessions = new Set(sessions());
   let grantedAt = 0;
-  let takenAt = 0;
-  let lagging: Life | null = null;
+  let secondGrantedAt = 0;
+  let secondWaiter: Life | null = null;
   const onQueued = (): void => {
-    lagging ??= startClient(async ({ client }) => {
+    secondWaiter ??= startClient(async ({ client }) => {
       await client.lock(LOCK);
-      takenAt = events.now;
+      secondGrantedAt = events.now;
     });
   };
   const waiter = startClient(async ({ client }) => {
     await client.lock(LOCK, { onQueued });
     grantedAt = events.now;
   });
-  const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
+  const idleClient = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
   const newSessions = (): number[] => sessions().filter((session) => !existingSessions.has(session));
   yield* advance(SLACK_MS, () => newSessions().length === 3);
-  const opened = newSessions();
-  if (opened.length !== 3) return fail(`three clients connected, but the sessions are ${opened.join(', ')}`);
+  const openedSessions = newSessions();
+  if (openedSessions.length !== 3)
+    return fail(`three clients connected, but the sessions are ${openedSessions.join(', ')}`);
 
   const isGranted = yield* advance(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => grantedAt > 0);
   if (!isGranted)
@@ -166,9 +167,9 @@ function* waitForLongLease(
       `lock ${LOCK} is granted to the waiter ${(heldUntil - grantedAt).toFixed(3)} ms before its holder's deadline`,
     );
   const liveSessions = (): string => sessions().join(', ');
-  if (!(yield* advance(SLACK_MS, () => liveSessions() === opened.join(', '))))
+  if (!(yield* advance(SLACK_MS, () => liveSessions() === openedSessions.join(', '))))
     return fail(
-      `only the sessions ${opened.join(', ')} are alive, but the leader has ${liveSessions() || 'none'}`,
+      `only the sessions ${openedSessions.join(', ')} are alive, but the leader has ${liveSessions() || 'none'}`,
     );
   // A new leader has not heard from any client yet, and must not expire their sessions for that reason.
   let isFinished = false;
@@ -180,10 +181,10 @@ function* waitForLongLease(
   });
   yield* advance(SLACK_MS, () => isFinished);
   yield* advance(SLACK_MS, () => false);
-  if (liveSessions() !== opened.join(', '))
+  if (liveSessions() !== openedSessions.join(', '))
     return fail(
-      `after a leader change, the sessions ${opened.join(', ')} should exist, but the leader has ${liveSessions() || 'none'}`,
+      `after a leader change, the sessions ${openedSessions.join(', ')} should exist, but the leader has ${liveSessions() || 'none'}`,
     );
-  if (takenAt > 0) return fail(`lock ${LOCK} was revoked although its holder renews it`);
-  for (const life of [waiter, lagging as Life | null, idle]) if (life !== null) life.dead = true;
+  if (secondGrantedAt > 0) return fail(`lock ${LOCK} was revoked although its holder renews it`);
+  for (const life of [waiter, secondWaiter as Life | null, idleClient]) if (life !== null) life.dead = true;
 }

@@ -36,15 +36,15 @@ function* loseRelease(context: ScenarioContext, { prng, fault }: Round): Steps {
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
   const lock = `let-go-${fault}`;
   const startClient = clientStarter(context);
-  const next = prng.pick([tryAgain, writeLate, async () => {}]);
+  const followUp = prng.pick([reacquire, appendWithReleasedToken, async () => {}]);
   const pauseMs = prng.pick([0, 1, 50, 400]) * prng.fraction();
   const first = { handle: null as LockHandle | null, hasReleased: false, isFinished: false };
   const firstLife = startClient(async ({ client, clock }) => {
-    first.handle = await hold(client, lock);
+    first.handle = await acquireWithRetry(client, lock);
     const isAcknowledged = await first.handle.release().then(() => true, ignoreTimeout);
     first.hasReleased = true;
     await clock.pause(pauseMs);
-    if (isAcknowledged) await next(client, first.handle).catch(ignoreTimeout);
+    if (isAcknowledged) await followUp(client, first.handle).catch(ignoreTimeout);
     first.isFinished = true;
   });
   if (!(yield* advance(TIMEOUT_MS, () => first.hasReleased)))
@@ -57,15 +57,15 @@ function* loseRelease(context: ScenarioContext, { prng, fault }: Round): Steps {
   if (!(yield* advance(TIMEOUT_MS, () => first.isFinished)))
     fail(`the client of lock ${lock} gets no response`);
 
-  let isTaken = false;
+  let isAcquired = false;
   const secondLife = startClient(async ({ client }) => {
-    const { token } = await hold(client, lock);
+    const { token } = await acquireWithRetry(client, lock);
     if (token <= (first.handle?.token ?? 0))
       throw new Error(`lock ${lock} is granted again with token ${token}`);
     await client.close();
-    isTaken = true;
+    isAcquired = true;
   });
-  if (!(yield* advance(TIMEOUT_MS, () => isTaken)))
+  if (!(yield* advance(TIMEOUT_MS, () => isAcquired)))
     fail(`lock ${lock} is still held by a client that released it`);
   firstLife.dead = true;
   secondLife.dead = true;
@@ -96,23 +96,23 @@ function inject(
   return () => cut(-1);
 }
 
-async function hold(client: Client, lock: string): Promise<LockHandle> {
+async function acquireWithRetry(client: Client, lock: string): Promise<LockHandle> {
   for (;;) {
     const handle = await client.lock(lock, { ttlMs: TTL_MS }).catch(ignoreTimeout);
     if (handle !== undefined) return handle;
   }
 }
 
-async function tryAgain(client: Client, { name, token }: LockHandle): Promise<void> {
-  const again = await client.lock(name, { try: true, ttlMs: TTL_MS }).catch((error: unknown) => {
+async function reacquire(client: Client, { name, token }: LockHandle): Promise<void> {
+  const handle = await client.lock(name, { try: true, ttlMs: TTL_MS }).catch((error: unknown) => {
     if (isRefusal(error, 'lock-is-held'))
       throw new Error(`lock ${name} is refused for token ${token}, which was released`);
     throw error;
   });
-  await again.release();
+  await handle.release();
 }
 
-async function writeLate(client: Client, { name: lock, token }: LockHandle): Promise<void> {
+async function appendWithReleasedToken(client: Client, { name: lock, token }: LockHandle): Promise<void> {
   try {
     await client.append('open', 'too late', { token: { lock, token } });
   } catch (error) {

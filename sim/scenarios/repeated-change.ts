@@ -10,8 +10,8 @@ import { Life } from '../world/events.ts';
 const ELECTION_MS_MAX = 10_000;
 const NEW_ADDRESS = '10.0.9.9:7700';
 /** The time limit for each address change. A client waits at least one second for a response. */
-const CHANGED_MS_MAX = 900;
-const ANSWERED_MS_MAX = 11_000;
+const CHANGE_MS_MAX = 900;
+const RESPONSE_MS_MAX = 11_000;
 
 export function* retryMembershipChange({
   events,
@@ -23,19 +23,19 @@ export function* retryMembershipChange({
   advance,
   fail,
 }: ScenarioContext): Steps {
-  const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* advance(ELECTION_MS_MAX, serves))) return;
-  const first = leader();
-  const raft = first?.server?.inside.raft;
-  const moved = servers.find(
-    (candidate) => candidate !== first && raft?.progress(candidate.node)?.member.voter === true,
+  const isServing = (): boolean => leader()?.server?.inside.raft.serving === true;
+  if (!(yield* advance(ELECTION_MS_MAX, isServing))) return;
+  const oldLeader = leader();
+  const raft = oldLeader?.server?.inside.raft;
+  const movedServer = servers.find(
+    (candidate) => candidate !== oldLeader && raft?.progress(candidate.node)?.member.voter === true,
   );
-  if (first === null || raft === undefined || moved === undefined) return;
+  if (oldLeader === null || raft === undefined || movedServer === undefined) return;
   // The other voters must be able to commit the changes.
   if (votersOf(raft.configuration).length < 3) return;
   const { term } = raft;
-  const { node, address } = moved;
-  const isAt = (expected: string): boolean =>
+  const { node, address } = movedServer;
+  const hasAddress = (expected: string): boolean =>
     findMember(raft.log.configurationAt(raft.commitIndex), node)?.address === expected;
 
   const life = new Life('impatient');
@@ -55,14 +55,14 @@ export function* retryMembershipChange({
   });
   if (!(yield* advance(ELECTION_MS_MAX, () => isConnected)))
     return fail('an administrator is not served on a healthy cluster');
-  network.cut(first.node, life.name, 1);
-  const isMoved = yield* advance(CHANGED_MS_MAX, () => isAt(NEW_ADDRESS));
+  network.cut(oldLeader.node, life.name, 1);
+  const isMoved = yield* advance(CHANGE_MS_MAX, () => hasAddress(NEW_ADDRESS));
   administer(({ members }) => members.add(node, address));
-  const isBack = isMoved && (yield* advance(CHANGED_MS_MAX, () => isAt(address)));
-  network.cut(first.node, life.name, -1);
-  yield* advance(ANSWERED_MS_MAX, () => hasResponse);
+  const isMovedBack = isMoved && (yield* advance(CHANGE_MS_MAX, () => hasAddress(address)));
+  network.cut(oldLeader.node, life.name, -1);
+  yield* advance(RESPONSE_MS_MAX, () => hasResponse);
   life.dead = true;
   // A different leader would not know the result of the change.
-  if (isBack && raft.role === 'leader' && raft.term === term && !isAt(address))
+  if (isMovedBack && raft.role === 'leader' && raft.term === term && !hasAddress(address))
     fail(`${node} is moved to ${NEW_ADDRESS} a second time, because the request was retransmitted`);
 }

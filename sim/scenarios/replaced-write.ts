@@ -11,7 +11,7 @@ const WRITERS = 6;
 /** With a higher snapshot threshold, the scenario would take too long. */
 const SNAPSHOT_AFTER_MAX = 100;
 const ELECTION_MS_MAX = 10_000;
-const DUE_MS_MAX = 2_000;
+const SNAPSHOT_DUE_MS_MAX = 2_000;
 /** The stall lasts until a new leader is elected. After that, some fsyncs still take HICCUP_MS. */
 const STALL_MS = 1_300;
 const HICCUP_MS = 100;
@@ -34,14 +34,14 @@ export function* overwritePendingWrites(context: ScenarioContext): Steps {
     administer(async ({ kv }) => {
       while (!isFinished) await kv.put(`writer-${writer}`, 'x').catch(() => {});
     });
-  const isNear = (): boolean => entriesUntilSnapshot(server.inside.raft.log.lastIndex) === 2;
-  const isDue = (): boolean =>
+  const isSnapshotNear = (): boolean => entriesUntilSnapshot(server.inside.raft.log.lastIndex) === 2;
+  const isSnapshotDue = (): boolean =>
     entriesUntilSnapshot(server.inside.raft.log.lastIndex) < 0 &&
     entriesUntilSnapshot(server.inside.appliedIndex) > 0;
-  if (yield* advance(DUE_MS_MAX, isNear)) {
+  if (yield* advance(SNAPSHOT_DUE_MS_MAX, isSnapshotNear)) {
     disk.stalledUntil = events.now + STALL_MS;
     disk.hiccupMs = HICCUP_MS;
-    yield* advance(DUE_MS_MAX, isDue);
+    yield* advance(SNAPSHOT_DUE_MS_MAX, isSnapshotDue);
     for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, 1);
     yield* advance(DRAIN_MS, () => false);
     isFinished = true;

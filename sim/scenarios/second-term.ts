@@ -20,8 +20,8 @@ const TRANSFER_MS = 1_000;
 
 export function* regainLeadership(context: ScenarioContext): Steps {
   const { network, servers, leader, administer, advance, fail } = context;
-  const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* advance(ELECTION_MS_MAX, serves))) return;
+  const isServing = (): boolean => leader()?.server?.inside.raft.serving === true;
+  if (!(yield* advance(ELECTION_MS_MAX, isServing))) return;
   const oldLeader = leader() as ServerProcess;
   const raft = oldLeader.server?.inside.raft;
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
@@ -45,20 +45,20 @@ export function* regainLeadership(context: ScenarioContext): Steps {
   isReleasing = true;
   yield* advance(SLACK_MS, () => raft.log.lastIndex > lastIndex);
   holder.dead = true;
-  yield* advance(ELECTION_MS_MAX, () => leader() !== oldLeader && serves());
+  yield* advance(ELECTION_MS_MAX, () => leader() !== oldLeader && isServing());
   cut(-1);
   for (let tries = 0; tries < TRIES && leader() !== oldLeader; tries++) {
     administer(({ members }) => members.transferLeader(oldLeader.node));
-    yield* advance(TRANSFER_MS, () => leader() === oldLeader && serves());
+    yield* advance(TRANSFER_MS, () => leader() === oldLeader && isServing());
   }
   if (leader() !== oldLeader) return;
 
-  let isTaken = false;
+  let isAcquired = false;
   const next = startClient(async ({ client }) => {
     await client.lock(LOCK, { ttlMs: TTL_MS });
-    isTaken = true;
+    isAcquired = true;
   });
-  if (!(yield* advance(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isTaken)))
+  if (!(yield* advance(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isAcquired)))
     fail(`${oldLeader.node} is leader again and never revokes lock ${LOCK}, whose release was overwritten`);
   next.dead = true;
 }

@@ -6,47 +6,47 @@
 import type { ScenarioContext, Steps } from '../run.ts';
 
 const WRITERS = 3;
-const SLOW_MS = [15, 25] as const;
+const SLOW_SYNC_MS = [15, 25] as const;
 const DOWNTIME_MS = 300;
 /** With a higher snapshot threshold, the server needs no snapshot. */
 const SNAPSHOT_AFTER_MAX = 100;
-const INSTALLED_MS_MAX = 5_000;
-const WATCHED_MS = 400;
+const CATCH_UP_MS_MAX = 5_000;
+const OBSERVATION_MS = 400;
 
 export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
   const { servers, leader, administer, advance, fail, snapshotAfterEntries } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
   const currentLeader = leader();
   const raft = currentLeader?.server?.inside.raft;
-  const absent = servers.find(
+  const restartedServer = servers.find(
     (candidate) => candidate !== currentLeader && raft?.progress(candidate.node)?.member.voter === true,
   );
   // With only two members, the remaining one would have no quorum.
-  if (raft === undefined || absent === undefined || raft.configuration.members.length < 3) return;
-  const usualMs = absent.disk.syncMs;
+  if (raft === undefined || restartedServer === undefined || raft.configuration.members.length < 3) return;
+  const usualSyncMs = restartedServer.disk.syncMs;
   let isFinished = false;
-  absent.kill();
+  restartedServer.kill();
   for (let writer = 0; writer < WRITERS; writer++)
     administer(async ({ kv }) => {
       while (!isFinished) await kv.put(`slow-${writer}`, 'x');
     });
   yield* advance(DOWNTIME_MS, () => false);
-  absent.disk.syncMs = SLOW_MS;
-  absent.start();
-  const missed = raft.commitIndex;
-  const state = (): string | undefined => raft.progress(absent.node)?.state;
+  restartedServer.disk.syncMs = SLOW_SYNC_MS;
+  restartedServer.start();
+  const missedIndex = raft.commitIndex;
+  const state = (): string | undefined => raft.progress(restartedServer.node)?.state;
   // If the leader still has all entries that this server missed, the server comes back without a snapshot.
   let hasFetched = false;
-  const isBack = (): boolean => {
+  const isCaughtUp = (): boolean => {
     hasFetched ||= state() === 'snapshot';
-    return (absent.server?.inside.appliedIndex ?? 0) >= missed && state() === 'replicate';
+    return (restartedServer.server?.inside.appliedIndex ?? 0) >= missedIndex && state() === 'replicate';
   };
   // An earlier fault may still remove the server from the cluster, in which case it receives no entries.
-  const isMember = (): boolean => raft.progress(absent.node) !== null;
-  if (!(yield* advance(INSTALLED_MS_MAX, () => isBack() || !isMember())))
-    fail(`${absent.node} receives no entries after its restart`);
-  if ((yield* advance(WATCHED_MS, () => state() === 'snapshot')) && hasFetched)
-    fail(`${absent.node} needs a second snapshot right after the first, because of the write load`);
+  const isMember = (): boolean => raft.progress(restartedServer.node) !== null;
+  if (!(yield* advance(CATCH_UP_MS_MAX, () => isCaughtUp() || !isMember())))
+    fail(`${restartedServer.node} receives no entries after its restart`);
+  if ((yield* advance(OBSERVATION_MS, () => state() === 'snapshot')) && hasFetched)
+    fail(`${restartedServer.node} needs a second snapshot right after the first, because of the write load`);
   isFinished = true;
-  absent.disk.syncMs = usualMs;
+  restartedServer.disk.syncMs = usualSyncMs;
 }

@@ -17,7 +17,7 @@ const SNAPSHOT_AFTER_MAX = 25;
 const ELECTION_MS_MAX = 10_000;
 /** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
 const UNREACHABLE_MS = 600;
-const STUCK_MS = 1_200;
+const ENTRY_DELAY_MS = 1_200;
 /** The snapshot's state arrives this long before the entries, and its records this long after them. */
 const STATE_BEFORE_MS = 1;
 const RECORDS_AFTER_MS = 20;
@@ -42,11 +42,11 @@ export function* deliverDelayedEntries(context: ScenarioContext): Steps {
   const cutResponses = (change: 1 | -1): void => {
     for (const { node } of others) network.cut(node, oldLeader.node, change);
   };
-  const freeAt = events.now + STUCK_MS;
+  const entriesArriveAt = events.now + ENTRY_DELAY_MS;
   const delayUntil = (untilMs: number): void =>
     void network.backlogs.set(lagging.node, { untilMs, clearedMs: 0 });
-  delayUntil(freeAt);
-  const missing = raft.log.lastIndex;
+  delayUntil(entriesArriveAt);
+  const lastReceivedIndex = raft.log.lastIndex;
   const creator = startClient(({ client }) => client.logs.create(LOG).then(() => {}));
   const writers = Array.from({ length: WRITERS }, () =>
     startClient(async ({ client, clock }) => {
@@ -58,20 +58,23 @@ export function* deliverDelayedEntries(context: ScenarioContext): Steps {
       }
     }),
   );
-  yield* advance(freeAt - events.now, () => raft.log.snapshotIndex > missing);
+  yield* advance(entriesArriveAt - events.now, () => raft.log.snapshotIndex > lastReceivedIndex);
   // The snapshot must not include the last entries in flight.
   cutResponses(1);
   yield* advance(2 * WRITE_EVERY_MS, () => false);
   network.cut(lagging.node, oldLeader.node, -1);
-  const remainingMs = (): number => freeAt - STATE_BEFORE_MS - events.now;
-  const isOffered = yield* advance(remainingMs(), () => raft.progress(lagging.node)?.state === 'snapshot');
+  const remainingMs = (): number => entriesArriveAt - STATE_BEFORE_MS - events.now;
+  const isSnapshotOffered = yield* advance(
+    remainingMs(),
+    () => raft.progress(lagging.node)?.state === 'snapshot',
+  );
   cutResponses(-1);
-  if (isOffered) {
-    delayUntil(freeAt - STATE_BEFORE_MS);
+  if (isSnapshotOffered) {
+    delayUntil(entriesArriveAt - STATE_BEFORE_MS);
     yield* advance(remainingMs(), () => false);
-    delayUntil(freeAt + RECORDS_AFTER_MS);
+    delayUntil(entriesArriveAt + RECORDS_AFTER_MS);
   }
-  yield* advance(freeAt + RECORDS_AFTER_MS - events.now, () => false);
+  yield* advance(entriesArriveAt + RECORDS_AFTER_MS - events.now, () => false);
   network.backlogs.delete(lagging.node);
   isFinished = true;
   yield* advance(UNREACHABLE_MS, () => false);

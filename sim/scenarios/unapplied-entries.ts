@@ -44,14 +44,14 @@ export function* stallWithUnappliedEntries(context: ScenarioContext): Steps {
   });
   const isBehind = (): boolean => isCreated && lagging.server?.inside.raft.commitIndex === raft.commitIndex;
   yield* advance(remainingMs(), isBehind);
-  const missing = raft.log.lastIndex;
+  const lastReceivedIndex = raft.log.lastIndex;
   cut(1);
   yield* advance(UNREACHABLE_MS, () => false);
   administer(async (client) => {
     await client.logs.delete(LOG);
     while (!isFinished) await client.kv.put('x', 'y');
   });
-  yield* advance(remainingMs(), () => raft.log.snapshotIndex > missing);
+  yield* advance(remainingMs(), () => raft.log.snapshotIndex > lastReceivedIndex);
   isFinished = true;
   cut(-1);
   yield* advance(remainingMs(), () => false);

@@ -13,9 +13,9 @@ import { decodeCommand, requiredClusterVersion } from '../../core/wire/command-c
 import type { Events } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
-const VERSION_BEFORE = 1;
+const OLD_VERSION = 1;
 /** When each server is upgraded. The spare server goes first, because it may join the cluster at any time. */
-const INSTALLED_AT_MS = [100, 1_100, 2_100, 0];
+const UPGRADE_AT_MS = [100, 1_100, 2_100, 0];
 /** When a follower is rolled back, and when it is upgraded again. */
 const ROLLBACK_AT_MS = 3_300;
 const REUPGRADE_AT_MS = 4_800;
@@ -47,21 +47,21 @@ export class Upgrade {
   constructor(options: UpgradeOptions) {
     this.#options = options;
     for (const server of options.servers) {
-      server.versionMax = VERSION_BEFORE;
-      server.foundingVersion = VERSION_BEFORE;
+      server.versionMax = OLD_VERSION;
+      server.foundingVersion = OLD_VERSION;
     }
   }
 
   begin(): void {
     const { events, servers } = this.#options;
     for (const [index, server] of servers.entries())
-      events.after(INSTALLED_AT_MS[index] ?? 0, null, () => this.#install(server, CLUSTER_VERSION));
+      events.after(UPGRADE_AT_MS[index] ?? 0, null, () => this.#install(server, CLUSTER_VERSION));
     events.after(ROLLBACK_AT_MS, null, () => {
       const follower = servers.find(({ server }) => server?.inside.raft.role === 'follower');
       if (follower === undefined) return;
-      this.#install(follower, VERSION_BEFORE);
-      const againInMs = REUPGRADE_AT_MS - ROLLBACK_AT_MS;
-      events.after(againInMs, null, () => this.#install(follower, CLUSTER_VERSION));
+      this.#install(follower, OLD_VERSION);
+      const reupgradeInMs = REUPGRADE_AT_MS - ROLLBACK_AT_MS;
+      events.after(reupgradeInMs, null, () => this.#install(follower, CLUSTER_VERSION));
     });
     for (const atMs of RAISE_AT_MS) events.after(atMs, null, () => this.#requestRaise());
     const retryRaise = (): void => {
@@ -78,7 +78,7 @@ export class Upgrade {
     events.after(REPLACE_AFTER_MS, null, () => {
       // If the server was restarted in the meantime, retry the upgrade.
       if (!server.isUp) server.versionMax = version;
-      else if (version !== VERSION_BEFORE) this.#install(server, version);
+      else if (version !== OLD_VERSION) this.#install(server, version);
     });
     events.after(START_AFTER_MS, null, () => {
       if (server.starts > 0) server.start();

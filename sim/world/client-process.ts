@@ -55,7 +55,7 @@ export class ClientProcess {
   readonly #options: ClientProcessOptions;
   #life: Life | null = null;
   #stopping = false;
-  #starts = 0;
+  #endpointCount = 0;
 
   constructor(options: ClientProcessOptions) {
     this.#options = options;
@@ -71,8 +71,8 @@ export class ClientProcess {
    */
   open(life: Life, from: string): ClientPorts {
     const { world, prng, rate } = this.#options;
-    this.#starts += 1;
-    const clock = new DriftingClock(world.events, life, { rate, origin: 77_000 * this.#starts });
+    this.#endpointCount += 1;
+    const clock = new DriftingClock(world.events, life, { rate, origin: 77_000 * this.#endpointCount });
     const entropy = prng.fork();
     const endpoint = createEndpoint({
       clock,
@@ -80,7 +80,7 @@ export class ClientProcess {
       logger: SILENT_LOGGER,
       crypto: simulatedCrypto,
       role: 'client' as const,
-      socket: world.network.bind(`${from}:${10_000 + this.#starts}`, from, life),
+      socket: world.network.bind(`${from}:${10_000 + this.#endpointCount}`, from, life),
       keys: clientKeyRing(simulatedCrypto, world.key),
     });
     return { endpoint, clock, entropy };

@@ -8,7 +8,7 @@ import { crc32c } from '../../core/base/crc32c.ts';
 import { Prng } from '../../core/base/prng.ts';
 import { type Aead, type Crypto, TAG_BYTES } from '../../core/wire/seal.ts';
 
-class Checksums implements Aead {
+class ChecksumAead implements Aead {
   readonly #key: number;
 
   constructor(key: Uint8Array) {
@@ -37,7 +37,7 @@ class Checksums implements Aead {
 }
 
 export const simulatedCrypto: Crypto = {
-  aead: (key) => new Checksums(key),
+  aead: (key) => new ChecksumAead(key),
   hkdf: ({ key, salt, info, size }) => new Prng(crc32c(info, crc32c(salt, crc32c(key)))).bytes(size),
   digest: (bytes) => new Prng(crc32c(bytes)).bytes(32),
 };

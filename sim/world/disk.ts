@@ -102,9 +102,9 @@ export class Disk {
   #unsyncedNames: DirectoryChange[] = [];
   #durableNames = new Map<string, Inode>();
   #namesSynced = 0;
-  #numbers = 0;
-  #boots = 0;
-  #cuts = 0;
+  #inodeCount = 0;
+  #bootCount = 0;
+  #powerCutCount = 0;
 
   constructor(events: Events, prng: Prng) {
     this.#events = events;
@@ -114,36 +114,36 @@ export class Disk {
 
   /** Replaces the disk with a new, empty one. */
   wipe(): void {
-    this.#names = new Map([['/', this.#make('directory')]]);
+    this.#names = new Map([['/', this.#newInode('directory')]]);
     this.#durableNames = new Map(this.#names);
     this.#unsyncedNames = [];
     this.usedBytes = 0;
     this.isDamaged = false;
-    this.#cuts += 1;
+    this.#powerCutCount += 1;
   }
 
-  #make(type: FileStatus['type'], target = ''): Inode {
-    this.#numbers += 1;
-    return new Inode(this.#numbers, type, target);
+  #newInode(type: FileStatus['type'], target = ''): Inode {
+    this.#inodeCount += 1;
+    return new Inode(this.#inodeCount, type, target);
   }
 
   /** Simulates a power cut. The caller must kill the process that uses the disk. */
-  powerCut(remains: PowerCutSurvival): void {
-    this.#cuts += 1;
+  powerCut(survival: PowerCutSurvival): void {
+    this.#powerCutCount += 1;
     const prng = this.#prng;
     const unsynced = this.#unsyncedNames;
     const survivorCount =
-      remains === 'all' ? unsynced.length : remains === 'synced' ? 0 : prng.between(0, unsynced.length + 1);
+      survival === 'all' ? unsynced.length : survival === 'synced' ? 0 : prng.between(0, unsynced.length + 1);
     for (const change of unsynced.slice(0, survivorCount)) applyDirectoryChange(this.#durableNames, change);
     this.#namesSynced += unsynced.length;
     this.#unsyncedNames = [];
     const nodes = new Set([...this.#names.values(), ...this.#durableNames.values()]);
-    for (const node of nodes) applyPowerCut(node, remains, prng);
+    for (const node of nodes) applyPowerCut(node, survival, prng);
     this.#names = new Map(this.#durableNames);
-    this.#count();
+    this.#recountUsage();
   }
 
-  #count(): void {
+  #recountUsage(): void {
     this.usedBytes = 0;
     for (const node of this.#names.values()) node.links = 0;
     for (const node of this.#names.values()) {
@@ -175,8 +175,8 @@ export class Disk {
 
   /** Called when a process mounts the disk. Returns an id that distinguishes this process from earlier ones. */
   boot(): string {
-    this.#boots += 1;
-    return `boot ${this.#boots}`;
+    this.#bootCount += 1;
+    return `boot ${this.#bootCount}`;
   }
 
   // --- file system operations, called only by mounted.ts -------------------------------------------------
@@ -217,7 +217,7 @@ export class Disk {
 
   add(path: string, type: FileStatus['type'], target = ''): Inode {
     if (this.#names.get(parentOf(path))?.type !== 'directory') throw fileSystemError('ENOENT', 'make', path);
-    const node = this.#make(type, target);
+    const node = this.#newInode(type, target);
     this.name(path, node);
     return node;
   }
@@ -246,20 +246,20 @@ export class Disk {
 
   /** Starts an fsync and calls `work` when it completes. A power cut cancels it. */
   whenSynced(work: () => void): void {
-    const cuts = this.#cuts;
+    const cuts = this.#powerCutCount;
     this.onSync();
     this.syncs += 1;
     const done = (): void => {
-      if (cuts !== this.#cuts) return;
+      if (cuts !== this.#powerCutCount) return;
       // A stall may have started or been extended while the fsync was in flight.
       const stallMs = this.stalledUntil - this.#events.now;
       if (stallMs > 0) this.#events.after(stallMs, null, done);
       else work();
     };
     const [low, high] = this.syncMs;
-    const isLong = this.hiccupMs > 0 && this.#prng.chance(1 / 7);
+    const isHiccup = this.hiccupMs > 0 && this.#prng.chance(1 / 7);
     const usualMs = low + this.#prng.fraction() * (high - low);
-    this.#events.after(isLong ? this.hiccupMs : usualMs, null, done);
+    this.#events.after(isHiccup ? this.hiccupMs : usualMs, null, done);
   }
 
   write(node: Inode, bytes: Uint8Array, position: number): boolean {
@@ -295,16 +295,16 @@ function applyDirectoryChange(names: Map<string, Inode>, { path, node }: Directo
 }
 
 /** Discards or tears a file's unsynced writes. */
-function applyPowerCut(node: Inode, remains: PowerCutSurvival, prng: Prng): void {
+function applyPowerCut(node: Inode, survival: PowerCutSurvival, prng: Prng): void {
   const { writes } = node;
   node.writes = [];
   node.synced = 0;
-  if (writes.length === 0 || remains === 'all') return;
+  if (writes.length === 0 || survival === 'all') return;
   for (const write of writes.toReversed()) {
     node.resize(write.sizeBefore);
     node.data.set(write.before, write.position);
   }
-  if (remains === 'synced') return;
+  if (survival === 'synced') return;
   for (const write of writes) {
     if (write.cuts) {
       if (prng.chance(0.5)) node.resize(write.position);

@@ -62,7 +62,7 @@ export class Events {
   #heap: Event[] = [];
   /** A FIFO of events due at the current time. Most events are of this kind and bypass the heap. */
   #soon: Event[] = [];
-  #soonAt = 0;
+  #soonHead = 0;
   #hash = 0x811c9dc5;
   #hash2 = 0x1b873593;
 
@@ -177,12 +177,12 @@ export class Events {
 
   #next(until: number): Event | null {
     const top = this.#heap[0];
-    const soon = this.#soon[this.#soonAt];
+    const soon = this.#soon[this.#soonHead];
     if (soon !== undefined && (top === undefined || top.at > soon.at || top.order > soon.order)) {
-      this.#soonAt += 1;
-      if (this.#soonAt === this.#soon.length) {
+      this.#soonHead += 1;
+      if (this.#soonHead === this.#soon.length) {
         this.#soon = [];
-        this.#soonAt = 0;
+        this.#soonHead = 0;
       }
       return soon;
     }

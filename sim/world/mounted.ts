@@ -11,12 +11,12 @@ import { type Disk, fileSystemError, type Inode, parentOf, type Write } from './
 import type { Life } from './events.ts';
 
 export function mount(disk: Disk, life: Life): FileSystem {
-  return new Mounted(disk, life);
+  return new MountedDisk(disk, life);
 }
 
 const NEVER = new Promise<never>(() => {});
 
-class Mounted implements FileSystem {
+class MountedDisk implements FileSystem {
   readonly processId = 1;
   readonly #disk: Disk;
   readonly #life: Life;
@@ -28,7 +28,7 @@ class Mounted implements FileSystem {
     this.#boot = disk.boot();
   }
 
-  async #do<T>(work: () => T): Promise<T> {
+  async #runIfAlive<T>(work: () => T): Promise<T> {
     return this.#life.dead ? NEVER : work();
   }
 
@@ -44,11 +44,11 @@ class Mounted implements FileSystem {
   }
 
   open(path: string, mode: OpenMode): Promise<OpenFile> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       const disk = this.#disk;
-      const present = disk.find(path);
-      if (mode === 'create' && present !== null) throw fileSystemError('EEXIST', 'open', path);
-      if (mode === 'create' || (mode === 'replace' && present === null))
+      const existing = disk.find(path);
+      if (mode === 'create' && existing !== null) throw fileSystemError('EEXIST', 'open', path);
+      if (mode === 'create' || (mode === 'replace' && existing === null))
         return this.#file(path, disk.add(path, 'file'));
       const node = disk.node(path, 'open');
       if (mode === 'replace') disk.truncate(node, 0);
@@ -60,13 +60,13 @@ class Mounted implements FileSystem {
     const disk = this.#disk;
     const file: OpenFile = {
       read: (target, position) =>
-        this.#do(() => {
+        this.#runIfAlive(() => {
           const part = node.bytes.subarray(position, position + target.length);
           target.set(part);
           return part.length;
         }),
       write: (bytes, position) =>
-        this.#do(() => {
+        this.#runIfAlive(() => {
           if (!disk.write(node, bytes, position)) throw fileSystemError('ENOSPC', 'write', path);
         }),
       writeDurably: (bytes, position) => file.write(bytes, position).then(() => file.sync()),
@@ -81,25 +81,25 @@ class Mounted implements FileSystem {
           node.synced += count;
         });
       },
-      truncate: (size) => this.#do(() => disk.truncate(node, size)),
-      close: () => this.#do(() => {}),
+      truncate: (size) => this.#runIfAlive(() => disk.truncate(node, size)),
+      close: () => this.#runIfAlive(() => {}),
     };
     return file;
   }
 
   list(path: string): Promise<string[]> {
-    return this.#do(() => this.#disk.list(path));
+    return this.#runIfAlive(() => this.#disk.list(path));
   }
 
   status(path: string): Promise<FileStatus | null> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       const node = this.#disk.find(path);
       return node === null ? null : { size: node.size, identity: String(node.number), type: node.type };
     });
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       const missing: string[] = [];
       for (let at = path; this.#disk.find(at) === null; at = parentOf(at)) missing.push(at);
       for (const at of missing.reverse()) this.#disk.add(at, 'directory');
@@ -113,21 +113,21 @@ class Mounted implements FileSystem {
   }
 
   link(from: string, to: string): Promise<void> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       if (this.#disk.find(to) !== null) throw fileSystemError('EEXIST', 'link', to);
       this.#disk.name(to, this.#disk.node(from, 'link'));
     });
   }
 
   symbolicLink(target: string, path: string): Promise<void> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       if (this.#disk.find(path) !== null) throw fileSystemError('EEXIST', 'symlink', path);
       this.#disk.add(path, 'other', target);
     });
   }
 
   readLink(path: string): Promise<string> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       const node = this.#disk.node(path, 'readlink');
       if (node.type !== 'other') throw fileSystemError('EINVAL', 'readlink', path);
       return node.target;
@@ -135,7 +135,7 @@ class Mounted implements FileSystem {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       const node = this.#disk.node(from, 'rename');
       // POSIX: a rename does nothing if both names are links to the same file.
       if (this.#disk.find(to) === node) return;
@@ -146,14 +146,14 @@ class Mounted implements FileSystem {
   }
 
   remove(path: string): Promise<void> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       this.#disk.node(path, 'remove');
       this.#disk.name(path, null);
     });
   }
 
   space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
-    return this.#do(() => {
+    return this.#runIfAlive(() => {
       const totalBytes = Math.min(this.#disk.capacityBytes, 2 ** 40);
       return { freeBytes: Math.max(0, totalBytes - this.#disk.usedBytes), totalBytes };
     });
@@ -161,10 +161,10 @@ class Mounted implements FileSystem {
 
   /** Always succeeds, because a simulated disk has one process at a time. */
   lock(): Promise<KernelLock> {
-    return this.#do(() => ({ type: 'held', release: () => this.#do(() => {}) }));
+    return this.#runIfAlive(() => ({ type: 'held', release: () => this.#runIfAlive(() => {}) }));
   }
 
   processStart(processId: number): Promise<string | null> {
-    return this.#do(() => (processId === this.processId ? this.#boot : null));
+    return this.#runIfAlive(() => (processId === this.processId ? this.#boot : null));
   }
 }

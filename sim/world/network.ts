@@ -11,7 +11,7 @@ import type { Events, Life } from './events.ts';
 export const HEALTHY: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
 
 /** A backlog delays only datagrams of at least this size. Every heartbeat is smaller. */
-const LONG_BYTES = 110;
+const BACKLOG_BYTES_MIN = 110;
 
 export interface Backlog {
   readonly untilMs: number;
@@ -31,7 +31,7 @@ interface Socket {
   readonly life: Life;
   handler: ((datagram: Uint8Array, from: Address) => void) | null;
   /** The receive queue of a slow process, oldest first. */
-  readonly unread: (() => void)[];
+  readonly receiveQueue: (() => void)[];
 }
 
 export class Network {
@@ -45,7 +45,7 @@ export class Network {
   overheard: (datagram: Uint8Array, from: Address, to: Address) => void = () => {};
   /** Called with every datagram that leaves a host and its arrival time, or null if it is dropped. */
   onSent: ((datagram: Uint8Array, route: Route, arrivesAt: number | null) => void) | null = null;
-  #moves = 0;
+  #addressChanges = 0;
   readonly #events: Events;
   readonly #prng: Prng;
   readonly #sockets = new Map<Address, Socket>();
@@ -66,7 +66,7 @@ export class Network {
   bind(address: Address, host: string, life: Life): DatagramSocket {
     const existing = this.#sockets.get(address);
     if (existing !== undefined && !existing.life.dead) throw new Error(`${address} is already in use`);
-    const socket: Socket = { address, host, life, handler: null, unread: [] };
+    const socket: Socket = { address, host, life, handler: null, receiveQueue: [] };
     this.#sockets.set(address, socket);
     return {
       get address() {
@@ -90,8 +90,8 @@ export class Network {
     for (const socket of [...this.#sockets.values()]) {
       if (socket.life !== life) continue;
       this.#sockets.delete(socket.address);
-      this.#moves += 1;
-      socket.address = `10.9.0.${this.#moves}:7700`;
+      this.#addressChanges += 1;
+      socket.address = `10.9.0.${this.#addressChanges}:7700`;
       this.#sockets.set(socket.address, socket);
     }
   }
@@ -136,7 +136,8 @@ export class Network {
   #arrivesAt({ length }: Uint8Array, to: Address): number {
     const [low, high] = this.latencyMs;
     const { now } = this.#events;
-    const backlog = length < LONG_BYTES ? undefined : this.backlogs.get(this.#sockets.get(to)?.host ?? '');
+    const backlog =
+      length < BACKLOG_BYTES_MIN ? undefined : this.backlogs.get(this.#sockets.get(to)?.host ?? '');
     if (backlog !== undefined && backlog.untilMs > now)
       return backlog.untilMs + this.#prng.fraction() * backlog.clearedMs;
     return now + low + this.#prng.fraction() * (high - low + this.conditions.delayMs);
@@ -152,20 +153,20 @@ export class Network {
       if (socket === undefined || socket.life.dead || socket.life.isAsleep || socket.handler === null) return;
       // The end of the authentication tag serves as a hash of the datagram.
       this.#events.note(new DataView(datagram.buffer, datagram.byteOffset).getUint32(datagram.length - 4));
-      const { life, unread } = socket;
+      const { life, receiveQueue } = socket;
       const deliver = (): void => socket.handler?.(datagram, from);
-      if (life.datagramMs === 0 && unread.length === 0) this.#events.soon(life, deliver);
-      else if (unread.push(deliver) === 1) this.#readSlowly(socket);
+      if (life.datagramMs === 0 && receiveQueue.length === 0) this.#events.soon(life, deliver);
+      else if (receiveQueue.push(deliver) === 1) this.#readSlowly(socket);
     });
   }
 
   /** As in Node, timers and other work run between datagrams, regardless of the queue's length. */
   #readSlowly(socket: Socket): void {
-    const { life, unread } = socket;
+    const { life, receiveQueue } = socket;
     this.#events.soon(life, () => {
       life.busyUntil = this.#events.now + life.datagramMs;
-      unread.shift()?.();
-      if (unread.length > 0) this.#readSlowly(socket);
+      receiveQueue.shift()?.();
+      if (receiveQueue.length > 0) this.#readSlowly(socket);
     });
   }
 }

@@ -163,9 +163,9 @@ export class ServerProcess {
     this.storage = null;
   }
 
-  powerCut(remains: PowerCutSurvival): void {
+  powerCut(survival: PowerCutSurvival): void {
     this.kill();
-    this.disk.powerCut(remains);
+    this.disk.powerCut(survival);
   }
 
   /** Gives the server a new, empty disk. */
@@ -196,12 +196,12 @@ export class ServerProcess {
       },
     };
     const { storage, disk } = await this.#open({ life, clock, entropy, logger });
-    const parts = { life, clock, entropy, logger, storage };
-    const { clusterId, founding } = await this.#resolveCluster(parts);
+    const ports = { life, clock, entropy, logger, storage };
+    const { clusterId, founding } = await this.#resolveCluster(ports);
     const replayed = await replayBacklog(storage, clock);
     const socket = world.network.bind(this.address, node, life);
-    const faultHands = disk && { disk, shaper: new Shaper(socket, clock, entropy) };
-    const endpoint = this.#endpoint(parts, faultHands?.shaper ?? socket, clusterId);
+    const faultInjectors = disk && { disk, shaper: new Shaper(socket, clock, entropy) };
+    const endpoint = this.#endpoint(ports, faultInjectors?.shaper ?? socket, clusterId);
     this.#options.onEndpoint(endpoint);
     const server = new Server({
       node,
@@ -223,7 +223,7 @@ export class ServerProcess {
       crypto: simulatedCrypto,
       snapshotAfterEntries: world.snapshotAfterEntries,
       versionMax: this.versionMax,
-      faultInjectors: faultHands,
+      faultInjectors,
       replayed,
       onFatal: (error) => {
         if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
@@ -290,12 +290,12 @@ export class ServerProcess {
     });
   }
 
-  async #discover(parts: ServerPorts): Promise<DiscoveryResult> {
-    const { life, clock, logger, storage } = parts;
+  async #discover(ports: ServerPorts): Promise<DiscoveryResult> {
+    const { life, clock, logger, storage } = ports;
     const { world, node, peers, join } = this.#options;
     const { storageId } = storage.recovered;
     if (peers.length === 1) return { type: 'found', storageIds: new Map([[node, storageId]]) };
-    const endpoint = this.#endpoint(parts, world.network.bind(this.address, node, life), null);
+    const endpoint = this.#endpoint(ports, world.network.bind(this.address, node, life), null);
     const self = { node, storageId };
     const discovery = new Discovery({ self, peers, join, clusterName: 'bramble', endpoint, clock, logger });
     const result = await discovery.result;
@@ -305,13 +305,13 @@ export class ServerProcess {
 
   /** Discovers this server's cluster, and bootstraps the cluster if necessary. */
   async #resolveCluster(
-    parts: ServerPorts,
+    ports: ServerPorts,
   ): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
-    const { entropy, storage } = parts;
+    const { entropy, storage } = ports;
     const { node, peers } = this.#options;
     const stored = storedConfiguration(storage.recovered);
     if (stored !== null) return { clusterId: stored.clusterId, founding: null };
-    const result = await this.#discover(parts);
+    const result = await this.#discover(ports);
     if (result.type === 'wrong-cluster') throw new Error(`${node} found a cluster ${result.clusterName}`);
     if (result.type === 'join') return { clusterId: result.clusterId, founding: null };
     const members = peers.map((peer) => ({

@@ -3,7 +3,7 @@
 import { posix } from 'node:path';
 import test from 'ava';
 import { describeKnee } from '../../bench/explain.ts';
-import { verdicts } from '../../bench/goals.ts';
+import { evaluateGoals } from '../../bench/goals.ts';
 import { cpuBreakdown } from '../../bench/profile.ts';
 import { goalsText } from '../../bench/report.ts';
 import { type Curve, type Metric, type Results, type Row, spread, summarize } from '../../bench/results.ts';
@@ -125,15 +125,15 @@ test('reportFiles: workloads with slow syncs have a goal, and a table that says 
 });
 
 test('verdicts: a goal without measurements is skipped, and a limit is met when it is just reached', (t) => {
-  t.is(verdicts(results).length, 4);
+  t.is(evaluateGoals(results).length, 4);
   const idle = row('idle', 'idle', { bramble: [{ bytesPerMinute: 0 }] });
   t.deepEqual(
-    verdicts({ ...results, rows: [idle] }).map(({ isMet }) => isMet),
+    evaluateGoals({ ...results, rows: [idle] }).map(({ isMet }) => isMet),
     [true],
   );
   const busy = row('idle', 'idle', { bramble: [{ bytesPerMinute: 1 }] });
   t.deepEqual(
-    verdicts({ ...results, rows: [busy] }).map(({ isMet }) => isMet),
+    evaluateGoals({ ...results, rows: [busy] }).map(({ isMet }) => isMet),
     [false],
   );
 });

@@ -4,7 +4,7 @@ import { existsSync, globSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import { ROOT, readText } from '../files.ts';
-import { blocks, code, fenced, prose, sentence, table } from '../markdown.ts';
+import { blocks, code, codeBlock, escapeProse, sentence, table } from '../markdown.ts';
 
 interface Option {
   readonly description?: string | readonly string[];
@@ -22,7 +22,7 @@ interface EntryPoint {
 /** A playbook describes itself in the first paragraph of its opening comment. */
 function playbookRow(path: string): string[] {
   const comment = /^(?:# .*\n)+/m.exec(readText(path))?.[0] ?? '';
-  return [code(basename(path)), prose(comment.replace(/^# /gm, '').trim())];
+  return [code(basename(path)), escapeProse(comment.replace(/^# /gm, '').trim())];
 }
 
 function defaultText(value: unknown): string {
@@ -41,12 +41,12 @@ function roleSection(specPath: string): string {
     code(name),
     [option.type ?? 'str', option.elements].filter((part) => part !== undefined).join(' of '),
     defaultText(defaults[name] ?? option.default),
-    prose([option.description ?? []].flat().join(' ')) +
+    escapeProse([option.description ?? []].flat().join(' ')) +
       (option.choices === undefined ? '' : ` One of ${option.choices.map(defaultText).join(', ')}.`),
   ]);
   return blocks(
     `## Role ${basename(role)}`,
-    prose(sentence(entryPoints.main?.short_description ?? '')),
+    escapeProse(sentence(entryPoints.main?.short_description ?? '')),
     table(['Variable', 'Type', 'Default', 'Description'], rows),
   );
 }
@@ -59,6 +59,6 @@ export function ansibleReference(): string {
     table(['Playbook', 'Description'], playbooks.map(playbookRow)),
     paths('roles/*/meta/argument_specs.yml').map(roleSection),
     '## Example inventory',
-    fenced('yaml', readText('ansible/inventory.example')),
+    codeBlock('yaml', readText('ansible/inventory.example')),
   );
 }

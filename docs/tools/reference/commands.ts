@@ -6,7 +6,7 @@ import type { Command, Flag } from '../../../core/cli/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../../core/cli/parsing/flags.ts';
 import { camelCase, variableName } from '../../../core/cli/parsing/read-settings.ts';
 import { EXIT_MEANINGS } from '../../../core/cli/process/exit.ts';
-import { blocks, code, fenced, prose, sentence, slug, table } from '../markdown.ts';
+import { blocks, code, codeBlock, escapeProse, sentence, slug, table } from '../markdown.ts';
 
 const commands = ALL_COMMANDS.filter(({ hidden }) => hidden !== true);
 
@@ -18,7 +18,7 @@ function flagTable(flags: readonly Flag[]): string {
     code(flag.type === 'switch' ? `--${flag.name}` : `--${flag.name} ${flag.placeholder ?? 'VALUE'}`) +
       (flag.short === undefined ? '' : `, ${code(`-${flag.short}`)}`),
     defaultOf(flag),
-    prose(flag.help) + (flag.isFlagOnly === true ? '; command line only' : ''),
+    escapeProse(flag.help) + (flag.isFlagOnly === true ? '; command line only' : ''),
   ]);
   return table(['Flag', 'Default', 'Description'], rows);
 }
@@ -28,21 +28,21 @@ function commandSection(command: Command): string {
   const isClient = CLIENT_FLAGS.every((flag) => flags.includes(flag));
   return blocks(
     `### ${titleOf(command)}`,
-    fenced('text', usageLine(command)),
-    [sentence(summary), ...details].map(prose),
+    codeBlock('text', usageLine(command)),
+    [sentence(summary), ...details].map(escapeProse),
     flagTable(isClient ? flags.filter((flag) => !CLIENT_FLAGS.includes(flag)) : flags),
     isClient ? 'It takes the [client flags](#client-flags).' : '',
-    exitNotes.length === 0 ? '' : `Exit codes: ${prose(exitNotes.join(' · '))}`,
-    examples.length === 0 ? '' : fenced('sh', examples.join('\n')),
+    exitNotes.length === 0 ? '' : `Exit codes: ${escapeProse(exitNotes.join(' · '))}`,
+    examples.length === 0 ? '' : codeBlock('sh', examples.join('\n')),
   );
 }
 
 export function cliReference(): string {
   const overview = commands.map((command) => [
     `[${code(command.words.join(' '))}](#${slug(titleOf(command))})`,
-    prose(command.summary),
+    escapeProse(command.summary),
   ]);
-  const exits = EXIT_MEANINGS.map((exit) => [String(exit.code), prose(exit.meaning)]);
+  const exits = EXIT_MEANINGS.map((exit) => [String(exit.code), escapeProse(exit.meaning)]);
   return blocks(
     '## Overview',
     table(['Command', 'Description'], overview),
@@ -80,7 +80,7 @@ function familySection(family: string, members: readonly Command[]): string {
         isCommon(group) || group.every((use) => use.flag.default === flag.default)
           ? defaultOf(flag)
           : 'varies',
-        [readers, isUniform || readers === '' ? prose(flag.help) : '']
+        [readers, isUniform || readers === '' ? escapeProse(flag.help) : '']
           .filter((part) => part !== '')
           .join(': '),
       ];

@@ -7,7 +7,7 @@ import { CODE_TABLE } from '../../../core/base/codes.ts';
 import { REASON_TABLE } from '../../../core/base/reasons.ts';
 import { type GatewayReason, problem, refused } from '../../../gateway/problem.ts';
 import { OWN_REASON_ADVICE } from '../../../gateway/reasons.ts';
-import { blocks, code, prose, table } from '../markdown.ts';
+import { blocks, code, escapeProse, table } from '../markdown.ts';
 
 function reasonSections(rows: readonly (readonly [string, string, string, string])[]): string[] {
   return rows
@@ -15,8 +15,8 @@ function reasonSections(rows: readonly (readonly [string, string, string, string
     .map(([reason, meaning, definite, advice]) =>
       blocks(
         `### ${reason}`,
-        prose(meaning),
-        `- **Definite:** ${definite}\n- **What to do:** ${prose(advice)}`,
+        escapeProse(meaning),
+        `- **Definite:** ${definite}\n- **What to do:** ${escapeProse(advice)}`,
       ),
     );
 }
@@ -29,11 +29,11 @@ export function errorsReference(): string {
     row.definite ? 'yes' : 'no',
     String(refused(row.code, 'none', '').body.status),
   ]);
-  const ofServers = Object.entries(REASON_TABLE).map(([reason, { meaning, advice, leavesDoubt }]) => {
+  const serverReasons = Object.entries(REASON_TABLE).map(([reason, { meaning, advice, leavesDoubt }]) => {
     const definite = leavesDoubt ? 'only for this attempt; an earlier one may have taken effect.' : 'yes.';
     return [reason, meaning, reason === 'none' ? 'depends on the error.' : definite, advice] as const;
   });
-  const ofGateway = Object.entries(OWN_REASON_ADVICE).map(([reason, advice]) => {
+  const gatewayReasons = Object.entries(OWN_REASON_ADVICE).map(([reason, advice]) => {
     const { title, status, mayHaveHappened } = problem(reason as GatewayReason, '').body;
     const definite = mayHaveHappened ? 'no; the request may have taken effect.' : 'yes.';
     return [reason, `${title} (HTTP ${status}).`, definite, advice] as const;
@@ -42,8 +42,8 @@ export function errorsReference(): string {
     '## Result codes',
     table(['Code', 'Name', 'Meaning', 'Definite', 'Usual HTTP status'], codes),
     '## Reasons of the servers',
-    reasonSections(ofServers),
+    reasonSections(serverReasons),
     '## Reasons of the gateway',
-    reasonSections(ofGateway),
+    reasonSections(gatewayReasons),
   );
 }

@@ -5,7 +5,7 @@ import { GatewayMetrics } from '../../../gateway/metrics.ts';
 import { openApi } from '../../../gateway/openapi.ts';
 import type { Route } from '../../../gateway/route.ts';
 import { allRoutes } from '../../../gateway/run-gateway.ts';
-import { blocks, code, prose, sentence, slug, table } from '../markdown.ts';
+import { blocks, code, escapeProse, sentence, slug, table } from '../markdown.ts';
 
 /** The parts of JSON Schema and OpenAPI that the gateway's description uses. */
 interface Schema {
@@ -37,7 +37,7 @@ interface Operation {
   readonly responses: Readonly<Record<string, Message>>;
 }
 
-interface Description {
+interface OpenApiDocument {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 }
@@ -57,18 +57,18 @@ function typeText(schema: Schema): string {
 }
 
 function messageRow(label: string, { description = '', content = {}, headers = {} }: Message): string[] {
-  const forms = Object.entries(content).map(([type, { schema }]) =>
+  const contentTypes = Object.entries(content).map(([type, { schema }]) =>
     schema.type === 'string' ? code(type) : `${code(type)}: ${typeText(schema)}`,
   );
   const notes = Object.entries(headers).map(([name, header]) => `${code(name)}: ${header.description}`);
-  return [label, forms.join('; '), prose([description, ...notes].map(sentence).join(' '))];
+  return [label, contentTypes.join('; '), escapeProse([description, ...notes].map(sentence).join(' '))];
 }
 
 function routeSection(route: Route, { parameters, requestBody, responses }: Operation): string {
   const parameterRows = parameters.map((parameter) => [
     code(parameter.name),
     parameter.required === true && parameter.in !== 'path' ? `${parameter.in}, required` : parameter.in,
-    prose(parameter.description),
+    escapeProse(parameter.description),
   ]);
   const messages = Object.entries(responses)
     .filter(([status]) => status !== 'default')
@@ -77,7 +77,7 @@ function routeSection(route: Route, { parameters, requestBody, responses }: Oper
   const access = route.right === null ? 'It needs no API token.' : `It needs the right ${code(route.right)}.`;
   return blocks(
     `### ${titleOf(route)}`,
-    `${prose(`${sentence(route.summary)} ${route.details}`)} ${access}`,
+    `${escapeProse(`${sentence(route.summary)} ${route.details}`)} ${access}`,
     table(['Parameter', 'In', 'Description'], parameterRows),
     table(['Message', 'Content', 'Description'], messages),
   );
@@ -87,23 +87,26 @@ function schemaSection([name, schema]: readonly [string, Schema]): string {
   const rows = Object.entries(schema.properties ?? {}).map(([field, type]) => [
     code(schema.required?.includes(field) === true ? field : `${field}?`),
     typeText(type),
-    prose(type.description ?? ''),
+    escapeProse(type.description ?? ''),
   ]);
   const shape =
     rows.length === 0 ? sentence(typeText(schema)) : table(['Field', 'Type', 'Description'], rows);
-  return blocks(`### ${name}`, prose(schema.description ?? ''), shape);
+  return blocks(`### ${name}`, escapeProse(schema.description ?? ''), shape);
 }
 
 export function httpReference(): string {
   const options = { version: '', isOpen: false };
   const routes = allRoutes({ ...options, metrics: new GatewayMetrics() });
-  const { paths, components } = openApi(routes, options) as unknown as Description;
+  const { paths, components } = openApi(routes, options) as unknown as OpenApiDocument;
   const overview = routes.map((route) => [
     `[${code(titleOf(route))}](#${slug(titleOf(route))})`,
     route.summary,
   ]);
   const agentRows = Object.entries(AGENT_ROUTES).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, description]) => [code(`${method} ${path}`), prose(description)]),
+    Object.entries(methods).map(([method, description]) => [
+      code(`${method} ${path}`),
+      escapeProse(description),
+    ]),
   );
   return blocks(
     '## Gateway routes',

@@ -1,6 +1,6 @@
 /** The reference of the packages `bramble` and `bramble/rpc`: their exports, and the types that those mention. */
 
-import { blocks, code, fenced, prose, slug, table } from '../markdown.ts';
+import { blocks, code, codeBlock, escapeProse, slug, table } from '../markdown.ts';
 import {
   type Declaration,
   docOf,
@@ -20,8 +20,8 @@ type Member = ClassNode['body']['body'][number] | InterfaceNode['body']['body'][
 /** Converts a doc comment: indented lines are code, and each `@throws` is a paragraph. */
 function docText(doc: string): string {
   const paragraphs = doc.split(/\n\n+|\n(?=@)/).map((paragraph) => {
-    if (paragraph.startsWith('  ')) return fenced('ts', paragraph.replace(/^ {2}/gm, ''));
-    return prose(paragraph.replace(/\n(?!- ) */g, ' ').replace(/^@throws (\w+)/, 'Throws `$1`:'))
+    if (paragraph.startsWith('  ')) return codeBlock('ts', paragraph.replace(/^ {2}/gm, ''));
+    return escapeProse(paragraph.replace(/\n(?!- ) */g, ' ').replace(/^@throws (\w+)/, 'Throws `$1`:'))
       .replace(/^(Throws `\w+`): (?=if|when|with|unless)/, '$1 ')
       .replace(/^@returns/, 'Returns');
   });
@@ -36,7 +36,7 @@ function isPublic(source: Source, member: Member): boolean {
   );
 }
 
-function withoutNoise(type: string): string {
+function simplifyType(type: string): string {
   return type.replace(/\breadonly (?=\w+\??:)/g, '').replace(/ \| undefined(?=[;,]|$)/gm, '');
 }
 
@@ -45,11 +45,11 @@ class Renderer {
   readonly queue: Declaration[];
   /** By class name: the expression through which a program accesses an instance, such as `client.kv` for KeyValues. */
   readonly #receivers = new Map<string, string>();
-  readonly #elsewhere: ReadonlySet<Statement>;
+  readonly #documentedElsewhere: ReadonlySet<Statement>;
 
-  constructor(exported: readonly Declaration[], elsewhere: readonly Declaration[]) {
-    this.#elsewhere = new Set(elsewhere.map(({ node }) => node));
-    this.queue = exported.filter(({ node }) => !this.#elsewhere.has(node));
+  constructor(exported: readonly Declaration[], documentedElsewhere: readonly Declaration[]) {
+    this.#documentedElsewhere = new Set(documentedElsewhere.map(({ node }) => node));
+    this.queue = exported.filter(({ node }) => !this.#documentedElsewhere.has(node));
   }
 
   render(declaration: Declaration): string {
@@ -58,11 +58,11 @@ class Renderer {
       const heritage = / (?:extends|implements) (.*)/s.exec(
         textOf(source, { ...node, end: node.body.start! }),
       );
-      const parents = heritage === null ? '' : `Extends ${this.#linked(source, heritage[1]!.trim())}.`;
+      const parents = heritage === null ? '' : `Extends ${this.#linkedType(source, heritage[1]!.trim())}.`;
       const receiver = this.#receivers.get(name) ?? name.replace(/^./, (letter) => letter.toLowerCase());
       return blocks(`### ${name}`, docText(doc), parents, this.#members(source, node.body.body, receiver));
     }
-    const text = node.type === 'VariableDeclaration' ? constant(declaration) : signature(source, node);
+    const text = node.type === 'VariableDeclaration' ? constantText(declaration) : signature(source, node);
     return blocks(`### ${name}`, this.#signature(source, text), docText(doc));
   }
 
@@ -82,37 +82,40 @@ class Renderer {
       } else if (isMethod(member)) {
         sections.push(blocks(`#### ${path}`, this.#signature(source, signature(source, member)), doc));
       } else {
-        const text = type === undefined ? '' : withoutNoise(textOf(source, type));
+        const text = type === undefined ? '' : simplifyType(textOf(source, type));
         if (receiver === 'client') this.#receivers.set(text, path);
-        const mark = 'optional' in member && member.optional ? '?' : '';
-        rows.push([code(key + mark), text === '' ? '' : this.#linked(source, text), doc]);
+        const optionalMark = 'optional' in member && member.optional ? '?' : '';
+        rows.push([code(key + optionalMark), text === '' ? '' : this.#linkedType(source, text), doc]);
       }
     }
     return blocks(table(['Field', 'Type', 'Description'], rows), sections, nestedSections);
   }
 
   #signature(source: Source, text: string): string {
-    const links = this.#mentioned(source, text).map((name) => `[${name}](#${slug(name)})`);
-    return blocks(fenced('ts', withoutNoise(text)), links.length === 0 ? '' : `Types: ${links.join(', ')}`);
+    const links = this.#mentionedTypes(source, text).map((name) => `[${name}](#${slug(name)})`);
+    return blocks(
+      codeBlock('ts', simplifyType(text)),
+      links.length === 0 ? '' : `Types: ${links.join(', ')}`,
+    );
   }
 
-  #linked(source: Source, type: string): string {
+  #linkedType(source: Source, type: string): string {
     const bare = type.replace(/\/\*.*?\*\//gs, '').replace(/\s+/g, ' ');
-    const [first] = this.#mentioned(source, bare);
+    const [first] = this.#mentionedTypes(source, bare);
     return first === undefined ? code(bare) : `[${code(bare)}](#${slug(first)})`;
   }
 
   /** Returns the type names in `text` that this page documents, and queues any that are not queued yet. */
-  #mentioned(source: Source, text: string): string[] {
+  #mentionedTypes(source: Source, text: string): string[] {
     const bare = text.replace(/\/\*.*?\*\/|'[^']*'|^type \w+/gs, '');
     return [...new Set(bare.match(/\b[A-Z][a-z]\w*\b(?!\()/g))].flatMap((name) => {
       const declaration = resolve(source, name);
-      if (declaration === undefined || this.#elsewhere.has(declaration.node)) return [];
-      const known = this.queue.find(({ node }) => node === declaration.node);
+      if (declaration === undefined || this.#documentedElsewhere.has(declaration.node)) return [];
+      const queued = this.queue.find(({ node }) => node === declaration.node);
       const isInternal = declaration.node.type === 'ClassDeclaration' && declaration.doc === '';
-      if (known === undefined && isInternal) return [];
-      if (known === undefined) this.queue.push(declaration);
-      return [(known ?? declaration).name];
+      if (queued === undefined && isInternal) return [];
+      if (queued === undefined) this.queue.push(declaration);
+      return [(queued ?? declaration).name];
     });
   }
 }
@@ -138,7 +141,7 @@ function signature(source: Source, node: Statement | Member): string {
  * Returns a constant's declaration. A long initializer is omitted, because the errors and limits pages show those
  * tables.
  */
-function constant({ source, node }: Declaration): string {
+function constantText({ source, node }: Declaration): string {
   const text = textOf(source, node);
   return text.split('\n').length > 14 || text.length > 400 ? text.replace(/ =[ \n].*/s, '') : text;
 }
@@ -154,8 +157,8 @@ function groupOf({ name, node }: Declaration, hasMethods: boolean): string {
 const GROUPS = ['Objects', 'Functions', 'Options', 'Types', 'Error classes', 'Constants'];
 
 /** Renders the exports of the module `entry`, except for those in `elsewhere`, which another page documents. */
-function packageReference(entry: string, elsewhere: readonly Declaration[]): string {
-  const renderer = new Renderer(exportsOf(sourceOf(entry)), elsewhere);
+function packageReference(entry: string, documentedElsewhere: readonly Declaration[]): string {
+  const renderer = new Renderer(exportsOf(sourceOf(entry)), documentedElsewhere);
   // Client comes first, because its fields name the other objects.
   renderer.queue.sort((left, right) => Number(right.name === 'Client') - Number(left.name === 'Client'));
   const sections: { name: string; group: string; text: string }[] = [];

@@ -3,10 +3,10 @@
 import { globSync } from 'node:fs';
 import * as limits from '../../../core/base/limits.ts';
 import { ROOT } from '../files.ts';
-import { blocks, code, prose, sentence, table } from '../markdown.ts';
+import { blocks, code, escapeProse, sentence, table } from '../markdown.ts';
 import { type Declaration, declarationsOf, exportsOf, sourceOf, textOf } from './sources.ts';
 
-const HEAD = ['Limit', 'Value', 'Description'];
+const TABLE_HEADER = ['Limit', 'Value', 'Description'];
 const BYTE_UNITS = { MiB: 1_048_576, KiB: 1_024, bytes: 1 };
 const TIME_UNITS = { days: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000, ms: 1 };
 
@@ -25,7 +25,7 @@ function valueText(name: string, value: unknown): string {
 }
 
 function row({ name, doc }: Declaration, value: unknown): string[] {
-  return [code(name), valueText(name, value), prose(doc)];
+  return [code(name), valueText(name, value), escapeProse(doc)];
 }
 
 /** The title of the last `// --- title ---` line before a declaration. */
@@ -60,7 +60,7 @@ export function limitsReference(): string {
   );
   const sections = [...Map.groupBy(constants, sectionOf)].map(([title, group]) => {
     const rows = group.map((constant) => row(constant, values[constant.name]));
-    return blocks(`## ${title}`, table(HEAD, rows));
+    return blocks(`## ${title}`, table(TABLE_HEADER, rows));
   });
-  return blocks(sections, '## The gateway', table(['File', ...HEAD], gatewayRows()));
+  return blocks(sections, '## The gateway', table(['File', ...TABLE_HEADER], gatewayRows()));
 }

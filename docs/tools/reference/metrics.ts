@@ -2,7 +2,7 @@
 
 import { METRICS, type Metric } from '../../../agent/metrics/table.ts';
 import { readText } from '../files.ts';
-import { blocks, code, prose, sentence, table } from '../markdown.ts';
+import { blocks, code, escapeProse, sentence, table } from '../markdown.ts';
 
 export function metricsReference(): string {
   const source = readText('agent/metrics/table.ts');
@@ -16,7 +16,7 @@ export function metricsReference(): string {
       code(name),
       type,
       labels.map(code).join(', '),
-      prose(help),
+      escapeProse(help),
     ]);
     return blocks(`## ${title}`, table(['Metric', 'Type', 'Labels', 'Description'], rows));
   });

@@ -3,27 +3,27 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { ROOT } from '../files.ts';
-import { blocks, code, fenced, prose } from '../markdown.ts';
+import { blocks, code, codeBlock, escapeProse } from '../markdown.ts';
 
-interface Described {
+interface PythonSymbol {
   readonly name: string;
   readonly signature: string;
   readonly doc: string;
-  readonly members?: readonly Described[];
+  readonly members?: readonly PythonSymbol[];
 }
 
 /** Lines of the form `name: text` describe arguments, and become a list. */
 function docText(doc: string): string {
   const paragraphs = doc.split('\n\n').map((paragraph) => {
-    if (paragraph.startsWith('    ')) return fenced('python', paragraph.replace(/^ {4}/gm, ''));
+    if (paragraph.startsWith('    ')) return codeBlock('python', paragraph.replace(/^ {4}/gm, ''));
     const items = /^[a-z_]+: /.test(paragraph) ? paragraph.replace(/^([a-z_]+): /gm, '- `$1`: ') : paragraph;
-    return prose(items.replace(/\n(?!- ) */g, ' '));
+    return escapeProse(items.replace(/\n(?!- ) */g, ' '));
   });
   return blocks(paragraphs);
 }
 
-function section(heading: string, { signature, doc }: Described): string {
-  return blocks(heading, signature === '' ? '' : fenced('python', signature), docText(doc));
+function section(heading: string, { signature, doc }: PythonSymbol): string {
+  return blocks(heading, signature === '' ? '' : codeBlock('python', signature), docText(doc));
 }
 
 export function pythonReference(): string {
@@ -31,20 +31,20 @@ export function pythonReference(): string {
     encoding: 'utf8',
     env: { ...process.env, PYTHONPATH: join(ROOT, 'clients/python/src') },
   });
-  const exported: readonly Described[] = JSON.parse(output);
-  const sections = exported.map((described) => {
-    const { name, members = [] } = described;
+  const exported: readonly PythonSymbol[] = JSON.parse(output);
+  const sections = exported.map((symbol) => {
+    const { name, members = [] } = symbol;
     // An asyncio class omits the members that its synchronous counterpart already documents.
-    const twin = exported.find((other) => `Async${other.name}` === name);
-    const shared = members.filter((member) =>
-      twin?.members?.some((other) => other.name === member.name && [other.doc, ''].includes(member.doc)),
+    const syncClass = exported.find((other) => `Async${other.name}` === name);
+    const sharedMembers = members.filter((member) =>
+      syncClass?.members?.some((other) => other.name === member.name && [other.doc, ''].includes(member.doc)),
     );
-    const names = shared.map((member) => code(member.name)).join(', ');
+    const names = sharedMembers.map((member) => code(member.name)).join(', ');
     return blocks(
-      section(`## ${name}`, described),
-      twin === undefined || names === '' ? '' : `As in ${code(twin.name)}: ${names}.`,
+      section(`## ${name}`, symbol),
+      syncClass === undefined || names === '' ? '' : `As in ${code(syncClass.name)}: ${names}.`,
       members
-        .filter((member) => !shared.includes(member))
+        .filter((member) => !sharedMembers.includes(member))
         .map((member) => section(`### ${name}.${member.name}`, member)),
     );
   });

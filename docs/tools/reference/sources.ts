@@ -64,21 +64,21 @@ export function declarationsOf(source: Source): Declaration[] {
   });
 }
 
-function imported(source: Source, specifier: string): Source {
+function importedSource(source: Source, specifier: string): Source {
   return sourceOf(join(dirname(source.path), specifier));
 }
 
 /** Finds what a name refers to in a file. Returns undefined for globals and for names from packages. */
 export function resolve(source: Source, name: string): Declaration | undefined {
-  const own = declarationsOf(source).find((declaration) => declaration.name === name);
-  if (own !== undefined) return own;
+  const localDeclaration = declarationsOf(source).find((declaration) => declaration.name === name);
+  if (localDeclaration !== undefined) return localDeclaration;
   for (const statement of source.statements) {
     if (!('specifiers' in statement) || !statement.source?.value.startsWith('.')) continue;
     for (const specifier of statement.specifiers ?? []) {
       const [original, alias = original] = textOf(source, specifier)
         .replace(/^type /, '')
         .split(' as ');
-      if (alias === name) return resolve(imported(source, statement.source.value), original!);
+      if (alias === name) return resolve(importedSource(source, statement.source.value), original!);
     }
   }
   return undefined;
@@ -86,7 +86,8 @@ export function resolve(source: Source, name: string): Declaration | undefined {
 
 export function exportsOf(source: Source): Declaration[] {
   return source.statements.flatMap((statement) => {
-    if (statement.type === 'ExportAllDeclaration') return exportsOf(imported(source, statement.source.value));
+    if (statement.type === 'ExportAllDeclaration')
+      return exportsOf(importedSource(source, statement.source.value));
     if (statement.type !== 'ExportNamedDeclaration') return [];
     const names = statement.declaration
       ? [nameOf(statement.declaration)!]

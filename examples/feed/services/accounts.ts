@@ -8,7 +8,7 @@ const FOLLOWED_MAX = 2_000;
 /** The limits on failed logins per minute, for one IP address and for one name across all addresses. */
 const ATTEMPTS_MAX = { address: 10, name: 100 };
 
-const TAKEN = 'This name is taken. Choose another one, or log in with its password.';
+const NAME_TAKEN_MESSAGE = 'This name is taken. Choose another one, or log in with its password.';
 
 export class AccountService implements Accounts {
   readonly #storage: AccountStorage;
@@ -26,14 +26,17 @@ export class AccountService implements Accounts {
     const password = await this.#passwords.hash(credentials.password);
     if (await this.#storage.create({ name, password, identity: null })) return { name };
     // If this is a duplicate submission or a retry after a lost response, the password matches.
-    return this.#check(credentials, TAKEN);
+    return this.#authenticate(credentials, NAME_TAKEN_MESSAGE);
   }
 
   logIn(credentials: Credentials): Promise<Person> {
-    return this.#check(credentials, 'The name or the password is wrong.');
+    return this.#authenticate(credentials, 'The name or the password is wrong.');
   }
 
-  async #check({ name: input, password, address }: Credentials, failureMessage: string): Promise<Person> {
+  async #authenticate(
+    { name: input, password, address }: Credentials,
+    failureMessage: string,
+  ): Promise<Person> {
     const name = input.trim().toLowerCase();
     // An attacker at one address reaches the address limit before the name limit, so the owner can still log in.
     const attempts = [await this.#storage.reserveAttempt(`address ${address}`, ATTEMPTS_MAX.address)];
@@ -47,7 +50,7 @@ export class AccountService implements Accounts {
     const account = await this.#storage.find(name);
     if (account?.password == null || !(await this.#passwords.verify(password, account.password)))
       throw new ServiceFailure(
-        failureMessage === TAKEN ? 'ALREADY_EXISTS' : 'UNAUTHENTICATED',
+        failureMessage === NAME_TAKEN_MESSAGE ? 'ALREADY_EXISTS' : 'UNAUTHENTICATED',
         failureMessage,
       );
     await Promise.all(attempts.map((attempt) => attempt?.release()));
@@ -61,10 +64,10 @@ export class AccountService implements Accounts {
       throw new ServiceFailure('NOT_FOUND', 'Choose the name under which others will see you.');
     const account: Account = { name: parseName(name), password: null, identity };
     if (await this.#storage.create(account)) return { name: account.name };
-    const concurrent = await this.#storage.findIdentity(identity);
-    if (concurrent === null)
+    const concurrentAccount = await this.#storage.findIdentity(identity);
+    if (concurrentAccount === null)
       throw new ServiceFailure('ALREADY_EXISTS', 'This name is taken. Choose another one.');
-    return { name: concurrent.name };
+    return { name: concurrentAccount.name };
   }
 
   async follow(request: {

@@ -8,9 +8,9 @@ import { ClusterPosts } from '../storage/posts.ts';
 import { AccountService } from './accounts.ts';
 import type { Accounts } from './api.ts';
 import { PostService } from './posts.ts';
-import { connectToCluster, fail, stopped } from './process.ts';
+import { connectToCluster, fail, stopSignal } from './process.ts';
 import { discover } from './registry.ts';
-import { remote, serve } from './rpc.ts';
+import { createStub, serve } from './rpc.ts';
 
 const { FEED_HOST: host = '127.0.0.1' } = process.env;
 const [name = 'none'] = process.argv.slice(2);
@@ -19,7 +19,7 @@ const client = await connectToCluster();
 async function start(): ReturnType<typeof serve> {
   if (name === 'accounts') return serve('Accounts', new AccountService(new ClusterAccounts(client)), host);
   if (name !== 'posts') throw new Error(`Cannot start service "${name}": expected accounts or posts`);
-  const accounts = remote<Accounts>('Accounts', discover(client, 'accounts'));
+  const accounts = createStub<Accounts>('Accounts', discover(client, 'accounts'));
   return serve('Posts', new PostService(await ClusterPosts.open(client, fail), accounts), host);
 }
 
@@ -27,7 +27,7 @@ const { server, address } = await start();
 // Callers detect dead processes themselves, so the TTL can be long enough for a busy process.
 const registration = await client.services.register(`feed-${name}`, address, { ttlMs: 10_000 });
 process.stdout.write(`${name} listens on ${address}\n`);
-if (!stopped.aborted) await once(stopped, 'abort');
+if (!stopSignal.aborted) await once(stopSignal, 'abort');
 // Stop receiving new requests, then finish those in flight.
 await registration.deregister();
 await Promise.race([new Promise((resolve) => server.tryShutdown(resolve)), sleep(500)]);

@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import type { Post, PostStorage } from '../storage/interface.ts';
 import { type Accounts, type Posts, type PublicPost, type Selection, ServiceFailure } from './api.ts';
 
-export const TEXT_MAX = 500;
-const PAGE_MAX = 100;
+export const TEXT_LENGTH_MAX = 500;
+const PAGE_POSTS_MAX = 100;
 
 export class PostService implements Posts {
   readonly #storage: PostStorage;
@@ -26,8 +26,8 @@ export class PostService implements Posts {
     form: string;
   }): Promise<PublicPost> {
     const text = input.replaceAll('\r\n', '\n').trim();
-    if (text === '' || [...text].length > TEXT_MAX)
-      throw new ServiceFailure('INVALID_ARGUMENT', `A post has 1 to ${TEXT_MAX} characters.`);
+    if (text === '' || [...text].length > TEXT_LENGTH_MAX)
+      throw new ServiceFailure('INVALID_ARGUMENT', `A post has 1 to ${TEXT_LENGTH_MAX} characters.`);
     // Hash the text too: a user may go back in the browser and submit the same form with different text.
     const hash = createHash('sha256')
       .update(JSON.stringify([form, author, text]))
@@ -39,7 +39,7 @@ export class PostService implements Posts {
     const { before, limit } = selection;
     const authors = await this.#resolveAuthors(selection);
     const older = before === 0 ? {} : { before };
-    return { posts: await this.#storage.read({ authors, ...older, limit: Math.min(limit, PAGE_MAX) }) };
+    return { posts: await this.#storage.read({ authors, ...older, limit: Math.min(limit, PAGE_POSTS_MAX) }) };
   }
 
   async *watch(selection: Selection, signal: AbortSignal): AsyncGenerator<PublicPost> {

@@ -9,15 +9,15 @@ export const connectToCluster = (): Promise<Client> => connect({ timeoutMs: 3_00
 const stop = new AbortController();
 
 /** Aborts on Ctrl-C, on SIGTERM, or when the parent process exits. */
-export const stopped: AbortSignal = stop.signal;
+export const stopSignal: AbortSignal = stop.signal;
 
 for (const event of ['SIGINT', 'SIGTERM', 'disconnect'] as const) process.once(event, () => stop.abort());
 // Force an exit after the grace period.
-stopped.addEventListener('abort', () => setTimeout(() => process.exit(), 2_000).unref());
+stopSignal.addEventListener('abort', () => setTimeout(() => process.exit(), 2_000).unref());
 
 /** Exits the process. Its supervisor restarts it, and it reloads its state from the cluster. */
 export function fail(error: unknown): void {
-  if (stopped.aborted) return;
+  if (stopSignal.aborted) return;
   process.stderr.write(`${error instanceof Error ? error.stack : error}\n`);
   process.exit(1);
 }

@@ -116,21 +116,21 @@ interface Call {
 }
 
 /** Retryable errors: the backend died, or its cluster currently has no leader. */
-const TRANSIENT = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED, status.INTERNAL];
+const TRANSIENT_STATUSES = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED, status.INTERNAL];
 
 /** Returns a client stub for a service. Calls go round-robin to the registered backends. */
-export function remote<Api extends object>(service: string, addresses: () => readonly string[]): Api {
+export function createStub<Api extends object>(service: string, addresses: () => readonly string[]): Api {
   const clients = new Map<string, ServiceClient>();
-  let turn = 0;
+  let roundRobinCounter = 0;
 
-  const next = (): Backend => {
+  const nextBackend = (): Backend => {
     const registered = addresses();
     for (const [address, client] of clients) {
       if (registered.includes(address)) continue;
       client.close();
       clients.delete(address);
     }
-    const address = registered[turn++ % registered.length];
+    const address = registered[roundRobinCounter++ % registered.length];
     if (address === undefined)
       throw new ServiceFailure('UNAVAILABLE', `The ${service} service is unavailable. Try again soon.`);
     const client = clients.get(address) ?? connectTo(service, address);
@@ -142,7 +142,7 @@ export function remote<Api extends object>(service: string, addresses: () => rea
     const until = Date.now() + RETRY_DEADLINE_MS;
     for (;;) {
       try {
-        return await call(next(), { name, request, until });
+        return await call(nextBackend(), { name, request, until });
       } catch (error) {
         const failure = toFailure(error);
         if (failure.status !== 'UNAVAILABLE' || Date.now() > until) throw failure;
@@ -154,7 +154,7 @@ export function remote<Api extends object>(service: string, addresses: () => rea
   const methods = listMethods(service).map(({ name, isStream }): [string, Method] => [
     name,
     isStream
-      ? (request, signal) => read(next(), { name, request }, signal)
+      ? (request, signal) => readStream(nextBackend(), { name, request }, signal)
       : (request) => callWithRetry(name, request),
   ]);
   return Object.fromEntries(methods) as Api;
@@ -182,7 +182,7 @@ function call(
   });
 }
 
-async function* read(
+async function* readStream(
   backend: Backend,
   { name, request }: Call,
   signal?: AbortSignal,
@@ -207,7 +207,7 @@ function cancelIfDeregistered({ isRegistered }: Backend, pending: { cancel(): vo
 function toFailure(error: unknown): ServiceFailure {
   if (error instanceof ServiceFailure) return error;
   const { code, details } = error as ServiceError;
-  if (TRANSIENT.includes(code))
+  if (TRANSIENT_STATUSES.includes(code))
     return new ServiceFailure('UNAVAILABLE', 'The service is temporarily unavailable. Try again soon.');
   return new ServiceFailure(status[code] as FailureStatus, details);
 }

@@ -12,7 +12,7 @@ import type { Account, AccountStorage, LoginAttempt } from './interface.ts';
 
 const ATTEMPT_TTL_MS = 60_000;
 /** How long a login attempt waits for a free slot, because many users may log in at once. */
-const WAIT_MS = 1_000;
+const ATTEMPT_WAIT_MS = 1_000;
 
 const accountKey = (name: string): string => `feed/account/${name}`;
 const identityKey = (identity: string): string => `feed/identity/${hash(identity)}`;
@@ -58,11 +58,11 @@ export class ClusterAccounts implements AccountStorage {
 
   async follow(reader: string, author: string, follows: boolean): Promise<void> {
     for (;;) {
-      const { authors, revision } = await this.#followed(reader);
+      const { authors, revision } = await this.#readFollowList(reader);
       const others = authors.filter((name) => name !== author);
-      const changed = JSON.stringify(follows ? [...others, author].sort() : others);
+      const updatedList = JSON.stringify(follows ? [...others, author].sort() : others);
       try {
-        await this.#client.kv.put(`feed/follows/${reader}`, changed, { ifRevision: revision });
+        await this.#client.kv.put(`feed/follows/${reader}`, updatedList, { ifRevision: revision });
         return;
       } catch (error) {
         // Another tab changed the list concurrently. Read it again and retry, so that neither update is lost.
@@ -72,10 +72,10 @@ export class ClusterAccounts implements AccountStorage {
   }
 
   async following(reader: string): Promise<readonly string[]> {
-    return (await this.#followed(reader)).authors;
+    return (await this.#readFollowList(reader)).authors;
   }
 
-  async #followed(reader: string): Promise<{ authors: readonly string[]; revision: number }> {
+  async #readFollowList(reader: string): Promise<{ authors: readonly string[]; revision: number }> {
     const entry = await this.#client.kv.get(`feed/follows/${reader}`);
     // Revision 0 means that the key does not exist.
     if (entry === null) return { authors: [], revision: 0 };
@@ -89,7 +89,7 @@ export class ClusterAccounts implements AccountStorage {
     const { lease, token } = await leases.acquire(lock, {
       slots: count,
       ttlMs: ATTEMPT_TTL_MS,
-      waitMs: WAIT_MS,
+      waitMs: ATTEMPT_WAIT_MS,
     });
     const release = () =>
       leases.release(lease).catch((error: unknown) => {

@@ -44,11 +44,11 @@ export class MemoryAccounts implements AccountStorage {
   }
 
   async reserveAttempt(subject: string, count: number): Promise<LoginAttempt | null> {
-    const taken = this.#attempts.get(subject) ?? new Set();
-    this.#attempts.set(subject, taken);
-    if (taken.size >= count) return null;
-    const attempt: LoginAttempt = { release: async () => void taken.delete(attempt) };
-    taken.add(attempt);
+    const activeAttempts = this.#attempts.get(subject) ?? new Set();
+    this.#attempts.set(subject, activeAttempts);
+    if (activeAttempts.size >= count) return null;
+    const attempt: LoginAttempt = { release: async () => void activeAttempts.delete(attempt) };
+    activeAttempts.add(attempt);
     setTimeout(attempt.release, 60_000).unref();
     return attempt;
   }

@@ -10,7 +10,7 @@ export class Timeline {
   readonly #byForm = new Map<string, Post>();
   /** A lower bound for the next post's id. */
   #end = 0;
-  #grown = Promise.withResolvers<void>();
+  #advanced = Promise.withResolvers<void>();
 
   get end(): number {
     return this.#end;
@@ -28,13 +28,13 @@ export class Timeline {
   /** Records that all posts with ids below `end` have been added. */
   advanceTo(end: number): void {
     this.#end = Math.max(this.#end, end);
-    this.#grown.resolve();
-    this.#grown = Promise.withResolvers();
+    this.#advanced.resolve();
+    this.#advanced = Promise.withResolvers();
   }
 
   /** Resolves when all posts with ids below `end` have been added. */
   async waitFor(end: number): Promise<void> {
-    while (this.#end < end) await this.#grown.promise;
+    while (this.#end < end) await this.#advanced.promise;
   }
 
   findByForm(form: string): Post | undefined {
@@ -55,12 +55,12 @@ export class Timeline {
     signal.addEventListener('abort', () => aborted.resolve(), { once: true });
     let next = from;
     while (!signal.aborted) {
-      const grown = this.#grown.promise;
+      const advanced = this.#advanced.promise;
       for (const post of this.#posts.slice(this.#posts.findLastIndex(({ id }) => id < next) + 1)) {
         next = post.id + 1;
         yield post;
       }
-      await Promise.race([grown, aborted.promise]);
+      await Promise.race([advanced, aborted.promise]);
     }
   }
 }

@@ -4,11 +4,11 @@ import { randomBytes } from 'node:crypto';
 import process from 'node:process';
 import { type Client, RefusedError } from 'bramble';
 import type { Accounts, Posts } from '../services/api.ts';
-import { connectToCluster, fail, stopped } from '../services/process.ts';
+import { connectToCluster, fail, stopSignal } from '../services/process.ts';
 import { discover } from '../services/registry.ts';
-import { remote } from '../services/rpc.ts';
+import { createStub } from '../services/rpc.ts';
 import { Provider } from './provider.ts';
-import { serveSite, VERSION } from './server.ts';
+import { ASSET_VERSION, serveSite } from './server.ts';
 import { Site } from './site.ts';
 import { Tokens } from './tokens.ts';
 
@@ -36,18 +36,18 @@ async function sharedSecret(client: Client): Promise<string> {
 const client = await connectToCluster();
 const server = serveSite(
   new Site({
-    accounts: remote<Accounts>('Accounts', discover(client, 'accounts')),
-    posts: remote<Posts>('Posts', discover(client, 'posts')),
+    accounts: createStub<Accounts>('Accounts', discover(client, 'accounts')),
+    posts: createStub<Posts>('Posts', discover(client, 'posts')),
     tokens: new Tokens(await sharedSecret(client)),
     provider: issuer === undefined ? null : new Provider({ issuer, clientId, clientSecret, site }),
-    version: VERSION,
+    version: ASSET_VERSION,
   }),
   { isBehindProxy: FEED_BEHIND_PROXY === '1', isSecure: site.startsWith('https:') },
 );
 server
   .on('error', fail)
   .listen(Number(port), host, () => process.stdout.write(`web listens on ${host}:${port}\n`));
-stopped.addEventListener('abort', async () => {
+stopSignal.addEventListener('abort', async () => {
   server.close();
   server.closeAllConnections();
   await client.close();

@@ -1,7 +1,7 @@
 /** The pages, as functions from data to HTML. */
 
 import type { PublicPost } from '../services/api.ts';
-import { TEXT_MAX } from '../services/posts.ts';
+import { TEXT_LENGTH_MAX } from '../services/posts.ts';
 import { type Html, html } from './html.ts';
 
 export interface Reader {
@@ -50,10 +50,10 @@ export function frame({ reader, title, problem, version }: Frame, content: Html 
 
 function menu(name: string, reader: Reader): Html {
   return html`<a href="/@${name}">@${name}</a>
-      <form method="post" action="/log-out">${token(reader)}<button class="quiet">Log out</button></form>`;
+      <form method="post" action="/log-out">${tokenField(reader)}<button class="quiet">Log out</button></form>`;
 }
 
-const token = ({ form }: Reader): Html => html`<input type="hidden" name="token" value="${form}">`;
+const tokenField = ({ form }: Reader): Html => html`<input type="hidden" name="token" value="${form}">`;
 
 /** Renders a circle with the user's initial, in a colour derived from the name. */
 function avatar(name: string): Html {
@@ -64,7 +64,7 @@ function avatar(name: string): Html {
 // --- posts ------------------------------------------------------------------------------------------------------------
 
 /** Renders text with each @name linked to that user's page. */
-function linked(text: string): Html[] {
+function linkMentions(text: string): Html[] {
   return text
     .split(/(?<!\w)(@[a-z0-9_]{2,20})\b/i)
     .map((part, at) => (at % 2 === 0 ? html`${part}` : html`<a href="/${part.toLowerCase()}">${part}</a>`));
@@ -72,55 +72,55 @@ function linked(text: string): Html[] {
 
 export function article({ id, author, text, at }: PublicPost): Html {
   const time = new Date(at);
-  const shown = time.toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short', timeZone: 'UTC' });
+  const timeText = time.toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short', timeZone: 'UTC' });
   return html`<article id="post-${id}">
   <a class="author" href="/@${author}">${avatar(author)} ${author}</a>
-  <time datetime="${time.toISOString()}">${shown} UTC</time>
-  <p>${linked(text)}</p>
+  <time datetime="${time.toISOString()}">${timeText} UTC</time>
+  <p>${linkMentions(text)}</p>
 </article>`;
 }
 
 export interface Posts {
   readonly posts: readonly PublicPost[];
   /** Whether there may be older posts. */
-  readonly isFull: boolean;
+  readonly hasMore: boolean;
   /** The URL of the event stream for new posts, or null on a page of older posts. */
-  readonly live: string | null;
+  readonly liveUrl: string | null;
   /** The placeholder to show if there are no posts. */
   readonly empty: Html;
 }
 
-export function list({ posts, isFull, live, empty }: Posts): Html {
+export function postList({ posts, hasMore, liveUrl, empty }: Posts): Html {
   const last = posts.at(-1);
   const from = (posts[0]?.id ?? -1) + 1;
-  return html`<section class="posts" aria-live="polite" ${live === null ? null : html`data-live="${live}" data-from="${from}"`}>
+  return html`<section class="posts" aria-live="polite" ${liveUrl === null ? null : html`data-live="${liveUrl}" data-from="${from}"`}>
 ${posts.map(article)}
 ${posts.length === 0 ? html`<p class="empty">${empty}</p>` : null}
 </section>
-${isFull && last !== undefined ? html`<a class="more" href="?before=${last.id}">Older posts</a>` : null}`;
+${hasMore && last !== undefined ? html`<a class="more" href="?before=${last.id}">Older posts</a>` : null}`;
 }
 
 // --- pages ------------------------------------------------------------------------------------------------------------
 
 /** Renders the form for a new post. `draft` restores the text of a failed submission; `own` is the user's last post. */
-export function write(reader: Reader, draft: string, own?: PublicPost): Html {
+export function postForm(reader: Reader, draft: string, lastOwnPost?: PublicPost): Html {
   return html`<form class="write card" method="post" action="/post">
-  ${token(reader)}
+  ${tokenField(reader)}
   <label for="text">What is new, ${reader.name}?</label>
-  <textarea id="text" name="text" rows="3" maxlength="${TEXT_MAX}" required>${draft}</textarea>
+  <textarea id="text" name="text" rows="3" maxlength="${TEXT_LENGTH_MAX}" required>${draft}</textarea>
   <button>Post</button>
-  ${own === undefined ? null : html`<p class="own"><a href="/@${own.author}">Your last post</a> ${own.text}</p>`}
+  ${lastOwnPost === undefined ? null : html`<p class="own"><a href="/@${lastOwnPost.author}">Your last post</a> ${lastOwnPost.text}</p>`}
 </form>`;
 }
 
 export interface Home {
   readonly reader: Reader;
   readonly following: readonly string[];
-  readonly own: PublicPost | undefined;
+  readonly lastOwnPost: PublicPost | undefined;
 }
 
-export function home({ reader, following, own }: Home, posts: Html): Html {
-  return html`${write(reader, '', own)}
+export function homePage({ reader, following, lastOwnPost }: Home, posts: Html): Html {
+  return html`${postForm(reader, '', lastOwnPost)}
 <div class="people">
   ${following.map((name) => html`<a href="/@${name}">${avatar(name)} ${name}</a>`)}
   <form action="/find">
@@ -138,9 +138,9 @@ export interface Person {
   readonly isFollowed: boolean;
 }
 
-export function person({ reader, name, followsCount, isFollowed }: Person, posts: Html): Html {
+export function profilePage({ reader, name, followsCount, isFollowed }: Person, posts: Html): Html {
   const follow = html`<form method="post" action="/follow">
-    ${token(reader)}<input type="hidden" name="author" value="${name}">
+    ${tokenField(reader)}<input type="hidden" name="author" value="${name}">
     ${isFollowed ? html`<button class="quiet" name="follows" value="no">Unfollow</button>` : html`<button name="follows" value="yes">Follow</button>`}
   </form>`;
   return html`<div class="person card">
@@ -152,13 +152,13 @@ ${posts}`;
 }
 
 /** The login and registration form. `name` is the name that the visitor entered. */
-export function enter(
+export function loginForm(
   reader: Reader,
   { name, provider }: { readonly name: string; readonly provider: string | null },
 ): Html {
   return html`<form class="enter card" method="post" action="/log-in">
   <h1>Read the people you choose.</h1>
-  ${token(reader)}
+  ${tokenField(reader)}
   <label>Name <input name="name" value="${name}" autocomplete="username" autocapitalize="none" required></label>
   <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
   <div class="buttons">
@@ -170,13 +170,13 @@ export function enter(
 }
 
 /** The form for a user who has signed in through the provider but has no account yet. */
-export function chooseName(
+export function chooseNameForm(
   reader: Reader,
   { identity, name }: { readonly identity: string; readonly name: string },
 ): Html {
   return html`<form class="enter card" method="post" action="/sign-in/name">
   <h1>Choose your name</h1>
-  ${token(reader)}<input type="hidden" name="identity" value="${identity}">
+  ${tokenField(reader)}<input type="hidden" name="identity" value="${identity}">
   <label>Name <input name="name" value="${name}" autocomplete="username" autocapitalize="none" required></label>
   <div class="buttons"><button>Open an account</button></div>
 </form>`;

@@ -50,26 +50,30 @@ export class Provider {
     return discovery(new URL(issuer), clientId, clientSecret, undefined, { execute });
   }
 
-  async beginSignIn(): Promise<{ readonly to: string; readonly way: SignInState }> {
-    const way = { verifier: randomPKCECodeVerifier(), state: randomState(), nonce: randomNonce() };
+  async beginSignIn(): Promise<{ readonly redirectTo: string; readonly signInState: SignInState }> {
+    const signInState = { verifier: randomPKCECodeVerifier(), state: randomState(), nonce: randomNonce() };
     const url = buildAuthorizationUrl(await this.#mapErrors(this.#discover()), {
       redirect_uri: this.#callbackUrl.href,
       scope: 'openid profile',
-      code_challenge: await calculatePKCECodeChallenge(way.verifier),
+      code_challenge: await calculatePKCECodeChallenge(signInState.verifier),
       code_challenge_method: 'S256',
-      state: way.state,
-      nonce: way.nonce,
+      state: signInState.state,
+      nonce: signInState.nonce,
     });
-    return { to: url.href, way };
+    return { redirectTo: url.href, signInState };
   }
 
   /** Handles the callback. Returns the user's identity and the name that the provider suggests. */
   async completeSignIn(
     query: URLSearchParams,
-    way: SignInState,
+    signInState: SignInState,
   ): Promise<{ readonly identity: string; readonly name: string }> {
     const url = new URL(`?${query}`, this.#callbackUrl);
-    const checks = { pkceCodeVerifier: way.verifier, expectedState: way.state, expectedNonce: way.nonce };
+    const checks = {
+      pkceCodeVerifier: signInState.verifier,
+      expectedState: signInState.state,
+      expectedNonce: signInState.nonce,
+    };
     const config = await this.#mapErrors(this.#discover());
     const claims = (await this.#mapErrors(authorizationCodeGrant(config, url, checks))).claims();
     if (claims === undefined)

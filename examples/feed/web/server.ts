@@ -11,20 +11,20 @@ const FORM_BYTES_MAX = 16_384;
 /** The interval between heartbeats on an event stream, which keep proxies from closing an idle connection. */
 const HEARTBEAT_MS = 15_000;
 /** The maximum lifetime of a stream. Reconnecting renews the session and reloads the reader's follow list. */
-const STREAM_MS = 600_000;
+const STREAM_LIFETIME_MS = 600_000;
 
-const FILES = new Map([
+const STATIC_FILES = new Map([
   ['/style.css', { type: 'text/css', data: readFileSync(join(import.meta.dirname, 'style.css')) }],
   ['/live.js', { type: 'text/javascript', data: readFileSync(join(import.meta.dirname, 'live.js')) }],
 ]);
 
 /** A hash of the static files. */
-export const VERSION = [...FILES.values()]
+export const ASSET_VERSION = [...STATIC_FILES.values()]
   .reduce((hash, { data }) => hash.update(data), createHash('sha256'))
   .digest('hex')
   .slice(0, 12);
 
-const HEADERS = {
+const SECURITY_HEADERS = {
   // Blocks third-party scripts and forms, even if one is injected into a page.
   'content-security-policy':
     "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'",
@@ -43,13 +43,18 @@ export function serveSite(site: Site, options: ServerOptions): Server {
   return createServer(async (request, response) => {
     try {
       const { pathname } = new URL(request.url ?? '/', 'http://site');
-      const file = FILES.get(pathname);
+      const file = STATIC_FILES.get(pathname);
       if (file !== undefined) {
-        response.writeHead(200, { ...HEADERS, 'content-type': file.type, 'cache-control': 'max-age=86400' });
+        response.writeHead(200, {
+          ...SECURITY_HEADERS,
+          'content-type': file.type,
+          'cache-control': 'max-age=86400',
+        });
         response.end(file.data);
       } else if (pathname === '/health') response.end('here\n');
       else if (Number(request.headers['content-length'] ?? 0) > FORM_BYTES_MAX) response.writeHead(413).end();
-      else await write(response, await site.handle(await parseRequest(request, response, options)), options);
+      else
+        await sendReply(response, await site.handle(await parseRequest(request, response, options)), options);
     } catch (error) {
       process.stderr.write(`${error instanceof Error ? error.stack : error}\n`);
       if (response.headersSent) response.destroy();
@@ -77,16 +82,16 @@ async function parseRequest(
     cookies: new Map(pairs),
     // Trust only the last entry, which the proxy added. A client can forge the others.
     address: (isBehindProxy && forwarded.at(-1)) || (request.socket.remoteAddress ?? ''),
-    lastEvent: request.headers['last-event-id'] as string | undefined,
+    lastEventId: request.headers['last-event-id'] as string | undefined,
     signal: disconnect.signal,
   };
 }
 
-async function write(response: ServerResponse, reply: Reply, { isSecure }: ServerOptions): Promise<void> {
-  const { status, page, to, events, cookies = {} } = reply;
+async function sendReply(response: ServerResponse, reply: Reply, { isSecure }: ServerOptions): Promise<void> {
+  const { status, page, redirectTo: to, events, cookies = {} } = reply;
   const flags = `Path=/; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
   const headers = {
-    ...HEADERS,
+    ...SECURITY_HEADERS,
     'cache-control': 'no-store',
     'set-cookie': Object.entries(cookies).map(([name, token]) => `${name}=${token}; ${flags}`),
   };
@@ -107,7 +112,7 @@ async function stream(
   response.writeHead(200, { ...headers, 'content-type': 'text/event-stream' });
   response.write('retry: 500\n\n');
   const heartbeat = setInterval(() => response.write(': \n\n'), HEARTBEAT_MS);
-  const end = setTimeout(() => response.destroy(), STREAM_MS);
+  const lifetimeTimer = setTimeout(() => response.destroy(), STREAM_LIFETIME_MS);
   try {
     for await (const { next, data } of events)
       response.write(`id: ${next}\ndata: ${data.replaceAll('\n', '\ndata: ')}\n\n`);
@@ -115,7 +120,7 @@ async function stream(
     // The browser reconnects and receives the events that it missed.
   } finally {
     clearInterval(heartbeat);
-    clearTimeout(end);
+    clearTimeout(lifetimeTimer);
     response.end();
   }
 }

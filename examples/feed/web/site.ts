@@ -11,15 +11,25 @@ import {
   ServiceFailure,
 } from '../services/api.ts';
 import { type Html, html } from './html.ts';
-import { article, chooseName, enter, frame, home, list, person, type Reader, write } from './pages.ts';
+import {
+  article,
+  chooseNameForm,
+  frame,
+  homePage,
+  loginForm,
+  postForm,
+  postList,
+  profilePage,
+  type Reader,
+} from './pages.ts';
 import type { Provider, SignInState } from './provider.ts';
 import type { Tokens } from './tokens.ts';
 
 /** A session token cannot be revoked, so it is short-lived. Each page renews it. */
-const SESSION_MS = 2 * 3_600_000;
-const FORM_MS = 24 * 3_600_000;
+const SESSION_TTL_MS = 2 * 3_600_000;
+const FORM_TTL_MS = 24 * 3_600_000;
 /** The time limit for signing in through the provider. */
-const SIGN_IN_MS = 600_000;
+const SIGN_IN_TTL_MS = 600_000;
 
 export interface Visit {
   /** For example `POST /follow`. */
@@ -30,7 +40,7 @@ export interface Visit {
   /** The visitor's IP address. */
   readonly address: string;
   /** The Last-Event-ID header: the `next` field of the last event that the browser received before it reconnected. */
-  readonly lastEvent: string | undefined;
+  readonly lastEventId: string | undefined;
   /** Aborts when the browser closes the connection. */
   readonly signal: AbortSignal;
 }
@@ -45,7 +55,7 @@ export interface Reply {
   readonly status?: number;
   readonly page?: Html;
   /** The redirect target. */
-  readonly to?: string;
+  readonly redirectTo?: string;
   readonly events?: AsyncIterable<Event>;
   readonly cookies?: Readonly<Record<string, string>>;
 }
@@ -56,7 +66,7 @@ interface Session {
   readonly name: string | null;
 }
 
-const STATUS: Record<FailureStatus, number> = {
+const HTTP_STATUS: Record<FailureStatus, number> = {
   INVALID_ARGUMENT: 400,
   UNAUTHENTICATED: 401,
   NOT_FOUND: 404,
@@ -103,7 +113,7 @@ class RequestHandler {
   #session: Session;
   #problem: string | null = null;
   /** The CSRF token for the forms on this page, created on first use. */
-  #form: string | null = null;
+  #formToken: string | null = null;
 
   constructor(options: SiteOptions, visit: Visit, session: Session) {
     this.#options = options;
@@ -113,7 +123,7 @@ class RequestHandler {
 
   sessionToken(): string {
     const { visitor, name } = this.#session;
-    return this.#options.tokens.sign('session', { visitor, name }, SESSION_MS);
+    return this.#options.tokens.sign('session', { visitor, name }, SESSION_TTL_MS);
   }
 
   async handle(): Promise<Reply> {
@@ -126,13 +136,13 @@ class RequestHandler {
       case 'GET /everyone':
         return { page: this.#frame('Everyone', html`<h1>Everyone</h1>${await this.#everyone()}`) };
       case 'GET /find':
-        return { to: `/@${encodeURIComponent(parseName(query))}` };
+        return { redirectTo: `/@${encodeURIComponent(parseName(query))}` };
       case 'GET /live':
         return { events: this.#events() };
       case 'GET /sign-in':
-        return this.#leaveForProvider();
+        return this.#redirectToProvider();
       case 'GET /sign-in/back':
-        return this.#returnFromProvider();
+        return this.#handleProviderCallback();
       default:
         throw new ServiceFailure('NOT_FOUND', 'There is no such page.');
     }
@@ -143,11 +153,15 @@ class RequestHandler {
     const { request, form } = this.#visit;
     this.#problem = message;
     // The post may have been stored despite the error. Reuse the form token, so that a resubmission is deduplicated.
-    if (status === 'UNAVAILABLE') this.#form = form.get('token');
+    if (status === 'UNAVAILABLE') this.#formToken = form.get('token');
     const isPost = request === 'POST /post' && this.#session.name !== null;
-    const isEntry = request.startsWith('POST ') && this.#session.name === null;
-    const content = isPost ? write(this.#reader, form.get('text') ?? '') : isEntry ? this.#entry() : null;
-    return { status: STATUS[status] ?? 500, page: this.#frame('Sorry', content) };
+    const isLogin = request.startsWith('POST ') && this.#session.name === null;
+    const content = isPost
+      ? postForm(this.#reader, form.get('text') ?? '')
+      : isLogin
+        ? this.#loginForm()
+        : null;
+    return { status: HTTP_STATUS[status] ?? 500, page: this.#frame('Sorry', content) };
   }
 
   // --- pages ----------------------------------------------------------------------------------------------------------
@@ -158,8 +172,8 @@ class RequestHandler {
    */
   get #reader(): Reader {
     const { visitor, name } = this.#session;
-    this.#form ??= this.#options.tokens.sign('form', { visitor, id: randomUUID() }, FORM_MS);
-    return { name, form: this.#form };
+    this.#formToken ??= this.#options.tokens.sign('form', { visitor, id: randomUUID() }, FORM_TTL_MS);
+    return { name, form: this.#formToken };
   }
 
   #frame(title: string, content: Html | null): Html {
@@ -167,13 +181,13 @@ class RequestHandler {
     return frame({ reader: this.#reader, title, problem: this.#problem, version }, content);
   }
 
-  async #list(selection: Partial<Selection>, of: string, empty: Html): Promise<Html> {
+  async #list(selection: Partial<Selection>, source: string, empty: Html): Promise<Html> {
     const before = parsePostId(this.#visit.query.get('before'));
     const { posts } = await this.#options.posts.read({ ...ALL_POSTS, ...selection, before });
-    return list({
+    return postList({
       posts,
-      isFull: posts.length === ALL_POSTS.limit,
-      live: before > 0 ? null : `/live?of=${of}`,
+      hasMore: posts.length === ALL_POSTS.limit,
+      liveUrl: before > 0 ? null : `/live?of=${source}`,
       empty,
     });
   }
@@ -182,9 +196,9 @@ class RequestHandler {
     return this.#list({}, '', html`No one has posted yet.`);
   }
 
-  #entry(): Html {
+  #loginForm(): Html {
     const { provider } = this.#options;
-    return enter(this.#reader, {
+    return loginForm(this.#reader, {
       name: this.#visit.form.get('name') ?? '',
       provider: provider?.name ?? null,
     });
@@ -195,7 +209,7 @@ class RequestHandler {
     const { accounts, posts } = this.#options;
     const { name } = reader;
     if (name === null) {
-      const content = html`${this.#entry()}<h2>What people write</h2>${await this.#everyone()}`;
+      const content = html`${this.#loginForm()}<h2>What people write</h2>${await this.#everyone()}`;
       return { page: this.#frame('Welcome', content) };
     }
     const empty = html`Here you read the people you follow. <a href="/everyone">See who is here.</a>`;
@@ -204,7 +218,7 @@ class RequestHandler {
       posts.read({ ...ALL_POSTS, author: name, limit: 1 }),
       this.#list({ reader: name }, 'feed', empty),
     ]);
-    return { page: this.#frame('Home', home({ reader, following, own: own.posts[0] }, feed)) };
+    return { page: this.#frame('Home', homePage({ reader, following, lastOwnPost: own.posts[0] }, feed)) };
   }
 
   async #person(encoded: string): Promise<Reply> {
@@ -214,17 +228,17 @@ class RequestHandler {
     const { names } = await accounts.following({ name });
     const followed = reader.name === null ? [] : (await accounts.following({ name: reader.name })).names;
     const posts = await this.#list({ author: name }, `@${name}`, html`${name} has not posted yet.`);
-    const about = { reader, name, followsCount: names.length, isFollowed: followed.includes(name) };
-    return { page: this.#frame(name, person(about, posts)) };
+    const profile = { reader, name, followsCount: names.length, isFollowed: followed.includes(name) };
+    return { page: this.#frame(name, profilePage(profile, posts)) };
   }
 
   /** Streams new posts as server-sent events that contain HTML fragments. */
   #events(): AsyncIterable<Event> {
-    const { query, lastEvent, signal } = this.#visit;
-    const of = query.get('of') ?? '';
-    const reader = of === 'feed' ? this.#requireUser() : '';
-    const author = of.startsWith('@') ? of.slice(1) : '';
-    const from = parsePostId(lastEvent ?? query.get('from'));
+    const { query, lastEventId, signal } = this.#visit;
+    const source = query.get('of') ?? '';
+    const reader = source === 'feed' ? this.#requireUser() : '';
+    const author = source.startsWith('@') ? source.slice(1) : '';
+    const from = parsePostId(lastEventId ?? query.get('from'));
     return toEvents(this.#options.posts.watch({ ...ALL_POSTS, reader, author, from }, signal));
   }
 
@@ -244,16 +258,16 @@ class RequestHandler {
     const credentials = { name: parseName(form), password: form.get('password') ?? '', address };
     switch (action) {
       case '/register':
-        return this.#enter(await accounts.register(credentials));
+        return this.#startSession(await accounts.register(credentials));
       case '/log-in':
-        return this.#enter(await accounts.logIn(credentials));
+        return this.#startSession(await accounts.logIn(credentials));
       case '/log-out':
-        return this.#enter({ name: null });
+        return this.#startSession({ name: null });
       case '/sign-in/name':
-        return this.#nameAccount();
+        return this.#createProviderAccount();
       case '/post':
         await posts.write({ author: this.#requireUser(), text: form.get('text') ?? '', form: token.id });
-        return { to: '/' };
+        return { redirectTo: '/' };
       case '/follow': {
         const author = form.get('author') ?? '';
         await accounts.follow({
@@ -261,44 +275,44 @@ class RequestHandler {
           author,
           follows: form.get('follows') === 'yes',
         });
-        return { to: `/@${encodeURIComponent(author)}` };
+        return { redirectTo: `/@${encodeURIComponent(author)}` };
       }
       default:
         throw new ServiceFailure('NOT_FOUND', 'There is no such form.');
     }
   }
 
-  #enter({ name }: { readonly name: string | null }): Reply {
+  #startSession({ name }: { readonly name: string | null }): Reply {
     this.#session = { visitor: randomUUID(), name };
-    return { to: '/' };
+    return { redirectTo: '/' };
   }
 
   // --- the OpenID Connect provider ------------------------------------------------------------------------------------
 
-  async #leaveForProvider(): Promise<Reply> {
-    const { to, way } = await this.#provider.beginSignIn();
-    return { to, cookies: { way: this.#options.tokens.sign('way', way, SIGN_IN_MS) } };
+  async #redirectToProvider(): Promise<Reply> {
+    const { redirectTo, signInState } = await this.#provider.beginSignIn();
+    return { redirectTo, cookies: { way: this.#options.tokens.sign('way', signInState, SIGN_IN_TTL_MS) } };
   }
 
-  async #returnFromProvider(): Promise<Reply> {
+  async #handleProviderCallback(): Promise<Reply> {
     const { accounts, tokens } = this.#options;
-    const way = tokens.read<SignInState>('way', this.#visit.cookies.get('way'));
-    if (way === null)
+    const signInState = tokens.read<SignInState>('way', this.#visit.cookies.get('way'));
+    if (signInState === null)
       throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please start again.');
-    const { identity, name } = await this.#provider.completeSignIn(this.#visit.query, way);
+    const { identity, name } = await this.#provider.completeSignIn(this.#visit.query, signInState);
     try {
-      return this.#enter(await accounts.signIn({ identity, name: '' }));
+      return this.#startSession(await accounts.signIn({ identity, name: '' }));
     } catch (error) {
       if (!(error instanceof ServiceFailure && error.status === 'NOT_FOUND')) throw error;
-      return this.#askForName(tokens.sign('identity', { identity }, SIGN_IN_MS), name);
+      return this.#askForName(tokens.sign('identity', { identity }, SIGN_IN_TTL_MS), name);
     }
   }
 
   #askForName(identity: string, name: string): Reply {
-    return { page: this.#frame('Choose your name', chooseName(this.#reader, { identity, name })) };
+    return { page: this.#frame('Choose your name', chooseNameForm(this.#reader, { identity, name })) };
   }
 
-  async #nameAccount(): Promise<Reply> {
+  async #createProviderAccount(): Promise<Reply> {
     const { accounts, tokens } = this.#options;
     const { form } = this.#visit;
     const token = form.get('identity') ?? '';
@@ -306,11 +320,11 @@ class RequestHandler {
     if (claims === null)
       throw new ServiceFailure('INVALID_ARGUMENT', 'The sign-in took too long. Please start again.');
     try {
-      return this.#enter(await accounts.signIn({ identity: claims.identity, name: parseName(form) }));
+      return this.#startSession(await accounts.signIn({ identity: claims.identity, name: parseName(form) }));
     } catch (error) {
       if (!(error instanceof ServiceFailure) || error.status === 'UNAVAILABLE') throw error;
       this.#problem = error.message;
-      return { status: STATUS[error.status], ...this.#askForName(token, parseName(form)) };
+      return { status: HTTP_STATUS[error.status], ...this.#askForName(token, parseName(form)) };
     }
   }
 

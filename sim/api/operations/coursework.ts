@@ -33,7 +33,7 @@ export async function useCoursework(user: User): Promise<void> {
 }
 
 async function append(user: User, rpc: RpcCalls, isHolder: boolean): Promise<void> {
-  const text = user.workload.record();
+  const text = user.workload.drawRecord();
   const call = await user.call(['rpc.append', text], () => rpc.append(FILE, text));
   const isDone = call.type === 'ok' && call.value === CODES.done;
   if (isDone && !isHolder && user.workload.isFaultFree)

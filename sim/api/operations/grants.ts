@@ -13,59 +13,59 @@ export class GrantRecord {
   readonly token: number;
   readonly grant: Grant;
   /** When a client first knew of the grant. */
-  readonly knownMs: number;
-  readonly #end: Step;
+  readonly firstKnownAtMs: number;
+  readonly #endStep: Step;
   #deadlineMs: number;
   #releasedMs = NEVER;
 
   constructor(user: User, call: Call<unknown>, token: number, grant: Grant) {
     this.token = token;
     this.grant = grant;
-    this.knownMs = call.toMs;
+    this.firstKnownAtMs = call.toMs;
     this.#deadlineMs = call.fromMs;
     user.change({ ...call, token, apply: (model) => model.grant(token, grant) });
-    this.#end = user.change({
+    this.#endStep = user.change({
       label: `the end of token ${token}`,
       fromMs: call.fromMs,
       toMs: NEVER,
       apply: (model) => {
-        const isRequired = this.#end.toMs < NEVER;
+        const isRequired = this.#endStep.toMs < NEVER;
         if (!model.grants.has(token))
           return isRequired && token <= model.lastToken ? null : 'the grant is not held';
-        model.end(token);
+        model.endGrant(token);
         return null;
       },
     });
     user.workload.issued.tokens.push({ lock: grant.lock, token });
-    user.workload.part(Grants).records.set(token, this);
+    user.workload.singleton(Grants).records.set(token, this);
   }
 
   /** The grant lasts at least until this time, unless it is released by force. */
-  get certainMs(): number {
-    return this.#end.fromMs;
+  get heldUntilMs(): number {
+    return this.#endStep.fromMs;
   }
 
   /** The grant has ended by this time. */
-  get endedMs(): number {
-    return this.#end.toMs;
+  get endedByMs(): number {
+    return this.#endStep.toMs;
   }
 
   /** Records a renewal, which guarantees the lock for another `remainingMs`. */
-  renewed({ clock }: User, remainingMs: number, ttlMs: number): void {
+  recordRenewal({ clock }: User, remainingMs: number, ttlMs: number): void {
     if (remainingMs <= 0) return;
     const deadline = clock.now() + remainingMs;
     this.#deadlineMs = Math.max(this.#deadlineMs, clock.deadlineToWorld(deadline, deadline - ttlMs));
-    this.#end.fromMs = Math.min(this.#deadlineMs, this.#releasedMs);
+    this.#endStep.fromMs = Math.min(this.#deadlineMs, this.#releasedMs);
   }
 
   /** Records the time at which a client started to release the grant. */
-  releasing(atMs: number): void {
+  recordReleaseStart(atMs: number): void {
     this.#releasedMs = Math.min(this.#releasedMs, atMs);
-    this.#end.fromMs = Math.min(this.#deadlineMs, this.#releasedMs);
+    this.#endStep.fromMs = Math.min(this.#deadlineMs, this.#releasedMs);
   }
 
-  released(atMs: number): void {
-    this.#end.toMs = Math.min(this.#end.toMs, atMs);
+  recordReleaseEnd(atMs: number): void {
+    this.#endStep.toMs = Math.min(this.#endStep.toMs, atMs);
   }
 }
 
@@ -76,7 +76,7 @@ export class Grants {
    * grants that a client learned of.
    */
   readonly #attempts: { readonly lock: string; readonly fromMs: number; toMs: number }[] = [];
-  readonly #forced: { readonly lock: string; readonly fromMs: number }[] = [];
+  readonly #forcedReleases: { readonly lock: string; readonly fromMs: number }[] = [];
   readonly #workload: Workload;
 
   constructor(workload: Workload) {
@@ -91,19 +91,22 @@ export class Grants {
   }
 
   /** Whether the lock may have had a holder or waiter that is missing from the model during the call. */
-  isContended(lock: string, call: Call<unknown>, own: object | null = null): boolean {
+  isContended(lock: string, call: Call<unknown>, ownAttempt: object | null = null): boolean {
     const overlaps = this.#attempts.some(
-      (other) => other !== own && other.lock === lock && other.fromMs < call.toMs && other.toMs > call.fromMs,
+      (other) =>
+        other !== ownAttempt && other.lock === lock && other.fromMs < call.toMs && other.toMs > call.fromMs,
     );
     return overlaps || !this.#workload.isFaultFree;
   }
 
-  force(lock: string): void {
-    this.#forced.push({ lock, fromMs: this.#workload.now() });
+  recordForcedRelease(lock: string): void {
+    this.#forcedReleases.push({ lock, fromMs: this.#workload.now() });
   }
 
   wasForced(lock: string, untilMs: number): boolean {
-    return this.#forced.some((force) => force.lock === lock && force.fromMs < untilMs);
+    return this.#forcedReleases.some(
+      (recordForcedRelease) => recordForcedRelease.lock === lock && recordForcedRelease.fromMs < untilMs,
+    );
   }
 }
 

@@ -27,7 +27,7 @@ const LONG_NAME = 'n'.repeat(65);
 const LONG_KEY = 'k'.repeat(129);
 const longValue = (): string => 'v'.repeat(VALUE_BYTES_MAX + 1);
 
-const CALLS: readonly (readonly [Reason, (client: Client) => Promise<unknown>])[] = [
+const INVALID_CALLS: readonly (readonly [Reason, (client: Client) => Promise<unknown>])[] = [
   ['bad-name', (client) => client.append('../events', 'record')],
   ['bad-name', (client) => client.lock(LONG_NAME)],
   ['bad-name', (client) => client.logs.create('')],
@@ -67,31 +67,37 @@ const ACQUIRE = {
   wait: false,
 } as const;
 const PUT = { type: 'kv-put', key: 'a', value: '' } as const;
-const numbered = (operation: Operation): RequestBody => ({ type: 'operation', operation });
+const operationRequest = (operation: Operation): RequestBody => ({ type: 'operation', operation });
 
-const REQUESTS: readonly (readonly [Reason, () => RequestBody])[] = [
-  ['bad-name', () => numbered({ ...ACQUIRE, lock: LONG_NAME })],
-  ['bad-name', () => numbered({ type: 'create-log', log: '../x', guard: null })],
+const INVALID_REQUESTS: readonly (readonly [Reason, () => RequestBody])[] = [
+  ['bad-name', () => operationRequest({ ...ACQUIRE, lock: LONG_NAME })],
+  ['bad-name', () => operationRequest({ type: 'create-log', log: '../x', guard: null })],
   ['bad-name', () => ({ type: 'read-log', log: '.', from: 0, limit: 1, waitMs: 0, stale: false })],
   ['bad-name', () => ({ type: 'member-remove', node: 'N 1' })],
-  ['bad-size', () => numbered({ type: 'append', log: 'events', data: new Uint8Array(), fence: null })],
-  ['bad-size', () => numbered({ type: 'batch', fence: null, writes: Array(BATCH_WRITES_MAX + 1).fill(PUT) })],
-  ['bad-key', () => numbered({ ...PUT, key: LONG_KEY })],
+  [
+    'bad-size',
+    () => operationRequest({ type: 'append', log: 'events', data: new Uint8Array(), fence: null }),
+  ],
+  [
+    'bad-size',
+    () => operationRequest({ type: 'batch', fence: null, writes: Array(BATCH_WRITES_MAX + 1).fill(PUT) }),
+  ],
+  ['bad-key', () => operationRequest({ ...PUT, key: LONG_KEY })],
   ['bad-key', () => ({ type: 'kv-get', key: '[', stale: false })],
-  ['bad-value', () => numbered({ ...PUT, value: longValue() })],
-  ['bad-ttl', () => numbered({ ...ACQUIRE, ttlMs: TTL_MAX_MS + 1 })],
-  ['bad-slots', () => numbered({ ...ACQUIRE, slots: SLOTS_MAX + 1 })],
-  ['bad-idempotency-key', () => numbered({ type: 'once', key: '\n', digest: '', operation: PUT })],
-  ['malformed', () => numbered({ ...ACQUIRE, owner: 0 })],
+  ['bad-value', () => operationRequest({ ...PUT, value: longValue() })],
+  ['bad-ttl', () => operationRequest({ ...ACQUIRE, ttlMs: TTL_MAX_MS + 1 })],
+  ['bad-slots', () => operationRequest({ ...ACQUIRE, slots: SLOTS_MAX + 1 })],
+  ['bad-idempotency-key', () => operationRequest({ type: 'once', key: '\n', digest: '', operation: PUT })],
+  ['malformed', () => operationRequest({ ...ACQUIRE, owner: 0 })],
 ];
 
 export async function makeInvalidCall(user: User): Promise<void> {
-  const [reason, run] = user.prng.pick(CALLS);
+  const [reason, run] = user.prng.pick(INVALID_CALLS);
   const call = await user.call([`${run}`], () => run(user.client), { refusals: [reason] });
   user.check(call, call.type === 'refused' ? null : `the call was not refused with ${reason}`);
 }
 
-const ABOUT = { action: 'Cannot send an invalid request' };
+const ERROR_CONTEXT = { action: 'Cannot send an invalid request' };
 
 /** Runs `send` on a channel without the library's checks. It must be refused with `reason`. */
 async function expectRefusal(
@@ -113,16 +119,16 @@ async function request(
   session: number,
   sequence: number,
 ): Promise<void> {
-  const numbers = body.type === 'operation' ? { session, sequence } : {};
-  const pace = adaptiveBackoff(channel.entropy);
-  const outcome = await channel.start({ body, ...numbers, backoff: pace, timeoutMs: REQUEST_TIMEOUT_MS })
+  const sessionFields = body.type === 'operation' ? { session, sequence } : {};
+  const backoff = adaptiveBackoff(channel.entropy);
+  const outcome = await channel.start({ body, ...sessionFields, backoff, timeoutMs: REQUEST_TIMEOUT_MS })
     .outcome;
-  if (outcome.type !== 'response') throw failure(ABOUT, outcome, REQUEST_TIMEOUT_MS);
+  if (outcome.type !== 'response') throw failure(ERROR_CONTEXT, outcome, REQUEST_TIMEOUT_MS);
 }
 
 export function sendInvalidRequest(user: User): Promise<void> {
-  const [reason, make] = user.prng.pick(REQUESTS);
-  const body = make();
+  const [reason, makeBody] = user.prng.pick(INVALID_REQUESTS);
+  const body = makeBody();
   return expectRefusal(user, body, reason, (channel) => request(channel, body, 1, 1));
 }
 
@@ -131,13 +137,13 @@ export async function misuseSession(user: User): Promise<void> {
   const { workload, prng } = user;
   if (!workload.isFaultFree) return;
   const reason = prng.pick(['not-this-owner', 'already-waiting', 'above-window'] as const);
-  const acquire = { ...ACQUIRE, lock: workload.text(0), mode: 'exclusive' } as const;
+  const acquire = { ...ACQUIRE, lock: workload.uniqueText(0), mode: 'exclusive' } as const;
   await expectRefusal(user, reason, reason, async (channel) => {
     const sessions = new Sessions(channel, { timeoutMs: REQUEST_TIMEOUT_MS, profile: 'default' });
     const perform = async (operation: Operation): Promise<number> => {
-      const answer = await sessions.perform(ABOUT, operation);
-      if (answer.code !== CODES.done) throw refusal(ABOUT, answer.code, answer.reason);
-      return answer.value;
+      const result = await sessions.perform(ERROR_CONTEXT, operation);
+      if (result.code !== CODES.done) throw refusal(ERROR_CONTEXT, result.code, result.reason);
+      return result.value;
     };
     const token = await perform(acquire);
     const release = { type: 'release', lock: acquire.lock, owner: 1, token } as const;
@@ -147,10 +153,10 @@ export async function misuseSession(user: User): Promise<void> {
         await Promise.race([2, 2].map((owner) => perform({ ...acquire, owner, wait: true })));
       else {
         const session = await sessions.admit(
-          { kind: 'ordinary', largeUnits: 0, session: null, errorContext: ABOUT },
+          { kind: 'ordinary', largeUnits: 0, session: null, errorContext: ERROR_CONTEXT },
           ({ id }) => id,
         );
-        await request(channel, numbered(PUT), session, 1_000_000);
+        await request(channel, operationRequest(PUT), session, 1_000_000);
       }
     } finally {
       await perform(release);

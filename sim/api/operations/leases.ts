@@ -15,9 +15,9 @@ export interface NamedLease {
   name: string | undefined;
   readonly lock: string;
   readonly ttlMs: number;
-  readonly sinceMs: number;
+  readonly createdAtMs: number;
   /** All grants requested under this name. */
-  readonly requested: Grant[];
+  readonly requestedGrants: Grant[];
   grantRecord: GrantRecord | null;
   /** The start time of the first release with an unknown outcome. That release may also end a later grant. */
   indefiniteReleaseMs: number;
@@ -37,8 +37,8 @@ function newLease(user: User, lock: string, ttlMs: number): NamedLease {
     name,
     lock,
     ttlMs,
-    sinceMs: workload.now(),
-    requested: [],
+    createdAtMs: workload.now(),
+    requestedGrants: [],
     grantRecord: null,
     indefiniteReleaseMs: NEVER,
     renewedMs: Number.NEGATIVE_INFINITY,
@@ -48,7 +48,7 @@ function newLease(user: User, lock: string, ttlMs: number): NamedLease {
 
 export async function useLease(user: User): Promise<void> {
   const { prng, workload } = user;
-  const { all } = workload.part(Leases);
+  const { all } = workload.singleton(Leases);
   const idle = all.filter(({ isBusy, name }) => !isBusy && name !== undefined);
   const isNew = idle.length === 0 || prng.chance(0.25);
   const lease = isNew
@@ -78,18 +78,18 @@ export async function acquireLease(
   user: User,
   lease: NamedLease,
   lock: string,
-  given: LeaseOptions,
+  leaseOptions: LeaseOptions,
 ): Promise<Call<Lease>> {
-  const grant = { lock, holdersMax: holdersMax(given) };
-  const options = { ...given, ttlMs: lease.ttlMs, lease: lease.name };
-  const differsFromEarlier = lease.requested.some((earlier) => !isSame(earlier, grant));
-  lease.requested.push(grant);
-  user.workload.part(Grants).attempt(lock);
+  const grant = { lock, holdersMax: holdersMax(leaseOptions) };
+  const options = { ...leaseOptions, ttlMs: lease.ttlMs, lease: lease.name };
+  const differsFromEarlier = lease.requestedGrants.some((earlier) => !isSameGrant(earlier, grant));
+  lease.requestedGrants.push(grant);
+  user.workload.singleton(Grants).attempt(lock);
   const call = await user.call(
     ['leases.acquire', lock, options],
     () => user.client.leases.acquire(lock, options),
     {
-      needs: 4,
+      minVersion: 4,
       refusals: [
         ...(['lease-ended', 'waiter-not-heard', 'too-many-waiters', 'too-many-grants'] as const),
         ...(user.workload.has('many-grants') ? (['too-many-leases'] as const) : []),
@@ -104,7 +104,7 @@ export async function acquireLease(
   return call;
 }
 
-const isSame = (a: Grant, b: Grant): boolean => a.lock === b.lock && a.holdersMax === b.holdersMax;
+const isSameGrant = (a: Grant, b: Grant): boolean => a.lock === b.lock && a.holdersMax === b.holdersMax;
 
 /**
  * Records the grant that a lease response reports. `grant` is its expected lock and mode, or null if they are unknown.
@@ -116,25 +116,25 @@ function recordGrant(
   grant: Grant | null,
 ): void {
   const { token, remainingMs, ttlMs } = call.value;
-  if (token === null) return notHeld(user, lease, call);
+  if (token === null) return observeNotHeld(user, lease, call);
   if (lease.grantRecord?.token !== token) {
     if (grant === null) return;
     // An earlier call may have created the grant that this call reports.
-    lease.grantRecord = new GrantRecord(user, { ...call, fromMs: lease.sinceMs }, token, grant);
-    lease.grantRecord.releasing(lease.indefiniteReleaseMs);
+    lease.grantRecord = new GrantRecord(user, { ...call, fromMs: lease.createdAtMs }, token, grant);
+    lease.grantRecord.recordReleaseStart(lease.indefiniteReleaseMs);
   }
   const { grantRecord } = lease;
-  const isPromised = grant === null || isSame(grant, grantRecord.grant);
+  const isExpectedGrant = grant === null || isSameGrant(grant, grantRecord.grant);
   user.check(
     call,
-    isPromised ? null : `token ${token} was granted for up to ${grantRecord.grant.holdersMax} holders`,
+    isExpectedGrant ? null : `token ${token} was granted for up to ${grantRecord.grant.holdersMax} holders`,
   );
   user.observe(call, (model) => (model.grants.has(token) ? null : `token ${token} has ended`));
 
-  grantRecord.renewed(user, remainingMs, ttlMs);
+  grantRecord.recordRenewal(user, remainingMs, ttlMs);
 }
 
-function notHeld(user: User, { grantRecord }: NamedLease, call: Call<unknown>): void {
+function observeNotHeld(user: User, { grantRecord }: NamedLease, call: Call<unknown>): void {
   if (grantRecord !== null)
     user.observe(call, (model) =>
       model.grants.has(grantRecord.token) ? `the lease still holds token ${grantRecord.token}` : null,
@@ -151,16 +151,21 @@ async function renew(user: User, lease: NamedLease): Promise<void> {
     ['leases.renew', name, options],
     () => user.client.leases.renew(name, options),
     {
-      needs: 4,
+      minVersion: 4,
       refusals: ['lease-ended'],
     },
   );
-  if (call.type === 'refused') notHeld(user, lease, call);
+  if (call.type === 'refused') observeNotHeld(user, lease, call);
   if (call.type !== 'ok') return;
   user.check(call, mismatch(options.token ?? call.value.token, call.value.token));
   if (call.value.token !== null) lease.renewedMs = call.fromMs;
-  const [first] = lease.requested as [Grant];
-  recordGrant(user, lease, call, lease.requested.every((grant) => isSame(grant, first)) ? first : null);
+  const [first] = lease.requestedGrants as [Grant];
+  recordGrant(
+    user,
+    lease,
+    call,
+    lease.requestedGrants.every((grant) => isSameGrant(grant, first)) ? first : null,
+  );
 }
 
 /** `withinMs`: keep the lease if it was renewed within this time; null releases it unconditionally. */
@@ -170,17 +175,17 @@ async function releaseLease(user: User, lease: NamedLease, withinMs: number | nu
   const run = () =>
     withinMs === null ? leases.release(name).then(() => true) : leases.releaseUnlessRenewed(name, withinMs);
   const call = await user.call(['leases.release', name, withinMs], run, {
-    needs: 4,
+    minVersion: 4,
     refusals: ['lease-ended'],
   });
-  if (call.type === 'refused') notHeld(user, lease, call);
+  if (call.type === 'refused') observeNotHeld(user, lease, call);
   if (call.type === 'unknown') lease.indefiniteReleaseMs = Math.min(lease.indefiniteReleaseMs, call.fromMs);
   if (call.type !== 'unknown' && !(call.type === 'ok' && call.value)) return;
   // The lease was renewed within `withinMs`, so this call cannot have released it: it had already ended.
   if (call.type === 'ok' && withinMs !== null && lease.renewedMs >= call.fromMs - withinMs)
-    return notHeld(user, lease, call);
-  lease.grantRecord?.releasing(call.fromMs);
-  if (call.type === 'ok') lease.grantRecord?.released(call.toMs);
+    return observeNotHeld(user, lease, call);
+  lease.grantRecord?.recordReleaseStart(call.fromMs);
+  if (call.type === 'ok') lease.grantRecord?.recordReleaseEnd(call.toMs);
 }
 
 /** Lets a lease expire without waiters, then acquires its lock. Waiting is cheap only with a single server. */
@@ -196,9 +201,9 @@ export async function acquireAfterExpiry(user: User): Promise<void> {
 /** Takes more leases than there can be sessions. Other clients must still be served. */
 export async function acquireManyLeases(user: User): Promise<void> {
   const { workload } = user;
-  if (workload.part(Grants).records.size > SESSIONS_MAX) return;
+  if (workload.singleton(Grants).records.size > SESSIONS_MAX) return;
   for (let count = 0; count <= SESSIONS_MAX; count++) {
-    const lock = `job-${workload.number()}`;
+    const lock = `job-${workload.uniqueNumber()}`;
     await acquireLease(user, newLease(user, lock, TTL_MAX_MS), lock, { waitMs: 0 });
   }
 }

@@ -8,7 +8,7 @@ import type { Call, User } from '../user.ts';
 import { LOCKS } from '../workload.ts';
 import { GrantRecord, Grants, holdersMax, type Sharing } from './grants.ts';
 
-const SHARINGS: readonly Sharing[] = [
+const SHARING_OPTIONS: readonly Sharing[] = [
   {},
   {},
   {},
@@ -21,13 +21,13 @@ const SHARINGS: readonly Sharing[] = [
 ];
 
 const grantRecordFor = ({ workload }: User, { token }: LockHandle): GrantRecord =>
-  workload.part(Grants).records.get(token) as GrantRecord;
+  workload.singleton(Grants).records.get(token) as GrantRecord;
 
 function drawOptions(user: User): LockOptions {
   const { prng, workload } = user;
   const waitMs = prng.chance(workload.plan.servers === 1 ? 0.4 : 0.08) ? 2_500 : prng.pick([0, 20, 150]);
   return {
-    ...prng.pick(SHARINGS),
+    ...prng.pick(SHARING_OPTIONS),
     ...(prng.chance(0.2)
       ? { try: true }
       : prng.chance(0.8)
@@ -46,20 +46,20 @@ export async function acquire(
   options = drawOptions(user),
 ): Promise<Call<unknown>> {
   const { workload } = user;
-  const grants = workload.part(Grants);
+  const grants = workload.singleton(Grants);
   const attempt = grants.attempt(lock);
   const grant = { lock, holdersMax: holdersMax(options) };
-  const limits = workload.has('many-grants') ? (['too-many-grants', 'too-many-waiters'] as const) : [];
+  const limitRefusals = workload.has('many-grants') ? (['too-many-grants', 'too-many-waiters'] as const) : [];
   const call = await user.call(['lock', lock, options], () => user.client.lock(lock, options), {
-    needs: (options.slots ?? 1) > 1 ? 4 : 1,
-    refusals: ['lock-is-held', 'wait-cancelled', ...limits],
+    minVersion: (options.slots ?? 1) > 1 ? 4 : 1,
+    refusals: ['lock-is-held', 'wait-cancelled', ...limitRefusals],
   });
   if (call.type === 'ok') {
     const handle = call.value;
     const grantRecord = new GrantRecord(user, call, handle.token, grant);
-    const renewed = (): void => grantRecord.renewed(user, handle.remainingMs, handle.ttlMs);
-    renewed();
-    handle.onRenewed(renewed);
+    const onRenewed = (): void => grantRecord.recordRenewal(user, handle.remainingMs, handle.ttlMs);
+    onRenewed();
+    handle.onRenewed(onRenewed);
     user.handles.push(handle);
     user.check(
       call,
@@ -83,7 +83,7 @@ export async function reenter(user: User): Promise<void> {
   const handle = user.prng.pick(user.handles);
   const options = user.prng.pick([{}, { shared: true }, { shared: false }, { mode: 'shared' }] as const);
   // If the grant has ended in the meantime, the request reacquires the lock and the client releases it.
-  const attempt = user.workload.part(Grants).attempt(handle.name);
+  const attempt = user.workload.singleton(Grants).attempt(handle.name);
   const isUpgrade = handle.mode === 'shared' && 'shared' in options && !options.shared;
   const call = await user.call(
     ['reenter', handle.token, options],
@@ -110,23 +110,24 @@ export async function release(user: User): Promise<void> {
   const isLast = handle.depth <= 1;
   const wasHeld = handle.held;
   if (isLast) {
-    grantRecord.releasing(workload.now());
+    grantRecord.recordReleaseStart(workload.now());
     user.handles = user.handles.filter((other) => other !== handle);
   }
-  const how = prng.pick(['plain', 'plain', 'dispose', 'durable', 'plain, then durable'] as const);
-  const call = await user.call(['release', handle.token, how], async () => {
-    if (how === 'dispose') return handle[Symbol.asyncDispose]();
-    if (how !== 'durable') await handle.release();
-    if (how === 'durable' || (how !== 'plain' && isLast)) await handle.release({ durable: true });
+  const releaseStyle = prng.pick(['plain', 'plain', 'dispose', 'durable', 'plain, then durable'] as const);
+  const call = await user.call(['release', handle.token, releaseStyle], async () => {
+    if (releaseStyle === 'dispose') return handle[Symbol.asyncDispose]();
+    if (releaseStyle !== 'durable') await handle.release();
+    if (releaseStyle === 'durable' || (releaseStyle !== 'plain' && isLast))
+      await handle.release({ durable: true });
   });
   // Only the loss of a leader can undo a deferred release.
-  if (call.type === 'ok' && isLast && wasHeld && (how.endsWith('durable') || workload.isFaultFree))
-    grantRecord.released(call.toMs);
+  if (call.type === 'ok' && isLast && wasHeld && (releaseStyle.endsWith('durable') || workload.isFaultFree))
+    grantRecord.recordReleaseEnd(call.toMs);
 }
 
 export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Promise<Call<unknown>> {
-  const grants = user.workload.part(Grants);
-  grants.force(lock);
+  const grants = user.workload.singleton(Grants);
+  grants.recordForcedRelease(lock);
   const call = await user.call(['locks.forceRelease', lock], () => user.client.locks.forceRelease(lock), {
     refusals: ['no-such-lock'],
   });
@@ -138,7 +139,7 @@ export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Pr
     toMs: call.type === 'ok' ? call.toMs : NEVER,
     apply: (model) => {
       const holders = model.holders(lock);
-      for (const token of holders) model.end(token);
+      for (const token of holders) model.endGrant(token);
       return holders.length === 0 && call.type === 'unknown' ? 'the forced release has no effect' : null;
     },
   });
@@ -146,18 +147,26 @@ export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Pr
 }
 
 export async function listLocks(user: User): Promise<void> {
-  const grants = user.workload.part(Grants);
+  const grants = user.workload.singleton(Grants);
   const limit = user.prng.chance(0.2) ? 1 : undefined;
   const call = await user.call(['locks.list', limit], () => user.client.locks.list(limit));
   if (call.type !== 'ok') return;
-  const listed = new Map(call.value.flatMap(({ lock, grants }) => grants.map(({ token }) => [token, lock])));
+  const listedLocks = new Map(
+    call.value.flatMap(({ lock, grants }) => grants.map(({ token }) => [token, lock])),
+  );
   user.workload.checks.push(() => {
-    for (const { token, grant, knownMs, certainMs, endedMs } of grants.records.values()) {
+    for (const {
+      token,
+      grant,
+      firstKnownAtMs: knownMs,
+      heldUntilMs: certainMs,
+      endedByMs: endedMs,
+    } of grants.records.values()) {
       const isCertain =
         knownMs < call.fromMs && certainMs > call.toMs && !grants.wasForced(grant.lock, call.toMs);
-      if (isCertain && limit === undefined && listed.get(token) !== grant.lock)
+      if (isCertain && limit === undefined && listedLocks.get(token) !== grant.lock)
         return `${call.label} lacks token ${token}`;
-      if (endedMs < call.fromMs && listed.has(token))
+      if (endedMs < call.fromMs && listedLocks.has(token))
         return `${call.label} has token ${token}, which was released`;
     }
     return null;
@@ -166,15 +175,17 @@ export async function listLocks(user: User): Promise<void> {
 
 /** Exceeds the limit on grants per session or on waiters per lock. */
 export async function acquireMany(user: User): Promise<void> {
-  const isOne = user.prng.chance(0.5);
-  const one = (_: unknown, at: number) => acquire(user, isOne ? 'x' : `lock-${at}`, { waitMs: 50 });
-  await Promise.all(Array.from({ length: GRANTS_PER_SESSION_MAX + 2 }, one));
+  const isSingleLock = user.prng.chance(0.5);
+  const acquireOne = (_: unknown, at: number) =>
+    acquire(user, isSingleLock ? 'x' : `lock-${at}`, { waitMs: 50 });
+  await Promise.all(Array.from({ length: GRANTS_PER_SESSION_MAX + 2 }, acquireOne));
 }
 
 /** Closes the user's client, which releases its locks. */
 export async function close(user: User): Promise<void> {
   const { client, workload, prng } = user;
-  for (const handle of user.handles.splice(0)) grantRecordFor(user, handle).releasing(workload.now());
+  for (const handle of user.handles.splice(0))
+    grantRecordFor(user, handle).recordReleaseStart(workload.now());
   await user.call(['close'], () => (prng.chance(0.5) ? client.close() : client[Symbol.asyncDispose]()));
 }
 

@@ -6,27 +6,27 @@ import { SESSIONS_MAX } from '../../../core/base/limits.ts';
 import type { Client } from '../../../core/client/client.ts';
 import { mismatch } from '../history.ts';
 import type { Call, User } from '../user.ts';
-import { single } from './requests.ts';
+import { singleWrite } from './requests.ts';
 import { perform } from './writes.ts';
 
 export async function monitor(user: User): Promise<void> {
   const { client, prng, workload } = user;
   const nodes = workload.cluster.servers.map(({ node }) => node);
-  const isKnown = (node: string | null): string | null =>
+  const checkKnownNode = (node: string | null): string | null =>
     nodes.includes(node as string) || (node === null && !workload.isFaultFree)
       ? null
       : `the response names the unknown node ${node}`;
   switch (prng.pick(['ping', 'status', 'raftNotes', 'incidents'] as const)) {
     case 'ping': {
       const call = await user.call(['ping'], () => client.ping());
-      if (call.type === 'ok') for (const { node } of call.value) user.check(call, isKnown(node));
+      if (call.type === 'ok') for (const { node } of call.value) user.check(call, checkKnownNode(node));
       return;
     }
     case 'status': {
       const options = user.maybe(0.5, { everyMember: true });
       const call = await user.call(['status', options], () => client.status(options));
       if (call.type !== 'ok') return;
-      user.check(call, isKnown(call.value.leader));
+      user.check(call, checkKnownNode(call.value.leader));
       if (workload.isFaultFree)
         user.check(
           call,
@@ -57,11 +57,11 @@ export async function monitor(user: User): Promise<void> {
 export async function useRestrictedKey(user: User): Promise<void> {
   const role = user.prng.pick(['observer', 'gateway'] as const);
   const client = user.connect(role);
-  const forbidden: readonly (() => Promise<unknown>)[] =
+  const forbiddenCalls: readonly (() => Promise<unknown>)[] =
     role === 'observer'
       ? [() => client.kv.get('a'), () => client.kv.put('a', 'forbidden')]
       : [() => client.state(), () => client.members.raiseVersion(), () => client.faults.list()];
-  const call = await user.call([`forbidden for the ${role}`], user.prng.pick(forbidden), {
+  const call = await user.call([`forbidden for the ${role}`], user.prng.pick(forbiddenCalls), {
     refusals: ['not-allowed-for-this-key'],
   });
   user.check(call, call.type === 'ok' ? 'the server allowed a call that this role forbids' : null);
@@ -100,14 +100,14 @@ export async function changeMembers(user: User): Promise<void> {
 
 /** Tries to remove n2 while n3 is down, which would leave the cluster without a quorum. */
 export async function removeDuringOutage(user: User): Promise<void> {
-  const down = user.workload.cluster.servers[2];
-  if (down?.isUp !== true || user.prng.chance(0.7)) return;
-  down.kill();
+  const stoppedServer = user.workload.cluster.servers[2];
+  if (stoppedServer?.isUp !== true || user.prng.chance(0.7)) return;
+  stoppedServer.kill();
   await user.clock.pause(600);
   await user.call(['members.remove', 'n2'], () => user.client.members.remove('n2'), {
     refusals: MEMBER_REFUSALS,
   });
-  down.start();
+  stoppedServer.start();
 }
 
 export function raiseVersion(user: User): Promise<Call<void>> {
@@ -150,13 +150,16 @@ export async function injectFault(user: User): Promise<void> {
 
 /** Connects more clients than there can be sessions. */
 export async function connectMany(user: User): Promise<void> {
-  const own = user.client;
+  const originalClient = user.client;
   const clients: Client[] = [];
   while (clients.length <= SESSIONS_MAX) {
     user.client = user.connect();
     clients.push(user.client);
-    if ((await perform(user, single(user, { put: 'b', value: user.workload.text(0) }))).type !== 'ok') break;
+    if (
+      (await perform(user, singleWrite(user, { put: 'b', value: user.workload.uniqueText(0) }))).type !== 'ok'
+    )
+      break;
   }
-  user.client = own;
+  user.client = originalClient;
   await Promise.all(clients.map((client) => client.close()));
 }

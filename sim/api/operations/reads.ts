@@ -29,12 +29,12 @@ export function entriesDiffer(expected: readonly KvEntry[], actual: readonly KvE
 }
 
 export async function get(user: User): Promise<void> {
-  const key = user.workload.key();
+  const key = user.workload.drawKey();
   const options = user.maybe(0.25, { stale: true });
   const call = await user.call(['kv.get', key, options], () => user.client.kv.get(key, options));
   if (call.type !== 'ok') return;
   const actual = call.value === null ? [] : [call.value];
-  if (call.value !== null) user.workload.seen.set(key, call.value);
+  if (call.value !== null) user.workload.lastSeenEntries.set(key, call.value);
   const expected = (model: Model): KvEntry[] => modelEntries(model, key).filter((entry) => entry.key === key);
   user.observe(call, (model) => entriesDiffer(expected(model), actual), options.stale);
 }
@@ -59,10 +59,10 @@ export async function list(
   options = drawSnapshotOptions(user),
 ): Promise<Call<KvEntry[]>> {
   // `kv.scan` fails if the servers compact the changes made during the scan, so use it only in fault-free runs.
-  const scans = user.workload.isFaultFree && prefix === 'dir/' && options.stale !== true;
+  const usesScan = user.workload.isFaultFree && prefix === 'dir/' && options.stale !== true;
   const { kv } = user.client;
-  const call = await user.call([scans ? 'kv.scan' : 'kv.list', prefix, options], async () =>
-    scans ? applyPages(await collect(kv.scan(prefix, options))) : collect(kv.list(prefix, options)),
+  const call = await user.call([usesScan ? 'kv.scan' : 'kv.list', prefix, options], async () =>
+    usesScan ? applyPages(await collect(kv.scan(prefix, options))) : collect(kv.list(prefix, options)),
   );
   if (call.type === 'ok')
     user.observe(call, (model) => entriesDiffer(modelEntries(model, prefix), call.value), options.stale);
@@ -101,55 +101,68 @@ export async function watch(user: User): Promise<void> {
   const { prng, workload } = user;
   const prefix = prng.pick(PREFIXES);
   let hasGap = false;
-  const since = prng.pick([0, workload.seen.get(workload.key())?.revision ?? 0, workload.issued.revision]);
-  const begin = prng.chance(0.5)
+  const since = prng.pick([
+    0,
+    workload.lastSeenEntries.get(workload.drawKey())?.revision ?? 0,
+    workload.issued.revision,
+  ]);
+  const startOptions = prng.chance(0.5)
     ? { since, ...user.maybe(0.4, { keys: KEYS }) }
     : user.maybe(0.6, { initial: true });
   const options = {
-    ...begin,
+    ...startOptions,
     ...user.maybe(0.5, { onOutage: () => {} }),
     onGap: () => (hasGap = true),
     signal: user.abortAfter(prng.pick([30, 30, 300, 1_500])),
   };
-  const seen: KvChange[] = [];
+  const observedChanges: KvChange[] = [];
   const limit = prng.between(1, 12);
-  const call = await user.call(['kv.watch', prefix, begin], () =>
-    collect(user.client.kv.watch(prefix, options), seen, limit),
+  const call = await user.call(['kv.watch', prefix, startOptions], () =>
+    collect(user.client.kv.watch(prefix, options), observedChanges, limit),
   );
-  const first = 'since' in begin ? begin.since : begin.initial === true ? 0 : (seen[0]?.revision ?? 0);
-  const mayBeComplete = 'since' in begin && begin.keys === undefined && !hasGap;
-  if (seen.length > 0)
-    user.observe(call, (model) => watchProblem(model, seen, { prefix, since: first, mayBeComplete }));
+  const first =
+    'since' in startOptions
+      ? startOptions.since
+      : startOptions.initial === true
+        ? 0
+        : (observedChanges[0]?.revision ?? 0);
+  const mayBeComplete = 'since' in startOptions && startOptions.keys === undefined && !hasGap;
+  if (observedChanges.length > 0)
+    user.observe(call, (model) =>
+      watchProblem(model, observedChanges, { prefix, since: first, mayBeComplete }),
+    );
 }
 
 function watchProblem(
   model: Model,
-  seen: readonly KvChange[],
+  observedChanges: readonly KvChange[],
   { prefix, since, mayBeComplete }: { prefix: string; since: number; mayBeComplete: boolean },
 ): string | null {
   const { changes, revision } = model;
   // The model does not know the changes before a restore.
-  const base = revision - changes.length;
-  const last = seen.at(-1) as KvChange;
+  const baseRevision = revision - changes.length;
+  const last = observedChanges.at(-1) as KvChange;
   if (last.revision > revision) return `revision ${last.revision} is not reached`;
-  for (const [at, change] of seen.entries()) {
-    if (change.revision < (seen[at - 1]?.revision ?? 0))
-      return `the watch's revisions decrease: ${abbreviate(seen)}`;
+  for (const [at, change] of observedChanges.entries()) {
+    if (change.revision < (observedChanges[at - 1]?.revision ?? 0))
+      return `the watch's revisions decrease: ${abbreviate(observedChanges)}`;
     // If the servers have compacted a deletion, the watch reports it with its own last revision instead of the real
     // one.
-    if (change.revision <= base || (change.value === null && !mayBeComplete)) continue;
-    const real = changes[change.revision - base - 1];
-    if (real?.key !== change.key || real.value !== change.value) return mismatch(real, change);
+    if (change.revision <= baseRevision || (change.value === null && !mayBeComplete)) continue;
+    const modelChange = changes[change.revision - baseRevision - 1];
+    if (modelChange?.key !== change.key || modelChange.value !== change.value)
+      return mismatch(modelChange, change);
   }
-  const isComplete = since >= base && (mayBeComplete || (revision < KV_CHANGES_KEPT / 4 && since > 0));
-  const needed = isComplete
+  const isComplete =
+    since >= baseRevision && (mayBeComplete || (revision < KV_CHANGES_KEPT / 4 && since > 0));
+  const expectedChanges = isComplete
     ? changes.filter(({ key }) => key.startsWith(prefix))
     : modelEntries(model, prefix);
-  const missed = needed.find(
+  const missed = expectedChanges.find(
     (item) =>
       item.revision > since &&
       item.revision < last.revision &&
-      !seen.some((change) => change.revision === item.revision),
+      !observedChanges.some((change) => change.revision === item.revision),
   );
   return missed === undefined ? null : `the watch missed ${abbreviate(missed)}`;
 }
@@ -184,40 +197,40 @@ export async function listLogs(
 type Cursor = IssuedValues['cursors'][number];
 
 /** Draws a read's start position: the log's start, an offset, a cursor, or the last few records. */
-function drawBegin({ prng, workload }: User): {
+function drawStartPosition({ prng, workload }: User): {
   log: string;
-  begin: Pick<ReadOptions, 'from' | 'last'>;
+  startOptions: Pick<ReadOptions, 'from' | 'last'>;
   cursor?: Cursor;
 } {
   const log = prng.pick(LOGS);
   const { cursors } = workload.issued;
   if (cursors.length > 0 && prng.chance(0.3)) {
     const cursor = prng.pick(cursors);
-    return { log: cursor.log, begin: { from: cursor.cursor }, cursor };
+    return { log: cursor.log, startOptions: { from: cursor.cursor }, cursor };
   }
-  const from = prng.between(0, (workload.offsets.get(log) ?? 0) + 3);
-  return { log, begin: prng.pick([{}, { from }, { last: prng.between(0, 4) }]) };
+  const from = prng.between(0, (workload.lastSeenOffsets.get(log) ?? 0) + 3);
+  return { log, startOptions: prng.pick([{}, { from }, { last: prng.between(0, 4) }]) };
 }
 
-interface Reading {
+interface ObservedRead {
   readonly log: string;
   readonly options: ReadOptions;
   readonly cursor?: Cursor | undefined;
   readonly records: readonly LogRecord[];
   /** Whether the read must have returned everything up to the end of the log. */
-  readonly isToEnd: boolean;
+  readonly reachesEnd: boolean;
 }
 
 const READ_REFUSALS = { refusals: ['no-such-log', 'trimmed-away'] } as const;
 
-export async function read(user: User, given?: string): Promise<Call<unknown>> {
-  const { log, begin, cursor } =
-    given === undefined ? drawBegin(user) : { log: given, begin: {}, cursor: undefined };
+export async function read(user: User, fixedLog?: string): Promise<Call<unknown>> {
+  const { log, startOptions, cursor } =
+    fixedLog === undefined ? drawStartPosition(user) : { log: fixedLog, begin: {}, cursor: undefined };
   const more =
-    given === undefined
+    fixedLog === undefined
       ? { ...user.maybe(0.3, { limit: user.prng.between(0, 5) }), ...user.maybe(0.2, { stale: true }) }
       : {};
-  const options: ReadOptions = { ...begin, ...more };
+  const options: ReadOptions = { ...startOptions, ...more };
   const call = await user.call(['read', log, options], () => user.client.read(log, options), READ_REFUSALS);
   const records = call.type === 'ok' ? call.value.records : [];
   const limit = Math.min(options.limit ?? Number.POSITIVE_INFINITY, options.last ?? Number.POSITIVE_INFINITY);
@@ -227,15 +240,15 @@ export async function read(user: User, given?: string): Promise<Call<unknown>> {
     options,
     cursor,
     records,
-    isToEnd: call.type === 'ok' && records.length < limit,
+    reachesEnd: call.type === 'ok' && records.length < limit,
   });
   return call;
 }
 
 export async function tail(user: User): Promise<void> {
   const { prng } = user;
-  const { log, begin: where, cursor } = drawBegin(user);
-  const begin = { ...where, ...user.maybe(0.2, { stale: true }) };
+  const { log, startOptions: position, cursor } = drawStartPosition(user);
+  const startOptions = { ...position, ...user.maybe(0.2, { stale: true }) };
   const follow = prng.chance(0.6);
   const following = {
     follow,
@@ -245,25 +258,32 @@ export async function tail(user: User): Promise<void> {
   const records: LogRecord[] = [];
   const limit = follow ? prng.between(1, 6) : Number.POSITIVE_INFINITY;
   const run = () =>
-    collect(user.client.tail(log, follow ? { ...begin, ...following } : begin), records, limit);
-  const call = await user.call(['tail', log, { ...begin, follow }], run, READ_REFUSALS);
-  checkRead(user, call, { log, options: begin, cursor, records, isToEnd: call.type === 'ok' && !follow });
+    collect(user.client.tail(log, follow ? { ...startOptions, ...following } : startOptions), records, limit);
+  const call = await user.call(['tail', log, { ...startOptions, follow }], run, READ_REFUSALS);
+  checkRead(user, call, {
+    log,
+    options: startOptions,
+    cursor,
+    records,
+    reachesEnd: call.type === 'ok' && !follow,
+  });
 }
 
 function checkRead(
   user: User,
   call: Call<unknown>,
-  { log: name, options, cursor, records, isToEnd }: Reading,
+  { log: name, options, cursor, records, reachesEnd }: ObservedRead,
 ): void {
   const { workload } = user;
   const observe = (check: (model: Model) => string | null): void => user.observe(call, check, options.stale);
   const from = cursor === undefined ? (options.from as number | undefined) : cursor.offset + 1;
   const [first, last] = [records[0], records.at(-1)];
-  const isOwn = cursor === undefined || cursor.workload === workload;
+  const isCurrentIncarnation = cursor === undefined || cursor.workload === workload;
   /** Returns the log that was read, or undefined if it has since been deleted or recreated. */
   const logOf = ({ logs }: Model) => {
     const log = logs.get(name);
-    return isOwn && (cursor === undefined || log?.records[cursor.offset]?.text === cursor.text)
+    return isCurrentIncarnation &&
+      (cursor === undefined || log?.records[cursor.offset]?.text === cursor.uniqueText)
       ? log
       : undefined;
   };
@@ -296,10 +316,11 @@ function checkRead(
   observe((model) => {
     const log = logOf(model);
     if (log === undefined) return 'there is no such log';
-    const wrong = records.findIndex(({ offset }, at) => log.records[offset]?.text !== texts[at]);
-    if (wrong >= 0) return mismatch(log.records[records[wrong]!.offset]?.text, texts[wrong]);
+    const mismatchIndex = records.findIndex(({ offset }, at) => log.records[offset]?.text !== texts[at]);
+    if (mismatchIndex >= 0)
+      return mismatch(log.records[records[mismatchIndex]!.offset]?.text, texts[mismatchIndex]);
     const end = next ?? (options.last === undefined ? latestStart(log, call.toMs) : log.records.length);
-    return isToEnd && end < log.records.length
+    return reachesEnd && end < log.records.length
       ? `the read ends at ${end} of ${log.records.length} records`
       : null;
   });
@@ -310,7 +331,7 @@ function checkRead(
       log: name,
       cursor: last.cursor,
       offset: last.offset,
-      text: last.text as string,
+      uniqueText: last.text as string,
       workload,
     });
 }

@@ -24,7 +24,7 @@ import { LOCKS, LOGS } from '../workload.ts';
 export interface Request {
   readonly description: readonly unknown[];
   /** The minimum cluster version that supports the write. */
-  readonly needs: number;
+  readonly minVersion: number;
   readonly writes: readonly Write[];
   /** `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. */
   readonly fence: 'none' | 'optional' | 'required';
@@ -45,7 +45,7 @@ const fenceFor = (writes: readonly Write[]): Request['fence'] =>
   writes.some((operation) => 'bound' in operation) ? 'required' : 'optional';
 
 /** A single write through its dedicated method, such as `kv.put`. */
-export function single({ workload, prng }: User, operation: Write): Request {
+export function singleWrite({ workload, prng }: User, operation: Write): Request {
   const isBinary = prng.chance(0.5);
   const run = async (client: Client, options: WriteOptions): Promise<number> => {
     if ('append' in operation) {
@@ -54,7 +54,7 @@ export function single({ workload, prng }: User, operation: Write): Request {
         isBinary ? utf8(operation.data as string) : operation.data,
         options,
       );
-      workload.offsets.set(operation.append, offset);
+      workload.lastSeenOffsets.set(operation.append, offset);
       return offset;
     }
     if ('add' in operation) {
@@ -62,13 +62,14 @@ export function single({ workload, prng }: User, operation: Write): Request {
       return (await client.kv.add(add, by, { ...options, ...extraOptions })).value;
     }
     const { revision } = await changeKey(client, operation, options);
-    if ('value' in operation) workload.seen.set(keyOf(operation), { value: operation.value, revision });
+    if ('value' in operation)
+      workload.lastSeenEntries.set(keyOf(operation), { drawValue: operation.value, revision });
     workload.issued.revision = Math.max(workload.issued.revision, revision);
     return revision;
   };
   return {
     description: ['append' in operation ? 'append' : 'kv', operation],
-    needs: requiredVersion(operation),
+    minVersion: requiredVersion(operation),
     writes: [operation],
     fence: fenceFor([operation]),
     run: async (client, options) => [await run(client, options)],
@@ -102,7 +103,7 @@ export function transaction(writes: readonly Write[]): Request {
     writes.length === 1 && ['add', 'ifRevision', 'bound', 'ttlMs'].some((field) => field in first);
   return {
     description: isSingle ? ['kv', first] : ['write', writes],
-    needs: Math.max(4, ...writes.map(requiredVersion)),
+    minVersion: Math.max(4, ...writes.map(requiredVersion)),
     writes,
     fence: fenceFor(writes),
     run: async (client, options) => (await client.write(writes, options)).results,
@@ -110,23 +111,23 @@ export function transaction(writes: readonly Write[]): Request {
   };
 }
 
-export function drawChange(user: User, mayBind = true): Write {
+export function drawChange(user: User, mayBeEphemeral = true): Write {
   const { workload, prng } = user;
-  const key = workload.key();
-  const seen = prng.chance(0.8) ? workload.seen.get(key) : undefined;
-  const condition = user.maybe(0.2, { ifRevision: seen?.revision ?? 0 });
+  const key = workload.drawKey();
+  const lastSeen = prng.chance(0.8) ? workload.lastSeenEntries.get(key) : undefined;
+  const condition = user.maybe(0.2, { ifRevision: lastSeen?.revision ?? 0 });
   const extraOptions = {
     ...condition,
-    ...user.maybe(mayBind && workload.issued.tokens.length > 0 ? 0.3 : 0, { bound: true }),
+    ...user.maybe(mayBeEphemeral && workload.issued.tokens.length > 0 ? 0.3 : 0, { bound: true }),
     ...user.maybe(workload.has('key-ttls') ? 0.3 : 0, { ttlMs: prng.pick([1, 100, 1_000, KEY_TTL_MAX_MS]) }),
   };
   switch (prng.pick(['put', 'put', 'put', 'delete', 'cas', 'add'] as const)) {
     case 'put':
-      return { put: key, value: workload.value(), ...extraOptions };
+      return { put: key, value: workload.drawValue(), ...extraOptions };
     case 'delete':
       return { delete: key, ...condition };
     case 'cas':
-      return { cas: key, expect: seen?.value ?? null, value: workload.value(), ...extraOptions };
+      return { cas: key, expect: lastSeen?.drawValue ?? null, value: workload.drawValue(), ...extraOptions };
     case 'add':
       return {
         add: prng.chance(0.7) ? 'count' : key,
@@ -138,7 +139,7 @@ export function drawChange(user: User, mayBind = true): Write {
 
 export const drawAppend = ({ workload, prng }: User): Write => ({
   append: prng.pick(LOGS),
-  data: workload.record(),
+  data: workload.drawRecord(),
 });
 
 export function drawTransaction(user: User): Request {
@@ -163,22 +164,22 @@ export function drawManyKeys({ workload, prng }: User): Request {
   const isLarge = workload.plan.sizes.includes('limit') && prng.chance(0.5);
   const put = (): Write => ({
     put: `dir/${prng.between(0, 2 * KEYS_MAX)}`,
-    value: workload.text(isLarge ? VALUE_BYTES_MAX : 0),
+    value: workload.uniqueText(isLarge ? VALUE_BYTES_MAX : 0),
   });
   return transaction(
     isLarge ? [put()] : [{ add: 'a' }, ...Array.from({ length: prng.between(0, 8) }, put), { add: 'z' }],
   );
 }
 
-function onLog(
+function logRequest(
   description: readonly unknown[],
-  needs: number,
+  minVersion: number,
   run: (client: Client, options: WriteOptions) => Promise<unknown>,
   effect: Request['effect'],
 ): Request {
   return {
     description,
-    needs,
+    minVersion,
     writes: [],
     fence: 'none',
     effect,
@@ -187,7 +188,7 @@ function onLog(
 }
 
 export function createLog(name: string, extraOptions: CreateLogOptions = {}): Request {
-  return onLog(
+  return logRequest(
     ['logs.create', name, extraOptions],
     extraOptions.keep === undefined ? 1 : 4,
     ({ logs }, options) => logs.create(name, { ...options, ...extraOptions }),
@@ -196,7 +197,7 @@ export function createLog(name: string, extraOptions: CreateLogOptions = {}): Re
 }
 
 export function deleteLog(name: string): Request {
-  return onLog(
+  return logRequest(
     ['logs.delete', name],
     1,
     ({ logs }, options) => logs.delete(name, options),
@@ -205,7 +206,7 @@ export function deleteLog(name: string): Request {
 }
 
 export function trimLog(name: string, before: number): Request {
-  return onLog(
+  return logRequest(
     ['logs.trim', name, before],
     1,
     ({ logs }, options) => logs.trim(name, before, options),
@@ -214,7 +215,7 @@ export function trimLog(name: string, before: number): Request {
 }
 
 export function keepLog(name: string, keep: KeepOptions): Request {
-  return onLog(
+  return logRequest(
     ['logs.keep', name, keep],
     4,
     ({ logs }, options) => logs.keep(name, keep, options),

@@ -24,39 +24,39 @@ import * as writes from './writes.ts';
 
 type Operation = (user: User) => Promise<unknown>;
 
-const writing =
+const writeOperation =
   (draw: (user: User) => requests.Request): Operation =>
   (user) =>
     writes.write(user, draw(user));
 
 function drawTrim({ prng, workload }: User): requests.Request {
   const log = prng.pick(LOGS);
-  return requests.trimLog(log, prng.between(0, (workload.offsets.get(log) ?? 0) + 3));
+  return requests.trimLog(log, prng.between(0, (workload.lastSeenOffsets.get(log) ?? 0) + 3));
 }
 
 /** Each row: the feature that enables the operation, its weight, and the operation. */
 const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
-  ['keys', 8, writing((user) => requests.single(user, requests.drawChange(user)))],
+  ['keys', 8, writeOperation((user) => requests.singleWrite(user, requests.drawChange(user)))],
   ['keys', 3, get],
   ['keys', 1, list],
   ['keys', 1, snapshot],
   ['keys', 1, page],
   ['keys', 1, reconnect],
-  ['transactions', 6, writing(requests.drawTransaction)],
+  ['transactions', 6, writeOperation(requests.drawTransaction)],
   ['transactions', 1, list],
-  ['many-keys', 12, writing(requests.drawManyKeys)],
+  ['many-keys', 12, writeOperation(requests.drawManyKeys)],
   ['many-keys', 3, list],
   ['many-keys', 3, snapshot],
   ['many-keys', 1, writes.createManyLogs],
   ['watches', 3, watch],
-  ['logs', 8, writing((user) => requests.single(user, requests.drawAppend(user)))],
-  ['logs', 1, writing(requests.drawCreateLog)],
-  ['logs', 1, writing(({ prng }) => requests.deleteLog(prng.pick(LOGS)))],
-  ['logs', 2, writing(drawTrim)],
+  ['logs', 8, writeOperation((user) => requests.singleWrite(user, requests.drawAppend(user)))],
+  ['logs', 1, writeOperation(requests.drawCreateLog)],
+  ['logs', 1, writeOperation(({ prng }) => requests.deleteLog(prng.pick(LOGS)))],
+  ['logs', 2, writeOperation(drawTrim)],
   ['logs', 3, read],
   ['logs', 1, tail],
   ['logs', 1, listLogs],
-  ['retention', 1, writing((user) => requests.keepLog(user.prng.pick(LOGS), requests.drawKeep(user)))],
+  ['retention', 1, writeOperation((user) => requests.keepLog(user.prng.pick(LOGS), requests.drawKeep(user)))],
   ['idempotency', 3, writes.retry],
   ['client-ids', 2, writes.newClientId],
   ['client-ids', 3, writes.retry],

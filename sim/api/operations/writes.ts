@@ -8,7 +8,7 @@ import { mismatch, NEVER } from '../history.ts';
 import { FENCE_REASONS, keyOf, type Model, type Result } from '../model.ts';
 import type { Call, User } from '../user.ts';
 import type { Workload } from '../workload.ts';
-import { createLog, drawChange, type Request, single } from './requests.ts';
+import { createLog, drawChange, type Request, singleWrite } from './requests.ts';
 
 const REFUSALS: readonly Reason[] = [
   ...(FENCE_REASONS as Reason[]),
@@ -19,19 +19,19 @@ const REFUSALS: readonly Reason[] = [
 ];
 
 /** Without faults, a key must be deleted within this time after its TTL. */
-const EXPIRY_LATE_MS = 500;
+const EXPIRY_DELAY_MS_MAX = 500;
 
 /** The requests that were sent with an idempotency key or a sequence number. Any user may retry them. */
 class Retries {
   readonly sent: { readonly request: Request; readonly fence: FenceOptions; readonly once: OnceOptions }[] =
     [];
-  readonly #numbers = new Map<string, number>();
+  readonly #requestIds = new Map<string, number>();
 
   /** Equal requests get the same number. For an ephemeral key, the fencing token is part of the request. */
-  numberOf({ description, fence }: Request, token: unknown): number {
+  requestId({ description, fence }: Request, token: unknown): number {
     const content = JSON.stringify([description, fence === 'required' && token]);
-    if (!this.#numbers.has(content)) this.#numbers.set(content, this.#numbers.size);
-    return this.#numbers.get(content) as number;
+    if (!this.#requestIds.has(content)) this.#requestIds.set(content, this.#requestIds.size);
+    return this.#requestIds.get(content) as number;
   }
 }
 
@@ -44,18 +44,23 @@ export async function perform(
   const { workload } = user;
   const { lock, token, idempotencyKey, clientId, sender } = options;
   const fence = lock === undefined ? (token ?? null) : { lock: lock.name, token: lock.token };
-  const isOnce = (idempotencyKey ?? clientId) !== undefined;
+  const isDeduplicated = (idempotencyKey ?? clientId) !== undefined;
   const isFencedKey = fence !== null && request.description[0] !== 'append';
-  const needs = Math.max(request.needs, isFencedKey ? 2 : 1, isOnce ? 4 : 1, clientId === undefined ? 1 : 5);
+  const minVersion = Math.max(
+    request.minVersion,
+    isFencedKey ? 2 : 1,
+    isDeduplicated ? 4 : 1,
+    clientId === undefined ? 1 : 5,
+  );
   const description = [...request.description, { ...options, lock: lock?.token }];
   const call = await user.call(description, () => request.run(user.client, options), {
-    needs,
+    minVersion,
     refusals: REFUSALS,
-    isFencedRetry: isOnce && lock !== undefined,
+    isFencedRetry: isDeduplicated && lock !== undefined,
   });
   if (call.type === 'failed') return call;
   const toMs = call.type === 'unknown' ? NEVER : call.toMs;
-  const number = isOnce ? workload.part(Retries).numberOf(request, fence) : 0;
+  const number = isDeduplicated ? workload.singleton(Retries).requestId(request, fence) : 0;
   const isUnknownId =
     clientId !== undefined &&
     !workload.issued.clientIds.some(
@@ -66,7 +71,7 @@ export async function perform(
     const cachedResults = model.cachedResults.size;
     const result = isUnknownId
       ? 'client-id-unknown'
-      : isOnce
+      : isDeduplicated
         ? model.once(options, number, execute)
         : execute();
     if (call.type === 'unknown')
@@ -78,8 +83,8 @@ export async function perform(
     const isFenced = FENCE_REASONS.includes(result) && FENCE_REASONS.includes(call.reason);
     return isFenced ? null : mismatch(result, call.reason);
   };
-  const group = call.type === 'unknown' && fence === null && !isOnce ? request : undefined;
-  if (call.type === 'refused' && !isOnce) user.observe(call, (model) => apply(model.copy()));
+  const group = call.type === 'unknown' && fence === null && !isDeduplicated ? request : undefined;
+  if (call.type === 'refused' && !isDeduplicated) user.observe(call, (model) => apply(model.copy()));
   else user.change({ ...call, toMs, apply, group });
   for (const item of call.type === 'refused' ? [] : request.writes) {
     if (!('ttlMs' in item) || item.ttlMs === undefined) continue;
@@ -87,7 +92,7 @@ export async function perform(
       workload,
       keyOf(item),
       call.fromMs + item.ttlMs,
-      workload.isFaultFree ? toMs + item.ttlMs + EXPIRY_LATE_MS : NEVER,
+      workload.isFaultFree ? toMs + item.ttlMs + EXPIRY_DELAY_MS_MAX : NEVER,
     );
   }
   return call;
@@ -109,7 +114,7 @@ export function recordExpiry({ steps }: Workload, key: string, expiresMs: number
 export async function write(user: User, request: Request): Promise<void> {
   const fence = request.fence === 'none' ? {} : drawFence(user, request.fence === 'required');
   const once = drawOnce(user);
-  if (once !== null) user.workload.part(Retries).sent.push({ request, fence, once });
+  if (once !== null) user.workload.singleton(Retries).sent.push({ request, fence, once });
   const call = await perform(user, request, { ...fence, ...once });
   if (once !== null && call.type === 'unknown' && user.prng.chance(0.7))
     await perform(user, request, { ...fence, ...once });
@@ -136,22 +141,22 @@ function drawOnce(user: User): OnceOptions | null {
     };
   }
   if (!workload.has('idempotency') || prng.chance(0.5)) return null;
-  const idempotencyKey = workload.text(workload.plan.sizes.includes('limit') ? 255 : 0);
+  const idempotencyKey = workload.uniqueText(workload.plan.sizes.includes('limit') ? 255 : 0);
   return { idempotencyKey, ...user.maybe(0.2, { sender: 'an importer' }) };
 }
 
 /** Uses an idempotency key or a sequence number again: mostly for the same request, sometimes for another one. */
 export async function retry(user: User): Promise<void> {
   const { prng } = user;
-  const { sent } = user.workload.part(Retries);
+  const { sent } = user.workload.singleton(Retries);
   if (sent.length === 0) return;
   const { request, fence, once } = prng.pick(sent);
-  if (prng.chance(0.2)) return void (await perform(user, single(user, drawChange(user, false)), once));
+  if (prng.chance(0.2)) return void (await perform(user, singleWrite(user, drawChange(user, false)), once));
   const { lock, token = lock && { lock: lock.name, token: lock.token } } = fence;
   // A later holder of the lock may retry the request under its own token.
-  const isOwn = request.fence !== 'none' && prng.chance(0.3);
+  const usesOwnFence = request.fence !== 'none' && prng.chance(0.3);
   await perform(user, request, {
-    ...(isOwn ? drawFence(user, request.fence === 'required') : { token }),
+    ...(usesOwnFence ? drawFence(user, request.fence === 'required') : { token }),
     ...once,
   });
 }
@@ -161,7 +166,7 @@ export async function newClientId(user: User): Promise<void> {
   const { clientIds } = workload.issued;
   const options = user.maybe(0.4, { sender: 'an importer' });
   const call = await user.call(['newClientId', options], () => user.client.newClientId(options), {
-    needs: 5,
+    minVersion: 5,
     refusals:
       clientIds.length + workload.outcomes.unknown + workload.plan.users >= CLIENT_IDS_MAX
         ? ['too-many-client-ids']
@@ -177,7 +182,8 @@ export async function newClientId(user: User): Promise<void> {
 
 /** Creates logs with the longest names, up to the limit on their number. */
 export async function createManyLogs(user: User): Promise<void> {
-  for (let count = 0; count < LOGS_MAX / 2; count++) await write(user, createLog(user.workload.text(64)));
+  for (let count = 0; count < LOGS_MAX / 2; count++)
+    await write(user, createLog(user.workload.uniqueText(64)));
 }
 
 /** Sends many of the largest records at once. */
@@ -187,6 +193,9 @@ export async function burst(user: User): Promise<void> {
   // that.
   const mayOverflow = workload.plan.syncMs[0] > 1 && !workload.isFaultFree;
   const burstMax = workload.plan.disks === 'full' ? 20 : mayOverflow ? 50 : 6;
-  const request = single(user, { append: 'bulk', data: workload.text(Math.min(RECORD_BYTES_MAX, 20_000)) });
+  const request = singleWrite(user, {
+    append: 'bulk',
+    data: workload.uniqueText(Math.min(RECORD_BYTES_MAX, 20_000)),
+  });
   await Promise.all(Array.from({ length: prng.between(2, burstMax) }, () => perform(user, request)));
 }
