@@ -65,7 +65,7 @@ export async function measureIdleWrites(
 export function measureMemory({ name, cluster }: SystemUnderTest): Figures {
   const usages = cluster.members.map(readUsage);
   const residentMebibytes = spread(usages.map(({ residentBytes }) => residentBytes / 1_048_576));
-  const ownMebibytes = spread(usages.map(({ anonymousBytes: ownBytes }) => ownBytes / 1_048_576));
+  const ownMebibytes = spread(usages.map(({ anonymousBytes }) => anonymousBytes / 1_048_576));
   return { system: name, figures: { residentMebibytes, ownMebibytes } };
 }
 

@@ -81,7 +81,7 @@ export interface Result {
   readonly datagrams?: number;
 }
 
-/** The quantile `part` (0 to 1) of the sorted values, or 0 if there are no values. */
+/** The quantile `fraction` (0 to 1) of the sorted values, or 0 if there are no values. */
 export function quantile(sorted: readonly number[], fraction: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? 0;
 }

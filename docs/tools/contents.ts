@@ -10,27 +10,36 @@ export interface Chapter {
   readonly pages: readonly { readonly title: string; readonly path: string }[];
 }
 
-/** `first` lists the pages that open a chapter, in reading order. The other pages follow alphabetically. */
+/** `leadingPages` lists the pages that open a chapter, in reading order. The other pages follow alphabetically. */
 const CHAPTERS = [
-  { title: 'Start', files: '*.md', first: 'getting-started install' },
-  { title: 'Concepts', files: 'concepts/*.md', first: 'guarantees locks logs key-value' },
-  { title: 'Recipes', files: 'recipes/*.md', first: 'leader-election cron-once service-discovery semaphore' },
+  { title: 'Start', files: '*.md', leadingPages: 'getting-started install' },
+  { title: 'Concepts', files: 'concepts/*.md', leadingPages: 'guarantees locks logs key-value' },
+  {
+    title: 'Recipes',
+    files: 'recipes/*.md',
+    leadingPages: 'leader-election cron-once service-discovery semaphore',
+  },
   {
     title: 'Operations',
     files: 'operations/*.md',
-    first: 'raspberry-pi flashing cluster security firewall gateway backup-restore automatic-backups upgrade',
+    leadingPages:
+      'raspberry-pi flashing cluster security firewall gateway backup-restore automatic-backups upgrade',
   },
   {
     title: 'Reference',
     files: 'reference/*.md',
-    first: 'library python http cli configuration errors limits',
+    leadingPages: 'library python http cli configuration errors limits',
   },
-  { title: 'Teaching', files: 'teaching/*.md', first: 'lab console faults' },
-  { title: 'Internals', files: 'internals/*.md', first: 'design architecture protocol storage testing' },
+  { title: 'Teaching', files: 'teaching/*.md', leadingPages: 'lab console faults' },
+  {
+    title: 'Internals',
+    files: 'internals/*.md',
+    leadingPages: 'design architecture protocol storage testing',
+  },
 ];
 
 export function chapters(): Chapter[] {
-  return CHAPTERS.map(({ title, files, first: leadingPages }) => {
+  return CHAPTERS.map(({ title, files, leadingPages }) => {
     const order = leadingPages.split(' ');
     const rank = (path: string): number => order.indexOf(basename(path, '.md')) + 1 || order.length + 1;
     const pages = globSync(`docs/${files}`, { cwd: ROOT })

@@ -156,7 +156,7 @@ function groupOf({ name, node }: Declaration, hasMethods: boolean): string {
 
 const GROUPS = ['Objects', 'Functions', 'Options', 'Types', 'Error classes', 'Constants'];
 
-/** Renders the exports of the module `entry`, except for those in `elsewhere`, which another page documents. */
+/** Renders the exports of the module `entry`, except for those in `documentedElsewhere`. */
 function packageReference(entry: string, documentedElsewhere: readonly Declaration[]): string {
   const renderer = new Renderer(exportsOf(sourceOf(entry)), documentedElsewhere);
   // Client comes first, because its fields name the other objects.

@@ -102,7 +102,7 @@ ${hasMore && last !== undefined ? html`<a class="more" href="?before=${last.id}"
 
 // --- pages ------------------------------------------------------------------------------------------------------------
 
-/** Renders the form for a new post. `draft` restores the text of a failed submission; `own` is the user's last post. */
+/** Renders the form for a new post. `draft` restores the text of a failed submission. */
 export function postForm(reader: Reader, draft: string, lastOwnPost?: PublicPost): Html {
   return html`<form class="write card" method="post" action="/post">
   ${tokenField(reader)}

@@ -88,7 +88,7 @@ async function parseRequest(
 }
 
 async function sendReply(response: ServerResponse, reply: Reply, { isSecure }: ServerOptions): Promise<void> {
-  const { status, page, redirectTo: to, events, cookies = {} } = reply;
+  const { status, page, redirectTo, events, cookies = {} } = reply;
   const flags = `Path=/; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
   const headers = {
     ...SECURITY_HEADERS,
@@ -96,7 +96,7 @@ async function sendReply(response: ServerResponse, reply: Reply, { isSecure }: S
     'set-cookie': Object.entries(cookies).map(([name, token]) => `${name}=${token}; ${flags}`),
   };
   if (events !== undefined) await stream(response, headers, events);
-  else if (to !== undefined) response.writeHead(303, { ...headers, location: to }).end();
+  else if (redirectTo !== undefined) response.writeHead(303, { ...headers, location: redirectTo }).end();
   else
     response
       .writeHead(status ?? 200, { ...headers, 'content-type': 'text/html; charset=utf-8' })
