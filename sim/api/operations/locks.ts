@@ -149,24 +149,25 @@ export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Pr
 export async function listLocks(user: User): Promise<void> {
   const grants = user.workload.singleton(Grants);
   const limit = user.prng.chance(0.2) ? 1 : undefined;
-  const call = await user.call(['locks.list', limit], () => user.client.locks.list(limit));
+  const only = limit !== undefined && user.prng.chance(0.5) ? user.prng.pick(LOCKS) : undefined;
+  const call = await (only === undefined
+    ? user.call(['locks.list', limit], () => user.client.locks.list(limit))
+    : user.call(['locks.find', only], async () => {
+        const found = await user.client.locks.find(only);
+        return found === null ? [] : [found];
+      }));
   if (call.type !== 'ok') return;
   const listedLocks = new Map(
     call.value.flatMap(({ lock, grants }) => grants.map(({ token }) => [token, lock])),
   );
   user.workload.checks.push(() => {
-    for (const {
-      token,
-      grant,
-      firstKnownAtMs: knownMs,
-      heldUntilMs: certainMs,
-      endedByMs: endedMs,
-    } of grants.records.values()) {
+    for (const { token, grant, firstKnownAtMs, heldUntilMs, endedByMs } of grants.records.values()) {
       const isCertain =
-        knownMs < call.fromMs && certainMs > call.toMs && !grants.wasForced(grant.lock, call.toMs);
-      if (isCertain && limit === undefined && listedLocks.get(token) !== grant.lock)
+        firstKnownAtMs < call.fromMs && heldUntilMs > call.toMs && !grants.wasForced(grant.lock, call.toMs);
+      const isAskedFor = limit === undefined || grant.lock === only;
+      if (isCertain && isAskedFor && listedLocks.get(token) !== grant.lock)
         return `${call.label} lacks token ${token}`;
-      if (endedMs < call.fromMs && listedLocks.has(token))
+      if (endedByMs < call.fromMs && listedLocks.has(token))
         return `${call.label} has token ${token}, which was released`;
     }
     return null;
