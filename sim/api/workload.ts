@@ -43,7 +43,7 @@ export class Workload {
   /** Checks that need the whole history. Each returns a problem, or null. */
   readonly checks: (() => string | null)[] = [];
   /** The last entry that a user saw of each key. Conditional writes use it, so that they succeed often. */
-  readonly lastSeenEntries = new Map<string, { readonly drawValue: string; readonly revision: number }>();
+  readonly lastSeenEntries = new Map<string, { readonly value: string; readonly revision: number }>();
   /** The last offset that a user saw of each log. */
   readonly lastSeenOffsets = new Map<string, number>();
   /** How many calls had each kind of outcome. */

@@ -225,7 +225,7 @@ const READ_REFUSALS = { refusals: ['no-such-log', 'trimmed-away'] } as const;
 
 export async function read(user: User, fixedLog?: string): Promise<Call<unknown>> {
   const { log, startOptions, cursor } =
-    fixedLog === undefined ? drawStartPosition(user) : { log: fixedLog, begin: {}, cursor: undefined };
+    fixedLog === undefined ? drawStartPosition(user) : { log: fixedLog, startOptions: {}, cursor: undefined };
   const more =
     fixedLog === undefined
       ? { ...user.maybe(0.3, { limit: user.prng.between(0, 5) }), ...user.maybe(0.2, { stale: true }) }

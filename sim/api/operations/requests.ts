@@ -63,7 +63,7 @@ export function singleWrite({ workload, prng }: User, operation: Write): Request
     }
     const { revision } = await changeKey(client, operation, options);
     if ('value' in operation)
-      workload.lastSeenEntries.set(keyOf(operation), { drawValue: operation.value, revision });
+      workload.lastSeenEntries.set(keyOf(operation), { value: operation.value, revision });
     workload.issued.revision = Math.max(workload.issued.revision, revision);
     return revision;
   };
@@ -127,7 +127,7 @@ export function drawChange(user: User, mayBeEphemeral = true): Write {
     case 'delete':
       return { delete: key, ...condition };
     case 'cas':
-      return { cas: key, expect: lastSeen?.drawValue ?? null, value: workload.drawValue(), ...extraOptions };
+      return { cas: key, expect: lastSeen?.value ?? null, value: workload.drawValue(), ...extraOptions };
     case 'add':
       return {
         add: prng.chance(0.7) ? 'count' : key,
