@@ -87,7 +87,7 @@ const results: Results = {
 
 test('goalsText: if a run measured nothing to compare with, it reports that no goal can be evaluated', (t) => {
   t.regex(goalsText(results), /^\d+ of \d+ goals met, in 700 s$/m);
-  t.regex(goalsText({ ...results, rows: [] }), /^no goal can be evaluated: /);
+  t.regex(goalsText({ ...results, rows: [] }), /^no goal can be evaluated, /);
 });
 
 test('reportFiles: the report lists goals with their ratios, explains each unmet goal, and names what failed', (t) => {

@@ -19,14 +19,14 @@ import type { Wait } from './state-download.ts';
  * The old and the new state fit in memory together if their total size is within the first limit, and the old state's
  * grants and waiters are within the second.
  */
-export const TWO_STATES_BYTES_MAX = 256 * 1_048_576;
+export const DOUBLED_BYTES_MAX = 256 * 1_048_576;
 const TWO_STATES_HOLDERS_MAX = 100_000;
 
 export type IncomingState = MachineImage | 'spooled';
 
 export function bothStatesFitInMemory({ counts, kv }: Machine, stateBytes: number): boolean {
   return (
-    kv.bytes + stateBytes <= TWO_STATES_BYTES_MAX && counts.grants + counts.waiters <= TWO_STATES_HOLDERS_MAX
+    kv.bytes + stateBytes <= DOUBLED_BYTES_MAX && counts.grants + counts.waiters <= TWO_STATES_HOLDERS_MAX
   );
 }
 
