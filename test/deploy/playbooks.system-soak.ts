@@ -356,14 +356,20 @@ test('rotate-keys.yml: takes three steps, each only after all nodes have complet
   const configure = tasksOf('configure.yml').find(({ vars }) => vars?.bramble_server_config);
   const show = {
     'ansible.builtin.debug': { msg: '{{ bramble_server_config }}' },
-    vars: { ...configure?.vars, bramble_id: 'pi1', bramble_at: ADDRESS, bramble_bootstrap: {} },
+    vars: {
+      ...configure?.vars,
+      bramble_id: 'pi1',
+      bramble_at: ADDRESS,
+      bramble_bootstrap: {},
+      bramble_checkout: '',
+    },
   };
   /** With a node that has these keys; how its server is configured then, and what is in the folder. */
   const step = async (key: string, second: string) => {
     const node = { ...FOUND, key: sum(key), second: second === '' ? '' : sum(second) };
     const role = { 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'rotate', public: true } };
     const report = await play(t, { folder, nodes: { pi1: node }, tasks: [role, show] });
-    return `${/FAILED.*site\.yml first|previousKeyFile/.exec(report('pi1'))?.[0]}: ${readdirSync(keys).sort().join(' ')}`;
+    return `${/FAILED.*site\.yml first|FAILED|previousKeyFile/.exec(report('pi1'))?.[0]}: ${readdirSync(keys).sort().join(' ')}`;
   };
   t.is(await step(KEY, ''), 'previousKeyFile: client.key cluster.key next.key observer.key');
   const next = read('next.key');
