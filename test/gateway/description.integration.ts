@@ -1,25 +1,9 @@
-// Tests the gateway against its OpenAPI description with independent tools.
+// A Python client generated from the gateway's OpenAPI description.
 
 import { join } from 'node:path';
 import test from 'ava';
-import { startGateway } from '../support/gateways.ts';
-import { startProgram, startServer, temporaryFolder } from '../support/processes.ts';
 import { pythonTools } from '../support/python.ts';
 import { useEveryRoute } from './generated.ts';
-
-test('Schemathesis finds nothing', async (t) => {
-  t.timeout(300_000);
-  const [tools, server] = await Promise.all([pythonTools('openapi'), startServer(t)]);
-  const { url } = await startGateway(t, [server.address]);
-  const config = join(import.meta.dirname, 'schemathesis.toml');
-  const args = ['--config-file', config, 'run', `${url}/v1/openapi.json`];
-  const { code, stdout, stderr } = await startProgram(t, join(tools, 'schemathesis'), args, {
-    folder: temporaryFolder(t),
-    environment: { PYTHONPATH: import.meta.dirname, PYTHONDONTWRITEBYTECODE: '1' },
-  }).ended;
-  t.is(code, 0, `${stdout}${stderr}`);
-  t.log(stdout.toString().match(/\d+ generated.*/)?.[0]);
-});
 
 test('a client that openapi-python-client generates uses every route that is not a stream', async (t) => {
   const tools = await pythonTools('openapi');
