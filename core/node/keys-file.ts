@@ -36,14 +36,14 @@ export async function writeKeyFile(path: string, key: Key): Promise<void> {
   }
 }
 
-export interface ReadKey {
+export interface LoadedKey {
   readonly key: Key;
   /** Problems that do not keep the key from being used. Show them to the user. */
   readonly warnings: readonly string[];
 }
 
 /** Reads a key file. Throws KeyFileError if the file cannot be used or its key has none of the `roles`. */
-export async function readKeyFile(path: string, roles: readonly KeyRole[]): Promise<ReadKey> {
+export async function readKeyFile(path: string, roles: readonly KeyRole[]): Promise<LoadedKey> {
   const { text, mode } = await readText(path, roles.includes('client') ? CLIENT_REMEDY : SERVER_REMEDY);
   const key = parseKeyFile(text);
   if (typeof key === 'string') throw new KeyFileError(`Cannot use key file ${path}: ${key}`);
