@@ -36,7 +36,7 @@ from ._semaphore import AsyncSemaphore, Semaphore
 from ._services import AsyncRegistration, Instance, Registration, ServiceState
 from ._transaction import Add, Append, CompareAndSwap, Delete, Put, Write
 
-__version__ = "0.1.0"
+__version__ = "0.9.0"
 __all__ = [
     "AccessDenied",
     "Add",
