@@ -62,7 +62,8 @@ export async function runAgent(context: Context): Promise<number> {
     guardedInjector,
     clock: nodeClock,
     secret,
-    kernel: async () => (server.status === null ? null : kernelTarget(server.status, config.interface)),
+    findKernelTarget: async () =>
+      server.status === null ? null : kernelTarget(server.status, config.interface),
   });
   let address: string | null = null;
   const faultValues = new FaultValues();

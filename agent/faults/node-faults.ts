@@ -42,7 +42,7 @@ export interface NodeFaultsOptions {
   readonly guardedInjector: GuardedInjector;
   readonly clock: Clock;
   /** Returns the sockets and devices for kernel faults, or null if the kernel cannot inject them. */
-  readonly kernel: () => Promise<NetworkTarget | null>;
+  readonly findKernelTarget: () => Promise<NetworkTarget | null>;
   /** Credentials for requests to other agents. If null, no fault can be changed on any node. */
   readonly secret: Secret | null;
 }
@@ -185,7 +185,7 @@ export class NodeFaults {
       return await this.#injectInServer(id, fault);
     } catch (error) {
       const notAllowed = error instanceof ApiProblem && error.code === 'faults-not-allowed';
-      if (!notAllowed || kind === undefined || (await this.#options.kernel()) === null) throw error;
+      if (!notAllowed || kind === undefined || (await this.#options.findKernelTarget()) === null) throw error;
     }
     const substitute: Fault = { ...fault, kind: kind as FaultKind };
     const conflictMessage = conflict(substitute, active);
@@ -198,7 +198,7 @@ export class NodeFaults {
    * refuses unless the server was started with fault injection enabled.
    */
   async #network(id: string, fault: Fault): Promise<FaultView> {
-    const target = await this.#options.kernel();
+    const target = await this.#options.findKernelTarget();
     if (target === null) return this.#injectInServer(id, fault);
     let reasons = '';
     if (FAULT_KINDS[fault.kind].nft === 'drop') {

@@ -130,7 +130,7 @@ function recycle(slab: Slab): void {
 /** Replaces the buffer of a Writer that has finished, or whose buffer is in use by `lend`. */
 const NO_SLAB = newSlab(0);
 
-/** After `lend`, a Writer reuses its buffer unless the buffer is larger than this. */
+/** A Writer keeps a buffer of up to this size for reuse, once `Writer.lend` has passed its bytes to a consumer. */
 const REUSED_BUFFER_BYTES_MAX = 2 * 1_048_576;
 /** `lend` overwrites the bytes with this value when it ends, so that a use after free fails at once. */
 const POISON = 0xdb;

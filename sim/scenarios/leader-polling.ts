@@ -15,7 +15,7 @@ const STEP_DOWN_MS_MAX = 5_000;
 /** Time for every request to detect the outage. */
 const DETECTION_MS = 5_000;
 const MEASUREMENT_MS = 5_000;
-/** Taking turns results in about 50 requests. Independent polling usually results in over 400. */
+/** About 50 requests are sent if one acquire at a time polls for a leader, and usually over 400 if all do. */
 const REQUESTS_MAX = 300;
 
 export function* countLeaderPolls(options: ScenarioContext, startClient: StartClient): Steps {

@@ -89,7 +89,7 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
     guardedInjector: guarded as GuardedInjector,
     clock,
     secret: { token: TOKEN, allowClearText: false },
-    kernel: async () => ({ type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) }),
+    findKernelTarget: async () => ({ type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) }),
   });
   return { nodeFaults, clock, asked, active };
 }
