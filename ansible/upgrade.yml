@@ -1,7 +1,7 @@
 ---
 # Performs a rolling upgrade. Stops at the first node that does not become ready, and reports why. rollback.yml undoes it.
 #
-#   npm run build && ansible-playbook upgrade.yml
+#   ansible-playbook upgrade.yml [-e bramble_packages=FOLDER_OR_URL]
 
 - name: Check all nodes before anything changes
   hosts: bramble

@@ -49,9 +49,9 @@ argument_specs:
         type: str
       bramble_packages:
         description: >-
-          The controller's folder with the Debian packages. By default, `dist` in the checkout, or next to the inventory for an installed
-          collection.
-        type: path
+          The controller's folder with the Debian packages, or the URL of a release's files. By default, `dist` in the checkout, or next
+          to the inventory for an installed collection. A package must match SHA256SUMS, which only a folder may lack.
+        type: str
       bramble_patience:
         description: How many times to poll, a second apart, until a node is ready or the cluster is healthy.
         type: int

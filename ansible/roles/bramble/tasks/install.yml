@@ -22,7 +22,7 @@
   ansible.builtin.include_tasks: unpack.yml
   vars:
     bramble_file: next.deb
-    bramble_file_version: "{{ bramble_version }}"
+    bramble_file_version: "{{ bramble_package_version }}"
   when: not ansible_check_mode
 
 - name: Keep this package and the previous one

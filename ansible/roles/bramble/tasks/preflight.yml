@@ -1,6 +1,5 @@
 ---
-# Refuses what cannot work, and changes nothing. Sets the facts of survey.yml, and `bramble_build`: the checksum of the
-# package for this node.
+# Refuses what cannot work, and changes nothing on the nodes. Sets the facts of survey.yml and package.yml.
 
 - name: Check the operating system
   ansible.builtin.include_role:
@@ -14,22 +13,11 @@
 - name: Inspect the node
   ansible.builtin.include_tasks: survey.yml
 
-- name: Read the package's checksum
-  ansible.builtin.stat:
-    path: "{{ bramble_package }}"
-    checksum_algorithm: sha256
-    follow: true
-    get_attributes: false
-    get_mime: false
-  delegate_to: localhost
-  become: false
-  vars:
-    ansible_become: false
-  register: bramble_package_file
+- name: Find the package
+  ansible.builtin.include_tasks: package.yml
 
-- name: Record the build, and whether the node's address has changed
+- name: Record whether the node's address has changed
   ansible.builtin.set_fact:
-    bramble_build: "{{ bramble_package_file.stat.checksum | default('') }}"
     bramble_moved: "{{ bramble_has_identity and bramble_found.config.listen | default(bramble_at) != bramble_at }}"
     bramble_checked: true
     # ansible_play_batch shrinks during the next task, as soon as one node fails it.
@@ -99,11 +87,8 @@
           The node has another cluster key than {{ bramble_keys_path }}, and replacing it would cut the node off from its peers.
           If the node's key is right, move the folder away and run: {{ bramble_fetch }}. If the node belonged to another cluster,
           erase it with apt purge bramble.
-      - ok: >-
-          {{ bramble_build != '' or (bramble_found.version != '' and not bramble_needs_package | default(false))
-             or bramble_found.architecture not in bramble_architectures }}
-        otherwise: >-
-          {{ bramble_package }} does not exist. Build it with npm run build, or set bramble_packages to the folder that has it.
+      - ok: "{{ bramble_package_problem == '' }}"
+        otherwise: "{{ bramble_package_problem }}"
       - ok: "{{ not bramble_backup | bool or bramble_found.schedule | default(true) }}"
         otherwise: >-
           bramble_backup_schedule is {{ bramble_backup_schedule | to_json }} and bramble_backup_jitter is {{ bramble_backup_jitter | to_json }}.
@@ -114,7 +99,6 @@
         otherwise: bramble_backup_folder is "{{ bramble_backup_folder }}"; it must be an absolute path outside the server's data directory.
       - ok: "{{ bramble_backup_target is match('$|[A-Za-z0-9_][^@: ]*@[^@:/ ]+:[^\"]*$') }}"
         otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER, such as backup@nas.local:bramble.
-    bramble_architectures: [arm64, amd64]
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
     bramble_movers: "{{ bramble_surveyed | map('extract', hostvars) | selectattr('bramble_moved') | map(attribute='inventory_hostname') }}"
     bramble_peers: >-

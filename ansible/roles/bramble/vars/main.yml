@@ -12,9 +12,21 @@ bramble_own_version: >-
 # Paths on the controller may be relative or start with ~.
 bramble_base: "{{ playbook_dir if bramble_checkout else inventory_dir }}"
 bramble_keys_path: "{{ [bramble_base, bramble_keys | trim | expanduser] | path_join | realpath }}"
-bramble_package: >-
-  {{ [bramble_base, bramble_packages | trim | expanduser] | path_join | realpath
-  }}/bramble_{{ bramble_version | trim }}_{{ bramble_found.architecture }}.deb
+bramble_packages_url: "{{ bramble_packages | trim | regex_replace('/+$', '') if bramble_packages | trim is match('https?://') else '' }}"
+bramble_packages_path: >-
+  {{ ((bramble_checkout or inventory_dir) ~ '/dist/downloads' if bramble_packages_url
+      else [bramble_base, bramble_packages | trim | expanduser] | path_join) | realpath }}
+
+bramble_architectures: [arm64, amd64]
+bramble_installs: >-
+  {{ (bramble_found.version == '' or bramble_needs_package | default(false)) and bramble_found.architecture in bramble_architectures }}
+bramble_wanted_version: "{{ bramble_version | string | trim | regex_replace('^v', '') }}"
+# Every build before 0.9.0 was 0.1.0, so an inventory with that version got the checkout's build. It still does, unless the
+# folder has such a package.
+bramble_package_version: >-
+  {{ bramble_own_version if bramble_wanted_version == '0.1.0'
+     and (bramble_packages_path ~ '/bramble_0.1.0_' ~ bramble_found.architecture ~ '.deb') is not file else bramble_wanted_version }}
+bramble_package: "{{ bramble_packages_path }}/bramble_{{ bramble_package_version }}_{{ bramble_found.architecture }}.deb"
 bramble_cache: /var/cache/bramble
 
 bramble_nodes: "{{ groups[bramble_group] | default([]) }}"
