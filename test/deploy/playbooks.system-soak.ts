@@ -315,7 +315,7 @@ test('faults.yml: runs only if the cluster can lose a node', async (t) => {
   t.is((await play(t, { nodes: { pi1: FOUND, pi2: FOUND, pi3: FOUND }, tasks: first }))('pi1'), '');
 });
 
-test('survey.py: distinguishes the monitoring of site.yml, of the first release and of the owner', (t) => {
+test('survey.py: distinguishes the monitoring of site.yml, of release a7961ef and of the owner', (t) => {
   const folder = temporaryFolder(t);
   const source = readFileSync(join(ROLES, 'monitoring/files/survey.py'), 'utf8');
   const input = source.replace(/\/(?=etc|var)/g, `${folder}/`);

@@ -9,7 +9,7 @@ const members = ['-', '0', 'n1'].map((node) => ({
   voter: true,
 }));
 
-test('decodeConfiguration: a configuration without a version, as the first releases wrote it, has version 1', (t) => {
+test('decodeConfiguration: a configuration without a version, as commit 7a42c9f wrote it, has version 1', (t) => {
   for (const count of [1, 2, 3]) {
     const configuration = { clusterId: 'b'.repeat(32), clusterName, members: members.slice(0, count) };
     for (const version of [1, 2, 3]) {

@@ -163,7 +163,7 @@ test('openStorage: on a Mac, a process that reuses the id of a dead owner does n
   t.is(taken?.processId, 77);
   starts.set(77, 'alive Thu Dec 24 17:55:00 2026');
   const storage = await openTest(directory, { fileSystem });
-  // The first release of bramble expects exactly this word for a living process.
+  // Release a7961ef expects exactly this word for a living process.
   t.is(await readlink(`${directory}/lock`), `${process.pid} alive`);
   await t.throwsAsync(openTest(directory, { fileSystem }), {
     message: new RegExp(`process ${process.pid} has`),

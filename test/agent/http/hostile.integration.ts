@@ -120,7 +120,7 @@ test('agent: refuses a foreign host name, except for metrics, health and request
   t.regex(
     await sendRaw(agent, earlier),
     /^HTTP\/1.1 200/,
-    'a command of the first release sends the token under any name',
+    'a command of release a7961ef sends the token under any name',
   );
   for (const host of ['10.0.0.1:7710', 'console.example'])
     t.regex(await ask('/', host), /^HTTP\/1.1 200/, host);
