@@ -71,8 +71,8 @@ export function routes(options: RoutesOptions): Route {
   return async (request) => {
     const { method, path, host } = request;
     const isHostAccepted = host === null || ANY_HOST_PATHS.includes(path) || options.isOwnName(host);
-    // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of the first
-    // release sends the token with every request.
+    // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of
+    // release a7961ef sends the token with every request.
     if (!isHostAccepted && !(await options.authenticator.hasValidToken(request))) throw misdirected(host);
     if (request.target.startsWith(`${GATEWAY_PATH}/`)) return options.gateway.forward(request);
     const route = AGENT_ROUTES[SINGLE_FAULT_PATH.test(path) ? '/api/faults/{id}' : path];
