@@ -30,7 +30,7 @@
           throttle: 1
           register: bramble_download
           changed_when: false
-          failed_when: false
+          ignore_errors: true
 
     - name: Read the package's checksum
       ansible.builtin.stat:
@@ -45,9 +45,8 @@
   ansible.builtin.set_fact:
     bramble_build: "{{ bramble_checksum }}"
     bramble_package_problem: >-
-      {% if not bramble_installs %}{% elif bramble_download is not skipped and bramble_download.status_code | default(0) != 200
-            and bramble_download.msg != 'file already exists' -%}
-      Cannot download {{ bramble_package | basename }}: {{ bramble_download.msg }} {{ bramble_download.response | default('') }}.
+      {% if not bramble_installs %}{% elif bramble_download is failed -%}
+      Cannot download {{ bramble_package | basename }}: {{ bramble_download.response | default(bramble_download.msg) | trim('.') }}.
       bramble_packages must be the URL under which release {{ bramble_package_version }} has its packages and SHA256SUMS.
       {%- elif bramble_checksum == '' -%}
       {{ bramble_package }} does not exist. Set bramble_packages to the folder or URL of release {{ bramble_package_version }}, or {{
