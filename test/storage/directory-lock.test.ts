@@ -73,8 +73,12 @@ test('openStorage: after damage was found the directory is not left locked', asy
 /** Starts another process that locks a file until it is killed. */
 async function lockElsewhere(t: ExecutionContext, path: string): Promise<() => Promise<void>> {
   await writeFile(path, '');
-  const script = 'exec 3<>"$0" && flock -x 3 && echo locked && exec sleep 1000';
-  const holder = spawn('sh', ['-c', script, path], { stdio: ['ignore', 'pipe', 'ignore'] });
+  const withFlock = 'exec 3<>"$0" && flock -x 3 && echo locked && exec sleep 1000';
+  // macOS has no flock command. 0x20 is its O_EXLOCK.
+  const atOpen = `fs.openSync(process.argv[1], 0x20); console.log('locked'); setTimeout(() => {}, 1e6)`;
+  const [program, flag, script] =
+    process.platform === 'darwin' ? [process.execPath, '-e', atOpen] : ['sh', '-c', withFlock];
+  const holder = spawn(program, [flag, script, path], { stdio: ['ignore', 'pipe', 'ignore'] });
   const kill = async (): Promise<void> => {
     if (holder.exitCode !== null || holder.signalCode !== null) return;
     const ended = once(holder, 'exit');
