@@ -211,3 +211,15 @@ test('Peers: late replies to old probes from a returning member do not inflate i
   for (let count = 100; count > 0; count--) probe(20);
   t.true((roundTrip() as number) > 19, 'a link that has become slow is reported');
 });
+
+test('Peers.isOtherServer: a server may have a stopped member’s address if its name resolves to it', (t) => {
+  const peers = peersWith({ suspect: () => {} });
+  homeNow = null;
+  t.true(peers.isOtherServer('n3', from('new')));
+  homeNow = member.address;
+  t.false(peers.isOtherServer('n3', from('new')));
+  // A stale DNS record does not turn a request that n1 forwards into one from n3.
+  peers.recordContact('n1', from('running'));
+  t.true(peers.isOtherServer('n3', from('running')));
+  homeNow = null;
+});

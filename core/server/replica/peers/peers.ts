@@ -117,9 +117,11 @@ export class Peers {
   /** Whether this remote is known to be a server other than `node`. */
   isOtherServer(node: string, { boot, address }: Remote): boolean {
     for (const [other, remote] of this.#remotes) if (other !== node && remote.boot === boot) return true;
-    return this.#options
-      .configuration()
-      .members.some((member) => member.node !== node && member.address === address);
+    const { configuration, resolveHost } = this.#options;
+    if (!configuration().members.some((member) => member.node !== node && member.address === address))
+      return false;
+    // A container may get the address that a stopped member had.
+    return resolveHost(node) !== address;
   }
 
   /**
