@@ -59,10 +59,13 @@ export class AddressBook {
     if (parsed === null || isNumeric(name)) return;
     const { host, port } = parsed;
     const entry = this.#entry(name);
-    entry.lookedUpAt = clock.now();
+    const startedAt = clock.now();
+    // One lookup at a time: with a slow DNS server they would queue up, and delay the result that matters.
+    entry.lookedUpAt = Number.POSITIVE_INFINITY;
     const lookupResult = await find(host).catch(
       (error: NodeJS.ErrnoException) => error.code ?? error.message,
     );
+    entry.lookedUpAt = startedAt;
     const match =
       typeof lookupResult === 'string'
         ? undefined

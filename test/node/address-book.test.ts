@@ -47,3 +47,19 @@ test("AddressBook: a name maps to the resolver's last answer, and is looked up a
   socket.send(new Uint8Array(1), 'pi2.local:7700');
   t.deepEqual(sent, ['10.0.0.2:7700']);
 });
+
+test('AddressBook: starts no second lookup of a name while the DNS server has not responded to the first', async (t) => {
+  const clock = new ManualClock();
+  const pending: ((addresses: { address: string }[]) => void)[] = [];
+  const find = () => new Promise<{ address: string }[]>((resolve) => pending.push(resolve));
+  const book = new AddressBook({ clock, isIPv6: false, logger: { log: () => {} }, find });
+  for (let second = 0; second < 10; second++) {
+    book.at('n1:7700');
+    clock.advance(1_000);
+  }
+  t.is(pending.length, 1);
+  pending[0]?.([{ address: '10.0.0.1' }]);
+  await flush();
+  t.is(book.at('n1:7700'), '10.0.0.1:7700');
+  t.is(pending.length, 2);
+});
