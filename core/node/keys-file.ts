@@ -3,6 +3,7 @@
  * existing file is never overwritten.
  */
 
+import { statSync } from 'node:fs';
 import { open, readFile, unlink } from 'node:fs/promises';
 import { formatKeyFile, type Key, type KeyRole, parseKeyFile } from '../wire/keys.ts';
 
@@ -62,7 +63,17 @@ export async function readKeyFile(path: string, roles: readonly KeyRole[]): Prom
  */
 export function openToOthers(what: string, path: string, mode: number): string | null {
   if ((mode & 0o077) === 0 || process.platform === 'win32') return null;
+  if (isSharedByRoot(path, mode)) return null;
   return `${what} ${path} has mode 0${(mode & 0o777).toString(8)}, so others can read it: run chmod 600 ${path}`;
+}
+
+/**
+ * Whether root owns the file and lets this user read it through its group, as Kubernetes does with a Secret. Mode 0600
+ * would lock this process out.
+ */
+function isSharedByRoot(path: string, mode: number): boolean {
+  if ((mode & 0o037) !== 0 || process.geteuid?.() === 0) return false;
+  return statSync(path, { throwIfNoEntry: false })?.uid === 0;
 }
 
 /** A running cluster does not respond to a newly generated key. */
