@@ -26,7 +26,7 @@ type Security = { readonly insecure: true } | { readonly keyFile: string; readon
 
 export class LocalServer {
   readonly address: string;
-  readonly client: Client;
+  client: Client;
   readonly recent = new MetricsWindow(METRICS_WINDOW_MS);
   readonly tokenAges = new TokenAges();
   /** The server's latest status, or null if it has never responded. */
@@ -40,6 +40,8 @@ export class LocalServer {
   /** The server's incident count at the time of the last fetch. */
   #incidentCountAtFetch = 0;
   #lastResponseAt: number | null = null;
+  /** The server whose response caused a reconnect at the previous poll. */
+  #reconnectedFor: string | null = null;
   readonly #security: Security;
   #clusterClient: Promise<Client> | null = null;
 
@@ -78,6 +80,7 @@ export class LocalServer {
       const { servers } = await this.client.status();
       const status = servers[0]?.status ?? null;
       if (status === null) throw new Error(servers[0]?.problem ?? 'no response');
+      if (await this.#reconnectIfOtherServer(status)) throw new Error('another server has the address');
       this.#lastResponseAt = nodeClock.now();
       this.recent.add(status, this.#lastResponseAt);
       const tokensIssued = this.recent.latest.get('tokens_issued');
@@ -93,6 +96,21 @@ export class LocalServer {
       // Whatever the cause, the view shows the time since the last response.
       this.markUnresponsive();
     }
+  }
+
+  /**
+   * Restarted containers may swap addresses. The client resolves a name again only after a timeout, so a response from
+   * another server needs a new client. If that client reaches the same server, the name does refer to it.
+   */
+  async #reconnectIfOtherServer({ node }: ServerStatus): Promise<boolean> {
+    const isExpected = this.status === null || node === this.status.node || node === this.#reconnectedFor;
+    this.#reconnectedFor = null;
+    if (isExpected) return false;
+    const previous = this.client;
+    this.client = await connectLocal(this.address, this.#security);
+    this.#reconnectedFor = node;
+    await previous.close();
+    return true;
   }
 
   async #fetchLocks(): Promise<readonly LockView[] | null> {
@@ -139,8 +157,11 @@ export async function openLocalServer(options: {
 }): Promise<LocalServer> {
   const { address, keyFile } = options;
   const security: Security = keyFile === null ? { insecure: true } : { keyFile, observer: true };
-  const client = await connect({ servers: [address], timeoutMs: RESPONSE_TIMEOUT_MS, ...security });
-  return new LocalServer(address, client, security);
+  return new LocalServer(address, await connectLocal(address, security), security);
+}
+
+function connectLocal(address: string, security: Security): Promise<Client> {
+  return connect({ servers: [address], timeoutMs: RESPONSE_TIMEOUT_MS, ...security });
 }
 
 function incidentView({ number, type, lock, token, client, current }: LockIncident): IncidentView {

@@ -46,7 +46,7 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/playground': { GET: 'The playground.' },
   '/metrics': { GET: 'Metrics in the Prometheus text format.' },
   '/healthz': { GET: '200 while the agent runs.' },
-  '/readyz': { GET: '200 if the server responds, knows a leader and has caught up; otherwise 503.' },
+  '/readyz': { GET: '200 if the server is a voter, knows a leader and has caught up; otherwise 503.' },
   '/api/status': { GET: 'The whole cluster as JSON: nodes, links, locks and faults.' },
   '/api/node': { GET: 'The report of this node, which the other agents poll.' },
   '/api/nodes': { GET: 'The vital signs of all nodes, the use of each limit, and the firing alerts.' },
@@ -150,7 +150,9 @@ function readiness(watch: Watch): HttpResponse {
         ? 'no leader is known'
         : lag > LAG_ENTRIES_MAX
           ? `${lag} entries behind`
-          : null;
+          : node.role === 'learner'
+            ? 'the server is not a voter yet'
+            : null;
   return json(problem === null ? 200 : 503, { ready: problem === null, problem });
 }
 
