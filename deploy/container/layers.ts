@@ -1,0 +1,73 @@
+// The files of the container image, as two reproducible tar archives: the base, and bramble.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Header } from 'tar/header';
+import { copyrightText } from '../build/copyright.ts';
+import type { Entry } from '../build/deb.ts';
+import type { Architecture } from '../build/node-binary.ts';
+import { baseEntries } from './base.ts';
+
+/** The path of a directory ends with a slash. `owner` is the user and group id, by default root's. */
+export interface OwnedEntry extends Entry {
+  readonly owner?: number;
+}
+
+export const TIMESTAMP = new Date('2026-01-01T00:00:00Z');
+const TAR_BLOCK_BYTES = 512;
+const USER_ID = 65532;
+
+/** Docker gives a new volume the owner of its mount point in the image, so these must belong to the user. */
+const MOUNT_POINTS = ['var/lib/bramble/', 'keys/cluster/', 'keys/client/', 'keys/gateway/', 'keys/observer/'];
+
+export async function imageLayers(architecture: Architecture, program: string): Promise<Buffer[]> {
+  const text = (path: string, content: string, mode = 0o644): Entry => ({
+    path,
+    mode,
+    content: Buffer.from(content.replaceAll('\r\n', '\n')),
+  });
+  const base = [
+    ...(await baseEntries(architecture)),
+    text('etc/passwd', `root:x:0:0::/:/bin/sh\nbramble:x:${USER_ID}:${USER_ID}::/tmp:/bin/sh\n`),
+    text('etc/group', `root:x:0:\nbramble:x:${USER_ID}:\n`),
+    text('etc/nsswitch.conf', 'hosts: files dns\n'),
+    { path: 'tmp/', mode: 0o1777 },
+    ...MOUNT_POINTS.map((path) => ({ path, mode: 0o750, owner: USER_ID })),
+  ];
+  const keyScript = readFileSync(join(import.meta.dirname, 'bramble-keys.sh'), 'utf8');
+  const bramble = [
+    { path: 'usr/bin/bramble', mode: 0o755, content: readFileSync(program) },
+    text('usr/bin/bramble-keys', keyScript, 0o755),
+    text('usr/share/doc/bramble/copyright', copyrightText()),
+  ];
+  return [base, bramble].map((entries) => tarArchive(withParents(entries)));
+}
+
+function withParents(entries: readonly OwnedEntry[]): OwnedEntry[] {
+  const parents = entries.flatMap(({ path }) =>
+    [...path.matchAll(/\/(?!$)/g)].map(({ index }) => path.slice(0, index + 1)),
+  );
+  const directories = [...new Set(parents)].map((path) => ({ path, mode: 0o755 }));
+  return [...directories, ...entries].sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+export function tarArchive(entries: readonly OwnedEntry[]): Buffer {
+  return Buffer.concat([...entries.flatMap(tarRecord), Buffer.alloc(2 * TAR_BLOCK_BYTES)]);
+}
+
+function tarRecord({ path, mode, content, linkTarget, owner = 0 }: OwnedEntry): Buffer[] {
+  const header = Buffer.alloc(TAR_BLOCK_BYTES);
+  const size = content?.length ?? 0;
+  const needsPax = new Header({
+    path,
+    type: linkTarget !== undefined ? 'SymbolicLink' : content !== undefined ? 'File' : 'Directory',
+    linkpath: linkTarget ?? '',
+    mode,
+    size,
+    mtime: TIMESTAMP,
+    uid: owner,
+    gid: owner,
+  }).encode(header);
+  if (needsPax) throw new Error(`Cannot archive ${path}: the path is too long`);
+  return [header, content ?? Buffer.alloc(0), Buffer.alloc(-size & (TAR_BLOCK_BYTES - 1))];
+}

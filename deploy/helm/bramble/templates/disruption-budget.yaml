@@ -1,0 +1,10 @@
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "bramble.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "bramble.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "bramble.selector" . | nindent 6 }}

@@ -1,0 +1,64 @@
+# The number of servers. Each pod has a server, its agent and a gateway.
+replicas: 3
+# To reduce `replicas`, first run `bramble members remove` for each surplus pod, then also set this to the new number.
+scaleDownTo: 0
+
+# The name of the StatefulSet, at most 30 characters. By default it follows from the release's name.
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+image:
+  repository: localhost/bramble
+  # By default, the chart's version.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+keys:
+  # A Secret with cluster.key and tokens.json. By default the chart generates one, and keeps it across upgrades.
+  # Tools that only render the chart, such as Argo CD, need this: they would generate a new key each time.
+  existingSecret: ""
+  # For key rotation: the servers also accept the Secret's previous.key.
+  acceptPrevious: false
+
+# Kubernetes refuses to change these after the installation.
+persistence:
+  size: 2Gi
+  # By default, the cluster's default class.
+  storageClass: ""
+
+# "required" gives each server a node of its own. With "preferred", servers may share a node and fail together.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+
+server:
+  resources:
+    requests: { cpu: 100m, memory: 128Mi }
+
+agent:
+  extraArgs: []
+  resources:
+    requests: { cpu: 25m, memory: 64Mi }
+
+gateway:
+  extraArgs: []
+  resources:
+    requests: { cpu: 25m, memory: 64Mi }
+  service:
+    type: ClusterIP
+    port: 7780
+    annotations: {}
+
+# Needs the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  labels: {}
+
+# ConfigMaps for Grafana's dashboard sidecar.
+dashboards:
+  enabled: false
+  labels:
+    grafana_dashboard: "1"

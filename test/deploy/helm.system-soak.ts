@@ -1,0 +1,169 @@
+// The Helm chart in a real API server. The real StatefulSet controller creates and replaces the pods, and runc runs them.
+
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { parseAllDocuments } from 'yaml';
+import { identityOfCheckout } from '../../deploy/build/identity.ts';
+import { CHART, chartName, packageChart } from '../../deploy/helm/chart.ts';
+import { kubernetesProgram, startControlPlane } from '../support/containers/control-plane.ts';
+import { Kubelet } from '../support/containers/kubelet.ts';
+import { ContainerNetwork, output } from '../support/containers/network.ts';
+import { imageArchive, unpackImage } from '../support/containers/runtime.ts';
+import { temporaryFolder } from '../support/processes.ts';
+
+const NAMESPACE = 'locks';
+
+function packagedChart(t: ExecutionContext, image?: string): string {
+  const { version } = identityOfCheckout();
+  const outfile = join(temporaryFolder(t), chartName(version));
+  packageChart({ version, image, outfile });
+  return outfile;
+}
+
+test.serial('chart: helm lint passes, the options render, and invalid values are refused', async (t) => {
+  const program = await kubernetesProgram('helm');
+  const helm = (...args: string[]) => output(t, program, args);
+  const chart = packagedChart(t, 'images.example/bramble');
+  const options = ['--set', 'serviceMonitor.enabled=true,dashboards.enabled=true,keys.existingSecret=mine'];
+  for (const path of [CHART, chart])
+    for (const flags of [[], options])
+      t.regex(await helm('lint', '--strict', path, ...flags), /0 chart\(s\) failed/);
+
+  const rendered = await helm('template', 'home', chart, ...options);
+  const objects = parseAllDocuments(rendered).map((document) => document.toJS());
+  t.deepEqual([...new Set(objects.map(({ kind }) => kind))].sort(), [
+    'ConfigMap',
+    'PodDisruptionBudget',
+    'Service',
+    'ServiceMonitor',
+    'StatefulSet',
+  ]);
+  t.true(rendered.includes(`"images.example/bramble:${identityOfCheckout().version}"`));
+  const { data } = objects.find(({ metadata }) => metadata.name === 'home-bramble-dashboard-cluster');
+  t.is(data['bramble-cluster.json'], readFileSync(join(CHART, 'dashboards', 'cluster.json'), 'utf8'));
+
+  await t.throwsAsync(helm('template', chart, '--set', 'replica=5'), { message: /replica/ });
+  await t.throwsAsync(helm('template', 'a'.repeat(23), chart), { message: /set fullnameOverride/ });
+});
+
+/** Installs the chart, and waits until its three pods are ready. */
+async function install(t: ExecutionContext) {
+  const image = await unpackImage(t, await imageArchive(t));
+  const [network, plane] = [await ContainerNetwork.create(t), await startControlPlane(t)];
+  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+  await plane.api('/api/v1/namespaces', 'POST', { metadata: { name: NAMESPACE, labels } });
+  const [chart, claims] = [packagedChart(t), temporaryFolder(t)];
+  const helm = (command: string, ...args: string[]) =>
+    plane.helm(command, '-n', NAMESPACE, 'bramble', ...args);
+  await helm('install', chart, '--set', 'dashboards.enabled=true');
+  const kubelet = new Kubelet({ t, image, network, claims }, plane, NAMESPACE);
+  const get = <Result>(group: string, path: string) =>
+    plane.api<Result>(`${group}/namespaces/${NAMESPACE}/${path}`);
+  const bramble = (...args: string[]) =>
+    [...kubelet.ready.values()][0]!.containers.get('server')!.output('bramble', ...args);
+  /** Waits until all pods are up to date and ready, and the membership has them as voters at their addresses. */
+  const rolledOut = async (replicas: number): Promise<void> => {
+    type Numbers = Record<string, number>;
+    await kubelet.until(async () => {
+      const { metadata, status } = await get<Record<'metadata' | 'status', Numbers>>(
+        '/apis/apps/v1',
+        'statefulsets/bramble',
+      );
+      const counts = [status.replicas, status.updatedReplicas, status.readyReplicas, kubelet.ready.size];
+      return status.observedGeneration === metadata.generation && counts.every((count) => count === replicas);
+    }, `${replicas} pods are up to date and ready`);
+    const { members } = JSON.parse(await bramble('status', '--json'));
+    t.deepEqual(
+      members.map(({ id, address, voter }: Record<string, string>) => `${id} ${address} ${voter}`).sort(),
+      [...kubelet.ready].map(([name, { address }]) => `${name} ${address}:7700 true`).sort(),
+    );
+  };
+  const keys = async () =>
+    (await get<{ data: Record<string, string> }>('/api/v1', 'secrets/bramble-keys')).data;
+  return { plane, network, kubelet, chart, claims, helm, get, bramble, rolledOut, keys };
+}
+
+test.serial(
+  'chart: the pods form a cluster, and keep serving through a rolling update that changes every address',
+  async (t) => {
+    const { network, kubelet, chart, helm, get, bramble, rolledOut, keys } = await install(t);
+    try {
+      await rolledOut(3);
+      const [firstKeys, firstPods] = [await keys(), [...kubelet.ready.values()]];
+      for (const pod of firstPods) {
+        t.true(await pod.passes('livenessProbe'));
+        for (const { process } of pod.containers.values()) t.notRegex(process.stderr, /chmod|cannot lock/);
+      }
+      const budget = () =>
+        get<{ status: { disruptionsAllowed: number } }>('/apis/policy/v1', 'poddisruptionbudgets/bramble');
+      await kubelet.until(
+        async () => (await budget()).status.disruptionsAllowed === 1,
+        'one pod may be evicted',
+      );
+
+      const { token } = JSON.parse(atob(firstKeys['tokens.json']!)).admin;
+      let writes = 0;
+      await helm('upgrade', chart, '--set', 'podAnnotations.round=second');
+      await kubelet.until(async () => {
+        const pods = [...kubelet.ready.values()];
+        const url = `http://${pods[writes % pods.length]?.address}:7780/v1/kv/count`;
+        const flags = ['--header', `Authorization: Bearer ${token}`, '-X', 'PUT', '-d', String(++writes)];
+        t.not(await network.curl(url, ...flags), null, `write ${writes}`);
+        return pods.length === 3 && !pods.some((pod) => firstPods.includes(pod));
+      }, 'every pod is replaced');
+      await rolledOut(3);
+      t.deepEqual(kubelet.readyAtStops, [2, 2, 2]);
+      t.deepEqual(await keys(), firstKeys);
+      t.is(Number(await bramble('kv', 'get', 'count')), writes);
+      t.log(`${writes} writes during the update`, await bramble('status'));
+
+      await helm('uninstall');
+      await helm('install', chart);
+      t.deepEqual(await keys(), firstKeys, 'the keys outlive the release, as the volumes do');
+    } finally {
+      kubelet.stop();
+    }
+  },
+);
+
+test.serial(
+  'chart: the cluster replaces a lost volume, grows, and shrinks only on confirmation',
+  async (t) => {
+    const { plane, kubelet, chart, claims, helm, get, bramble, rolledOut } = await install(t);
+    try {
+      await rolledOut(3);
+      await bramble('kv', 'put', 'greeting', 'hello');
+      const old = kubelet.ready.get('bramble-0')!;
+      await plane.api(`/api/v1/namespaces/${NAMESPACE}/pods/bramble-0`, 'DELETE');
+      await old.containers.get('server')!.process.ended;
+      // The pod's gateway is still in its preStop hook, so no new pod uses the volume yet.
+      rmSync(join(claims, 'data-bramble-0'), { recursive: true });
+      await kubelet.until(() => kubelet.ready.size === 3, 'the new pod is ready');
+      await rolledOut(3);
+
+      await helm('upgrade', chart, '--set', 'replicas=4');
+      const admit = async (): Promise<unknown> => {
+        const { status } = await get<{ status: { podIP: string } }>('/api/v1', 'pods/bramble-3');
+        return bramble('members', 'add', `bramble-3=${status.podIP}:7700`);
+      };
+      await kubelet.until(
+        () =>
+          admit().then(
+            () => true,
+            () => false,
+          ),
+        'the new server is admitted',
+      );
+      await rolledOut(4);
+
+      await t.throwsAsync(helm('upgrade', chart, '--set', 'replicas=3'), { message: /members remove/ });
+      await bramble('members', 'remove', 'bramble-3');
+      await helm('upgrade', chart, '--set', 'replicas=3,scaleDownTo=3');
+      await rolledOut(3);
+      t.regex(await bramble('kv', 'get', 'greeting'), /^hello/);
+    } finally {
+      kubelet.stop();
+    }
+  },
+);
