@@ -1,6 +1,6 @@
 // The whole Compose file under runc, and the image for both architectures.
 
-import { chownSync, mkdirSync } from 'node:fs';
+import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { programPath } from '#core/node/programs.ts';
@@ -9,7 +9,7 @@ import { condaProgram } from '../support/conda.ts';
 import { COMPOSE_FILE, ComposeProject, composeServices } from '../support/containers/compose.ts';
 import { ContainerNetwork, output } from '../support/containers/network.ts';
 import { bind, Container, imageArchive, unpackImage } from '../support/containers/runtime.ts';
-import { eventually } from '../support/processes.ts';
+import { eventually, temporaryFolder } from '../support/processes.ts';
 
 const SERVERS = ['n1', 'n2', 'n3'];
 const OTHERS = ['agent1', 'agent2', 'agent3', 'gateway'];
@@ -98,20 +98,22 @@ test.serial(
       t.like(JSON.parse(await output(t, 'skopeo', ['inspect', '--config', asDockerLoads])), { architecture });
     }
     // The kernel may have no handler for arm64 programs, so each is started through the emulator.
+    const flock = join(temporaryFolder(t), 'flock');
+    writeFileSync(flock, '#!/qemu /bin/sh\nexec /qemu /usr/bin/flock "$@"\n', { mode: 0o755 });
     const container = new Container(t, await unpackImage(t, archive, 'arm64'), {
       entrypoint: ['/qemu', '/usr/bin/tini', '--', '/qemu', '/usr/bin/bramble'],
       command: ['server', '--listen', '0.0.0.0:7700'],
-      environment: { BRAMBLE_INSECURE: '1' },
+      environment: { BRAMBLE_INSECURE: '1', PATH: '/emulated' },
       mounts: [
         bind(programPath('qemu-aarch64-static'), '/qemu', true),
+        bind(flock, '/emulated/flock', true),
         { destination: '/var/lib/bramble', type: 'tmpfs', source: 'tmpfs', options: ['uid=65532'] },
       ],
       isReadOnly: true,
     });
     await container.process.line(/"listening"/);
     await container.output('/qemu', '/usr/bin/bramble', 'kv', 'put', 'greeting', 'hello', '--timeout', '60s');
-    t.regex(await container.output('/qemu', '/usr/bin/flock', '--version'), /util-linux/);
-    t.is(await container.output('/qemu', '/bin/sh', '-c', 'echo ok'), 'ok\n');
+    t.notRegex(container.process.stderr, /cannot lock/);
     t.is((await container.stop()).code, 0);
   },
 );
