@@ -3,8 +3,8 @@
  * existing file is never overwritten.
  */
 
-import { statSync } from 'node:fs';
-import { open, readFile, unlink } from 'node:fs/promises';
+import { closeSync, constants, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
+import { open, unlink } from 'node:fs/promises';
 import { formatKeyFile, type Key, type KeyRole, parseKeyFile } from '../wire/keys.ts';
 
 /** A key file cannot be used. The message says which file, why, and what to do. */
@@ -45,7 +45,7 @@ export interface LoadedKey {
 
 /** Reads a key file. Throws KeyFileError if the file cannot be used or its key has none of the `roles`. */
 export async function readKeyFile(path: string, roles: readonly KeyRole[]): Promise<LoadedKey> {
-  const { text, mode } = await readText(path, roles.includes('client') ? CLIENT_REMEDY : SERVER_REMEDY);
+  const { text, mode } = readText(path, roles.includes('client') ? CLIENT_REMEDY : SERVER_REMEDY);
   const key = parseKeyFile(text);
   if (typeof key === 'string') throw new KeyFileError(`Cannot use key file ${path}: ${key}`);
   if (!roles.includes(key.role)) {
@@ -81,19 +81,21 @@ const CLIENT_REMEDY =
   'copy the cluster’s client key, or derive it from the cluster key with `bramble key derive`';
 const SERVER_REMEDY = 'copy the cluster’s key, or for a new cluster create one with `bramble key new`';
 
-async function readText(path: string, remedy: string): Promise<{ text: string; mode: number }> {
+/** Synchronous, because loading node:fs/promises and starting the thread pool would delay every command. */
+function readText(path: string, remedy: string): { text: string; mode: number } {
   try {
-    const file = await open(path, 'r');
+    // Opening a FIFO would otherwise block until it has a writer.
+    const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
-      const status = await file.stat();
+      const status = fstatSync(file);
       const { mode, size } = status;
       if (!status.isFile()) throw new KeyFileError(`Cannot use key file ${path}: it is not a file`);
       if (size > KEY_FILE_BYTES_MAX) {
         throw new KeyFileError(`Cannot use key file ${path}: not a bramble key file, it has ${size} bytes`);
       }
-      return { text: await readFile(file, 'utf8'), mode: mode & 0o777 };
+      return { text: readFileSync(file, 'utf8'), mode: mode & 0o777 };
     } finally {
-      await file.close();
+      closeSync(file);
     }
   } catch (error) {
     if (error instanceof KeyFileError) throw error;
