@@ -9,6 +9,7 @@ import type { Machine } from '../core/state-machine/machine.ts';
 import { BackupClient } from './clients/backup-client.ts';
 import { useCoursework } from './clients/coursework.ts';
 import { publish, subscribe } from './clients/log-recreator.ts';
+import { ManyLocks, type ManyLocksOptions } from './clients/many-locks.ts';
 import { runRareOperations } from './clients/rare-operations.ts';
 import type { Recorder } from './clients/recorder.ts';
 import { SharedClient } from './clients/shared-client.ts';
@@ -40,6 +41,7 @@ export interface ExtrasOptions {
   readonly servers: readonly ServerProcess[];
   readonly clientProcess: ClientProcess;
   readonly administer: (work: (client: Client) => Promise<void>) => void;
+  readonly onDeadline: ManyLocksOptions['onDeadline'];
   readonly fail: (problem: string) => void;
 }
 
@@ -52,6 +54,7 @@ export class Extras {
   #sharedClient: SharedClient | null = null;
   /** The extra client process, which is killed once the regular clients finish. Null if there is none. */
   #life: Life | null = null;
+  #holderLife: Life | null = null;
 
   constructor(options: ExtrasOptions) {
     this.#options = options;
@@ -96,12 +99,7 @@ export class Extras {
         );
         break;
       case 'stale-reader':
-        this.#life = this.#startProcess((life, host) =>
-          readStale(
-            clientProcess.connect(life, host),
-            servers.map(({ address }) => clientProcess.connect(life, host, [address]).client),
-          ),
-        );
+        this.#beginStaleReader();
         break;
       case 'shared-client':
         this.#life = this.#startProcess((life, host) => {
@@ -120,6 +118,23 @@ export class Extras {
       case 'none':
         break;
     }
+  }
+
+  /** The stale reader's process also competes with a holder of many locks, which has a process of its own. */
+  #beginStaleReader(): void {
+    const { clientProcess, servers, onDeadline } = this.#options;
+    const manyLocks = new ManyLocks({ onDeadline, pauseHolder: (forMs) => this.#suspend(holderLife, forMs) });
+    const holderLife = this.#startProcess((life, host) => manyLocks.hold(clientProcess.connect(life, host)));
+    this.#holderLife = holderLife;
+    this.#life = this.#startProcess(async (life, host) => {
+      await Promise.all([
+        readStale(
+          clientProcess.connect(life, host),
+          servers.map(({ address }) => clientProcess.connect(life, host, [address]).client),
+        ),
+        manyLocks.compete(clientProcess.connect(life, host)),
+      ]);
+    });
   }
 
   /** Runs `work` in its own process, on a host that is never partitioned. Set `dead` on the result to kill it. */
@@ -146,7 +161,7 @@ export class Extras {
   }
 
   kill(): void {
-    if (this.#life !== null) this.#life.dead = true;
+    for (const life of [this.#life, this.#holderLife]) if (life !== null) life.dead = true;
   }
 
   /** Describes what is still pending after the faults have healed, or returns null. */

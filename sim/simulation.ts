@@ -116,6 +116,7 @@ export class Simulation {
       servers: this.#servers,
       clientProcess: this.#clients[0] as ClientProcess,
       administer: (work) => this.#administer(work),
+      onDeadline: (handle, clock) => this.#guarantees.checkDeadline(handle, clock),
       fail: (problem) => this.#fail(problem),
     });
   }

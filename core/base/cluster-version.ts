@@ -13,7 +13,7 @@
  *       UTF-8 keys and values of 64 KiB; semaphores; log retention
  *   5   client ids with sequence numbers; keys with a TTL; a lease quota separate from sessions; changing a log's
  *       retention keeps the ages of its records; logs are stored in segments; a force-release can spare later
- *       holders; `/` and `:` in lock names
+ *       holders; `/` and `:` in lock names; one renewal for all locks of a session
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *

@@ -180,6 +180,8 @@ export const VOTE_WRITE_MS_MAX = 1_000;
  */
 export const RENEW_FRACTION = 1 / 4;
 export const KILL_GRACE_FRACTION = 1 / 8;
+/** How many locks one request adds to a renewal group, and how many it removes. The request fits in one datagram. */
+export const RENEWAL_TOKENS_MAX = 64;
 /**
  * The watchdog of `bramble lock` kills the job this fraction of the ttl before the lease ends, because timers fire that
  * late on a busy machine.

@@ -64,6 +64,10 @@ export type RequestBody =
   | { readonly type: 'operation'; readonly operation: Operation; readonly slot?: number }
   | { readonly type: 'renew'; readonly lock: string; readonly owner: number; readonly token: number }
   /**
+   * Changes the session's renewal group by these fencing tokens, and renews all its members. Requires cluster version 5.
+   */
+  | { readonly type: 'renew-group'; readonly add: readonly number[]; readonly remove: readonly number[] }
+  /**
    * Renews a named lease, or keeps its position in a lock's queue. Requires cluster version 4. Earlier releases reject
    * an `action` as malformed:
    * - `join`: the request is part of an acquire
@@ -240,6 +244,17 @@ export type ResponseBody =
   | { readonly type: 'released-early'; readonly term: number }
   /** `confirmedAttempt` is the last attempt received before the leader started the round that confirmed the renewal. */
   | { readonly type: 'renewed'; readonly ttlMs: number; readonly confirmedAttempt: number }
+  /**
+   * `term` and `group` identify the group that was renewed: it has the tokens that were added under the same two
+   * numbers, unless their holder has removed or released them. `rejected` lists the tokens of `add` that did not join.
+   */
+  | {
+      readonly type: 'group-renewed';
+      readonly term: number;
+      readonly group: number;
+      readonly rejected: readonly number[];
+      readonly confirmedAttempt: number;
+    }
   /** `token` is 0 while the lease waits for the lock. `confirmedAttempt` means the same as in `renewed`. */
   | {
       readonly type: 'leased';

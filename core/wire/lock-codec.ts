@@ -1,13 +1,24 @@
 /** Encodes lock listing and lease requests, responses to lock holders, and lock incidents. See client-codec.ts. */
 
 import type { Reader, Writer } from '../base/bytes.ts';
-import { DECODED_NAME_BYTES_MAX, NAMES_PER_MESSAGE_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
+import {
+  DECODED_NAME_BYTES_MAX,
+  NAMES_PER_MESSAGE_MAX,
+  PAGE_RECORDS_MAX,
+  RENEWAL_TOKENS_MAX,
+} from '../base/limits.ts';
 import type { SharingMode } from '../state-machine/commands.ts';
 import type { LockIncident, RequestBody, ResponseBody } from './client-messages.ts';
 import { readFloat, writeFloat } from './float-codec.ts';
 import { decodeLockMode, encodeLockMode } from './operation-codec.ts';
 
-export const LOCK_TAGS = { 'lock-list': 11, lease: 28, introduce: 29, 'lock-incidents': 30 } as const;
+export const LOCK_TAGS = {
+  'lock-list': 11,
+  lease: 28,
+  introduce: 29,
+  'lock-incidents': 30,
+  'renew-group': 31,
+} as const;
 
 const LEASE_ACTIONS = ['join', 'join-once', 'end'] as const;
 
@@ -29,6 +40,10 @@ export function encodeLockRequest(writer: Writer, body: LockBody): void {
       return;
     case 'lock-incidents':
       writer.varint(body.since);
+      return;
+    case 'renew-group':
+      writeTokens(writer, body.add);
+      writeTokens(writer, body.remove);
       return;
   }
 }
@@ -61,9 +76,19 @@ export function decodeLockRequest(reader: Reader, tag: number): LockBody | null 
     }
     case LOCK_TAGS['lock-incidents']:
       return { type: 'lock-incidents', since: reader.varint() };
+    case LOCK_TAGS['renew-group']:
+      return { type: 'renew-group', add: readTokens(reader), remove: readTokens(reader) };
     default:
       return null;
   }
+}
+
+function writeTokens(writer: Writer, tokens: readonly number[]): void {
+  writer.list(tokens, (token) => writer.varint(token));
+}
+
+function readTokens(reader: Reader): number[] {
+  return reader.list(RENEWAL_TOKENS_MAX, () => reader.varint());
 }
 
 const INCIDENT_TYPES = ['lease-expired', 'write-refused'] as const satisfies readonly LockIncident['type'][];
@@ -93,9 +118,17 @@ export function decodeIncidents(reader: Reader): LockIncident[] {
   }));
 }
 
-type HolderResponse = Extract<ResponseBody, { type: 'released-early' | 'renewed' | 'leased' }>;
+type HolderResponse = Extract<
+  ResponseBody,
+  { type: 'released-early' | 'renewed' | 'group-renewed' | 'leased' }
+>;
 
 export function encodeHolderResponse(writer: Writer, body: HolderResponse): void {
+  if (body.type === 'group-renewed') {
+    writeTokens(writer.varint(body.term).varint(body.group), body.rejected);
+    writer.varint(body.confirmedAttempt);
+    return;
+  }
   if (body.type === 'leased') writer.varint(body.session).text(body.lock).varint(body.token);
   if (body.type === 'released-early') writer.varint(body.term);
   else writer.varint(body.ttlMs).varint(body.confirmedAttempt);
@@ -109,6 +142,16 @@ function decodeSharing(reader: Reader): SharingMode {
   const mode = decodeLockMode(reader);
   const slots = reader.optional(() => reader.varint());
   return slots === null ? { mode } : { mode, slots };
+}
+
+export function decodeGroupRenewed(reader: Reader): HolderResponse {
+  return {
+    type: 'group-renewed',
+    term: reader.varint(),
+    group: reader.varint(),
+    rejected: readTokens(reader),
+    confirmedAttempt: reader.varint(),
+  };
 }
 
 export function decodeLeased(reader: Reader): HolderResponse {

@@ -123,6 +123,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     case 'lease':
     case 'lock-list':
     case 'introduce':
+    case 'renew-group':
     case 'lock-incidents':
       return encodeLockRequest(writer, body);
     case 'fault-add':

@@ -5,7 +5,7 @@ import { REQUEST_TAGS, SLOT_OPERATION_TAG } from './request-codec.ts';
 
 /** The most frequent requests. All of them need the leader. */
 const LEADER_REQUEST_TYPES = new Map<number, string>([
-  ...(['open-session', 'keep-alive', 'operation', 'renew', 'lease'] as const).map(
+  ...(['open-session', 'keep-alive', 'operation', 'renew', 'renew-group', 'lease'] as const).map(
     (type) => [REQUEST_TAGS[type], type] as const,
   ),
   [SLOT_OPERATION_TAG, 'operation'],

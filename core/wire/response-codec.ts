@@ -13,7 +13,13 @@ import {
 import type { ClientResponse, ResponseBody } from './client-messages.ts';
 import { MESSAGE_FAMILIES } from './families.ts';
 import { decodeActiveFault, encodeActiveFault } from './fault-codec.ts';
-import { decodeIncidents, decodeLeased, encodeHolderResponse, encodeIncidents } from './lock-codec.ts';
+import {
+  decodeGroupRenewed,
+  decodeIncidents,
+  decodeLeased,
+  encodeHolderResponse,
+  encodeIncidents,
+} from './lock-codec.ts';
 import { decodeLog, decodeRetention, encodeLog, encodeRetention } from './operation-codec.ts';
 import { decodeRaftTrace, encodeRaftTrace } from './raft-trace.ts';
 import { decodeRefusal, encodeRefusal } from './refusal-codec.ts';
@@ -42,6 +48,7 @@ const RESPONSE_TAGS = {
   leased: 25,
   'lock-incidents': 26,
   'released-early': 27,
+  'group-renewed': 28,
 } as const satisfies Record<ResponseBody['type'], number>;
 
 export function encodeResponse(response: ClientResponse): Uint8Array {
@@ -88,6 +95,7 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
       return;
     case 'released-early':
     case 'renewed':
+    case 'group-renewed':
     case 'leased':
       return encodeHolderResponse(writer, body);
     case 'records':
@@ -191,6 +199,8 @@ function readResponseBody(reader: Reader): ResponseBody {
       return { type: 'released-early', term: number() };
     case RESPONSE_TAGS.renewed:
       return { type: 'renewed', ttlMs: number(), confirmedAttempt: number() };
+    case RESPONSE_TAGS['group-renewed']:
+      return decodeGroupRenewed(reader);
     case RESPONSE_TAGS['lock-incidents']:
       return { type: 'lock-incidents', incidents: decodeIncidents(reader) };
     case RESPONSE_TAGS.faults:

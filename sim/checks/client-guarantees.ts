@@ -24,7 +24,7 @@ import type { Command, Grant, Operation } from '../../core/state-machine/command
 import type { Machine } from '../../core/state-machine/machine.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
 import { decodeRequest, decodeResponse, MESSAGE_FAMILIES } from '../../core/wire/client-codec.ts';
-import type { RequestBody } from '../../core/wire/client-messages.ts';
+import type { RequestBody, ResponseBody } from '../../core/wire/client-messages.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
 import { GUARDED_LOGS } from '../clients/simulated-client.ts';
 import type { DriftingClock } from '../world/clock.ts';
@@ -57,6 +57,8 @@ interface ObservedRequest {
   readonly slot: number | undefined;
   /** The fencing token to renew, or null if the request is not a renewal. */
   readonly token: number | null;
+  /** The changes to the session's renewal group, or null for any other request. */
+  readonly group: Extract<RequestBody, { type: 'renew-group' }> | null;
   /** The latest term that had a leader when the request arrived. */
   readonly term: number;
   /** The reasons for which the server must not refuse the request. */
@@ -111,6 +113,8 @@ export class ClientGuarantees {
   readonly #fail: (problem: string) => void;
   /** By token: the earliest possible time of the lease's start or last renewal. */
   readonly #leaseStartTimes = new Map<number, number>();
+  /** The tokens in each renewal group, by term and group id. */
+  readonly #renewalGroups = new Map<string, Set<number>>();
   #issuedTokenCount = 0;
   /** By server, as of the last check: its applied index, and each lock's first waiter and latest token. */
   readonly #queues = new Map<string, LockQueues>();
@@ -300,6 +304,7 @@ export class ClientGuarantees {
             sequence,
             slot: body.type === 'operation' ? body.slot : undefined,
             token,
+            group: body.type === 'renew-group' ? body : null,
             term: this.#invariants.latestTerm,
             forbiddenReasons: forbiddenReasonsFor(body),
             change: membershipChange(body),
@@ -324,6 +329,9 @@ export class ClientGuarantees {
         if (body.type === 'renewed') {
           const renewal = requests.get(`${to.boot} ${id} ${body.confirmedAttempt}`);
           if (renewal !== undefined) this.#checkRenewal(node, inside(), renewal);
+        } else if (body.type === 'group-renewed') {
+          const renewal = requests.get(`${to.boot} ${id} ${body.confirmedAttempt}`);
+          if (renewal !== undefined) this.#checkGroupRenewal(node, inside(), renewal, body);
         } else if (body.type === 'leased') {
           const renewal = requests.get(`${to.boot} ${id} ${body.confirmedAttempt}`);
           if (renewal !== undefined && body.token > 0)
@@ -358,6 +366,24 @@ export class ClientGuarantees {
       );
     const end = findEndingEntry(inside, token);
     if (end !== null) this.#fail(`${node} renews token ${token}, but entry ${end} of its log ends it`);
+  }
+
+  /** A member that has ended or is ending does not count as renewed, so `checkDeadline` fails if its holder thinks so. */
+  #checkGroupRenewal(
+    node: string,
+    inside: ServerState | null,
+    renewal: ObservedRequest,
+    { term, group, rejected }: Extract<ResponseBody, { type: 'group-renewed' }>,
+  ): void {
+    const members = this.#renewalGroups.get(`${term} ${group}`) ?? new Set<number>();
+    this.#renewalGroups.set(`${term} ${group}`, members);
+    for (const token of renewal.group?.remove ?? []) members.delete(token);
+    for (const token of renewal.group?.add ?? []) if (!rejected.includes(token)) members.add(token);
+    for (const token of members) {
+      const hasEnded =
+        inside !== null && (inside.machine.grant(token) === null || findEndingEntry(inside, token) !== null);
+      if (!hasEnded) this.#checkRenewal(node, inside, { ...renewal, token });
+    }
   }
 
   #checkInProgress(node: string, inside: ServerState | null, observed: ObservedRequest | undefined): void {

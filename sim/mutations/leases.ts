@@ -1,7 +1,7 @@
 // Mutations of reads, renewals and leases, and of the handling of unresponsive waiters and sessions.
 
 import type { Mutation } from './mutation.ts';
-import { LONG, UPGRADE, WATCHER } from './scenario-seeds.ts';
+import { LONG, MANY_LOCKS, UPGRADE, WATCHER } from './scenario-seeds.ts';
 
 export const LEASES: readonly Mutation[] = [
   {
@@ -57,6 +57,30 @@ export const LEASES: readonly Mutation[] = [
     from: 'if (leaseKeeper.pendingEnds(grant.token) >= grant.depth) return;',
     to: '',
     within: 100,
+  },
+  {
+    title: 'the renewal of a group does not extend its leases',
+    file: 'core/server/service/leases/lease-table.ts',
+    from: 'group.renewedAt = now;',
+    to: 'group.renewedAt = Math.max(group.renewedAt, 0) || now;',
+    within: 200,
+    ...MANY_LOCKS,
+  },
+  {
+    title: 'a renewal group stays open although a member is revoked',
+    file: 'core/server/service/leases/lease-table.ts',
+    from: 'this.closeGroup(group.session);',
+    to: 'return;',
+    within: 200,
+    ...MANY_LOCKS,
+  },
+  {
+    title: 'a client takes the renewal of another group for that of its locks',
+    file: 'core/client/lock/renewal-group.ts',
+    from: 'if (id === null || id !== this.#id)',
+    to: 'if (id === null)',
+    within: 200,
+    ...MANY_LOCKS,
   },
   {
     title: 'a new leader gives leases half their TTL',

@@ -8,6 +8,7 @@ export const POWER_CUT = { first: 3, step: 8 };
 export const WATCHER = { first: 4, step: 4 };
 export const UPGRADE = { first: 5, step: 8 };
 export const LAST_SERVER = { first: 6, step: 8 };
+export const MANY_LOCKS = { first: 6, step: 8 };
 export const SHARED_CLIENT = { first: 7, step: 8 };
 export const EARLY_CHANGE = { first: 7, step: 8 };
 export const SUSPENDED_CLIENT = { first: 9, step: 9 };

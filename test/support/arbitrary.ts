@@ -217,6 +217,7 @@ export const REQUEST_TYPES: readonly RequestBody['type'][] = [
   'keep-alive',
   'operation',
   'renew',
+  'renew-group',
   'lease',
   'read-log',
   'kv-get',
@@ -236,6 +237,8 @@ export const REQUEST_TYPES: readonly RequestBody['type'][] = [
   'fault-clear',
   'fault-list',
 ];
+
+const tokens = (prng: Prng): number[] => Array.from({ length: prng.between(0, 5) }, () => counter(prng));
 
 function fault(prng: Prng): ServerFault {
   return {
@@ -276,6 +279,8 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
       return { type, operation: operation(prng), ...(prng.chance(0.5) && { slot: counter(prng) }) };
     case 'renew':
       return { type, lock: text(prng), owner: counter(prng), token: counter(prng) };
+    case 'renew-group':
+      return { type, add: tokens(prng), remove: tokens(prng) };
     case 'lease':
       return { type, lease: text(prng) };
     case 'read-log':
@@ -341,6 +346,7 @@ export const RESPONSE_TYPES: readonly ResponseBody['type'][] = [
   'kept-alive',
   'answer',
   'renewed',
+  'group-renewed',
   'leased',
   'records',
   'kv-value',
@@ -440,6 +446,14 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
       return { type, answer: answer(prng), grantAttempt: counter(prng) };
     case 'renewed':
       return { type, ttlMs: counter(prng), confirmedAttempt: counter(prng) };
+    case 'group-renewed':
+      return {
+        type,
+        term: counter(prng),
+        group: counter(prng),
+        rejected: tokens(prng),
+        confirmedAttempt: counter(prng),
+      };
     case 'leased':
       return {
         type,

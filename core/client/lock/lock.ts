@@ -2,7 +2,8 @@
  * A held lock: its deadline, renewal, loss and release.
  *
  * A grant or renewal names the attempt that the leader confirms. The lease started after the client sent that attempt,
- * so the client computes its deadline from that send time.
+ * so the client computes its deadline from that send time. The session's renewal group usually renews the lock and
+ * watches its deadline, and hands both back with `renewAlone`.
  *
  * Invariants:
  *
@@ -39,6 +40,7 @@ import type { Session } from '../session/session.ts';
 import { type PerformOptions, RELEASE_DEFERRED, type Sessions } from '../session/sessions.ts';
 import { afterDelayOrWake, hasSleptSince } from '../session/suspend-aware-timers.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
+import type { GroupConfirmation, Renewable, RenewalGroup } from './renewal-group.ts';
 
 export type { LockHandle };
 
@@ -49,6 +51,8 @@ export interface HeldLockOptions {
   readonly mode: LockMode;
   readonly ttlMs: number;
   readonly autoRenew: boolean;
+  /** Null if the lock always renews itself, or not at all. */
+  readonly group: RenewalGroup | null;
   readonly session: Session;
   readonly sessions: Sessions;
   readonly channel: Channel;
@@ -58,7 +62,7 @@ export interface HeldLockOptions {
 
 type State = 'confirming' | 'held' | 'releasing' | 'released' | 'lost';
 
-export class HeldLock implements LockHandle {
+export class HeldLock implements LockHandle, Renewable {
   readonly name: string;
   readonly token: number;
   readonly mode: LockMode;
@@ -73,8 +77,9 @@ export class HeldLock implements LockHandle {
   #pendingWrites: Set<Promise<unknown>> | null = null;
   #state: State = 'confirming';
   #depth = 1;
-  /** When the client sent the last confirmed attempt; null if none is confirmed yet. */
-  #confirmedAt: number | null = null;
+  /** When the client sent the last confirmed attempt for this lock; null if none is confirmed yet. */
+  #ownConfirmedAt: number | null = null;
+  #groupConfirmation: GroupConfirmation | null = null;
   #renewalExchange: Exchange | null = null;
   #renewTimer: Timer | null = null;
   #deadlineTimer: Timer | null = null;
@@ -103,6 +108,15 @@ export class HeldLock implements LockHandle {
     this.#controller ??= observedAbortController(() => this.lose('thrown', { isThrown: true }));
     if (this.#loss !== null) this.#controller.abort(this.#loss);
     return this.#controller.signal;
+  }
+
+  get #confirmedAt(): number | null {
+    if (this.#groupConfirmation === null) return this.#ownConfirmedAt;
+    return Math.max(this.#ownConfirmedAt ?? Number.NEGATIVE_INFINITY, this.#groupConfirmation.confirmedAt);
+  }
+
+  get renewAt(): number {
+    return (this.#confirmedAt ?? 0) + this.ttlMs * RENEW_FRACTION;
   }
 
   get deadline(): number {
@@ -136,6 +150,7 @@ export class HeldLock implements LockHandle {
     checkFunction(listener, 'the listener', `Cannot subscribe to renewals of lock "${this.name}"`);
     this.#listeners ??= new Set();
     this.#listeners.add(listener);
+    if (this.#active) this.#options.group?.observe(this);
     return () => this.#listeners?.delete(listener);
   }
 
@@ -144,10 +159,23 @@ export class HeldLock implements LockHandle {
    */
   confirm(sentAt: number | null): void {
     if (sentAt === null || sentAt <= (this.#confirmedAt ?? Number.NEGATIVE_INFINITY)) return;
-    this.#confirmedAt = sentAt;
-    if (!this.#active) return;
-    if (this.#deadlineTimer !== null) this.#watchDeadline();
-    for (const listener of [...(this.#listeners ?? [])]) void runCallback(() => listener(this.deadline));
+    this.extend(sentAt);
+    if (this.#active && this.#deadlineTimer !== null) this.#watchDeadline();
+    this.notifyRenewed();
+  }
+
+  extend(sentAt: number): void {
+    this.#ownConfirmedAt = Math.max(sentAt, this.#confirmedAt ?? sentAt);
+  }
+
+  follow(group: GroupConfirmation | null): void {
+    this.#ownConfirmedAt = this.#confirmedAt;
+    this.#groupConfirmation = group;
+  }
+
+  notifyRenewed(): void {
+    if (!this.#active || this.#listeners === null) return;
+    for (const listener of [...this.#listeners]) void runCallback(() => listener(this.deadline));
   }
 
   /** True if enough of the lease is left to renew it in time. Only then may the caller get the handle. */
@@ -161,7 +189,7 @@ export class HeldLock implements LockHandle {
     this.#state = 'held';
     // The first renewal is due long before the deadline, and starts the timer for the deadline. Most locks are released
     // earlier and never need that timer.
-    if (this.#options.autoRenew) this.#scheduleRenewal();
+    if (this.#options.autoRenew) this.#continueRenewing();
     else this.#watchDeadline();
   }
 
@@ -210,12 +238,25 @@ export class HeldLock implements LockHandle {
     return sentAt === null ? 'unanswered' : 'confirmed';
   }
 
+  renewAlone(isUrgent: boolean): void {
+    if (!this.#active) return;
+    if (this.#options.channel.clock.now() >= this.deadline) this.#expire();
+    else if (isUrgent) void this.#renewDue();
+    else this.#scheduleRenewal();
+  }
+
+  /** Arranges the next renewal after a confirmed one. */
+  #continueRenewing(): void {
+    if (this.#options.group?.add(this) !== true) return this.#scheduleRenewal();
+    this.#deadlineTimer?.cancel();
+    this.#deadlineTimer = null;
+  }
+
   #scheduleRenewal(delayMs = 0): void {
     const { clock } = this.#options.channel;
-    const dueAt = (this.#confirmedAt ?? 0) + this.ttlMs * RENEW_FRACTION;
     this.#renewTimer?.cancel();
     // After a machine suspend the lease may have expired, so renew at once.
-    const waitMs = Math.max(delayMs, dueAt - clock.now());
+    const waitMs = Math.max(delayMs, this.renewAt - clock.now());
     this.#renewTimer = afterDelayOrWake(clock, waitMs, () => void this.#renewDue());
   }
 
@@ -230,7 +271,8 @@ export class HeldLock implements LockHandle {
       this.lose(
         `lock "${this.name}" (token ${this.token}) is lost: a renewal was refused, because its lease had expired or the lock was force-released`,
       );
-    } else this.#scheduleRenewal(result === 'confirmed' ? 0 : NO_LEADER_PAUSE_MS);
+    } else if (result === 'confirmed') this.#continueRenewing();
+    else this.#scheduleRenewal(NO_LEADER_PAUSE_MS);
   }
 
   // --- losing --------------------------------------------------------------------------------------------------------
@@ -299,6 +341,7 @@ export class HeldLock implements LockHandle {
     this.#deadlineTimer?.cancel();
     this.#renewalExchange?.withdraw();
     this.#listeners = null;
+    this.#options.group?.remove(this);
     this.#options.onEnd(this);
   }
 

@@ -39,6 +39,7 @@ import type { Admission, Sessions } from '../session/sessions.ts';
 import { type Acquire, type Cancellation, cancellationFor } from './cancel-acquire.ts';
 import { type ForceReleaseOptions, forceRelease } from './force-release.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
+import { RenewalGroup } from './renewal-group.ts';
 
 /** Signals that a wait must end early. `reason` is null until then. */
 interface WaitInterruption {
@@ -70,6 +71,7 @@ export class Locks {
   readonly #timeoutMs: number;
   readonly #announcer: NameAnnouncer;
   readonly #handles = new ChurnSet<HeldLock>();
+  readonly #groups = new Map<Session, RenewalGroup>();
   #nextOwner = 1;
   #closed = false;
 
@@ -84,6 +86,8 @@ export class Locks {
         if (handle.session !== session) continue;
         handle.lose(`lock "${handle.name}" (token ${handle.token}) is lost: ${reason}`);
       }
+      this.#groups.get(session)?.close();
+      this.#groups.delete(session);
     };
   }
 
@@ -287,6 +291,7 @@ export class Locks {
       mode: operation.mode,
       ttlMs: result.ttlMs,
       autoRenew: options.autoRenew,
+      group: options.autoRenew ? this.#groupOf(options.session) : null,
       session: options.session,
       sessions: this.#sessions,
       channel: this.#channel,
@@ -297,6 +302,15 @@ export class Locks {
     });
     this.#handles.add(handle);
     return handle;
+  }
+
+  /** Servers that give a session no table are too old for renewal groups. */
+  #groupOf(session: Session): RenewalGroup | null {
+    if (!session.hasTable || session.ended) return null;
+    let group = this.#groups.get(session);
+    if (group === undefined)
+      this.#groups.set(session, (group = new RenewalGroup(session, this.#channel.clock)));
+    return group;
   }
 
   /**
@@ -349,6 +363,7 @@ export class Locks {
   close(): void {
     this.#closed = true;
     for (const handle of [...this.#handles]) handle.onClientClosed();
+    for (const group of this.#groups.values()) group.close();
   }
 }
 

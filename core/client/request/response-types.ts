@@ -11,6 +11,7 @@ export const RESPONSE_TYPES: Readonly<Record<RequestBody['type'], ResponseBody['
   introduce: 'kept-alive',
   operation: 'answer',
   renew: 'renewed',
+  'renew-group': 'group-renewed',
   lease: 'leased',
   'read-log': 'records',
   'kv-get': 'kv-value',

@@ -6,7 +6,7 @@
 import type { Clock, Timer } from '../../base/ports.ts';
 
 /** How often to check for a suspend. A timer that is due sooner runs without the check. */
-const POLL_MS = 1_000;
+export const SUSPEND_POLL_MS = 1_000;
 /** A shorter difference may come from rounding by the system's clocks. */
 const SLEPT_MS_MIN = 2_000;
 
@@ -16,12 +16,12 @@ export const hasSleptSince = (clock: Clock, sleptMsBefore: number): boolean =>
 
 /** Calls back once: after `delayMs`, or about a second after the machine resumes from a suspend. */
 export function afterDelayOrWake(clock: Clock, delayMs: number, callback: () => void): Timer {
-  if (delayMs <= POLL_MS || clock.sleptMs === undefined) return clock.after(delayMs, callback);
+  if (delayMs <= SUSPEND_POLL_MS || clock.sleptMs === undefined) return clock.after(delayMs, callback);
   const sleptMsBefore = clock.sleptMs();
   const dueAt = clock.now() + delayMs;
   let timer: Timer;
   const wait = (): void => {
-    timer = clock.after(Math.min(POLL_MS, dueAt - clock.now()), poll);
+    timer = clock.after(Math.min(SUSPEND_POLL_MS, dueAt - clock.now()), poll);
   };
   const poll = (): void => {
     if (hasSleptSince(clock, sleptMsBefore) || clock.now() >= dueAt) callback();

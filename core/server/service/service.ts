@@ -20,6 +20,7 @@ import { Backups } from './admin/backups.ts';
 import type { StatusSource } from './admin/diagnostics.ts';
 import { Diagnostics } from './admin/diagnostics.ts';
 import { Faults } from './admin/faults.ts';
+import { GroupRenewals } from './leases/group-renewals.ts';
 import { Incidents } from './leases/incidents.ts';
 import { LeaseKeeper } from './leases/lease-keeper.ts';
 import { NamedLeases } from './leases/named-leases.ts';
@@ -171,6 +172,7 @@ export class Service implements ReplicaListener {
         telemetry,
       }),
       renewals: new Renewals(handlerOptions),
+      groupRenewals: new GroupRenewals(handlerOptions),
       namedLeases: new NamedLeases({ ...handlerOptions, usedLeases: this.#usedLeases }),
       administration,
       backups: new Backups({ replica, snapshots, storage: server.storage, clock }),

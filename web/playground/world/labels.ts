@@ -120,6 +120,7 @@ function describeResponse(body: ResponseBody): MessageLabel {
     case 'ack':
       return label('pending');
     case 'renewed':
+    case 'group-renewed':
       return label('renewed');
     case 'opened':
       return label('session opened');

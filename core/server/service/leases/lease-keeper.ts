@@ -117,11 +117,15 @@ export class LeaseKeeper {
     if (!this.#serving) return;
     for (const waiter of effects.queued) this.#countWaiter(waiter.lock, 1);
     for (const waiter of effects.dequeued) this.#countWaiter(waiter.lock, -1);
-    for (const { token } of effects.ended) {
+    for (const { token, cause } of effects.ended) {
+      if (cause !== 'released') this.leases.closeGroupOf(token);
       this.leases.end(token);
       this.#pendingEndsByToken.delete(token);
     }
-    for (const session of effects.endedSessions) this.#options.memory.end(session);
+    for (const session of effects.endedSessions) {
+      this.#options.memory.end(session);
+      this.leases.closeGroup(session);
+    }
     for (const token of effects.bound)
       this.#scheduleExpiryCheck(this.leases.get(token)?.expiresAt ?? this.#options.pauseAwareClock.now());
     if (effects.queued.length === 0 && effects.granted.length === 0) return;
@@ -151,6 +155,7 @@ export class LeaseKeeper {
 
   /** Records a proposed release, forced release or session end. The leader must not confirm a later renewal. */
   markEnding(token: number, releaseCount: number): void {
+    if (releaseCount === Number.POSITIVE_INFINITY) this.leases.closeGroupOf(token);
     this.#pendingEndsByToken.set(token, (this.#pendingEndsByToken.get(token) ?? 0) + releaseCount);
   }
 

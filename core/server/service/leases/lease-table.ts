@@ -4,6 +4,9 @@
  *
  * Expiry alone changes nothing. The holder keeps the lock until a log entry revokes it, and the leader proposes that
  * entry only if another client wants the lock.
+ *
+ * A session may put leases into a renewal group, which renews them all in constant time. A group is closed before any
+ * of its members is revoked. The members keep the group's last renewal, and the session's next group has another id.
  */
 
 import { ChurnMap } from '../../../base/churn.ts';
@@ -13,6 +16,12 @@ import type { Machine } from '../../../state-machine/machine.ts';
 export interface Lease {
   /** The expiry time on the leader's pause-aware clock. */
   readonly expiresAt: number;
+}
+
+interface Group {
+  readonly id: number;
+  readonly session: number;
+  renewedAt: number;
 }
 
 type Grants = Pick<Machine, 'grant' | 'grantsOf' | 'tokensIssued' | 'counts'>;
@@ -27,6 +36,10 @@ export class LeaseTable {
    */
   #inherited = { token: 0, since: 0 };
   #isServing = false;
+  /** The open group of each session, and by token the group, open or closed, that a lease joined last. */
+  readonly #groups = new ChurnMap<number, Group>();
+  readonly #memberships = new ChurnMap<number, { readonly group: Group; readonly ttlMs: number }>();
+  #nextGroupId = 1;
 
   constructor(machine: () => Grants) {
     this.#machine = machine;
@@ -44,6 +57,13 @@ export class LeaseTable {
   }
 
   get(token: number): Lease | null {
+    const own = this.#ownLease(token);
+    const membership = this.#memberships.get(token);
+    if (own === null || membership === undefined) return own;
+    return { expiresAt: Math.max(own.expiresAt, membership.group.renewedAt + membership.ttlMs) };
+  }
+
+  #ownLease(token: number): Lease | null {
     const expiresAt = this.#expiresAt.get(token);
     if (expiresAt !== undefined) return { expiresAt };
     const grant = token <= this.#inherited.token ? this.#machine().grant(token) : null;
@@ -66,8 +86,46 @@ export class LeaseTable {
       this.#expiresAt.set(token, Math.max(lease.expiresAt, now + grant.ttlMs));
   }
 
+  #openGroup(session: number): Group {
+    let group = this.#groups.get(session);
+    if (group === undefined) {
+      group = { id: this.#nextGroupId++, session, renewedAt: Number.NEGATIVE_INFINITY };
+      this.#groups.set(session, group);
+    }
+    return group;
+  }
+
+  /** Adds a lease to its session's group. Call `renewGroup` afterwards. */
+  joinGroup({ token, session, ttlMs }: Grant): void {
+    this.#memberships.set(token, { group: this.#openGroup(session), ttlMs });
+  }
+
+  /** The lease keeps its expiry time, and the group no longer renews it. */
+  leaveGroup(token: number): void {
+    const lease = this.get(token);
+    if (lease !== null && this.#memberships.delete(token)) this.#expiresAt.set(token, lease.expiresAt);
+  }
+
+  /** Renews every member of the session's group, like `renew`. Returns the group's id. */
+  renewGroup(session: number, now: number): number {
+    const group = this.#openGroup(session);
+    group.renewedAt = now;
+    return group.id;
+  }
+
+  /** Closes the group of a lease that ends without its holder's request. */
+  closeGroupOf(token: number): void {
+    const group = this.#memberships.get(token)?.group;
+    if (group !== undefined && this.#groups.get(group.session) === group) this.closeGroup(group.session);
+  }
+
+  closeGroup(session: number): void {
+    this.#groups.delete(session);
+  }
+
   end(token: number): void {
     this.#expiresAt.delete(token);
+    this.#memberships.delete(token);
   }
 
   /** Whether the session has a lease that is unexpired at `now`. */
@@ -79,6 +137,8 @@ export class LeaseTable {
 
   clear(): void {
     this.#expiresAt.clear();
+    this.#groups.clear();
+    this.#memberships.clear();
     this.#inherited = { token: 0, since: 0 };
     this.#isServing = false;
   }

@@ -10,6 +10,7 @@ import type { Counters } from '../../counters.ts';
 import type { Administration } from '../admin/administration.ts';
 import type { Backups } from '../admin/backups.ts';
 import type { DiagnosticRequest, Diagnostics } from '../admin/diagnostics.ts';
+import type { GroupRenewals } from '../leases/group-renewals.ts';
 import type { NamedLeases } from '../leases/named-leases.ts';
 import type { Renewals } from '../leases/renewals.ts';
 import type { ReadBody, Reads } from '../reads/reads.ts';
@@ -30,6 +31,7 @@ export interface RequestHandlers {
   readonly sessionOpens: SessionOpens;
   readonly operations: Operations;
   readonly renewals: Renewals;
+  readonly groupRenewals: GroupRenewals;
   readonly namedLeases: NamedLeases;
   readonly administration: Administration;
   readonly backups: Backups;
@@ -115,6 +117,9 @@ export class ClientService implements LeaderComponent {
       case 'renew':
         if (!sessions.touch(session, caller)) return responder.refuseSession(caller, session);
         return handlers.renewals.serve(caller, session, body);
+      case 'renew-group':
+        if (!sessions.touch(session, caller)) return responder.refuseSession(caller, session);
+        return handlers.groupRenewals.serve(caller, session, body);
       case 'lease':
         return handlers.namedLeases.serve(caller, body, request.answeredBelow);
       case 'member-add':

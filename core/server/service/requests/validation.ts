@@ -27,6 +27,7 @@ export function validateRequest(body: RequestBody): Reason | null {
     case 'status':
     case 'raft-notes':
     case 'keep-alive':
+    case 'renew-group':
     case 'fault-list':
     case 'raise-version':
     case 'backup':
