@@ -88,7 +88,7 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /** `discard` ignores smaller arrays, because freeing them explicitly costs more than it saves. */
-const DISCARD_BYTES_MIN = 1_024;
+export const DISCARD_BYTES_MIN = 1_024;
 
 /**
  * Frees the entire buffer behind `bytes`. Call it when nothing reads the bytes any more. Does nothing if `stillUsed`
@@ -302,7 +302,10 @@ export class Writer {
  */
 const SHORT_TEXT_BYTES = 12;
 
-/** Reads what a Writer wrote. Byte strings are views of the input, not copies. */
+/** V8 keeps an array up to this size on its heap. A view would move it off the heap, which costs more than a copy. */
+const ON_HEAP_BYTES_MAX = 64;
+
+/** Reads what a Writer wrote. Byte strings are views of the input, unless the input is tiny. */
 export class Reader {
   readonly #bytes: Uint8Array;
   #offset = 0;
@@ -373,7 +376,8 @@ export class Reader {
 
   raw(size: number): Uint8Array {
     const at = this.#take(size);
-    return this.#bytes.subarray(at, at + size);
+    const bytes = this.#bytes;
+    return bytes.length <= ON_HEAP_BYTES_MAX ? bytes.slice(at, at + size) : bytes.subarray(at, at + size);
   }
 
   bytes(sizeMax: number): Uint8Array {

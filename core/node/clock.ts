@@ -18,6 +18,9 @@ const now = (): number => {
 /** The longest delay that setTimeout takes. With a longer one Node would call back at once. */
 const DELAY_MAX_MS = 2 ** 31 - 1;
 
+/** From this delay on, a timer waits a millisecond longer. Otherwise every second one would wake the process twice. */
+const PADDED_DELAY_MS_MIN = 20;
+
 /** A timer that is cheap to create and cancel: each request has several, and most are cancelled soon. */
 class NodeTimer implements Timer {
   readonly #dueAt: number;
@@ -31,7 +34,8 @@ class NodeTimer implements Timer {
   }
 
   #start(remainingMs: number): NodeJS.Timeout {
-    return setTimeout(NodeTimer.#fire, Math.min(Math.max(Math.ceil(remainingMs), 0), DELAY_MAX_MS), this);
+    const delayMs = Math.ceil(remainingMs) + (remainingMs >= PADDED_DELAY_MS_MIN ? 1 : 0);
+    return setTimeout(NodeTimer.#fire, Math.min(Math.max(delayMs, 0), DELAY_MAX_MS), this);
   }
 
   /** libuv rounds its loop time down, so it may call up to a millisecond early. The timer then waits for the rest. */

@@ -15,6 +15,13 @@ import { KEY_BYTES, NONCE_BYTES, TAG_BYTES } from '../wire/seal.ts';
 /** The largest datagram that `Sodium` accepts. OpenSSL's vector code is faster for larger ones. */
 export const SODIUM_BYTES_MAX = 2_048;
 
+/**
+ * Small outgoing datagrams share a buffer, because allocating one costs as much as the encryption. They are too small
+ * for `discard`, which would free the whole buffer. Plaintexts are not pooled, since the Raft log retains them.
+ */
+const POOLED_BYTES_MAX = 512;
+const POOL_BYTES = 16_384;
+
 /** Pointers and lengths in the order of the C prototype. A 64-bit length takes two arguments, low half first. */
 type CFunction = (...args: number[]) => number;
 
@@ -44,6 +51,8 @@ export class Sodium {
   readonly #keyAt: number;
   readonly #nonceAt: number;
   readonly #datagramAt: number;
+  #pool = new Uint8Array(0);
+  #poolOffset = 0;
 
   constructor(module: Module) {
     this.#keyAt = module._malloc(KEY_BYTES + NONCE_BYTES + SODIUM_BYTES_MAX);
@@ -74,7 +83,19 @@ export class Sodium {
       this.#keyAt,
     );
     assert(status === 0, 'libsodium failed to encrypt');
-    return this.#heap.slice(start, at + length + TAG_BYTES);
+    return this.#copyDatagram(this.#heap.subarray(start, at + length + TAG_BYTES));
+  }
+
+  #copyDatagram(sealed: Uint8Array): Uint8Array {
+    if (sealed.length > POOLED_BYTES_MAX) return sealed.slice();
+    if (this.#poolOffset + sealed.length > this.#pool.length) {
+      this.#pool = new Uint8Array(POOL_BYTES);
+      this.#poolOffset = 0;
+    }
+    const start = this.#poolOffset;
+    this.#poolOffset += sealed.length;
+    this.#pool.set(sealed, start);
+    return this.#pool.subarray(start, this.#poolOffset);
   }
 
   open(key: Uint8Array, nonce: Uint8Array, associated: Uint8Array, sealed: Uint8Array): Uint8Array | null {

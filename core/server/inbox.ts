@@ -21,6 +21,8 @@ export interface InboxMessage {
   readonly message: Uint8Array;
 }
 
+const NO_MESSAGES: readonly InboxMessage[] = [];
+
 class Queue {
   #waiting: InboxMessage[] = [];
   #bytes = 0;
@@ -39,6 +41,7 @@ class Queue {
 
   /** Removes and returns the oldest messages, at most `countMax`. */
   take(countMax: number): readonly InboxMessage[] {
+    if (this.#waiting.length === 0) return NO_MESSAGES;
     const taken = this.#waiting.slice(0, countMax);
     this.#waiting = this.#waiting.slice(countMax);
     for (const { message } of taken) this.#bytes -= message.length;

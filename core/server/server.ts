@@ -87,7 +87,7 @@ export class Server implements EventLoop, StatusSource {
     // Suppresses scheduling, since the rest of this turn handles any new work.
     this.#scheduled = true;
     for (const { remote, message } of this.#inbox.takePeerMessages()) this.#replica.receive(remote, message);
-    if (!this.#replica.snapshots.isStateless)
+    if (!this.#replica.snapshots.isStateless && !this.#inbox.isEmpty)
       for (const { remote, message } of this.#inbox.takeRequests()) this.#service.receive(remote, message);
     this.#scheduled = false;
     this.#replica.processReady();

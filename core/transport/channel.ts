@@ -54,6 +54,7 @@ export class Channel {
   usedAt = 0;
   readonly #host: ChannelHost;
   readonly #keys: ChannelKeys;
+  readonly #hint: Uint8Array;
   readonly #route: Route;
   readonly #replay: ReplayWindow;
   readonly #lossDetector = new LossDetector();
@@ -100,6 +101,7 @@ export class Channel {
     this.#counter = options.counter;
     this.#replay = new ReplayWindow(options.seenUpTo);
     this.bootBytes = options.bootBytes;
+    this.#hint = options.bootBytes.slice(0, HINT_BYTES);
     this.ownBoot = host.boot;
     const addressNow = () => this.#route.address;
     const isBusyNow = () => this.#queuedBytes > SEND_QUEUE_BYTES_PER_REMOTE / 2;
@@ -170,7 +172,9 @@ export class Channel {
   }
 
   get pathInfo(): PathInfo {
-    return { ...this.#route.sizes, progressAt: this.#receiver.progressAt };
+    // The client calls this for every request, and a spread followed by another field is slow.
+    const { datagramBytes, lostBytes } = this.#route.sizes;
+    return { datagramBytes, lostBytes, progressAt: this.#receiver.progressAt };
   }
 
   get closed(): boolean {
@@ -354,7 +358,7 @@ export class Channel {
         this.#route.address,
       );
     }
-    if (this.#paceTimer === null) this.#burst();
+    if (this.#paceTimer === null && !this.#sender.idle) this.#burst();
     packer.finish();
     this.#checkPath();
     // Small messages have been passed to the socket, so release their share of the send queue. Fragmented messages keep
@@ -428,7 +432,7 @@ export class Channel {
       keyClass: this.remote.keyClass,
       boot: host.boot,
       counter: ++this.#counter,
-      hint: this.bootBytes.subarray(0, HINT_BYTES),
+      hint: this.#hint,
     });
     const datagram = this.#keys.seal(header, plaintext);
     const link = host.links.get(to);

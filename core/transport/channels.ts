@@ -11,6 +11,7 @@
  * - A datagram received before a channel became dormant is not accepted again.
  */
 
+import { equalBytes, hex } from '../base/bytes.ts';
 import { ChurnMap } from '../base/churn.ts';
 import {
   CLIENT_BOOTS_MAX,
@@ -54,8 +55,11 @@ export class Channels {
    * datagram could be accepted again. A server therefore changes its own boot id.
    */
   onEvict: (ownBoot: Uint8Array) => void = () => {};
-  /** The last result of `get`. Many messages in a row usually go to one remote, and building its key string is slow. */
-  #lastLookup: Channel | null = null;
+  /**
+   * Open channels with their keys, by the first 28 bits of their boot. Building and hashing a key for each datagram is
+   * slow. Of two boots with the same prefix, the older one is found only by its key.
+   */
+  readonly #byPrefix = new ChurnMap<number, { readonly channel: Channel; readonly key: string }>();
 
   constructor(clock: Clock, limits: BootsMax = {}) {
     this.#clock = clock;
@@ -89,10 +93,16 @@ export class Channels {
   }
 
   get(keyClass: KeyClass, boot: string): Channel | null {
-    const last = this.#lastLookup;
-    if (last?.closed === false && last.remote.boot === boot && last.remote.keyClass === keyClass) return last;
-    this.#lastLookup = this.#group(keyClass).channels.get(channelKey(keyClass, boot)) ?? null;
-    return this.#lastLookup;
+    const cached = this.#byPrefix.get(prefixOfHex(boot))?.channel;
+    if (cached?.remote.keyClass === keyClass && cached.remote.boot === boot) return cached;
+    return this.#group(keyClass).channels.get(channelKey(keyClass, boot)) ?? null;
+  }
+
+  /** Like `get`, for the boot in a datagram's header. */
+  getByBytes(keyClass: KeyClass, boot: Uint8Array): Channel | null {
+    const cached = this.#byPrefix.get(prefixOfBytes(boot))?.channel;
+    if (cached?.remote.keyClass === keyClass && equalBytes(cached.bootBytes, boot)) return cached;
+    return this.get(keyClass, hex(boot));
   }
 
   /** The highest counter received from a dormant boot, or 0. Its datagrams up to this counter are replays. */
@@ -109,7 +119,8 @@ export class Channels {
   touch(channel: Channel): void {
     const { keyClass, boot } = channel.remote;
     const { channels } = this.#group(keyClass);
-    const key = channelKey(keyClass, boot);
+    const cached = this.#byPrefix.get(prefixOfBytes(channel.bootBytes));
+    const key = cached?.channel === channel ? cached.key : channelKey(keyClass, boot);
     if (!channels.delete(key)) return;
     channel.usedAt = this.#clock.now();
     channels.set(key, channel);
@@ -119,12 +130,12 @@ export class Channels {
     const { keyClass, boot } = channel.remote;
     const group = this.#group(keyClass);
     const key = channelKey(keyClass, boot);
-    this.#lastLookup = null;
     channel.usedAt = this.#clock.now();
     this.#dormant.delete(key);
     const before = group.channels.get(key);
     if (before !== undefined) this.#closeChannel(before);
     group.channels.set(key, channel);
+    this.#byPrefix.set(prefixOfHex(boot), { channel, key });
     if (group.channels.size > group.max) this.onEvict(this.#evictOldest(group).ownBoot);
     if (group === this.#others) this.#closeIdle();
   }
@@ -137,6 +148,8 @@ export class Channels {
   }
 
   #closeChannel(channel: Channel): void {
+    const prefix = prefixOfHex(channel.remote.boot);
+    if (this.#byPrefix.get(prefix)?.channel === channel) this.#byPrefix.delete(prefix);
     // Close first: closing flushes the queued messages, which uses counters.
     channel.close();
     this.#counterFloor = Math.max(this.#counterFloor, channel.counter);
@@ -163,12 +176,21 @@ export class Channels {
       for (const channel of group.channels.values()) channel.close();
       group.channels.clear();
     }
+    this.#byPrefix.clear();
     this.#dormant.clear();
   }
 }
 
 function newGroup(max: number): Group {
   return { max, channels: new ChurnMap() };
+}
+
+const prefixOfHex = (boot: string): number => Number.parseInt(boot.slice(0, 7), 16);
+
+function prefixOfBytes(boot: Uint8Array): number {
+  let prefix = 0;
+  for (let at = 0; at < 4; at++) prefix = (prefix << 8) | (boot[at] as number);
+  return prefix >>> 4;
 }
 
 function channelKey(keyClass: KeyClass, boot: string): string {

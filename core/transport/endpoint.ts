@@ -297,7 +297,7 @@ class DatagramEndpoint implements Endpoint {
   }
 
   #acceptData(header: Header, datagram: Uint8Array, from: Address): Refusal | null {
-    const found = this.#channels.get(header.keyClass, hex(header.boot));
+    const found = this.#channels.getByBytes(header.keyClass, header.boot);
     const existing = found !== null && isForBoot(header, found.ownBoot) ? found : null;
     if (existing === null && !isForBoot(header, this.#boot)) return 'wrong-boot';
     if (existing === null && this.#options.role === 'client') return 'unknown-boot';

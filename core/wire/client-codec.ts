@@ -13,7 +13,7 @@
  *
  * Invariants:
  * - Tags are never reused.
- * - Byte strings in decoded messages are views of the given bytes.
+ * - Byte strings in decoded messages may be views of the given bytes.
  */
 
 export { MESSAGE_FAMILIES } from './families.ts';

@@ -22,7 +22,7 @@
  */
 
 import { unreachable } from '../base/assert.ts';
-import { type Decoded, decode, equalBytes, type Reader, type Writer } from '../base/bytes.ts';
+import { type Decoded, decode, type Reader, type Writer } from '../base/bytes.ts';
 import { COUNTER_MAX, MESSAGE_BYTES_MAX } from '../base/limits.ts';
 
 export const HEADER_BYTES = 32;
@@ -78,7 +78,8 @@ export function encodeHeader(header: Header): Uint8Array {
 
 /** Returns true if the hint in the header matches this boot. */
 export function isForBoot({ hint }: Header, boot: Uint8Array): boolean {
-  return equalBytes(hint, boot.subarray(0, HINT_BYTES));
+  for (let at = 0; at < HINT_BYTES; at++) if (hint[at] !== boot[at]) return false;
+  return true;
 }
 
 /** Returns the header of a datagram, or the first problem with it. Byte strings are views. */
@@ -100,7 +101,8 @@ export function decodeHeader(datagram: Uint8Array): Header | HeaderProblem {
 /** Returns the nonce of a data datagram: four zeros, then the eight bytes of the header's counter. */
 export function nonceOf(header: Uint8Array): Uint8Array {
   const nonce = new Uint8Array(12);
-  nonce.set(header.subarray(20, 28), 4);
+  // A view of a new, small header would make V8 move it off the heap, which takes longer than encrypting.
+  for (let at = 0; at < 8; at++) nonce[4 + at] = header[20 + at] as number;
   return nonce;
 }
 

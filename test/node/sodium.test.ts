@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { createCipheriv } from 'node:crypto';
 import test from 'ava';
+import { discard, equalBytes } from '#core/base/bytes.ts';
 import { Prng } from '#core/base/prng.ts';
 import { BUSY_DATAGRAMS, cipherLibrary, nodeCrypto, preloadCipher } from '#core/node/crypto.ts';
 import { loadSodium, SODIUM_BYTES_MAX } from '#core/node/sodium.ts';
@@ -92,4 +93,15 @@ test('nodeCrypto.aead: a busy process changes to libsodium, and a slow one does 
 
 test('nodeCrypto.aead: a busy process without WebAssembly continues with node:crypto', (t) => {
   t.is(libraryAfter(BUSY_DATAGRAMS, 1, ['no-wasm']), 'node:crypto');
+});
+
+test('Sodium.seal: a datagram keeps its bytes while later ones are sealed and discarded', async (t) => {
+  const sodium = await loadSodium();
+  const [key, nonce, header] = [new Uint8Array(32), new Uint8Array(12), new Uint8Array(32)];
+  const seal = (size: number): Uint8Array => sodium.seal(key, nonce, header, new Uint8Array(size).fill(size));
+  const datagrams = Array.from({ length: 1_200 }, (_, size) => {
+    discard(seal(size));
+    return seal(size);
+  });
+  t.true(datagrams.every((datagram, size) => datagram.length > size && equalBytes(datagram, seal(size))));
 });

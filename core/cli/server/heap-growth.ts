@@ -10,11 +10,18 @@ const LARGE_HEAP_BYTES = 48 * 1_048_576;
 /** A large heap may grow by about this much between two collections. */
 const GROWTH_BYTES = 32 * 1_048_576;
 const CHECK_INTERVAL_MS = 100;
+/** A heap that changes by less than this between two checks is idle, and checked less often. */
+const IDLE_CHANGE_BYTES = 1_048_576;
+const IDLE_CHECK_INTERVAL_MS = 500;
 
 export function limitHeapGrowth(): void {
   let currentPercent = 0;
+  let lastUsedBytes = 0;
   const check = (): void => {
     const { used_heap_size: usedBytes } = getHeapStatistics();
+    const isIdle = Math.abs(usedBytes - lastUsedBytes) < IDLE_CHANGE_BYTES;
+    lastUsedBytes = usedBytes;
+    setTimeout(check, isIdle ? IDLE_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS).unref();
     const percent = usedBytes < LARGE_HEAP_BYTES ? 0 : 5 * Math.ceil((20 * GROWTH_BYTES) / usedBytes);
     if (percent === currentPercent) return;
     currentPercent = percent;
@@ -22,5 +29,5 @@ export function limitHeapGrowth(): void {
     setFlagsFromString(`--heap-growing-percent=${percent}`);
     setFlagsFromString(`--semi-space-growth-factor=${percent === 0 ? 2 : 1}`);
   };
-  setInterval(check, CHECK_INTERVAL_MS).unref();
+  check();
 }

@@ -47,8 +47,7 @@ export class RecentSamples {
   }
 
   get p99(): number {
-    if (this.#samples.length === 0) return 0;
-    const sorted = [...this.#samples].sort((a, b) => a - b);
-    return sorted[Math.ceil(sorted.length * 0.99) - 1] as number;
+    // Of fewer than 100 samples, that is the largest.
+    return Math.max(0, ...this.#samples);
   }
 }

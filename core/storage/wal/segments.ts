@@ -67,6 +67,8 @@ export async function createSegment(
 
 export class WalSegments {
   readonly #recentSyncsMs: number[] = [];
+  /** Cached, because an idle server reads it ten times a second. */
+  #syncP99 = { syncCount: 0, ms: 0 };
   #syncCount = 0;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
@@ -141,8 +143,11 @@ export class WalSegments {
   }
 
   get syncP99Ms(): number {
-    const sorted = [...this.#recentSyncsMs].sort((a, b) => a - b);
-    return sorted[Math.ceil(sorted.length * 0.99) - 1] ?? 0;
+    if (this.#syncP99.syncCount !== this.#syncCount) {
+      const sorted = Float64Array.from(this.#recentSyncsMs).sort();
+      this.#syncP99 = { syncCount: this.#syncCount, ms: sorted[Math.ceil(sorted.length * 0.99) - 1] ?? 0 };
+    }
+    return this.#syncP99.ms;
   }
 
   get stalledMs(): number {

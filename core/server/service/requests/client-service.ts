@@ -1,6 +1,6 @@
 /** Decodes, authorizes and validates a client's request, and routes it to the handler for its type. */
 
-import { discard } from '../../../base/bytes.ts';
+import { DISCARD_BYTES_MIN, discard } from '../../../base/bytes.ts';
 import { CODES, type Reason } from '../../../base/codes.ts';
 import type { Command, Effects } from '../../../state-machine/commands.ts';
 import type { Remote } from '../../../transport/interface.ts';
@@ -112,7 +112,8 @@ export class ClientService implements LeaderComponent {
       case 'operation':
         return handlers.operations.receive(caller, request, body, () => {
           // Free the message's buffer early, unless the message is a slice of a buffer that other messages share.
-          if (message.length === message.buffer.byteLength) discard(message);
+          if (message.length >= DISCARD_BYTES_MIN && message.length === message.buffer.byteLength)
+            discard(message);
         });
       case 'renew':
         if (!sessions.touch(session, caller)) return responder.refuseSession(caller, session);
