@@ -339,7 +339,7 @@ test.serial('kv watch prints changes and deletions', async (t) => {
 
 test.serial('kv watch -- CMD runs CMD for each change, --since begins after a revision', async (t) => {
   const [first] = jsonLines(await ok(t, ['kv', 'put', 'run/a', '1', '--json'])) as { revision: number }[];
-  const script = `echo "$BRAMBLE_KEY=\${BRAMBLE_VALUE-gone} $BRAMBLE_REVISION <$(cat)>"; exit 3`;
+  const script = `echo "$BRAMBLE_KEY=\${BRAMBLE_VALUE-gone} $BRAMBLE_REVISION <$(cat /dev/stdin)>"; exit 3`;
   const watch = server().start(['kv', 'watch', 'run/', '--initial', '--', 'sh', '-c', script]);
   await watch.line(/^run\/a=1 \d+ <1>$/);
   await watch.errorLine(/^sh exited with 3 while handling the change of "run\/a"$/);

@@ -5,6 +5,7 @@ import process from 'node:process';
 import type { KvChange } from '../../index.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
+import { spawnWithInput } from './input-file.ts';
 import { connectionVariables } from './job-environment.ts';
 
 /** Runs CMD and waits for it to exit. Reports a failure on stderr, and throws if CMD cannot be started. */
@@ -15,16 +16,13 @@ export async function runForChange(
 ): Promise<void> {
   const [program, ...rest] = argv as [string, ...string[]];
   const { key, value } = change;
-  const child = spawn(program, rest, {
-    env: changeEnvironment(context, change),
-    stdio: ['pipe', 'inherit', 'inherit'],
-  });
+  const env = changeEnvironment(context, change);
+  const child = spawnWithInput(Buffer.from(value ?? ''), (stdin) =>
+    spawn(program, rest, { env, stdio: [stdin, 'inherit', 'inherit'] }),
+  );
   // Forward a signal sent to this process alone (`kill`). A terminal signals both processes itself.
   const forwardSignal = (): void => void child.kill('SIGTERM');
   process.on('SIGTERM', forwardSignal);
-  // CMD need not read its input.
-  child.stdin.on('error', () => {});
-  child.stdin.end(value ?? '');
   try {
     const problem = await new Promise<string | null>((resolve, reject) => {
       child.on('error', (error: NodeJS.ErrnoException) => reject(cannotRun(program, error)));

@@ -6,6 +6,7 @@
 import { ChildProcess } from 'node:child_process';
 import { fstatSync, type Stats, statSync } from 'node:fs';
 import process from 'node:process';
+import { spawnWithInput } from './input-file.ts';
 
 /** At startup, Node sets close-on-exec on the first 16 descriptors, and on those that follow without a gap. */
 const CLOEXEC_DESCRIPTORS_MIN = 16;
@@ -85,13 +86,13 @@ export function spawnWithEnvironment(
     readonly input?: Uint8Array | undefined;
   },
 ): ChildProcess {
-  const child = new ChildProcess() as ChildProcess & { spawn(options: object): number };
-  const [stdin, ...others] = inheritedStdio(options.descriptors);
-  const stdio = [options.input === undefined ? stdin : 'pipe', ...others];
-  child.spawn({ file: argv[0], args: argv, cwd: options.folder, stdio });
-  // The program need not read its input.
-  child.stdin?.on('error', () => {}).end(options.input);
-  return child;
+  const [, ...others] = inheritedStdio(options.descriptors);
+  const spawn = (stdin: number | 'pipe' | 'inherit'): ChildProcess => {
+    const child = new ChildProcess() as ChildProcess & { spawn(options: object): number };
+    child.spawn({ file: argv[0], args: argv, cwd: options.folder, stdio: [stdin, ...others] });
+    return child;
+  };
+  return options.input === undefined ? spawn('inherit') : spawnWithInput(options.input, spawn);
 }
 
 /** Changes this process's environment; null removes a variable. */
