@@ -17,7 +17,7 @@ import { refuseOnWindows } from './process/windows.ts';
 
 interface OutputState {
   /** Called when stdout closes. If null, the command ends instead. */
-  onStdoutClosed: (() => void) | null;
+  onStdoutClosed: ((failed: boolean) => void) | null;
   /** True if stdout could not be written. */
   failed: boolean;
   /** Whether an error is reported as JSON. */
@@ -35,7 +35,7 @@ export async function main(argv: readonly string[], surroundings: Surroundings):
   // A reader that closes stdout (`| head`) is not an error. The command closes its session and exits successfully.
   const stdoutClosed = new Promise<number>((resolve) => {
     output.onClosed((failed) => {
-      if (state.onStdoutClosed !== null) return state.onStdoutClosed();
+      if (state.onStdoutClosed !== null) return state.onStdoutClosed(failed);
       state.failed = failed;
       void runCleanups(cleanups).then(() => resolve(EXIT.fine));
     });

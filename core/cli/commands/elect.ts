@@ -1,6 +1,7 @@
 /** `bramble elect`: campaign in a leader election, read its leader, or observe it. */
 
 import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { escapeControls } from '../../base/printable.ts';
 import type { Client, ElectionState } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { notice } from '../io/report.ts';
@@ -21,7 +22,7 @@ export const ELECT: Command = {
     'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait. The leader resigns when CMD exits. With --value and no CMD, it prints its token and leads until Ctrl-C.',
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
     '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
-    '--observe prints a line now and after each change: "leader", the token and the value, separated by tabs; "none"; or "unknown" after 2 s without a response from the cluster. With --json, both print {"election","type","token","value"}.',
+    '--observe prints a line now and after each change: "leader", the token and the value, separated by tabs; "none"; or "unknown" after 2 s without a response from the cluster. Control characters in the value are escaped. With --json, both print {"election","type","token","value"}.',
   ],
   positionals: [{ name: 'NAME' }],
   child: 'optional',
@@ -104,7 +105,7 @@ async function observe({ output, settings }: Context, client: Client, name: stri
   for await (const state of client.elections.observe(name)) {
     if (settings.switch('json')) await output.json(stateJson(name, state));
     else if (state.type !== 'leader') await output.line(state.type);
-    else await output.line(`leader\t${state.leader.token}\t${state.leader.value ?? ''}`);
+    else await output.line(`leader\t${state.leader.token}\t${escapeControls(state.leader.value ?? '')}`);
   }
   return EXIT.fine;
 }

@@ -1,5 +1,6 @@
 /** `bramble service …`: service discovery. */
 
+import { escapeControls } from '../../base/printable.ts';
 import type { ServiceState } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { printList } from '../io/report.ts';
@@ -15,7 +16,7 @@ export const SERVICE_REGISTER: Command = {
   family: 'client',
   summary: 'Register an address while CMD runs, or until Ctrl-C',
   details: [
-    'ADDRESS is any string, such as 10.0.0.11:8080. If the node dies, the address disappears within --ttl, or twice that across a failover.',
+    'ADDRESS is any non-empty string, such as 10.0.0.11:8080. Listings escape its control characters. If the node dies, the address disappears within --ttl, or twice that across a failover.',
     'An outage does not stop CMD: bramble registers the address again afterwards. CMD is terminated if bramble is killed.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'ADDRESS' }],
@@ -52,7 +53,8 @@ export const SERVICE_LIST: Command = {
     return withClient(context, async (client) => {
       await printList(context, await client.services.list(nameFilter), {
         header: nameFilter === undefined ? ['SERVICE', 'ADDRESS'] : null,
-        row: ({ name, address }) => (nameFilter === undefined ? [name, address] : [address]),
+        row: ({ name, address }) =>
+          (nameFilter === undefined ? [name, address] : [address]).map(escapeControls),
         json: ({ name, ...instance }) => ({ service: name, ...instance }),
         empty:
           nameFilter === undefined
@@ -101,5 +103,5 @@ function stateJson(state: ServiceState): object {
 function stateLine(state: ServiceState): string {
   if (state.type === 'unknown') return 'unknown';
   if (state.instances.length === 0) return 'none';
-  return ['instances', ...state.instances.map(({ address }) => address)].join('\t');
+  return ['instances', ...state.instances.map(({ address }) => escapeControls(address))].join('\t');
 }

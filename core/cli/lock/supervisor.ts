@@ -5,6 +5,7 @@
  * Invariant: under a lock, CMD runs only between the grant and the end of the lease.
  */
 
+import { once } from 'node:events';
 import { constants } from 'node:os';
 import process from 'node:process';
 import { assert } from '../../base/assert.ts';
@@ -21,6 +22,9 @@ import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { Signals } from '../process/signals.ts';
 import { needsWsl } from '../process/windows.ts';
 import { holderName } from './holder-name.ts';
+
+/** How long requests may still take after a signal that arrives while CMD is not running. It outlasts a failover. */
+const INTERRUPT_GRACE_MS = 2_000;
 
 export interface RunOptions {
   readonly graceMs?: number | null | undefined;
@@ -72,6 +76,8 @@ export class Supervisor {
   readonly signals = new Signals();
   readonly #context: Context;
   readonly #interrupt = new AbortController();
+  readonly #abandoned = new AbortController();
+  #isCommandRunning = false;
   /** Null until CMD runs under a lock. */
   #reporter: JobReporter | null = null;
 
@@ -98,6 +104,15 @@ export class Supervisor {
     return this.#interrupt.signal;
   }
 
+  /**
+   * Settles like `work`, unless an outage holds it up after a termination signal. It then rejects with the reason of
+   * `interrupted`: --timeout after the end of a CMD that received the signal, or else after a short grace period.
+   */
+  unlessAbandoned<T>(work: Promise<T>): Promise<T> {
+    const abandoned = once(this.#abandoned.signal, 'abort');
+    return Promise.race([work, abandoned.then(() => Promise.reject(this.interrupted.reason))]);
+  }
+
   /** Runs CMD once, and terminates it if `lock` is lost. */
   async run(client: Client, lock: LockHandle, options: RunOptions = {}): Promise<RunResult> {
     const { job, program } = this;
@@ -117,6 +132,7 @@ export class Supervisor {
     if (lock.signal.aborted) onLost();
     lock.signal.addEventListener('abort', onLost);
     let isRunning = true;
+    this.#isCommandRunning = true;
     const shouldYield = createYieldCheck({ client, lock, isSuspended: () => job.isSuspended });
     const unsubscribe = lock.onRenewed((deadlineMs) => {
       job.setDeadline(deadlineMs);
@@ -128,6 +144,8 @@ export class Supervisor {
     });
     const end = await ended;
     isRunning = false;
+    this.#isCommandRunning = false;
+    if (this.interrupted.aborted) this.#abandonAfter(this.#context.settings.number('timeout') as number);
     unsubscribe();
     lock.signal.removeEventListener('abort', onLost);
     return runResult(end, reporter);
@@ -146,6 +164,11 @@ export class Supervisor {
     if (signal.startsWith('SIGUSR') || (signal === 'SIGHUP' && isUnderNohup(process.env))) return;
     const message = `bramble ${this.#context.command.words.join(' ')}: interrupted by ${signal}`;
     this.#interrupt.abort(new CommandError(message, EXIT.signalBase + constants.signals[signal]));
+    if (!this.#isCommandRunning) this.#abandonAfter(INTERRUPT_GRACE_MS);
+  }
+
+  #abandonAfter(delayMs: number): void {
+    setTimeout(() => this.#abandoned.abort(), delayMs).unref();
   }
 }
 

@@ -95,5 +95,5 @@ export interface Context extends Surroundings {
    * Keeps the command running if stdout closes, for work that does not need stdout or must finish first. Calls
    * `onClosed` when stdout closes.
    */
-  outliveStdout(onClosed?: () => void): void;
+  outliveStdout(onClosed?: (failed: boolean) => void): void;
 }

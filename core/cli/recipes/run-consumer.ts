@@ -4,7 +4,8 @@
  * Invariant: the consumer's position advances past a record only after CMD has exited with 0 on its own.
  */
 
-import type { ConsumeOptions, RecordHandler } from '../../index.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client, ConsumeOptions, RecordHandler } from '../../index.ts';
 import { retryNotice } from '../client.ts';
 import { notice } from '../io/report.ts';
 import { supervise } from '../lock/supervisor.ts';
@@ -18,11 +19,28 @@ export interface ConsumerPlan extends Pick<ConsumeOptions, 'from' | 'follow' | '
   readonly skipGaps: boolean;
 }
 
+/** The delays before each check of the lock's queue, which shows a request only once it is committed. */
+const QUEUE_CHECK_DELAYS_MS = [0, 1_000, 5_000];
+
+/** `onQueued` also fires if a free lock is slow to commit, as on an SD card, so this checks for a queue. */
+async function reportStandby(context: Context, client: Client, { log, name }: ConsumerPlan): Promise<void> {
+  for (const delayMs of QUEUE_CHECK_DELAYS_MS) {
+    await sleep(delayMs, null, { ref: false });
+    const lock = await client.locks.find(`${log}.consumer.${name}`).catch(() => null);
+    if (lock?.waiters.length)
+      return notice(context, `Consumer "${name}" is running elsewhere; waiting to take over.`);
+  }
+}
+
 export function runConsumer(context: Context, plan: ConsumerPlan): Promise<number> {
   const { output } = context;
   const { log, name, graceMs, skipGaps, ...options } = plan;
   return supervise(context, async (client, supervisor) => {
     const { interrupted, program, job } = supervisor;
+    let stdoutExit: number | null = null;
+    context.outliveStdout((failed) => {
+      stdoutExit = failed ? EXIT.unknown : EXIT.fine;
+    });
     const handle: RecordHandler = async ({ offset, data }, { lock, commit }) => {
       // After a suspend, the wrapper may not have reported the end of the previous run yet.
       await job.whenIdle();
@@ -41,18 +59,22 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
       }
       await commit();
       if (context.settings.switch('json')) await output.json({ log, consumer: name, offset });
+      // Nobody would learn of further records.
+      if (stdoutExit !== null) throw new CommandError('stdout is closed', stdoutExit);
     };
     const onGap = ({ message }: Error): void =>
       output.message(message.replace(/seek the consumer to continue.*/, 'continuing with the oldest record'));
     try {
-      await client.consumers.consume(log, name, handle, {
+      const consuming = client.consumers.consume(log, name, handle, {
         ...options,
         signal: interrupted,
-        onQueued: () => notice(context, `Consumer "${name}" is running elsewhere; waiting to take over.`),
+        onQueued: () => void reportStandby(context, client, plan),
         onOutage: (error) => output.message(retryNotice(error)),
         onGap: skipGaps ? onGap : undefined,
       });
+      await supervisor.unlessAbandoned(consuming);
     } catch (error) {
+      if (stdoutExit !== null) return stdoutExit;
       // A signal is the normal end of a consumer that follows its log.
       if (error !== interrupted.reason || options.follow === false) throw error;
     }

@@ -4,7 +4,7 @@ import { LockLostError } from '../../base/errors.ts';
 import type { JobContext, JobOptions } from '../../index.ts';
 import { supervise } from '../lock/supervisor.ts';
 import type { Context } from '../parsing/command.ts';
-import { EXIT } from '../process/exit.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
 
 /** `jobs.once` records `exitCode` as the result of the run. */
 class RunFailed extends Error {
@@ -22,15 +22,16 @@ export function runOnce(context: Context, options: JobOptions, graceMs: number |
     settings.switch('json') ? output.json({ job: name, ...json }) : undefined;
   return supervise(context, async (client, supervisor) => {
     const signal = supervisor.interrupted;
+    let exitCode: number | null = null;
     const run = async ({ lock, period, attempt }: JobContext): Promise<void> => {
       await report({ period, attempt, token: lock.token });
       signal.throwIfAborted();
       const variables = { BRAMBLE_PERIOD: period, BRAMBLE_ATTEMPT: String(attempt) };
-      const exitCode = (await supervisor.run(client, lock, { variables, graceMs })).exitCode();
+      exitCode = (await supervisor.run(client, lock, { variables, graceMs })).exitCode();
       if (exitCode !== EXIT.fine) throw new RunFailed(exitCode);
     };
     try {
-      const result = await client.jobs.once(name, { ...options, signal }, run);
+      const result = await supervisor.unlessAbandoned(client.jobs.once(name, { ...options, signal }, run));
       if (result.type === 'skipped') await report({ period: result.period, skipped: result.reason });
       return EXIT.fine;
     } catch (error) {
@@ -38,7 +39,11 @@ export function runOnce(context: Context, options: JobOptions, graceMs: number |
       // The supervisor has already reported this loss.
       const cause = error instanceof LockLostError ? error.cause : null;
       if (cause instanceof RunFailed && cause.exitCode === EXIT.lockLost) return EXIT.lockLost;
-      throw error;
+      if (exitCode === null || error !== signal.reason) throw error;
+      throw new CommandError(
+        `bramble once: interrupted while recording the result of job "${name}"; another node may run it again`,
+        exitCode === EXIT.fine ? EXIT.unknown : exitCode,
+      );
     }
   });
 }

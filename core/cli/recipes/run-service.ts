@@ -21,7 +21,7 @@ export async function runService(context: Context, ttlMs: number): Promise<numbe
   // In both cases, closing the client removes the address.
   if (context.child !== null) {
     return supervise(context, async (client, supervisor) => {
-      await register(client, supervisor.interrupted);
+      await supervisor.unlessAbandoned(register(client, supervisor.interrupted));
       supervisor.interrupted.throwIfAborted();
       return (await supervisor.runWithoutLock(ttlMs)).exitCode();
     });

@@ -20,7 +20,7 @@ test('a failure leaves the position at its record, seek skips it, and delete sta
   const binary = Buffer.from([0, 255, 10, 10]);
   const records = [{ data: 'one' }, { data: 'bad' }, { data: binary.toString('base64'), encoding: 'base64' }];
   await createLog('a', records.map((record) => `${JSON.stringify(record)}\n`).join(''), '--from-json');
-  const script = '[ $BRAMBLE_OFFSET != 1 ] || exit 9; cat';
+  const script = '[ $BRAMBLE_OFFSET != 1 ] || exit 9; cat /dev/stdin';
   const first = await consume('a', script).ended;
   t.like(first, { code: 9, stderr: 'sh failed with exit code 9 at record 1 of "a"\n' });
   t.is(first.stdout.toString(), 'one');
@@ -62,4 +62,12 @@ test('a second instance waits, and takes over at the committed position', async 
   await first.ended;
   await server().run(['append', 'c', 'two']);
   t.is(await second.line(/./), 'c c 1');
+});
+
+test('with --json, a closed stdout ends the consumer after the current record', async (t) => {
+  await createLog('d', 'one\ntwo\n', '--lines');
+  const consumer = consume('d', 'true', '--json');
+  consumer.child.stdout?.destroy();
+  t.like(await consumer.ended, { code: 0, stderr: '' });
+  t.regex(await positions('d'), /\nd +c +1 +1 +ok\n$/);
 });

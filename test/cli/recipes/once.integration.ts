@@ -1,7 +1,7 @@
 // `bramble once` against a real server.
 
 import test from 'ava';
-import { eventually, isRunning, sharedServer } from '../../support/processes.ts';
+import { eventually, isRunning, sharedServer, startServer } from '../../support/processes.ts';
 
 const server = sharedServer(test);
 const every = ['--every', '366d'];
@@ -51,4 +51,16 @@ test('a lost lock stops CMD, and the run is no success even if CMD then exits wi
   t.regex(job.stderr, /^.*sh was stopped\n$/);
   t.false(isRunning(pid));
   t.like(await lastRun('c'), { status: 'lost' });
+});
+
+test('a signal ends the wait for an unresponsive cluster to record the result', async (t) => {
+  const stalled = await startServer(t);
+  const job = stalled.start(['once', 'd', ...every, '--', 'sh', '-c', `kill -STOP ${stalled.pid}; echo $$`]);
+  const pid = Number(await job.line(/^\d+$/));
+  await eventually(() => !isRunning(pid), 'CMD has exited');
+  job.kill('SIGTERM');
+  const { code, stderr } = await job.ended;
+  await stalled.kill();
+  t.is(code, 3);
+  t.regex(stderr, /interrupted while recording the result of job "d"/);
 });
