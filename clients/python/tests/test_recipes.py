@@ -82,6 +82,7 @@ def test_an_observer_follows_the_leaders(client: Client, name: str) -> None:
     assert next(states) == ElectionState(True, None)
     with client.lock(name) as lock:
         assert next(states).leader == client.leader(name) == (name, None, lock.token)
+        assert next(client.observe(name, timeout=WAIT_TIMEOUT_S)).leader == (name, None, lock.token)
 
 
 def test_observers_that_are_cut_off_do_not_know(client: Client, relay: Relay, name: str) -> None:
@@ -103,6 +104,8 @@ def test_an_instance_registers_again_until_it_deregisters(client: Client, name: 
         client.force_release(f"{name}.service")
         eventually(lambda: len(set(client.instances(name)) - set(before)) == 2 and registration.registered)
     assert not registration.registered
+    with pytest.raises(ValueError, match="empty"):
+        client.register(name, "")
     assert client.instances(name) == []
 
 
@@ -128,6 +131,8 @@ def test_a_consumer_commits_its_writes_with_its_position(client: Client, name: s
     with refused("bad-range"):
         client.seek_consumer(name, "reader", 4)
     client.delete_consumer(name, "reader")
+    with pytest.raises(bramble.NotFound, match=r'consumer "reader" .* does not exist'):
+        client.delete_consumer(name, "reader")
     assert drain(client, name, start="end") == ""
 
 

@@ -18,6 +18,9 @@ import { cursorAt, LogRecord } from './log-record.ts';
 
 const CURSOR_PATTERN = /^(\d{1,16})@([\w.]*)$/;
 
+/** An offset that no log reaches. A read from it returns only the log's end. */
+const BEYOND_END = COUNTER_MAX - 1;
+
 export interface PageOptions {
   readonly limit: number;
   readonly stale: boolean;
@@ -60,8 +63,7 @@ export class LogPages {
     last: number,
     options: Pick<PageOptions, 'stale' | 'signal'>,
   ): Promise<LogPages> {
-    // A read from an offset that no log reaches returns only the log's end.
-    const end = new LogPages(reader, log, COUNTER_MAX - 1);
+    const end = new LogPages(reader, log, BEYOND_END);
     await end.page({ ...options, limit: 1 });
     const pages = new LogPages(reader, log, cursorAt(Math.max(0, end.count - last), end.#identity));
     // A trimmed log may have fewer records than that.
@@ -88,7 +90,10 @@ export class LogPages {
     const limit = Math.min(options.limit, PAGE_RECORDS_MAX);
     for (;;) {
       const from = this.#next;
-      const errorContext = { action: `Cannot read "${log}" from ${from}`, log };
+      const errorContext = {
+        action: `Cannot read "${log}"${from === BEYOND_END ? '' : ` from ${from}`}`,
+        log,
+      };
       const body = { type: 'read-log', log, from, limit, waitMs, stale } as const;
       try {
         const extensions = { identity: this.#identity };

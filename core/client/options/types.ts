@@ -33,7 +33,7 @@ export interface LockOptions {
   readonly try?: boolean | undefined;
   /** Cancels the wait; the call rejects with the signal's reason. It has no effect once the lock is held. */
   readonly signal?: AbortSignal | undefined;
-  /** Called once, when a server has added this request to the lock's queue. */
+  /** Called once, when a server reports that the request is pending: queued behind a holder, or slow to commit. */
   readonly onQueued?: (() => void) | undefined;
   /** If false, the client does not renew the lease, and the lock is lost when it expires. True by default. */
   readonly autoRenew?: boolean | undefined;

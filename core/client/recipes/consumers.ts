@@ -120,7 +120,8 @@ export class Consumers {
       } catch (error) {
         signal?.throwIfAborted();
         if (!isRetryable(error) && (lock === null || lock.held)) throw error;
-        if (!isInOutage) onOutage?.(error as Error);
+        // An idle consumer makes no progress between outages, but it does regain its lock.
+        if (!isInOutage || lock?.held === false) onOutage?.(error as Error);
         isInOutage = true;
       } finally {
         if (lock !== null) await releaseQuietly(lock);
@@ -182,7 +183,7 @@ export class Consumers {
         'bad-range',
       );
     const position = { cursor: cursorAt(offset, parseCursor(cursor).identity), checksum: null };
-    await withTryLock(client, consumerLock, (lock) =>
+    await withTryLock(client, consumerLock, action, (lock) =>
       writeWithRetry(client, [{ put: key, value: formatPosition(position, lock.token) }], { lock }),
     );
   }
@@ -193,7 +194,8 @@ export class Consumers {
    * @throws RefusedError with reason lock-is-held if an instance is running, or no-such-key
    */
   async delete(log: string, name: string): Promise<void> {
-    const { key, lock: consumerLock } = lockAndKey(log, name, `Cannot delete consumer "${name}" of "${log}"`);
-    await withTryLock(this.#client, consumerLock, (lock) => this.#client.kv.delete(key, { lock }));
+    const action = `Cannot delete consumer "${name}" of "${log}"`;
+    const { key, lock: consumerLock } = lockAndKey(log, name, action);
+    await withTryLock(this.#client, consumerLock, action, (lock) => this.#client.kv.delete(key, { lock }));
   }
 }

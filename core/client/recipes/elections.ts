@@ -161,15 +161,20 @@ export class Elections {
     const key = ELECTIONS_PREFIX + lockName(name, action);
     checkObserveOptions(options, action);
     let previous: Leader | null = null;
+    let isFirstPoll = true;
     const deriveState = async (
       entries: readonly KvEntry[],
       pollSignal: AbortSignal,
-    ): Promise<ElectionState> => {
+    ): Promise<ElectionState | null> => {
       const entry = entries.find((each) => each.key === key);
       const leader = (entry && parseLeader(entry)) ?? (await this.#holder(name, pollSignal));
       // A new holder may be about to publish its value, so report it at the next poll.
       const isPending = leader?.value === null && leader.token !== previous?.token;
       previous = leader;
+      // The first holder that is seen may have led for a long time, so `none` would be wrong.
+      const isUndecided = isPending && isFirstPoll;
+      isFirstPoll = false;
+      if (isUndecided) return null;
       return leader === null || isPending ? { type: 'none' } : { type: 'leader', leader };
     };
     yield* new Observer(this.#reader, this.#client.clock, key, options.timeoutMs).states(deriveState, signal);

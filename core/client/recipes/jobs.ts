@@ -227,8 +227,8 @@ export class Jobs {
    * @throws RefusedError with reason lock-is-held if the job is running, or no-such-key
    */
   async delete(name: string): Promise<void> {
-    const jobLockName = jobLock(name, `Cannot delete job "${name}"`);
-    await withTryLock(this.#client, jobLockName, (lock) =>
+    const action = `Cannot delete job "${name}"`;
+    await withTryLock(this.#client, jobLock(name, action), action, (lock) =>
       this.#client.kv.delete(JOBS_PREFIX + name, { lock }),
     );
   }

@@ -53,9 +53,12 @@ export class Observer {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Yields the current state, and then each different one. It may skip a state that lasts only briefly. */
+  /**
+   * Yields the current state, and then each different one. It may skip a state that lasts only briefly. `derive` may
+   * return null before the first state, to decide at the next poll.
+   */
   async *states<State>(
-    derive: (entries: readonly KvEntry[], signal: AbortSignal) => State | Promise<State>,
+    derive: (entries: readonly KvEntry[], signal: AbortSignal) => State | null | Promise<State | null>,
     signal: AbortSignal,
   ): AsyncGenerator<State | typeof UNKNOWN, void, undefined> {
     const clock = this.#clock;
@@ -69,6 +72,7 @@ export class Observer {
       );
       if (state === UNKNOWN) this.#snapshot = null;
       expiresAt = (state === UNKNOWN ? clock.now() : sentAt) + this.#timeoutMs;
+      if (state === null) continue;
       const json = JSON.stringify(state);
       if (json === lastReportedJson) continue;
       lastReportedJson = json;

@@ -81,6 +81,7 @@ export class Services {
     const action = `Cannot register with service "${name}"`;
     const sharedLock = serviceLock(name, action);
     checkValue(address, action);
+    if (address === '') throw new UsageError(`${action}: the address is empty`, 'bad-value');
     checkOptions(options, action);
     const client = this.#client;
     const { ttlMs, holder } = options;

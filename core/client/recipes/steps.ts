@@ -1,6 +1,6 @@
 /** The steps that the recipes share: retries, writes that survive an unknown outcome, and scoped locks. */
 
-import { UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
+import { RefusedError, UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
 import type { Clock } from '../../base/ports.ts';
 import { whenAborted } from '../callbacks.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -41,17 +41,25 @@ export function releaseQuietly(lock: LockHandle): Promise<void> {
   return lock.release().catch(() => {});
 }
 
-/** Runs `use` under a lock, or fails with `lock-is-held`. */
+/** Runs `use` under the lock of a job or consumer, or fails with `lock-is-held` if that is running. */
 export async function withTryLock(
   client: Primitives,
   name: string,
+  action: string,
   use: (lock: LockHandle) => Promise<unknown>,
 ): Promise<void> {
-  const lock = await client.lock(name, { try: true });
+  let lock: LockHandle | null = null;
   try {
+    lock = await client.lock(name, { try: true });
     await use(lock);
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error;
+    const { code, reason } = error;
+    if (reason === 'lock-is-held')
+      throw new RefusedError(`${action}: it is running, and holds lock "${name}"`, code, reason);
+    throw reason === 'no-such-key' ? new RefusedError(`${action}: it does not exist`, code, reason) : error;
   } finally {
-    await releaseQuietly(lock);
+    if (lock !== null) await releaseQuietly(lock);
   }
 }
 

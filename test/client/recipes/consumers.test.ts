@@ -141,3 +141,30 @@ test('a position from before a restore is valid if the log has the same previous
     }
   });
 });
+
+test('an idle consumer reports each outage once', async (t) => {
+  await inCluster(async ({ cluster, a, pause }) => {
+    await createLog(a, '');
+    const node = startNode(cluster, 'pi1');
+    const outages: Error[] = [];
+    const onOutage = (error: Error): void => void outages.push(error);
+    void reasonOf(node.client.consumers.consume('jobs', 'worker', () => {}, { onOutage }));
+    for (const count of [1, 2]) {
+      await pause(15_000);
+      const heal = node.cutOff();
+      await pause(30_000);
+      heal();
+      t.is(outages.length, count);
+    }
+  });
+});
+
+test('errors name the log and the consumer, not internal keys or offsets', async (t) => {
+  await inCluster(async ({ a }) => {
+    await t.throwsAsync(drain(a), { message: /^Cannot read "jobs": there is no such log/ });
+    await createLog(a, 'a');
+    const remove = () => a.consumers.delete('jobs', 'worker');
+    await t.throwsAsync(remove, { message: /^Cannot delete consumer "worker" of "jobs": it does not exist/ });
+    await t.throwsAsync(a.consumers.consume('jobs', 'worker', remove), { message: /: it is running/ });
+  });
+});

@@ -88,7 +88,7 @@ test('a client that takes only the lock is a leader without a value, until its l
     const seen = observe(b, 'db');
     t.deepEqual(await b.elections.leader('db'), { name: 'db', value: null, token });
     await pause(1_000);
-    t.is(seen.at(-1), null);
+    t.deepEqual(seen, [null]);
     node.kill();
     await pause(2_600);
     t.is(seen.at(-1), 'none');

@@ -74,6 +74,9 @@ test('a run whose node dies is listed as lost, and is repeated unless atMostOnce
     t.deepEqual(await callAt(cluster, today, { ...DAILY, atMostOnce: true }), ['attempts-exhausted']);
     t.deepEqual(await callAt(cluster, today), ['ran 2']);
     await a.jobs.delete('backup');
+    await t.throwsAsync(a.jobs.delete('backup'), {
+      message: /^Cannot delete job "backup": it does not exist/,
+    });
     t.deepEqual(await callAt(cluster, today), ['ran 1']);
   });
 });

@@ -47,5 +47,6 @@ test('a registration is restored after a long outage, and ends with its client',
     await pause(1_000);
     t.deepEqual(await a.services.list('web'), []);
     t.is(await reasonOf(a.services.register('w'.repeat(60), 'pi1')), 'bad-name');
+    t.is(await reasonOf(a.services.register('web', '')), 'bad-value');
   });
 });

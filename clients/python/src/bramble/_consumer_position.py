@@ -55,7 +55,7 @@ async def position_at(operations: Operations, log: str, where: str) -> Position:
     target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": 0 if where == "end" else None})
     after = await operations._gateways.send(Request("GET", target), lambda reply: reply.headers.get("bramble-after"))
     if after is None:
-        raise Error(own_problem("version-too-low", "The gateway is too old for consumers"))
+        raise Error(own_problem("version-too-low", "The gateway is too old for consumers; upgrade it"))
     offset, _, identity = after.partition("@")
     return Position(int(offset) + 1, identity)
 

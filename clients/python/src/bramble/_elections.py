@@ -150,13 +150,18 @@ class Elections(RecipeSteps):
 
     def _election_observer(self, name: str, timeout: float) -> Observer[ElectionState]:
         token, seen_at = None, -math.inf
+        has_decided = False
 
-        async def read(deadline: float) -> ElectionState:
-            nonlocal token, seen_at
+        async def read(deadline: float) -> ElectionState | None:
+            nonlocal token, seen_at, has_decided
             leader = await self._read_leader(name, deadline)
             if leader is not None and leader.token != token:
+                has_decided = has_decided or token is not None
                 token, seen_at = leader.token, now()
             is_pending = leader is not None and leader.value is None and now() < seen_at + _PUBLISH_S
+            if is_pending and not has_decided:
+                return None  # The first holder that is seen may have led for a long time.
+            has_decided = True
             return ElectionState(True, None if is_pending else leader)
 
         lock_name(name)

@@ -17,8 +17,13 @@ _POLL_S = 0.25
 
 
 class Observer(Generic[T]):
-    def __init__(self, runtime: Runtime, read: Callable[[float], Awaitable[T]], unknown: T, timeout: float) -> None:
-        """`read` returns the current state, or raises Unavailable by the deadline that it is given."""
+    def __init__(
+        self, runtime: Runtime, read: Callable[[float], Awaitable[T | None]], unknown: T, timeout: float
+    ) -> None:
+        """`read` returns the current state, or raises Unavailable by the deadline that it is given.
+
+        Before the first state, it may return None, to decide at the next poll.
+        """
         if milliseconds_of(timeout, "timeout") < 100:
             raise ValueError(f"timeout must be at least 0.1 seconds, not {timeout}")
         self._runtime = runtime
@@ -26,21 +31,23 @@ class Observer(Generic[T]):
         self._unknown = unknown
         self._timeout = timeout
         self._reported: T | None = None
+        self._has_read = False
         self._valid_for = timeout
 
     async def next(self) -> T:
         expires_at = now() + self._valid_for
         while True:
-            if self._reported is not None:
+            if self._has_read:
                 await self._runtime.sleep(min(_POLL_S, self._timeout / 4))
+            self._has_read = True
             sent_at = now()
             state = await self._read_until(expires_at)
             expires_at = (now() if state is self._unknown else sent_at) + self._timeout
-            if state != self._reported:
+            if state is not None and state != self._reported:
                 self._reported, self._valid_for = state, expires_at - now()
                 return state
 
-    async def _read_until(self, deadline: float) -> T:
+    async def _read_until(self, deadline: float) -> T | None:
         try:
             state = await self._read(deadline) if now() < deadline else self._unknown
         except Unavailable:

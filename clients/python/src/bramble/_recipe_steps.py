@@ -6,7 +6,7 @@ import contextlib
 import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 
-from ._errors import Error, OutcomeUnknown, Unavailable, own_problem
+from ._errors import Error, NotFound, OutcomeUnknown, Unavailable, own_problem
 from ._gateways import Gateways
 from ._lock import AsyncLock, BaseLock, Lock
 from ._operations import Operations
@@ -38,6 +38,8 @@ class RecipeSteps(Operations):
             raise Error(own_problem("lock-is-held", f'{action}: it is running, and holds lock "{name}"', 409))
         try:
             yield lock
+        except NotFound as error:
+            raise NotFound({**error.problem, "detail": f"{action}: it does not exist"}) from None
         finally:
             await release_quietly(lock)
 

@@ -43,6 +43,8 @@ class BaseRegistration:
         self._steps = steps
         self._name = name
         self._value = to_json({"address": text_of(address, "address")})
+        if not address:
+            raise ValueError("address must not be empty")
         self._lock: BaseLock = steps._lock_class(steps, _service_lock(name), shared=True, ttl=ttl)
         self._is_published = False
         self._is_stopped = False
