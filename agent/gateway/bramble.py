@@ -2039,7 +2039,7 @@ async def position_at(operations: Operations, log: str, where: str) -> Position:
     target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": 0 if where == "end" else None})
     after = await operations._gateways.send(Request("GET", target), lambda reply: reply.headers.get("bramble-after"))
     if after is None:
-        raise Error(own_problem("version-too-low", "The gateway is too old for consumers"))
+        raise Error(own_problem("version-too-low", "The gateway is too old for consumers; upgrade it"))
     offset, _, identity = after.partition("@")
     return Position(int(offset) + 1, identity)
 
@@ -2304,6 +2304,8 @@ class RecipeSteps(Operations):
             raise Error(own_problem("lock-is-held", f'{action}: it is running, and holds lock "{name}"', 409))
         try:
             yield lock
+        except NotFound as error:
+            raise NotFound({**error.problem, "detail": f"{action}: it does not exist"}) from None
         finally:
             await release_quietly(lock)
 
@@ -2516,8 +2518,13 @@ _POLL_S = 0.25
 
 
 class Observer(Generic[T]):
-    def __init__(self, runtime: Runtime, read: Callable[[float], Awaitable[T]], unknown: T, timeout: float) -> None:
-        """`read` returns the current state, or raises Unavailable by the deadline that it is given."""
+    def __init__(
+        self, runtime: Runtime, read: Callable[[float], Awaitable[T | None]], unknown: T, timeout: float
+    ) -> None:
+        """`read` returns the current state, or raises Unavailable by the deadline that it is given.
+
+        Before the first state, it may return None, to decide at the next poll.
+        """
         if milliseconds_of(timeout, "timeout") < 100:
             raise ValueError(f"timeout must be at least 0.1 seconds, not {timeout}")
         self._runtime = runtime
@@ -2525,21 +2532,23 @@ class Observer(Generic[T]):
         self._unknown = unknown
         self._timeout = timeout
         self._reported: T | None = None
+        self._has_read = False
         self._valid_for = timeout
 
     async def next(self) -> T:
         expires_at = now() + self._valid_for
         while True:
-            if self._reported is not None:
+            if self._has_read:
                 await self._runtime.sleep(min(_POLL_S, self._timeout / 4))
+            self._has_read = True
             sent_at = now()
             state = await self._read_until(expires_at)
             expires_at = (now() if state is self._unknown else sent_at) + self._timeout
-            if state != self._reported:
+            if state is not None and state != self._reported:
                 self._reported, self._valid_for = state, expires_at - now()
                 return state
 
-    async def _read_until(self, deadline: float) -> T:
+    async def _read_until(self, deadline: float) -> T | None:
         try:
             state = await self._read(deadline) if now() < deadline else self._unknown
         except Unavailable:
@@ -2685,13 +2694,18 @@ class Elections(RecipeSteps):
 
     def _election_observer(self, name: str, timeout: float) -> Observer[ElectionState]:
         token, seen_at = None, -math.inf
+        has_decided = False
 
-        async def read(deadline: float) -> ElectionState:
-            nonlocal token, seen_at
+        async def read(deadline: float) -> ElectionState | None:
+            nonlocal token, seen_at, has_decided
             leader = await self._read_leader(name, deadline)
             if leader is not None and leader.token != token:
+                has_decided = has_decided or token is not None
                 token, seen_at = leader.token, now()
             is_pending = leader is not None and leader.value is None and now() < seen_at + _PUBLISH_S
+            if is_pending and not has_decided:
+                return None  # The first holder that is seen may have led for a long time.
+            has_decided = True
             return ElectionState(True, None if is_pending else leader)
 
         lock_name(name)
@@ -3162,6 +3176,8 @@ class BaseRegistration:
         self._steps = steps
         self._name = name
         self._value = to_json({"address": text_of(address, "address")})
+        if not address:
+            raise ValueError("address must not be empty")
         self._lock: BaseLock = steps._lock_class(steps, _service_lock(name), shared=True, ttl=ttl)
         self._is_published = False
         self._is_stopped = False
