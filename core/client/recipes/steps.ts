@@ -1,5 +1,6 @@
 /** The steps that the recipes share: retries, writes that survive an unknown outcome, and scoped locks. */
 
+import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
 import type { Clock } from '../../base/ports.ts';
 import { whenAborted } from '../callbacks.ts';
@@ -54,10 +55,12 @@ export async function withTryLock(
     await use(lock);
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
-    const { code, reason } = error;
+    const { reason } = error;
     if (reason === 'lock-is-held')
-      throw new RefusedError(`${action}: it is running, and holds lock "${name}"`, code, reason);
-    throw reason === 'no-such-key' ? new RefusedError(`${action}: it does not exist`, code, reason) : error;
+      throw new RefusedError(`${action}: it is running, and holds lock "${name}"`, CODES.notHolder, reason);
+    throw reason === 'no-such-key'
+      ? new RefusedError(`${action}: it does not exist`, CODES.notFound, reason)
+      : error;
   } finally {
     if (lock !== null) await releaseQuietly(lock);
   }
