@@ -115,10 +115,13 @@ async function acquire(call: Call): Promise<Reply> {
   const clientGone = AbortSignal.any([signal, halfClosed]);
   const attempt = (once: boolean) => leases.acquire(lock, { ...options, waitMs, signal: clientGone, once });
   // Reacquire only a lease that had ended before this request, not one that ends while the request waits.
-  const reacquire = (error: Error) =>
-    error.cause instanceof RefusedError && error.cause.reason === 'lease-used'
-      ? attempt(false)
-      : Promise.reject(error);
+  const reacquire = async (error: Error): Promise<LeaseState> => {
+    if (!(error.cause instanceof RefusedError && error.cause.reason === 'lease-used')) throw error;
+    // The refusal may have been read before a half-close that arrived earlier. Two turns include a poll of all sockets.
+    for (let turn = 0; turn < 2; turn++) await new Promise<void>((resolve) => call.parts.clock.soon(resolve));
+    clientGone.throwIfAborted();
+    return attempt(false);
+  };
   try {
     return leaseReply(await attempt(true).catch(reacquire));
   } catch (error) {
