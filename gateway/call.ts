@@ -42,13 +42,15 @@ export interface CallOptions {
 
 /** The size limit of a body that a route ignores. Some clients cannot send a POST without a body. */
 const IGNORED_BODY_BYTES_MAX = 262_144;
+const NO_BODY = Buffer.alloc(0);
+const NO_QUERY: ReadonlyMap<string, string> = new Map();
 
 export class Call {
   readonly #route: RouteSpec;
   readonly #query: ReadonlyMap<string, string>;
   readonly #values = new Map<string, unknown>();
   readonly #checkedNames: [string, NameKind][] = [];
-  #body: Buffer = Buffer.alloc(0);
+  #body: Buffer = NO_BODY;
   readonly request: Request;
   readonly parts: Components;
   readonly client: Client;
@@ -139,6 +141,7 @@ export class Call {
 }
 
 function percentDecode(text: string): string {
+  if (!text.includes('%')) return text;
   try {
     return decodeURIComponent(text);
   } catch {
@@ -148,6 +151,7 @@ function percentDecode(text: string): string {
 
 /** URLSearchParams would replace invalid UTF-8, and so select different keys than the client named. */
 function parseQuery({ parameters, forms }: RouteSpec, query: string): ReadonlyMap<string, string> {
+  if (query === '') return NO_QUERY;
   const declared = parameters.filter((item) => item.in === 'query').map((item) => item.name);
   if (forms !== undefined) declared.push('as');
   const values = new Map<string, string>();

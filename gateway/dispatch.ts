@@ -5,7 +5,7 @@
  */
 
 import type { Access } from './access.ts';
-import { Call, type Components } from './call.ts';
+import { Call, type CallOptions, type Components } from './call.ts';
 import { conditionalRead } from './conditions.ts';
 import type { Headers, Outcome, Request } from './messages.ts';
 import { type Problem, problem } from './problem.ts';
@@ -49,11 +49,22 @@ export class Dispatcher {
     return this.#access.origins.responseHeaders(headers);
   }
 
-  async run(request: Request): Promise<Outcome> {
-    const { method } = request;
+  /** Throws or rejects with a Problem. */
+  run(request: Request): Outcome | Promise<Outcome> {
     // The API's base URL also serves the index. A trailing slash would break the index's relative links.
     if (request.path === '/v1/') return { status: 308, headers: { location: '../v1' } };
     const path = request.path === '/v1' ? '/' : request.path;
+    const method = request.method === 'HEAD' ? 'GET' : request.method;
+    for (const { route, pattern } of this.#routes) {
+      const match = route.method === method ? pattern.exec(path) : null;
+      if (match !== null) return this.#call(route, match.groups ?? {}, request);
+    }
+    return this.#withoutRoute(path, request);
+  }
+
+  /** Responds to OPTIONS, and refuses any other request. */
+  #withoutRoute(path: string, request: Request): Outcome {
+    const { method } = request;
     const isServerWide = method === 'OPTIONS' && path === '*';
     const matching = this.#routes.filter(({ pattern }) => isServerWide || pattern.test(path));
     if (matching.length === 0) {
@@ -62,20 +73,14 @@ export class Dispatcher {
         `There is no route ${quoteInput(path)}; /v1/openapi.json lists the routes`,
       );
     }
-    if (method === 'OPTIONS') {
-      this.#access.admit(request, null);
-      const allow = methodsOf(matching);
-      const preflight = this.#access.origins.preflightHeaders(request.headers, allow);
-      return { status: 204, headers: { allow, ...preflight } };
-    }
-    const found = matching.find(({ route }) => route.method === (method === 'HEAD' ? 'GET' : method));
-    if (found === undefined) {
-      const allow = methodsOf(matching);
+    const allow = methodsOf(matching);
+    if (method !== 'OPTIONS')
       throw problem('no-such-method', `${quoteInput(path)} does not take ${method}, only ${allow}`, {
         allow,
       });
-    }
-    return this.#call(found, request);
+    this.#access.admit(request, null);
+    const preflight = this.#access.origins.preflightHeaders(request.headers, allow);
+    return { status: 204, headers: { allow, ...preflight } };
   }
 
   /** Call this when the API tokens have changed. */
@@ -89,20 +94,24 @@ export class Dispatcher {
     }
   }
 
-  async #call({ route, pattern }: CompiledRoute, request: Request): Promise<Outcome> {
+  async #call(
+    route: Route,
+    pathParameters: CallOptions['pathParameters'],
+    request: Request,
+  ): Promise<Outcome> {
     // A link on any web page may open the index, because it reveals no user data.
     const isLink = route.path === '/' && request.headers['sec-fetch-mode'] === 'navigate';
     const principal = this.#access.admit(isLink ? { host: request.host, headers: {} } : request, route.right);
-    const pathParameters = pattern.exec(request.path)?.groups ?? {};
     const call = new Call({ route, request, pathParameters, components: this.#components, principal });
-    if (principal.isAuthenticated && !request.signal.aborted) {
+    if (principal.isAuthenticated) {
       this.#calls.add(call);
-      request.signal.addEventListener('abort', () => this.#calls.delete(call));
+      request.onEnd(() => this.#calls.delete(call));
     }
     await call.readBody();
     const outcome = await route.run(call);
     if (route.method !== 'GET') return outcome;
-    const vary: Headers = route.forms === undefined ? {} : { vary: 'Accept' };
-    return conditionalRead(request, { ...outcome, headers: { ...outcome.headers, ...vary } });
+    if (route.forms === undefined) return conditionalRead(request, outcome);
+    const headers = Object.assign({}, outcome.headers, { vary: 'Accept' });
+    return conditionalRead(request, Object.assign({}, outcome, { headers }));
   }
 }

@@ -1,21 +1,17 @@
 /**
  * One HTTP request and its response.
  *
- * Invariants:
- * - A handler runs only after the whole request has arrived, and never after the request was refused as malformed.
- * - A client can always detect a truncated download, even over HTTP/1.0.
+ * Invariant: a client can always detect a truncated download, even over HTTP/1.0.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from 'bramble';
-import { readBody, sendReply } from '../http/messages.ts';
-import type { Download, Headers, Reply, Request, Stream } from './messages.ts';
-import { badRequest, Problem, problem } from './problem.ts';
-import { ClientDisconnected, type SlowReaders, StreamWriter } from './stream-writer.ts';
-import { quoteInput } from './validation.ts';
+import { sendReply } from '../http/messages.ts';
+import type { Download, Headers, Reply, Stream } from './messages.ts';
+import { Problem } from './problem.ts';
+import { type BodyBudget, IncomingRequest } from './request.ts';
+import { type SlowReaders, StreamWriter } from './stream-writer.ts';
 
-/** The limit on the total size of all request bodies in flight. A request that exceeds it gets 503. */
-const BODIES_BYTES_MAX = 64 * 1_048_576;
 const REPLY_MS_MAX = 60_000;
 /** A download is written in chunks of at least this size. A smaller download is sent as a single reply. */
 const CHUNK_BYTES = 65_536;
@@ -24,43 +20,27 @@ const CHUNK_BYTES = 65_536;
  * fails.
  */
 const PROBE_DELAYS_MS = [0, 200];
-const DISCONNECTED = new ClientDisconnected();
-
-/** Disables MIME sniffing and caching. */
-const COMMON_HEADERS = { 'x-content-type-options': 'nosniff', 'cache-control': 'no-store' };
 
 /** State shared by all exchanges of one server. */
-export interface SharedState {
+export interface SharedState extends BodyBudget {
   readonly clock: Clock;
   readonly slowReaders: SlowReaders;
-  /** The bytes of all request bodies that are being read. */
-  bodiesBytes: number;
 }
 
 export class Exchange {
-  readonly #request: IncomingMessage;
+  readonly request: IncomingRequest;
+  readonly #message: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #shared: SharedState;
   readonly #headers: Headers;
-  readonly #closed = new AbortController();
-  readonly #halfClosed = new AbortController();
-  #hasHandlerStarted = false;
 
   /** `headers` are added to every response. */
-  constructor(request: IncomingMessage, response: ServerResponse, shared: SharedState, headers: Headers) {
-    this.#request = request;
+  constructor(message: IncomingMessage, response: ServerResponse, shared: SharedState, headers: Headers) {
+    this.request = new IncomingRequest(message, response, shared);
+    this.#message = message;
     this.#response = response;
     this.#shared = shared;
     this.#headers = headers;
-    const { socket } = request;
-    const onEnd = (): void => this.#halfClosed.abort(DISCONNECTED);
-    if (socket.readableEnded) onEnd();
-    socket.once('end', onEnd);
-    response.on('close', () => {
-      socket.off('end', onEnd);
-      const { code = '' } = (socket.errored ?? {}) as NodeJS.ErrnoException;
-      this.#closed.abort(/TIMEDOUT|UNREACH/.test(code) ? new ClientDisconnected(true) : DISCONNECTED);
-    });
   }
 
   get isClosed(): boolean {
@@ -72,71 +52,30 @@ export class Exchange {
    * the handler has already started or responded.
    */
   abortAsMalformed(reason: Problem): boolean {
-    if (!this.#hasHandlerStarted && !this.#response.headersSent) {
-      this.#closed.abort(reason);
+    if (!this.request.hasHandlerStarted && !this.#response.headersSent) {
+      this.request.cancel(reason);
       return true;
     }
-    const { socket } = this.#request;
+    const { socket } = this.#message;
     this.#response.shouldKeepAlive = false;
     this.#response.on('close', () => socket.destroySoon());
     return false;
   }
 
-  /** Throws a Problem if the request line or the headers violate HTTP. */
-  request(): Request {
-    const { method = 'GET', headers, headersDistinct, url = '/', socket } = this.#request;
-    checkHead(this.#request);
-    // RFC 9112, section 3.2.2: a target may name the host as well, and then overrides the header.
-    const absolute = /^https?:\/\/([^/?#]*)(.*)$/i.exec(url);
-    const [path, ...query] = (absolute?.[2] ?? url).split('?');
-    return {
-      method,
-      path: path || '/',
-      query: query.join('?'),
-      headers,
-      repeatedHeaders: Object.keys(headersDistinct).filter((name) => headersDistinct[name]?.length !== 1),
-      host: absolute?.[1] ?? headers.host ?? null,
-      peer: socket.remoteAddress ?? '',
-      signal: this.#closed.signal,
-      halfClosed: this.#halfClosed.signal,
-      cancel: (reason) => this.#closed.abort(reason),
-      body: (bytesMax) => this.#readBody(bytesMax),
+  /** The common headers disable MIME sniffing and caching. */
+  #withCommonHeaders(headers: Headers | undefined): Headers {
+    const all: Record<string, Headers[string]> = {
+      'x-content-type-options': 'nosniff',
+      'cache-control': 'no-store',
     };
+    Object.assign(all, this.#headers, headers);
+    if (this.#headers.vary && headers?.vary) all.vary = [this.#headers.vary, headers.vary].flat().join(', ');
+    return all;
   }
 
-  async #readBody(bytesMax: number): Promise<Buffer | null> {
-    const { headers, httpVersion } = this.#request;
-    if (Number(headers['content-length'] ?? 0) > bytesMax) return null;
-    // Send 100 Continue only now, so that a client does not upload a body that its headers already rule out.
-    if (headers.expect !== undefined && httpVersion !== '1.0') this.#response.writeContinue();
-    let size = 0;
-    const checkChunk = (partBytes: number): Error | null => {
-      size += partBytes;
-      this.#shared.bodiesBytes += partBytes;
-      const isOverLimit = size > bytesMax || this.#shared.bodiesBytes > BODIES_BYTES_MAX;
-      return isOverLimit ? problem('too-busy', 'Too many large requests are in flight') : null;
-    };
-    try {
-      const body = await readBody(this.#request, checkChunk, badRequest);
-      this.#closed.signal.throwIfAborted();
-      this.#hasHandlerStarted = true;
-      return body;
-    } catch (error) {
-      if (size > bytesMax) return null;
-      throw error;
-    } finally {
-      this.#shared.bodiesBytes -= size;
-    }
-  }
-
-  #withCommonHeaders(headers: Headers = {}): Headers {
-    const vary = [this.#headers.vary ?? [], headers.vary ?? []].flat().join(', ');
-    return { ...COMMON_HEADERS, ...this.#headers, ...headers, ...(vary && { vary }) };
-  }
-
-  reply(reply: Reply): void {
-    const headers = this.#withCommonHeaders(reply.headers);
-    sendReply(this.#response, { ...reply, headers }, this.#shared.clock, REPLY_MS_MAX);
+  reply({ status, headers, body = '' }: Reply): void {
+    const reply = { status, headers: this.#withCommonHeaders(headers), body };
+    sendReply(this.#response, reply, this.#shared.clock, REPLY_MS_MAX);
   }
 
   /**
@@ -156,7 +95,7 @@ export class Exchange {
         for await (const chunk of chunks) await writer.write(chunk);
       },
     });
-    if (this.#request.httpVersion !== '1.0') return streamWith({}, [first]);
+    if (this.#message.httpVersion !== '1.0') return streamWith({}, [first]);
     let length = first.length;
     for await (const chunk of chunks) length += chunk.length;
     chunks = coalesceChunks(download.chunks());
@@ -168,11 +107,11 @@ export class Exchange {
     const response = this.#response;
     // Disable nginx's response buffering.
     response.writeHead(200, this.#withCommonHeaders({ 'x-accel-buffering': 'no', ...stream.headers }));
-    if (this.#request.method === 'HEAD') return void response.end();
+    if (this.request.method === 'HEAD') return void response.end();
     response.flushHeaders();
     const writer = new StreamWriter(response, this.#shared.clock, this.#shared.slowReaders, onHolding);
-    whenAborted(this.#closed.signal, () => writer.end(this.#closed.signal.reason));
-    whenAborted(this.#halfClosed.signal, () => this.#afterHalfClose(stream, writer));
+    this.request.onEnd((reason) => writer.end(reason));
+    whenAborted(this.request.halfClosed, () => this.#afterHalfClose(stream, writer));
     try {
       await stream.stream(writer);
       response.end();
@@ -202,19 +141,6 @@ export class Exchange {
 function whenAborted(signal: AbortSignal, run: () => void): void {
   if (signal.aborted) run();
   else signal.addEventListener('abort', run, { once: true });
-}
-
-function checkHead({ headers, httpVersion, url = '' }: IncomingMessage): void {
-  const { host, expect, 'transfer-encoding': coding } = headers;
-  if (host === undefined && httpVersion === '1.1')
-    throw badRequest('An HTTP/1.1 request needs a Host header');
-  if (url.includes('#')) throw badRequest('The request target has a fragment; write # as %23');
-  if (expect !== undefined && expect.toLowerCase() !== '100-continue') {
-    throw problem('expectation-failed', `Expect is ${quoteInput(expect)}; only 100-continue is supported`);
-  }
-  if (coding !== undefined && coding.toLowerCase() !== 'chunked') {
-    throw problem('not-supported', `Transfer-Encoding is ${quoteInput(coding)}; only chunked is supported`);
-  }
 }
 
 /** Every chunk but the last has at least CHUNK_BYTES. */

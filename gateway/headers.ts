@@ -85,8 +85,9 @@ export function checkDigests(headers: Request['headers'], body: Uint8Array): voi
     if (createHash(algorithm).update(body).digest().equals(Buffer.from(digest, 'base64'))) return;
     throw badRequest(`The body does not match the digest in ${header}`);
   };
-  const { 'content-md5': md5, 'content-digest': digests = '' } = headers;
+  const { 'content-md5': md5, 'content-digest': digests } = headers;
   if (md5 !== undefined) check('Content-MD5', 'md5', String(md5));
+  if (digests === undefined) return;
   for (const [, bits, digest = ''] of String(digests).matchAll(/sha-(256|512)=:([^:]*):/g)) {
     check('Content-Digest', `sha${bits}`, digest);
   }

@@ -81,15 +81,17 @@ async function get(call: Call): Promise<Reply> {
   const entry = await call.client.kv.get(key, { stale: call.get(STALE) });
   if (entry === null) throw refused(CODES.notFound, 'no-such-key', `There is no key "${key}"`);
   const { value, revision } = entry;
-  const headers = { etag: etagOf(revision) };
-  if (form === JSON_FORM) return json(Entry, { key, value, revision }, { headers });
-  return { status: 200, headers: { 'content-type': contentTypeOf(TEXT), ...headers }, body: value };
+  const etag = etagOf(revision);
+  if (form === JSON_FORM) return json(Entry, { key, value, revision }, { headers: { etag } });
+  return { status: 200, headers: { 'content-type': contentTypeOf(TEXT), etag }, body: value };
 }
+
+const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 function decodeValue({ request, body }: Call): string {
   checkCharset(request.headers, body);
   try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body);
+    return UTF8.decode(body);
   } catch {
     throw refused(CODES.badRequest, 'bad-value', 'A value is text in UTF-8, and the body is not');
   }

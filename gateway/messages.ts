@@ -24,6 +24,8 @@ export interface Request {
   readonly signal: AbortSignal;
   /** Aborts when the client has half-closed the connection. The client may be gone, or may still read the response. */
   readonly halfClosed: AbortSignal;
+  /** Calls `listener` when `signal` aborts, or at once if it has. Cheaper than using the signal. */
+  onEnd(listener: (reason: Error) => void): void;
   /** Ends a wait or a stream with this error. */
   cancel(reason: Error): void;
   /** Resolves to null if the body exceeds `bytesMax`. Throws if the request's framing is invalid. */

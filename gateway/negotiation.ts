@@ -16,12 +16,22 @@ function parseAccept(header: string): Range[] {
   });
 }
 
+/** The last result for each route's forms. A client sends the same header with every request. */
+const lastResults = new WeakMap<readonly Form[], { accept: string | undefined; form: Form | null }>();
+
 /**
  * Returns null if no form is acceptable. A form has the quality of the most specific range that matches it. Among forms
  * of equal quality, the one whose range comes first in the header wins.
  */
 export function negotiate(forms: readonly Form[], accept: string | undefined): Form | null {
-  const ranges = parseAccept(accept || '*/*');
+  const last = lastResults.get(forms);
+  if (last !== undefined && last.accept === accept) return last.form;
+  const form = bestForm(forms, parseAccept(accept || '*/*'));
+  lastResults.set(forms, { accept, form });
+  return form;
+}
+
+function bestForm(forms: readonly Form[], ranges: readonly Range[]): Form | null {
   const rated = forms.flatMap((form) => {
     const matches = [form.type, `${form.type.split('/')[0]}/*`, '*/*'];
     const [range] = matches.flatMap((match) => ranges.filter(({ type }) => type === match));

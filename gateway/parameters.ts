@@ -72,9 +72,15 @@ export const IDEMPOTENCY_PARAMETERS: readonly Parameter[] = [IDEMPOTENCY_KEY, ..
 export const WRITE_PARAMETERS: readonly Parameter[] = [TOKEN, ...IDEMPOTENCY_PARAMETERS];
 
 function consistentValue<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefined {
-  const values = new Set(parameters.flatMap((parameter) => call.get(parameter) ?? []));
-  if (values.size > 1) throw badRequest(`${parameters.map(({ name }) => name).join(' and ')} differ`);
-  return [...values][0] as T | undefined;
+  let found: T | undefined;
+  for (const parameter of parameters) {
+    const value = call.get(parameter);
+    if (value === undefined) continue;
+    if (found !== undefined && found !== value)
+      throw badRequest(`${parameters.map(({ name }) => name).join(' and ')} differ`);
+    found = value;
+  }
+  return found;
 }
 
 /**

@@ -123,7 +123,8 @@ export class GatewayServer extends HttpServer {
   async #outcomeOf(exchange: Exchange): Promise<Reply | Stream> {
     const { dispatcher, metrics, logger } = this.#options;
     try {
-      const outcome = await dispatcher.run(exchange.request());
+      exchange.request.checkHead();
+      const outcome = await dispatcher.run(exchange.request);
       const prepared = 'chunks' in outcome ? await exchange.prepare(outcome) : outcome;
       metrics.count('requests.ok');
       return prepared;

@@ -9,7 +9,7 @@
  * Invariant: if a changed file is invalid, the previous tokens stay in effect.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import type { Logger } from 'bramble';
 import { badConfiguration, openToOthers } from '../core/cli/index.ts';
@@ -40,7 +40,7 @@ export interface TokenEntry {
 }
 
 /** Tokens are looked up by digest, which prevents timing attacks. */
-const digest = (token: string): string => createHash('sha256').update(token).digest('hex');
+const digest = (token: string): string => hash('sha256', token);
 
 function problemWith(entry: Partial<TokenEntry> | null): string | null {
   if (typeof entry !== 'object' || entry === null) return 'must be an object with "token"';

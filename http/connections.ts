@@ -14,7 +14,7 @@ export type State = 'idle' | 'working' | 'answering' | 'holding';
 
 interface Entry {
   readonly address: string;
-  readonly state: State;
+  state: State;
 }
 
 export const CONNECTIONS_MAX = 256;
@@ -53,7 +53,8 @@ export class Connections<Connection> {
     // The connection may have been closed meanwhile.
     if (entry === undefined) return;
     this.#entries.delete(connection);
-    this.#entries.set(connection, { ...entry, state });
+    entry.state = state;
+    this.#entries.set(connection, entry);
   }
 
   #victim(newest: Connection, address: string): Connection {

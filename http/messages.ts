@@ -1,6 +1,6 @@
 /** Reads request bodies and writes responses, within limits on size and time. */
 
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Clock } from 'bramble';
 
@@ -19,37 +19,44 @@ export function sendReply(response: ServerResponse, reply: Reply, clock: Clock, 
   const { status, headers, body = '' } = reply;
   const { complete, method } = response.req;
   const isEmpty = status === 204 || status === 304;
-  const length = isEmpty ? {} : { 'content-length': String(Buffer.byteLength(body)) };
+  const head: OutgoingHttpHeaders = Object.assign({ 'x-content-type-options': 'nosniff' }, headers);
+  if (!isEmpty) head['content-length'] = String(Buffer.byteLength(body));
   // If a body was refused before its end, the remainder would be parsed as the next request.
-  const close = complete ? {} : { connection: 'close' };
-  response.writeHead(status, { 'x-content-type-options': 'nosniff', ...headers, ...length, ...close });
+  if (!complete) head.connection = 'close';
+  response.writeHead(status, head);
+  response.end(method === 'HEAD' || isEmpty ? undefined : body);
+  // The kernel usually takes the whole response at once.
+  if (response.writableFinished) return;
   const timer = clock.after(timeoutMs, () => response.destroy());
   response.on('close', () => timer.cancel());
-  response.end(method === 'HEAD' || isEmpty ? undefined : body);
 }
 
 /**
- * Reads a request's body. `refuse` is called with the size of each chunk before it is buffered, and returns an error if
- * a limit is exceeded. `truncated` creates the error for an incomplete body.
+ * Reads a request's body. `checkChunk` is called with the size of each chunk before it is buffered, and returns an error
+ * if a limit is exceeded. `truncationError` creates the error for an incomplete body.
  */
-export async function readBody(
+export function readBody(
   request: IncomingMessage,
   checkChunk: (partBytes: number) => Error | null,
   truncationError: (why: string) => Error,
 ): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  let refusal: Error | null = null;
-  try {
-    for await (const part of request.iterator({ destroyOnReturn: false })) {
-      refusal = checkChunk((part as Buffer).length);
-      if (refusal !== null) break;
-      parts.push(part as Buffer);
-    }
-  } catch (error) {
-    throw truncationError(`The body is incomplete: ${(error as Error).message}`);
-  }
-  if (refusal !== null) throw refusal;
-  return Buffer.concat(parts);
+  return new Promise((resolve, reject) => {
+    const parts: Buffer[] = [];
+    const onData = (part: Buffer): void => {
+      const refusal = checkChunk(part.length);
+      if (refusal === null) return void parts.push(part);
+      request.off('data', onData).pause();
+      parts.length = 0;
+      reject(refusal);
+    };
+    const onClose = (): void => {
+      if (request.readableEnded) return;
+      reject(truncationError(`The body is incomplete: ${request.errored?.message ?? 'aborted'}`));
+    };
+    if (request.destroyed) return onClose();
+    request.on('data', onData).on('close', onClose);
+    request.on('end', () => resolve(Buffer.concat(parts.splice(0))));
+  });
 }
 
 /**

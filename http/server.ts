@@ -36,12 +36,14 @@ export interface HttpServerOptions {
 
 /** The requests in flight on one connection. */
 interface Pipeline {
-  count: number;
-  /** Resolves when the response to the newest request is complete. */
-  lastResponseDone: Promise<void>;
-  /** The response that is being produced. */
-  current: ServerResponse | null;
+  /** The TCP socket. */
+  readonly socket: Socket;
+  /** The response that is being produced, followed by those of the pipelined requests. */
+  readonly responses: ServerResponse[];
+  readonly setState: (state: State) => void;
 }
+
+const ignore = (): void => {};
 
 const endpointsOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
   `${localAddress} ${remoteAddress} ${remotePort}`;
@@ -52,8 +54,9 @@ export abstract class HttpServer {
   /** TCP sockets, so that a connection counts before its TLS handshake too. */
   readonly #connections: Connections<Socket>;
   /** Keyed by their endpoints, which a TLS socket shares with its TCP socket. */
-  readonly #sockets = new Map<string, Socket>();
-  readonly #pipelines = new WeakMap<Socket, Pipeline>();
+  readonly #pipelines = new Map<string, Pipeline>();
+  /** Keyed by the TCP socket and, from its first request on, by the TLS socket. */
+  readonly #pipelinesBySocket = new WeakMap<Socket, Pipeline>();
 
   constructor(options: HttpServerOptions) {
     const { certificate, connectionsMax } = options;
@@ -64,7 +67,7 @@ export abstract class HttpServer {
     this.#options = options;
     this.#connections = new Connections(connectionsMax);
     this.server.on('connection', (socket: Socket) => this.#onConnection(socket));
-    this.server.on('request', (request, response) => void this.#enqueue(request, response));
+    this.server.on('request', (request, response) => this.#enqueue(request, response));
     this.server.on('clientError', (error, socket) => this.onClientError(error, socket as Socket));
   }
 
@@ -96,18 +99,21 @@ export abstract class HttpServer {
 
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.server.close(() => resolve()));
-    for (const socket of this.#sockets.values()) this.#drop(socket);
+    for (const { socket } of this.#pipelines.values()) this.#drop(socket);
     await closed;
   }
 
   #onConnection(socket: Socket): void {
-    socket.on('error', () => {});
+    socket.on('error', ignore);
     const victim = this.#connections.add(socket, socket.remoteAddress ?? '');
     const endpoints = endpointsOf(socket);
-    this.#sockets.set(endpoints, socket);
+    const setState = (state: State): void => this.#connections.setState(socket, state);
+    const pipeline: Pipeline = { socket, responses: [], setState };
+    this.#pipelines.set(endpoints, pipeline);
+    this.#pipelinesBySocket.set(socket, pipeline);
     socket.on('close', () => {
       this.#connections.remove(socket);
-      if (this.#sockets.get(endpoints) === socket) this.#sockets.delete(endpoints);
+      if (this.#pipelines.get(endpoints) === pipeline) this.#pipelines.delete(endpoints);
     });
     if (victim === null) return;
     // Remove the victim now: its `close` event comes later, and until then it could be chosen for eviction again.
@@ -117,37 +123,38 @@ export abstract class HttpServer {
   }
 
   #drop(socket: Socket): void {
-    const response = this.#pipelines.get(socket)?.current;
+    const response = this.#pipelinesBySocket.get(socket)?.responses[0];
     if (response) abortResponse(response);
     socket.destroy();
   }
 
-  async #enqueue(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const socket = this.#sockets.get(endpointsOf(request.socket));
-    if (socket === undefined) return void request.socket.destroy();
-    const pipeline = this.#pipelines.get(socket) ?? {
-      count: 0,
-      lastResponseDone: Promise.resolve(),
-      current: null,
-    };
-    this.#pipelines.set(socket, pipeline);
+  #pipelineOf(socket: Socket): Pipeline | undefined {
+    let pipeline = this.#pipelinesBySocket.get(socket);
+    if (pipeline !== undefined) return pipeline;
+    pipeline = this.#pipelines.get(endpointsOf(socket));
+    if (pipeline !== undefined) this.#pipelinesBySocket.set(socket, pipeline);
+    return pipeline;
+  }
+
+  #enqueue(request: IncomingMessage, response: ServerResponse): void {
+    const pipeline = this.#pipelineOf(request.socket);
+    if (pipeline === undefined || pipeline.socket.destroyed) return void request.socket.destroy();
+    const { socket, responses } = pipeline;
     // Bound the memory of queued requests.
-    if (pipeline.count > (this.#options.pipelinedMax ?? 0)) return void socket.destroy();
-    const previousResponse = pipeline.count++ === 0 ? null : pipeline.lastResponseDone;
-    pipeline.lastResponseDone = new Promise((resolve) => {
-      response.on('close', () => {
-        pipeline.count -= 1;
-        pipeline.current = null;
-        this.#connections.setState(socket, 'idle');
-        resolve();
-      });
+    if (responses.length > (this.#options.pipelinedMax ?? 0)) return void socket.destroy();
+    response.on('error', ignore);
+    response.on('close', () => {
+      responses.shift();
+      pipeline.setState('idle');
+      // RFC 9112, section 9.3.2: pipelined writes run in order. The other listeners of this response run first.
+      if (responses.length > 0) queueMicrotask(() => this.#serveFirst(pipeline));
     });
-    response.on('error', () => {});
-    // RFC 9112, section 9.3.2: pipelined writes run in order.
-    if (previousResponse !== null) await previousResponse;
-    if (!request.socket.writable) return;
-    pipeline.current = response;
-    this.#connections.setState(socket, 'working');
-    await this.serve(request, response, (state) => this.#connections.setState(socket, state));
+    if (responses.push(response) === 1) this.#serveFirst(pipeline);
+  }
+
+  #serveFirst({ responses: [response], setState }: Pipeline): void {
+    if (!response?.req.socket.writable) return;
+    setState('working');
+    void this.serve(response.req, response, setState);
   }
 }
