@@ -11,6 +11,7 @@ import { connect } from 'node:net';
 import { SERVERS_MAX } from '../base/limits.ts';
 import { parseAddress } from '../transport/address.ts';
 import type { Address } from '../transport/interface.ts';
+import { nodeClock } from './clock.ts';
 
 /**
  * An address is unresponsive after this time and this many datagrams without a reply. A new leader responds sooner, and
@@ -75,7 +76,7 @@ export class NetworkErrors {
       destination = { waitingSince: null, unansweredDatagrams: 0, code: null, cancelProbe: null };
       this.#destinations.set(to, destination);
     }
-    const now = performance.now();
+    const now = nodeClock.now();
     destination.waitingSince ??= now;
     destination.unansweredDatagrams += 1;
     const isUnresponsive =

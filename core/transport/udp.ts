@@ -11,6 +11,7 @@
  */
 
 import { createSocket, type Socket } from 'node:dgram';
+import { isIP } from 'node:net';
 import { discard } from '../base/bytes.ts';
 import {
   DATAGRAM_BYTES_ACCEPTED,
@@ -43,14 +44,19 @@ export async function openUdpSocket(bind: HostPort): Promise<UdpSocket> {
     // Without this, Node calls its resolver even for an IP address.
     lookup: (host, _options, callback) => callback(null, host, family),
   });
-  await new Promise<void>((resolve, reject) => {
-    socket.once('error', reject);
-    // Without `exclusive`, workers of node:cluster share one socket and take each other's datagrams.
-    socket.bind({ address: bind.host, port: bind.port, exclusive: true }, () => {
-      socket.off('error', reject);
-      resolve();
+  const local = { address: bind.host, port: bind.port };
+  // `bind` loads node:cluster and node:child_process, which delays every command. Older versions of Node have only it.
+  if (typeof socket.bindSync === 'function' && isIP(bind.host) !== 0) socket.bindSync(local);
+  else {
+    await new Promise<void>((resolve, reject) => {
+      socket.once('error', reject);
+      // Without `exclusive`, workers of node:cluster share one socket and take each other's datagrams.
+      socket.bind({ ...local, exclusive: true }, () => {
+        socket.off('error', reject);
+        resolve();
+      });
     });
-  });
+  }
   return new BoundUdpSocket(socket, family);
 }
 

@@ -6,6 +6,7 @@ import process from 'node:process';
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '../../base/errors.ts';
 import type { Client, LockHandle } from '../../index.ts';
+import { nodeClock } from '../../node/clock.ts';
 import { retryNotice } from '../client.ts';
 import type { Context } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
@@ -120,7 +121,7 @@ async function acquireThroughOutages(
   { context, options: { waitMs }, user }: AcquireRequest,
   acquire: (waitMs: number | null) => Promise<LockHandle>,
 ): Promise<LockHandle> {
-  const startedAt = performance.now();
+  const startedAt = nodeClock.now();
   let isOutageReported = false;
   let wasSuspended = false;
   const onContinued = (): void => {
@@ -139,7 +140,7 @@ async function acquireThroughOutages(
           await user.whenResumed();
           wasSuspended = true;
         }
-        if (waitMs !== null) remainingMs = waitMs - (performance.now() - startedAt);
+        if (waitMs !== null) remainingMs = waitMs - (nodeClock.now() - startedAt);
         // A timer may fire a fraction of a millisecond early.
         const hasTime = remainingMs === null ? wasSuspended : remainingMs >= 1;
         if (!isOutage || !hasTime) throw error;
@@ -165,14 +166,14 @@ function isConflict(error: unknown): error is RefusedError {
 function showWaiting(context: Context, client: Client, options: HoldOptions): { readonly close: () => void } {
   const { output } = context;
   if (!output.errorIsTerminal) return { close: () => {} };
-  const startedAt = performance.now();
+  const startedAt = nodeClock.now();
   let closed = false;
   let isQuerying = false;
   let holderText = '';
   const show = (): void => {
     if (closed) return;
     output.progress(
-      `${options.progressLabel} for ${humanDuration(performance.now() - startedAt)}${holderText}`,
+      `${options.progressLabel} for ${humanDuration(nodeClock.now() - startedAt)}${holderText}`,
     );
   };
   const timer = setInterval(() => {
