@@ -19,17 +19,6 @@ if (!isSea()) {
     enableCompileCache(`${packages}/.cache/bramble`);
 }
 
-const args = process.argv.slice(2);
-if (['lock', 'elect', 'once', 'consume', 'service'].includes(args[0]) && args.includes('--')) {
-  const { startWrapper } = await import('../core/cli/start-wrapper.ts');
-  await startWrapper({ argv: args, entry: fileURLToPath(import.meta.url), checkout: import.meta.dirname });
-}
-
-if (args[0] === '__watch') {
-  const { startWatcher } = await import('../core/cli/start-watcher.ts');
-  await startWatcher({ argv: args, entry: fileURLToPath(import.meta.url), checkout: import.meta.dirname });
-}
-
 // A dynamic import, because static imports are compiled before the cache is enabled.
-const { start } = await import('./commands.ts');
-await start();
+const { startProgram } = await import('./start.ts');
+await startProgram({ entry: fileURLToPath(import.meta.url), checkout: import.meta.dirname });

@@ -1,6 +1,6 @@
 /**
  * The web pages that are embedded in the npm package and the single binary. Every server and command loads this file,
- * so a page stays an unevaluated string literal until an agent serves it.
+ * so a page is read only when an agent serves it.
  */
 
 export type PageName = 'console' | 'playground';
@@ -10,7 +10,7 @@ type EmbeddedPages = Readonly<Record<PageName, () => string>>;
 
 let embedded: EmbeddedPages | null = null;
 
-/** Called by the entry point that deploy/build/bundle.ts generates. */
+/** Called by the entry points that deploy/build generates. */
 export function embedPages(pages: EmbeddedPages): void {
   embedded = pages;
 }

@@ -11,7 +11,6 @@ import { main } from './main.ts';
 import type { Command, Surroundings } from './parsing/command.ts';
 import { startFolder } from './parsing/paths.ts';
 import { endProcess } from './process/end-process.ts';
-import { startWrapper } from './start-wrapper.ts';
 
 export interface Program {
   readonly argv: readonly string[];
@@ -29,7 +28,8 @@ export async function runProgram(program: Program): Promise<never> {
   process.on('SIGUSR1', () => {});
   const environment = process.env;
   const link = linkToWrapper(program.argv);
-  if (link === undefined) await startWrapper(program);
+  if (link === undefined && program.argv.includes('--'))
+    await (await import('./start-wrapper.ts')).startWrapper(program);
   const output = streamOutput(process.stdout, process.stderr, environment);
   const surroundings: Surroundings = {
     environment,

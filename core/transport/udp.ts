@@ -11,7 +11,6 @@
  */
 
 import { createSocket, type Socket } from 'node:dgram';
-import { isIP } from 'node:net';
 import { discard } from '../base/bytes.ts';
 import {
   DATAGRAM_BYTES_ACCEPTED,
@@ -45,8 +44,10 @@ export async function openUdpSocket(bind: HostPort): Promise<UdpSocket> {
     lookup: (host, _options, callback) => callback(null, host, family),
   });
   const local = { address: bind.host, port: bind.port };
-  // `bind` loads node:cluster and node:child_process, which delays every command. Older versions of Node have only it.
-  if (typeof socket.bindSync === 'function' && isIP(bind.host) !== 0) socket.bindSync(local);
+  const isWildcard = bind.host === '0.0.0.0' || bind.host === '::';
+  // `bind` loads node:cluster and node:child_process, which delays every command. `bindSync` is missing in older
+  // versions of Node, and reports an invalid host differently.
+  if (typeof socket.bindSync === 'function' && isWildcard) socket.bindSync(local);
   else {
     await new Promise<void>((resolve, reject) => {
       socket.once('error', reject);

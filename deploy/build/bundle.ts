@@ -1,10 +1,10 @@
-// Bundles the whole program, with its web pages, into one CommonJS file for the single binary and the npm package. A
-// single binary can embed only one script.
+// Bundles the whole program, with its web pages, into one CommonJS file. The single binary and the npm package use the
+// same options, but split the program into chunks (launcher.ts).
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { build, type OutputFile } from 'esbuild';
+import { type BuildOptions, build, type OutputFile } from 'esbuild';
 import { packFiles } from '../../lab/monitoring/files.ts';
 import { buildConsole } from '../../web/console/build.ts';
 import { buildPlayground } from '../../web/playground/build.ts';
@@ -16,40 +16,29 @@ export interface Identity {
   readonly commit: string;
 }
 
+/** The variable that replaces `import.meta.url` if the program is a file. */
+const OWN_URL = 'bundleUrl';
+
 /** The pages are built once and shared by all bundles that this process creates. */
 let pages: Promise<[string, string]> | null = null;
 
-async function entrySource(identity: Identity): Promise<string> {
+/** Returns the web pages, gzipped and base64-encoded. */
+export async function embeddedPages(): Promise<{ console: string; playground: string }> {
   pages ??= Promise.all([buildConsole(), buildPlayground()]);
-  const [consolePage, playgroundPage] = (await pages).map((html) => gzipSync(html).toString('base64'));
-  return `import { start } from './bin/commands.ts';
-import { embedPages } from './agent/pages/embedded.ts';
-embedPages({ console: () => '${consolePage}', playground: () => '${playgroundPage}' });
-void start(${JSON.stringify(identity)});`;
+  const [consolePage, playgroundPage] = await pages;
+  const pack = (html: string): string => gzipSync(html).toString('base64');
+  return { console: pack(consolePage), playground: pack(playgroundPage) };
 }
 
-/** The variable that replaces `import.meta.url` in the npm package's bundle. */
-const OWN_URL = 'bundleUrl';
+/** Returns the statements that set these environment variables. */
+export function setEnvironment(environment: Readonly<Record<string, string>>): string {
+  return Object.entries(environment)
+    .map(([name, value]) => `process.env.${name} = ${JSON.stringify(value)};`)
+    .join('\n');
+}
 
-/**
- * Returns the bundle. `environment`: variables that it sets at startup, overriding the host's. `isFile`: the bundle
- * is for the npm package, where the host's Node runs it from the file main.js.
- */
-export async function bundleProgram(
-  identity: Identity,
-  environment: Readonly<Record<string, string>> = {},
-  isFile = false,
-): Promise<Uint8Array> {
-  const preamble = Object.entries(environment).map(
-    ([name, value]) => `process.env.${name} = ${JSON.stringify(value)};`,
-  );
-  if (isFile) preamble.push(`const ${OWN_URL} = require('node:url').pathToFileURL(__filename).href;`);
-  const result = await build({
-    stdin: {
-      contents: await entrySource(identity),
-      resolveDir: ROOT,
-      sourcefile: 'bramble.ts',
-    },
+export function bundleOptions(isFile: boolean) {
+  return {
     absWorkingDir: ROOT,
     write: false,
     bundle: true,
@@ -71,13 +60,35 @@ export async function bundleProgram(
       BRAMBLE_PY: JSON.stringify(readFileSync(join(ROOT, 'agent', 'gateway', 'bramble.py'), 'utf8')),
       BRAMBLE_MONITORING_FILES: JSON.stringify(packFiles()),
     },
-    banner: { js: preamble.join('\n') },
-  });
-  const { text } = result.outputFiles[0] as OutputFile;
-  // esbuild escapes non-ASCII characters everywhere except in regular expressions.
-  return Buffer.from(text.replace(/[^\0-\x7f]/g, escaped), 'latin1');
+  } satisfies BuildOptions;
 }
 
-function escaped(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+/**
+ * Returns the bundle. `environment`: variables that it sets at startup, overriding the host's. `isFile`: the host's Node
+ * runs the bundle from a file named main.js.
+ */
+export async function bundleProgram(
+  identity: Identity,
+  environment: Readonly<Record<string, string>> = {},
+  isFile = false,
+): Promise<Uint8Array> {
+  const { console: consolePage, playground } = await embeddedPages();
+  const contents = `import { start } from './bin/commands.ts';
+import { embedPages } from './agent/pages/embedded.ts';
+embedPages({ console: () => '${consolePage}', playground: () => '${playground}' });
+void start(${JSON.stringify(identity)});`;
+  const ownUrl = isFile ? `const ${OWN_URL} = require('node:url').pathToFileURL(__filename).href;` : '';
+  const result = await build({
+    ...bundleOptions(isFile),
+    stdin: { contents, resolveDir: ROOT, sourcefile: 'bramble.ts' },
+    banner: { js: setEnvironment(environment) + ownUrl },
+  });
+  return asciiBytes((result.outputFiles[0] as OutputFile).text);
+}
+
+/** esbuild escapes non-ASCII characters everywhere except in regular expressions. */
+export function asciiBytes(code: string): Uint8Array {
+  const escaped = (character: string): string =>
+    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return Buffer.from(code.replace(/[^\0-\x7f]/g, escaped), 'latin1');
 }

@@ -1,71 +1,119 @@
-// The main script of the single binary, and the assets that it chooses from.
-//
-// Node keeps a script's source in private memory for as long as it runs, but maps an asset from the executable. A lock's
-// wrapper and watcher run for as long as the user's service does, so each gets a small bundle of its own.
+// Builds the program for the single binary and the npm package: a small main script, and the chunks and web pages that
+// it loads on demand (bin/loader).
 
-import { build, type OutputFile, type Plugin } from 'esbuild';
-import { WATCHER_ARGUMENT } from '../../core/cli/job/watch-protocol.ts';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { build, type Metafile, type OutputFile, transform } from 'esbuild';
+import { asciiBytes, bundleOptions, embeddedPages, type Identity, setEnvironment } from './bundle.ts';
 import { ROOT } from './places.ts';
 
-/** `startWatcher` and `startWrapper` return only if the command line needs the whole program. */
-export const LAUNCHER = `function load(name) {
-  const source = Buffer.from(require('node:sea').getRawAsset(name)).toString('latin1');
-  const module = { exports: {} };
-  const options = { filename: 'bramble-' + name + '.cjs' };
-  require('node:vm').compileFunction(source, ['require', 'module', 'exports'], options)(require, module, module.exports);
-  return module.exports;
+/** esbuild's name for the output of an entry that is not a file. */
+const ENTRY_CHUNK = 'stdin.js';
+const EXPORT_STATEMENT = /\bexport\s*\{([\w$,\s]*)\};\s*$/;
+
+export interface SplitProgram {
+  /** The main script, in CommonJS. */
+  readonly main: string;
+  /** The files that the main script reads, by name: assets of the binary, or files beside the script. */
+  readonly assets: Readonly<Record<string, Uint8Array>>;
 }
-(async () => {
-  const program = { argv: process.argv.slice(2), entry: null, checkout: null };
-  if (program.argv[0] === '${WATCHER_ARGUMENT}') await load('watcher').startWatcher(program);
-  else if (program.argv.includes('--')) await load('wrapper').startWrapper(program);
-  load('program');
-})();
-`;
 
-/** The wrapper only parses a command line, so it never reaches the lazy imports that execute one. */
-const WITHOUT_LAZY_IMPORTS: Plugin = {
-  name: 'without-lazy-imports',
-  setup(bundler) {
-    bundler.onResolve({ filter: /./ }, ({ kind }) => (kind === 'dynamic-import' ? { external: true } : null));
-  },
-};
-
-/** Returns the assets by name. `program` is the bundle of the whole program. */
-export async function launcherAssets(program: Uint8Array): Promise<Record<string, Uint8Array>> {
+/** The parameters are those of `bundleProgram`. */
+export async function splitProgram(
+  identity: Identity,
+  environment: Readonly<Record<string, string>> = {},
+  isFile = false,
+): Promise<SplitProgram> {
+  const [chunks, pages] = await Promise.all([buildChunks(identity, environment, isFile), embeddedPages()]);
+  const hash = createHash('sha256');
+  for (const bytes of Object.values(chunks)) hash.update(bytes);
+  const main = await buildMain(isFile);
   return {
-    program,
-    wrapper: await bundle('core/cli/start-wrapper.ts', [WITHOUT_LAZY_IMPORTS]),
-    watcher: await bundle('core/cli/start-watcher.ts', []),
+    main: `const BUILD_ID = '${hash.digest('hex').slice(0, 16)}';\n${main}`,
+    assets: {
+      ...chunks,
+      'console.txt': Buffer.from(pages.console),
+      'playground.txt': Buffer.from(pages.playground),
+    },
   };
 }
 
-async function bundle(entry: string, plugins: Plugin[]): Promise<Uint8Array> {
-  const result = await build({
-    entryPoints: [entry],
-    absWorkingDir: ROOT,
-    write: false,
-    bundle: true,
-    platform: 'node',
-    conditions: ['bramble-sources'],
-    format: 'cjs',
-    target: 'node24',
-    charset: 'ascii',
-    minifyWhitespace: true,
-    minifySyntax: true,
-    lineLimit: 120,
-    legalComments: 'none',
-    logLevel: 'warning',
-    define: { 'import.meta.url': 'undefined', 'import.meta.dirname': 'undefined' },
-    // Only a busy process loads libsodium, and it falls back to node:crypto.
-    external: ['libsodium'],
-    plugins,
+async function buildMain(isFile: boolean): Promise<string> {
+  const host = isFile
+    ? `url: require('node:url').pathToFileURL(__filename).href,
+readAsset: (name) => require('node:fs').readFileSync(__dirname + '/' + name, 'utf8')`
+    : `readAsset: (name) => Buffer.from(require('node:sea').getRawAsset(name)).toString('latin1')`;
+  const contents = `import { launch } from './bin/loader/chunks.ts';
+launch({ buildId: BUILD_ID, require: (id) => requireBuiltin(id), ${host} }, '${ENTRY_CHUNK}');`;
+  const { outputFiles } = await build({
+    ...bundleOptions(isFile),
+    stdin: { contents, resolveDir: ROOT },
+    banner: { js: 'const requireBuiltin = require;' },
   });
-  // esbuild escapes non-ASCII characters everywhere except in regular expressions.
-  const escapeCharacter = (character: string): string =>
-    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return Buffer.from(
-    (result.outputFiles[0] as OutputFile).text.replace(/[^\0-\x7f]/g, escapeCharacter),
-    'latin1',
-  );
+  return (outputFiles[0] as OutputFile).text;
+}
+
+function entrySource(
+  identity: Identity,
+  environment: Readonly<Record<string, string>>,
+  isFile: boolean,
+): string {
+  return `import { fileURLToPath } from 'node:url';
+import { startProgram } from './bin/start.ts';
+import { embedPages } from './agent/pages/embedded.ts';
+embedPages({ console: () => readAsset('console.txt'), playground: () => readAsset('playground.txt') });
+${setEnvironment(environment)}
+const entry = ${isFile ? 'fileURLToPath(import.meta.url)' : 'null'};
+void startProgram({ entry, checkout: null }, ${JSON.stringify(identity)});`;
+}
+
+/** esbuild splits only ES modules, which a single binary cannot load, so each chunk becomes a function. */
+async function buildChunks(
+  identity: Identity,
+  environment: Readonly<Record<string, string>>,
+  isFile: boolean,
+): Promise<Record<string, Uint8Array>> {
+  const options = bundleOptions(isFile);
+  const { outputFiles, metafile } = await build({
+    ...options,
+    stdin: { contents: entrySource(identity, environment, isFile), resolveDir: ROOT },
+    format: 'esm',
+    splitting: true,
+    outdir: ROOT,
+    metafile: true,
+  });
+  refuseMutableExports(metafile);
+  const { target, charset, minifyWhitespace, lineLimit } = options;
+  const convert = async ({ path, text }: OutputFile): Promise<[string, Uint8Array]> => {
+    const { code } = await transform(assignExports(text), {
+      target,
+      charset,
+      minifyWhitespace,
+      lineLimit,
+      format: 'cjs',
+      supported: { 'dynamic-import': false },
+    });
+    const source = `(function(require,readAsset,bundleUrl){"use strict";var chunkExports;${code};return chunkExports})`;
+    return [basename(path), asciiBytes(source)];
+  };
+  return Object.fromEntries(await Promise.all(outputFiles.map(convert)));
+}
+
+/**
+ * Replaces the export statement that ends a chunk with an object literal. esbuild would convert it to getters,
+ * which slow down the startup and every call between chunks.
+ */
+function assignExports(chunk: string): string {
+  const [, names = ''] = EXPORT_STATEMENT.exec(chunk) ?? [];
+  const properties = names.replace(/([\w$]+)\s+as\s+([\w$]+)/g, '$2:$1');
+  return `${chunk.replace(EXPORT_STATEMENT, '')};chunkExports={__esModule:true,${properties}};`;
+}
+
+/** A chunk's exports are copied once, so other chunks would not see a later assignment. */
+function refuseMutableExports({ inputs }: Metafile): void {
+  const ownFiles = Object.keys(inputs).filter((path) => path.endsWith('.ts'));
+  const found = ownFiles.find((path) => /^export (let|var) /m.test(readFileSync(join(ROOT, path), 'utf8')));
+  if (found !== undefined)
+    throw new Error(`Cannot split the program: ${found} exports a variable that may change`);
 }

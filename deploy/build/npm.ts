@@ -7,8 +7,8 @@ import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { build } from 'esbuild';
-import { bundleProgram } from './bundle.ts';
 import { identityOfCheckout } from './identity.ts';
+import { splitProgram } from './launcher.ts';
 import { ROOT } from './places.ts';
 
 execFileSync(process.execPath, [join(ROOT, 'core', 'pack.ts')], { stdio: ['ignore', 2, 2] });
@@ -17,7 +17,9 @@ const destination = join(ROOT, 'bin', 'program');
 const staging = join(ROOT, 'bin', `program.${process.pid}.new`);
 mkdirSync(staging);
 writeFileSync(join(staging, 'package.json'), '{ "type": "commonjs" }\n');
-writeFileSync(join(staging, 'main.js'), await bundleProgram(identityOfCheckout(), {}, true));
+const { main, assets } = await splitProgram(identityOfCheckout(), {}, true);
+for (const [name, content] of Object.entries({ ...assets, 'main.js': main }))
+  writeFileSync(join(staging, name), content);
 await build({
   entryPoints: [join(ROOT, 'bin', 'entries', 'sources.ts')],
   outfile: join(staging, 'entries.js'),

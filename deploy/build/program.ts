@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { buildBinary } from './binary.ts';
-import { bundleProgram, type Identity } from './bundle.ts';
-import { LAUNCHER, launcherAssets } from './launcher.ts';
+import type { Identity } from './bundle.ts';
+import { splitProgram } from './launcher.ts';
 import { nodeVersion, type Target } from './node-binary.ts';
 import { CACHE } from './places.ts';
 
@@ -18,15 +18,15 @@ export async function builtProgram(
   identity: Identity,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<string> {
-  const assets = await launcherAssets(await bundleProgram(identity, environment));
-  const hash = createHash('sha256').update(nodeVersion(target)).update(LAUNCHER);
+  const { main, assets } = await splitProgram(identity, environment);
+  const hash = createHash('sha256').update(nodeVersion(target)).update(main);
   for (const bytes of Object.values(assets)) hash.update(bytes);
   const sum = hash.digest('hex');
   const folder = join(CACHE, 'programs');
   const outfile = join(folder, `${target}-${sum.slice(0, 32)}`);
   if (!existsSync(outfile)) {
     mkdirSync(folder, { recursive: true });
-    buildBinary({ target, main: LAUNCHER, assets, outfile });
+    buildBinary({ target, main, assets, outfile });
   }
   touchAndEvict(outfile);
   return outfile;

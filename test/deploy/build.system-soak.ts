@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { bundleProgram } from '../../deploy/build/bundle.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
+import { splitProgram } from '../../deploy/build/launcher.ts';
 import { signatureProblem } from '../../deploy/build/mac-signature.ts';
 import { CACHE, ROOT } from '../../deploy/build/places.ts';
 import { builtProgram } from '../../deploy/build/program.ts';
@@ -71,7 +71,8 @@ test.serial(
   'binaries for macOS and Windows: each has its platform’s format, and the macOS signature covers every page',
   async (t) => {
     const identity = identityOfCheckout();
-    const bundle = Buffer.from(await bundleProgram(identity));
+    const { assets } = await splitProgram(identity);
+    const bundle = Buffer.from(assets['stdin.js']!);
     // The CPU types are from Apple's machine.h.
     for (const [target, processor] of [
       ['macos-arm64', 0x0100000c],
@@ -80,7 +81,7 @@ test.serial(
       const program = readFileSync(await builtProgram(target, identity));
       t.is(program.readUInt32LE(4), processor);
       t.is(signatureProblem(program), null);
-      // Search for the whole bundle. A single word may be split, since esbuild breaks long lines inside strings too.
+      // Search for a whole chunk. A single word may be split, since esbuild breaks long lines inside strings too.
       const at = program.indexOf(bundle);
       t.not(at, -1, `the binary for ${target} holds the program`);
       program.writeUInt8(program.readUInt8(at) ^ 1, at);
