@@ -60,7 +60,7 @@ async function closeClient(client: Client): Promise<void> {
   await Promise.race([client.close(), new Promise((resolve) => setTimeout(resolve, CLOSE_MS_MAX).unref())]);
 }
 
-async function openClient(context: Context, name: string): Promise<Client> {
+export async function openClient(context: Context, name: string): Promise<Client> {
   const { settings, folder } = context;
   const timeoutMs = settings.number('timeout') as number;
   if (timeoutMs < 1) throw invalidValueError(context, 'timeout', '--timeout must be at least 1ms');

@@ -1,6 +1,7 @@
 /** The command table of core. Help lists commands that share their first word in this order. */
 
 import { BACKUP, RESTORE } from './commands/backup.ts';
+import { BENCH } from './commands/bench.ts';
 import { PING, STATUS } from './commands/cluster.ts';
 import { CLUSTER_VERSION_RAISE, CLUSTER_VERSION_SHOW } from './commands/cluster-version.ts';
 import { COMPLETION } from './commands/completion.ts';
@@ -72,6 +73,7 @@ export const COMMANDS: readonly Command[] = [
   KEY_NEW,
   KEY_DERIVE,
   DOCTOR,
+  BENCH,
   COMPLETION,
   VERSION,
 ];
