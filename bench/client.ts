@@ -8,6 +8,11 @@ import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
 
+export interface CountedClient {
+  readonly client: Client;
+  datagrams(): number;
+}
+
 export function openEndpoint(servers: readonly string[], keyFile: string | null): Promise<Endpoint> {
   const security = keyFile === null ? { insecure: true } : { keyFile };
   return openClientEndpoint({ ...security, logger: SILENT_LOGGER, towards: servers });
@@ -17,7 +22,7 @@ export async function connectWithCounters(
   servers: readonly string[],
   keyFile: string | null,
   timeoutMs = 30_000,
-): Promise<{ readonly client: Client; datagrams(): number }> {
+): Promise<CountedClient> {
   const endpoint = await openEndpoint(servers, keyFile);
   const client = new Client({ endpoint, clock: nodeClock, entropy: nodeEntropy, servers, timeoutMs });
   return { client, datagrams: () => endpoint.counters.datagramsSent };

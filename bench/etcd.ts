@@ -14,14 +14,14 @@ const SERVER = 'go.etcd.io/etcd/server/v3';
 const moduleFile = readFileSync(join(SOURCES, 'go.mod'), 'utf8');
 export const ETCD_VERSION = new RegExp(`${SERVER} v(\\S+)`).exec(moduleFile)?.[1] ?? 'unknown';
 
-const FOLDER = fileURLToPath(new URL(`../../.artifacts/etcd-${ETCD_VERSION}`, import.meta.url));
+const FOLDER = fileURLToPath(new URL(`../.artifacts/etcd-${ETCD_VERSION}`, import.meta.url));
 export const ETCD_SERVER = join(FOLDER, 'etcd');
 export const ETCD_LOAD = join(FOLDER, 'etcd-load');
 
 /** The first build takes minutes, later ones a second. Returns the reason why etcd is not available, or null. */
 export function buildEtcd(): string | null {
   const go = firstOutputLine('go', 'version');
-  if (go === null) return 'Skipping etcd: the go command is not installed';
+  if (go === null) return 'the go command is not installed';
   mkdirSync(FOLDER, { recursive: true });
   try {
     for (const [program, source] of [
@@ -36,6 +36,6 @@ export function buildEtcd(): string | null {
     return null;
   } catch (error) {
     const output = String((error as { stderr?: Buffer }).stderr ?? error).trim();
-    return `Skipping etcd: the build with ${go} failed: ${output.slice(-500)}`;
+    return `the build with ${go} failed: ${output.slice(-500)}`;
   }
 }

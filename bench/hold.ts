@@ -1,12 +1,10 @@
-// A helper process that fills a bramble cluster with sessions, locks or log data, and holds them. Each input line names
-// a resource and the total to reach. The process replies with `done` or an error message:
+// Creates state in a bramble cluster and keeps it. Reads one command, prints `done`, and runs until it is killed:
 //
-//   sessions 10000     open sessions
-//   locks 100000       held locks
-//   bytes 1000000000   size of the log `bench`
+//   sessions COUNT         opens sessions
+//   locks COUNT TTL_MS     acquires locks, and exits with an error if it loses one
+//   bytes COUNT            fills the log `bench`
 
 import { createInterface } from 'node:readline';
-import { TTL_MAX_MS } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import { Channel } from '#core/client/request/channel.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
@@ -14,12 +12,13 @@ import { Sessions } from '#core/client/session/sessions.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import { connectWithCounters, openEndpoint } from './client.ts';
-import type { Target } from './works.ts';
+import type { Target } from './workloads.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
+const LOCKS_PER_CLIENT = 1_500;
+const RECORD_BYTES = 262_144;
 
-/** Calls `task` for each index below `count`, with at most `concurrency` calls in flight. */
-async function runConcurrently(
+async function forEachIndex(
   count: number,
   concurrency: number,
   task: (index: number) => Promise<unknown>,
@@ -31,69 +30,50 @@ async function runConcurrently(
   await Promise.all(Array.from({ length: concurrency }, worker));
 }
 
-/** All sessions share one process and one socket, which no real program would do. */
-const sessions: Sessions[] = [];
-let channel: Channel | null = null;
-async function holdSessions(target: number): Promise<void> {
-  const endpoint = channel?.endpoint ?? (await openEndpoint(servers, keyFile));
-  const tracker = new LeaderTracker(servers);
-  channel ??= new Channel({ endpoint, clock: nodeClock, entropy: nodeEntropy, tracker });
-  const sharedChannel = channel;
-  await runConcurrently(target - sessions.length, 64, async () => {
-    const session = new Sessions(sharedChannel, { timeoutMs: 30_000, profile: 'default' });
-    sessions.push(session);
-    await session.open({ action: 'Cannot open a session' });
+/** The sessions share one socket, as etcd's share one connection. */
+async function openSessions(count: number): Promise<void> {
+  const endpoint = await openEndpoint(servers, keyFile);
+  const channel = new Channel({
+    endpoint,
+    clock: nodeClock,
+    entropy: nodeEntropy,
+    tracker: new LeaderTracker(servers),
   });
-}
-
-/** A held lock reserves a slot in its session's window for the release, so a client can hold about 1,900 locks. */
-const LOCKS_PER_CLIENT = 1_500;
-const holders: Client[] = [];
-let locksHeld = 0;
-async function holdLocks(target: number): Promise<void> {
-  const first = locksHeld;
-  while (holders.length * LOCKS_PER_CLIENT < target)
-    holders.push((await connectWithCounters(servers, keyFile)).client);
-  await runConcurrently(target - first, 128, async (index) => {
-    const serial = first + index;
-    // The lease is so long that it needs no renewal while the bench runs.
-    await holders[Math.floor(serial / LOCKS_PER_CLIENT)]?.lock(`held-${serial}`, { ttlMs: TTL_MAX_MS });
-    locksHeld += 1;
-  });
-}
-
-const RECORD_BYTES = 262_144;
-let writer: Client | null = null;
-let logBytes = 0;
-async function fillLog(target: number): Promise<void> {
-  writer ??= (await connectWithCounters(servers, keyFile)).client;
-  const client = writer;
-  if (logBytes === 0) {
-    // Recreate the log, so that records from the warm-up do not count towards its size.
-    if ((await client.logs.list()).some((log) => log.name === 'bench')) await client.logs.delete('bench');
-    await client.logs.create('bench');
-  }
-  const missingBytes = target - logBytes;
-  await runConcurrently(Math.ceil(missingBytes / RECORD_BYTES), 8, async (index) => {
-    const size = Math.min(RECORD_BYTES, missingBytes - index * RECORD_BYTES);
-    const data = new Uint8Array(size).fill(120);
-    // Retry a failed append. If the first attempt was applied, the log is slightly longer, which is harmless.
-    while (!(await client.append('bench', data).catch(() => null)));
-    logBytes += size;
-  });
-}
-
-const handlers: Record<string, (target: number) => Promise<void>> = {
-  sessions: holdSessions,
-  locks: holdLocks,
-  bytes: fillLog,
-};
-for await (const line of createInterface({ input: process.stdin })) {
-  const [resource = '', target] = line.split(' ');
-  const output = await handlers[resource]?.(Number(target)).then(
-    () => 'done',
-    (error: Error) => error.message,
+  await forEachIndex(count, 64, () =>
+    new Sessions(channel, { timeoutMs: 30_000, profile: 'default' }).open({
+      action: 'Cannot open a session',
+    }),
   );
-  process.stdout.write(`${output}\n`);
+}
+
+async function acquireLocks(count: number, ttlMs: number): Promise<void> {
+  const clients: Client[] = [];
+  while (clients.length * LOCKS_PER_CLIENT < count)
+    clients.push((await connectWithCounters(servers, keyFile)).client);
+  await forEachIndex(count, 128, async (index) => {
+    const client = clients[Math.floor(index / LOCKS_PER_CLIENT)] as Client;
+    const { signal } = await client.lock(`held-${index}`, { ttlMs });
+    signal.addEventListener('abort', exitOnLoss);
+  });
+}
+
+function exitOnLoss(): never {
+  process.stderr.write('a held lock was lost\n');
+  process.exit(1);
+}
+
+async function fillLog(bytes: number): Promise<void> {
+  const { client } = await connectWithCounters(servers, keyFile);
+  await client.logs.create('bench');
+  await forEachIndex(Math.ceil(bytes / RECORD_BYTES), 8, (index) =>
+    client.append('bench', Buffer.alloc(Math.min(RECORD_BYTES, bytes - index * RECORD_BYTES), 'x')),
+  );
+}
+
+const COMMANDS = { sessions: openSessions, locks: acquireLocks, bytes: fillLog };
+for await (const line of createInterface({ input: process.stdin })) {
+  const [name, count, ttlMs] = line.split(' ');
+  await COMMANDS[name as keyof typeof COMMANDS](Number(count), Number(ttlMs));
+  process.stdout.write('done\n');
 }
 process.exit(0);

@@ -1,26 +1,23 @@
-// Runs inside user-mode Linux for loss.ts: measures each cluster in turn on a loopback interface with packet loss.
+// Runs inside user-mode Linux for loss.ts: measures each system on a loopback interface with packet loss.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { programPath } from '#core/node/programs.ts';
-import { ETCD_LOAD } from './etcd.ts';
-import { type Figures, summarize } from './results.ts';
-import { runRound } from './rounds.ts';
-import { startBramble, startEtcd } from './systems.ts';
-import { append } from './works.ts';
+import type { Series, SystemName } from './results.ts';
+import { measureRound } from './rounds.ts';
+import { startSystem } from './systems.ts';
+import { workload } from './workloads.ts';
 
-const { LOSS_PERCENT, LOSS_SECONDS, LOSS_PROGRAMS: programs = '', TMPDIR = '' } = process.env;
-const figures: Figures[] = [];
-for (const [name, start] of [
-  ['bramble', startBramble],
-  ['etcd (Go)', startEtcd],
-] as const) {
-  if (name !== 'bramble' && !existsSync(ETCD_LOAD)) continue;
-  const cluster = await start(`${TMPDIR}/${name.slice(0, 4)}`, { programs });
+const { LOSS_PERCENT, LOSS_SECONDS, LOSS_SYSTEMS = '', LOSS_BINARY: binary = '', TMPDIR = '' } = process.env;
+const series: Series[] = [];
+for (const system of LOSS_SYSTEMS.split(',') as SystemName[]) {
+  const cluster = await startSystem(system, `${TMPDIR}/${system}`, { binary });
   execFileSync(programPath('tc'), ['qdisc', 'add', 'dev', 'lo', 'root', 'netem', 'loss', `${LOSS_PERCENT}%`]);
-  figures.push(summarize(name, [await runRound({ name, cluster }, append(1), Number(LOSS_SECONDS))]));
+  series.push({
+    system,
+    samples: [await measureRound(cluster, workload('append', 1), Number(LOSS_SECONDS))],
+  });
   execFileSync(programPath('tc'), ['qdisc', 'del', 'dev', 'lo', 'root']);
   await cluster.stop();
 }
-process.stdout.write(`\nRESULT ${JSON.stringify(figures)}\n`);
+process.stdout.write(`\nRESULT ${JSON.stringify(series)}\n`);
 process.exit(0);

@@ -6,16 +6,17 @@ import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { programPath } from '#core/node/programs.ts';
 import { firstOutputLine, withTimeout } from './processes.ts';
-import type { Figures } from './results.ts';
+import type { Series } from './results.ts';
+import type { RunOptions } from './run.ts';
 
 const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const MODULES = '/usr/lib/uml/modules';
 
-/** `programs` is the folder into which `buildBramble` wrote the bundled server. */
+/** `folder` holds the guest's control files. */
 export async function measurePacketLoss(
-  programs: string,
+  { folder, binary, hasEtcd }: Pick<RunOptions, 'folder' | 'binary' | 'hasEtcd'>,
   { percent, seconds }: { percent: number; seconds: number },
-): Promise<Figures[]> {
+): Promise<Series[]> {
   if (firstOutputLine('linux.uml', '--version') === null) {
     throw new Error('needs user-mode Linux and busybox; on Debian: apt-get install user-mode-linux busybox');
   }
@@ -26,8 +27,9 @@ export async function measurePacketLoss(
     MODULES: `${MODULES}/${readdirSync(MODULES)[0]}`,
     LOSS_PERCENT: percent,
     LOSS_SECONDS: seconds,
-    LOSS_PROGRAMS: programs,
-    uml_dir: programs,
+    LOSS_BINARY: binary,
+    LOSS_SYSTEMS: hasEtcd ? 'bramble,etcd' : 'bramble',
+    uml_dir: folder,
     umid: 'loss',
   };
   const kernelArgs = [
@@ -63,7 +65,7 @@ export async function measurePacketLoss(
     await withTimeout(4 * seconds + 60, 'user-mode Linux', reading);
     const line = /^RESULT (.*)$/m.exec(output)?.[1];
     if (line === undefined) throw new Error(`user-mode Linux printed no result: ${output.slice(-1_000)}`);
-    return JSON.parse(line) as Figures[];
+    return JSON.parse(line) as Series[];
   } finally {
     killGuest();
     process.off('exit', killGuest);

@@ -1,117 +1,137 @@
 // `npm run bench`: compares bramble and etcd in alternating rounds. This is not a test: slow results never fail it.
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { identityOfCheckout } from '../deploy/build/identity.ts';
 import { readOptions } from '../deploy/options.ts';
-import { measureMemory } from './extras.ts';
-import { measureFullRun } from './full.ts';
+import { buildEtcd } from './etcd.ts';
 import { describeMachine, softwareVersions } from './machine.ts';
 import { stopAll } from './processes.ts';
-import { goalsText } from './report.ts';
+import { RESULTS_FILE, writeReport } from './report.ts';
 import type { Results } from './results.ts';
-import { measure } from './rounds.ts';
 import { Run } from './run.ts';
-import type { SystemUnderTest } from './systems.ts';
-import { WORKLOADS } from './works.ts';
-import { RESULTS, writeReport } from './write.ts';
+import { comparisonSuite, diagnosticSuite, headlineSuite } from './suites.ts';
+import { comparisonTable } from './table.ts';
 
-const USAGE = `Usage: npm run bench                      the main workloads, in under two minutes
-       npm run bench -- --full            everything, in about twenty minutes; writes bench/results
-       npm run bench -- --report [FILE]   writes the report and plots from the saved results or FILE, without measuring
+const USAGE = `Usage: npm run bench                      the headline workloads, in about two minutes
+       npm run bench -- --comparison      the manual's whole table, in about a quarter of an hour
+       npm run bench -- --full            also machine baselines, packet loss, CPU profiles and scaling
+       npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
 
-  --only TEXT     run only workloads whose id contains TEXT
-  --seconds N     duration of each round of a workload
-  --rounds N      rounds per workload; default 3
-  --minutes N     start no measurement after N minutes; default 25
+  --only TEXT,…   measure only the rows whose id contains a TEXT
+  --seconds N     the duration of a round; default 2, or 1 for the headline workloads alone
+  --rounds N      default 5, or 3 for the headline workloads alone
+  --minutes N     start no row after N minutes; default 40
   --json FILE     write the results to FILE
   --no-etcd       measure only bramble
-  --small         with --full: a smoke test of every measurement, in a few minutes
+  --small         a smoke test: small sizes, and one short round
+
+The results are saved after every row: in bench/results/full.json for the whole table, otherwise in .artifacts/bench.json.
 `;
 
 const { values, positionals } = readOptions(USAGE, {
   allowPositionals: true,
   options: {
+    comparison: { type: 'boolean', default: false },
     full: { type: 'boolean', default: false },
     report: { type: 'boolean', default: false },
     json: { type: 'string' },
     seconds: { type: 'string' },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string' },
     only: { type: 'string', default: '' },
-    minutes: { type: 'string', default: '25' },
+    minutes: { type: 'string' },
     small: { type: 'boolean', default: false },
     'no-etcd': { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
 const { full, small, only } = values;
+const isComparison = values.comparison || full;
+
+function fail(message: string): never {
+  process.stderr.write(`${message}\n`);
+  process.exit(2);
+}
+
+function positive(flag: 'seconds' | 'rounds' | 'minutes', fallback: number): number {
+  const value = Number(values[flag] ?? fallback);
+  return value > 0 && Number.isFinite(value) ? value : fail(`--${flag} must be a positive number`);
+}
+
+/** The benchmark measures the program as it is shipped. A server that runs from source needs more memory. */
+async function buildBinary(): Promise<string> {
+  const { builtProgram } = await import('../deploy/build/program.ts');
+  const target = process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64';
+  // Without the commit, the cached binary stays valid until the code changes.
+  return builtProgram(target, { ...identityOfCheckout(), commit: '' });
+}
+
 if (values.help) {
   process.stdout.write(USAGE);
   process.exit(0);
 }
 if (values.report) {
-  writeReport(JSON.parse(readFileSync(positionals[0] ?? RESULTS, 'utf8')) as Results);
+  const file = positionals[0] ?? RESULTS_FILE;
+  if (!existsSync(file)) fail(`Cannot read ${file}: no such file`);
+  process.stdout.write(writeReport(file));
   process.exit(0);
 }
-const seconds = Number(values.seconds ?? (full ? 3 : 1));
-const rounds = Number(values.rounds);
+const defaults = small
+  ? { seconds: 0.25, rounds: 1 }
+  : isComparison
+    ? { seconds: 2, rounds: 5 }
+    : { seconds: 1, rounds: 3 };
+const seconds = positive('seconds', defaults.seconds);
+const rounds = Math.ceil(positive('rounds', defaults.rounds));
+const secondsMax = 60 * positive('minutes', 40);
+const [loadAverage = 0] = loadavg();
 
 const folder = mkdtempSync(join(tmpdir(), 'bramble-bench-'));
 process.on('exit', () => {
   stopAll();
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130));
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(130));
+
+process.stdout.write('Building the programs. The first build of etcd takes minutes.\n');
+const etcdUnavailableReason = values['no-etcd'] ? '--no-etcd' : buildEtcd();
+const hasEtcd = etcdUnavailableReason === null;
+if (!hasEtcd) process.stdout.write(`Skipping etcd: ${etcdUnavailableReason}\n`);
+const binary = await buildBinary();
 
 const results: Results = {
   machine: describeMachine(folder),
   versions: softwareVersions(),
-  began: new Date().toISOString(),
-  loadBefore: Number(readFileSync('/proc/loadavg', 'utf8').split(' ')[0]),
+  startedAt: new Date().toISOString(),
+  loadAverage,
   seconds,
   rounds,
-  tookSeconds: 0,
-  notes: [],
+  ciphers: [],
+  elapsedSeconds: 0,
   rows: [],
-  curves: [],
-  profiles: [],
 };
-const json = values.json ?? (full ? RESULTS : null);
-const secondsMax = Number(values.minutes) * 60;
-const run = new Run({ folder, results, json, secondsMax, withEtcd: !values['no-etcd'], only });
-await run.prepare();
-await run.row('memory-fresh', 'memory of a server that has just started', async () =>
-  run.systems.map(measureMemory),
+const isWholeTable = isComparison && hasEtcd && !small && only === '';
+const resultsFile =
+  values.json ??
+  (isWholeTable ? RESULTS_FILE : fileURLToPath(new URL('../.artifacts/bench.json', import.meta.url)));
+const run = new Run({
+  folder,
+  binary,
+  results,
+  resultsFile,
+  secondsMax,
+  hasEtcd,
+  only: only.split(','),
+  small,
+});
+await headlineSuite(run);
+// --only may name any row of the table.
+if (isComparison || only !== '') await comparisonSuite(run);
+if (full) await diagnosticSuite(run);
+if (results.rows.length === 0) fail(`No row's id contains ${only}; some rows need --full`);
+process.stdout.write(
+  `\n${comparisonTable(results)}\n\nCipher: ${results.ciphers.join(', ') || 'not recorded'}\nResults: ${resultsFile}\n`,
 );
-
-/** etcd's client for Node gets only one round: it is shown for information, and no goal compares with it. */
-function withNodeClient(systems: readonly SystemUnderTest[]): (SystemUnderTest & { rounds: number })[] {
-  const others = systems
-    .filter(({ name }) => name !== 'bramble')
-    .map((system) => ({ ...system, name: 'etcd (Node)' as const }));
-  return [
-    ...systems.map((system) => ({ ...system, rounds })),
-    ...others.map((system) => ({ ...system, rounds: 1 })),
-  ];
-}
-
-for (const { id, title, work, full: isFull = false } of WORKLOADS) {
-  if (isFull && !full) continue;
-  await run.row(id, title, async () => {
-    const { figures: systems, failures } = await measure(withNodeClient(run.systems), work, seconds);
-    for (const { system } of failures) await run.discardCluster(system.cluster);
-    if (failures.length === 0) return systems;
-    return {
-      systems,
-      failure: failures.map(({ system, error }) => `${system.name}: ${error.message}`).join('; '),
-    };
-  });
-}
-
-await run.row('memory', 'memory of a server after all of these requests', async () =>
-  run.systems.map(measureMemory),
-);
-if (full) await measureFullRun(run, { seconds, rounds, small });
-run.save();
-process.stdout.write(`\n${goalsText(results)}`);
 process.exit(0);

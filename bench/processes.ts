@@ -3,10 +3,15 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { createInterface, type Interface } from 'node:readline';
 import { programPath } from '#core/node/programs.ts';
+
+export interface Program {
+  readonly command: string;
+  readonly args: readonly string[];
+}
 
 const runningChildren = new Set<ChildProcess>();
 const stderrTails = new WeakMap<ChildProcess, string>();
@@ -16,10 +21,11 @@ export function stopAll(): void {
   for (const child of runningChildren) child.kill('SIGKILL');
 }
 
-export function start(command: string, args: readonly string[]): ChildProcess {
+export function start({ command, args }: Program): ChildProcess {
   const child = spawn(programPath(command), [...args], { stdio: ['pipe', 'pipe', 'pipe'] });
   runningChildren.add(child);
   child.on('close', () => runningChildren.delete(child));
+  child.on('error', (error) => stderrTails.set(child, error.message));
   child.stdin?.on('error', () => {});
   // Drain the output, so that a full pipe cannot block the child. A caller that wants the output can listen too.
   child.stdout?.resume();
@@ -74,7 +80,8 @@ export interface Usage {
   /** Bytes written to disks so far (`write_bytes` of proc(5)). */
   readonly writtenBytes: number;
   readonly residentBytes: number;
-  readonly anonymousBytes: number;
+  /** Resident memory that no file backs (`RssAnon` of proc(5)). */
+  readonly privateBytes: number;
 }
 
 export function readUsage({ pid }: ChildProcess): Usage {
@@ -86,8 +93,26 @@ export function readUsage({ pid }: ChildProcess): Usage {
     cpuSeconds: (Number(fields[11]) + Number(fields[12])) / 100,
     writtenBytes: Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0),
     residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
-    anonymousBytes: Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
+    privateBytes: Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
   };
+}
+
+/** The CPU time of the live threads in nanoseconds. An idle process uses too little for the ticks of `readUsage`. */
+export function threadNanoseconds({ pid }: ChildProcess): number {
+  return readdirSync(`/proc/${pid}/task`)
+    .map((thread) => Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')[0]))
+    .reduce((sum, each) => sum + each, 0);
+}
+
+/** The next line of a child's output. Rejects if the child exits first. */
+export async function nextLine(child: ChildProcess, description: string, secondsMax = 60): Promise<string> {
+  const { value, done } = await withTimeout(
+    secondsMax,
+    description,
+    stdoutLines(child)[Symbol.asyncIterator]().next(),
+  );
+  if (done) throw new Error(`${description} exited: ${stderrTail(child)}`);
+  return value;
 }
 
 /** The first line that a command prints; null if it cannot be run. */
@@ -103,8 +128,6 @@ export function firstOutputLine(command: string, ...args: string[]): string | nu
     return null;
   }
 }
-
-export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Rejects if the promise does not settle in time, so that a hang costs one row and not the whole run. */
 export async function withTimeout<T>(seconds: number, description: string, promise: Promise<T>): Promise<T> {

@@ -1,6 +1,10 @@
 // Breaks down a server's CPU time by category, from the profile that Node writes on exit.
 
-import type { Profile } from './results.ts';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Series } from './results.ts';
+import { startSystem } from './systems.ts';
+import type { Workload } from './workloads.ts';
 
 interface Node {
   readonly id: number;
@@ -17,7 +21,7 @@ export interface CpuProfile {
 }
 
 const CATEGORIES: readonly (readonly [pattern: RegExp, name: string])[] = [
-  [/internal\/crypto|node:crypto|core\/node\/crypto|wire\/seal/, 'sealing and opening'],
+  [/internal\/crypto|node:crypto|core\/node\/(crypto|sodium)|wasm:|wire\/seal/, 'encryption'],
   [/node:dgram|internal\/dgram|transport\/udp/, 'sockets'],
   [/node:(internal\/)?fs/, 'files'],
   [/core\/transport\//, 'datagrams and fragments'],
@@ -42,7 +46,11 @@ function categorize({ callFrame }: Node, caller: string): string {
  * Returns each category's share of the non-idle CPU time between `from` and `to`, which are microseconds of the
  * monotonic clock.
  */
-export function cpuBreakdown(profile: CpuProfile, from = 0, to = Number.POSITIVE_INFINITY): Profile['parts'] {
+export function cpuBreakdown(
+  profile: CpuProfile,
+  from = 0,
+  to = Number.POSITIVE_INFINITY,
+): { name: string; part: number }[] {
   const byId = new Map(profile.nodes.map((node) => [node.id, node]));
   const categories = new Map<number, string>();
   const visit = (node: Node, caller: string): void => {
@@ -62,4 +70,37 @@ export function cpuBreakdown(profile: CpuProfile, from = 0, to = Number.POSITIVE
   });
   const busy = [...times.values()].reduce((sum, time) => sum + time, 0);
   return [...times].map(([name, time]) => ({ name, part: time / busy })).sort((a, b) => b.part - a.part);
+}
+
+/** Profiles a new cluster, which runs from source so that the profile has file names. */
+export async function profileWorkload(
+  folder: string,
+  workload: Workload,
+  seconds: number,
+): Promise<Series[]> {
+  const profiles = join(folder, 'profiles');
+  const cluster = await startSystem('bramble', folder, {
+    nodeFlags: ['--cpu-prof', `--cpu-prof-dir=${profiles}`],
+  });
+  try {
+    const leader = await cluster.leader();
+    const boundaries: number[] = [];
+    await cluster.runRound(workload, seconds, () =>
+      boundaries.push(Number(process.hrtime.bigint() / 1_000n)),
+    );
+    await cluster.stop('SIGTERM');
+    return Object.entries({ leader, follower: (leader + 1) % 3 }).flatMap(([role, index]) => {
+      const file = readdirSync(profiles).find(
+        (name) => name.split('.')[3] === String(cluster.members[index]?.pid),
+      );
+      if (file === undefined) throw new Error(`the ${role} wrote no CPU profile`);
+      const profile = JSON.parse(readFileSync(join(profiles, file), 'utf8')) as CpuProfile;
+      return cpuBreakdown(profile, boundaries[0], boundaries[1]).map(({ name, part }) => ({
+        system: `${role}: ${name}`,
+        samples: [{ percentOfBusyTime: 100 * part }],
+      }));
+    });
+  } finally {
+    await cluster.stop();
+  }
 }

@@ -1,65 +1,56 @@
-// The results of a run: one JSON file, rewritten after every row, from which the report and plots are generated.
+// The results of a run: one JSON file, rewritten after every row. The manual's table is generated from it.
 
-/** The metrics that a benchmark can measure. */
+export type SystemName = 'bramble' | 'etcd' | 'etcd with TLS';
+
+/** Names end in their unit. */
 export type Metric =
   | 'perSecond'
   | 'p50Ms'
   | 'p99Ms'
-  /** CPU time per operation for the leader, one follower, all members, and the clients. */
+  /** CPU time per operation. `follower` is the mean of the followers, and `client` the load generator. */
   | 'leaderMicroseconds'
   | 'followerMicroseconds'
-  | 'serverMicroseconds'
+  | 'gatewayMicroseconds'
   | 'clientMicroseconds'
-  /** Operations per CPU second, counting servers and clients. */
+  /** Operations per second of CPU time, summed over all processes. */
   | 'perCoreSecond'
-  /** Bytes that one member wrote to its disk for one operation. */
+  /** Disk writes per operation and member. */
   | 'bytesWritten'
-  /** The average number of requests per datagram. */
+  /** Operations per datagram that the clients sent. */
   | 'perDatagram'
   | 'megabytesPerSecond'
   | 'bytesPerMinute'
+  /** CPU use as a percentage of one core. */
+  | 'leaderPercent'
+  | 'followerPercent'
   | 'residentMebibytes'
-  /** Anonymous resident memory (not backed by a file). */
-  | 'ownMebibytes'
-  | 'startMs'
-  | 'downMs';
+  /** Resident memory that is not backed by a file. */
+  | 'privateMebibytes'
+  | 'percentOfBusyTime'
+  /** The throughput with held locks, relative to the same cluster without them. */
+  | 'percentOfBaseline'
+  /** A command's duration, and its ratio to that of `node -e 0`. */
+  | 'durationMs'
+  | 'timesNode'
+  | 'outageMs';
 
-/** The median and range of a metric across rounds. */
-export interface Spread {
-  readonly median: number;
-  readonly least: number;
-  readonly most: number;
-}
+/** The measurements of one round, member or failover. */
+export type Sample = Partial<Record<Metric, number>>;
 
-/** The measurements of one system or baseline. */
-export interface Figures {
+export interface Series {
+  /** A SystemName, or the name of a baseline. */
   readonly system: string;
-  readonly figures: Partial<Record<Metric, Spread>>;
+  readonly samples: readonly Sample[];
 }
 
 export interface Row {
   readonly id: string;
   readonly title: string;
-  readonly systems: readonly Figures[];
-  /** The error message, if any. The row may still have measurements. */
-  readonly failure?: string;
-}
-
-export interface Curve {
-  readonly id: string;
-  readonly title: string;
-  /** The unit of the x axis. */
-  readonly unit: string;
-  readonly points: readonly { readonly x: number; readonly systems: readonly Figures[] }[];
-  /** The error that ended the curve early, if any. */
-  readonly failure?: string;
-}
-
-/** Where a server's CPU time went, as shares of its busy time, the largest first. */
-export interface Profile {
-  readonly id: string;
-  readonly role: 'leader' | 'follower';
-  readonly parts: readonly { readonly name: string; readonly part: number }[];
+  readonly series: readonly Series[];
+  /** If true, the systems took turns, so their samples form pairs. */
+  readonly isInterleaved: boolean;
+  /** The errors that occurred, or the reason why the row was skipped. The samples are still valid. */
+  readonly failures: readonly string[];
 }
 
 export interface Results {
@@ -68,40 +59,45 @@ export interface Results {
     readonly cores: number;
     readonly memoryGibibytes: number;
     readonly kernel: string;
-    readonly disk: string;
+    readonly fileSystem: string;
   };
-  readonly versions: Readonly<Record<string, string>>;
-  readonly began: string;
-  /** The machine's load average when the run began (uptime's first figure). */
-  readonly loadBefore: number;
+  readonly versions: Readonly<Record<'bramble' | 'node' | 'etcd', string>>;
+  readonly startedAt: string;
+  /** The one-minute load average before the run. */
+  readonly loadAverage: number;
+  /** The length of a round. */
   readonly seconds: number;
   readonly rounds: number;
-  tookSeconds: number;
-  /** Skipped measurements, with the reasons. */
-  readonly notes: string[];
+  /** The libraries with which bramble's load generator encrypted small datagrams during the rounds. */
+  readonly ciphers: string[];
+  elapsedSeconds: number;
   readonly rows: Row[];
-  readonly curves: Curve[];
-  readonly profiles: Profile[];
 }
 
-export function findMetric(results: Results, id: string, system: string, metric: Metric): Spread | null {
-  const row = results.rows.find((entry) => entry.id === id);
-  return row?.systems.find((entry) => entry.system === system)?.figures[metric] ?? null;
+export interface Spread {
+  readonly median: number;
+  readonly min: number;
+  readonly max: number;
 }
 
-export function spread(values: readonly number[]): Spread {
+/** Returns null if there are no values. */
+export function spread(values: readonly number[]): Spread | null {
+  if (values.length === 0) return null;
   const sorted = values.toSorted((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  const [low = 0, high = 0] = [sorted[sorted.length % 2 === 1 ? middle : middle - 1], sorted[middle]];
-  return { median: (low + high) / 2, least: sorted[0] ?? 0, most: sorted.at(-1) ?? 0 };
+  const at = (index: number): number => sorted.at(index) as number;
+  return { median: (at((sorted.length - 1) >> 1) + at(sorted.length >> 1)) / 2, min: at(0), max: at(-1) };
 }
 
-/** Aggregates per-round measurements into a median and range for each metric. */
-export function summarize(system: string, rounds: readonly Partial<Record<Metric, number>>[]): Figures {
-  const metrics = [...new Set(rounds.flatMap((round) => Object.keys(round)))] as Metric[];
-  const figures = metrics.map((metric) => {
-    const values = rounds.map((round) => round[metric]).filter((value) => value !== undefined);
-    return [metric, spread(values)];
-  });
-  return { system, figures: Object.fromEntries(figures) };
+/** Returns NaN if there are no values. */
+export function median(values: readonly number[]): number {
+  return spread(values)?.median ?? Number.NaN;
+}
+
+export function metricValues(series: Series | undefined, metric: Metric): number[] {
+  return series?.samples.flatMap((sample) => sample[metric] ?? []) ?? [];
+}
+
+/** Returns 0 if there are no values. */
+export function quantile(sorted: readonly number[], fraction: number): number {
+  return sorted[Math.floor((sorted.length - 1) * fraction)] ?? 0;
 }

@@ -1,202 +1,160 @@
-// One benchmark run: its temporary folder, its clusters, and its results, which are saved after every row.
+// One benchmark run: its clusters, its time limit, and its results, which it saves after every row.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildEtcd, ETCD_VERSION } from './etcd.ts';
-import { formatQuantity, rowText } from './report.ts';
-import type { Curve, Figures, Results, Row } from './results.ts';
-import { buildBramble, type Cluster, type SystemUnderTest, startBramble, startEtcd } from './systems.ts';
+import type { Cluster } from './cluster.ts';
+import { formatRow } from './format.ts';
+import type { Results, Row, Sample, Series, SystemName } from './results.ts';
+import { type SystemOptions, startSystem } from './systems.ts';
 
 const ROOT = fileURLToPath(new URL('../', import.meta.url));
 
 export interface RunOptions {
+  /** A temporary folder for the clusters' data. */
   readonly folder: string;
+  /** bramble's single binary. */
+  readonly binary: string;
   readonly results: Results;
-  readonly json: string | null;
-  /** The run begins no new measurement after this many seconds. */
+  readonly resultsFile: string;
+  /** No row starts after this time. */
   readonly secondsMax: number;
-  readonly withEtcd: boolean;
-  /** Only rows and curves whose id contains this string are measured. */
-  readonly only: string;
+  readonly hasEtcd: boolean;
+  /** Selects the rows whose id contains one of these strings. */
+  readonly only: readonly string[];
+  /** Reduces all sizes, to test the harness. */
+  readonly small: boolean;
 }
 
-/** Sets up a curve, and returns functions that measure one point and clean up. */
-export type CurveSetup = () => Promise<{
-  measure(x: number): Promise<readonly Figures[]>;
-  close(): Promise<unknown>;
-}>;
+export interface RowOptions {
+  readonly id: string;
+  readonly title: string;
+  readonly systems: readonly SystemName[];
+  /** The systems take turns in each round, so that a disturbance affects them all. */
+  readonly rounds?: number;
+}
 
 export class Run {
   readonly results: Results;
-  readonly folder: string;
-  readonly #options: RunOptions;
-  readonly #beganAt = performance.now();
-  readonly #clusters = new Map<'bramble' | 'etcd', Cluster>();
-  readonly #requiredClusters = new Set<'bramble' | 'etcd'>(['bramble']);
-  #hasEtcd = false;
-  #folderCount = 0;
+  readonly options: RunOptions;
+  readonly #startedAt = performance.now();
+  readonly #clusters = new Map<SystemName, Cluster>();
+  #systemOptions: SystemOptions = {};
+  #folders = 0;
 
   constructor(options: RunOptions) {
-    this.#options = options;
+    this.options = options;
     this.results = options.results;
-    this.folder = options.folder;
   }
 
-  /** Returns a unique folder path for a new cluster. */
-  newFolder(name: string): string {
-    return join(this.folder, `${name}-${++this.#folderCount}`);
+  newFolder(): string {
+    return join(this.options.folder, `data-${++this.#folders}`);
   }
 
-  /** Starts the clusters to compare. Skips etcd if it is unavailable. */
-  async prepare(): Promise<void> {
-    const skipReason = this.#options.withEtcd ? this.#buildEtcd() : 'Skipping etcd: --no-etcd is set';
-    if (skipReason === null) {
-      this.#requiredClusters.add('etcd');
-      this.#hasEtcd = true;
-    } else this.note(skipReason);
-    await buildBramble(this.folder);
-    await this.#startMissing();
+  /** Stops all clusters. The following rows start new ones with these options. */
+  async resetClusters(options: SystemOptions = {}): Promise<void> {
+    for (const name of [...this.#clusters.keys()]) await this.#stopCluster(name);
+    this.#systemOptions = options;
   }
 
-  #buildEtcd(): string | null {
-    process.stdout.write(`building etcd ${ETCD_VERSION}, which takes minutes the first time\n`);
-    return buildEtcd();
+  async #stopCluster(name: SystemName): Promise<void> {
+    await this.#clusters.get(name)?.stop();
+    this.#clusters.delete(name);
   }
 
-  /** Before the next row, restarts each cluster that failed or did not start. */
-  async #startMissing(): Promise<void> {
-    for (const kind of this.#requiredClusters) {
-      if (this.#clusters.has(kind)) continue;
-      try {
-        const { cluster } = kind === 'bramble' ? await this.startBramble() : await this.startEtcd();
-        this.#clusters.set(kind, cluster);
-      } catch (error) {
-        this.note(`${kind} did not start: ${(error as Error).message}`);
+  async #cluster(name: SystemName): Promise<Cluster> {
+    const options = { binary: this.options.binary, ...this.#systemOptions };
+    const cluster = this.#clusters.get(name) ?? (await startSystem(name, this.newFolder(), options));
+    this.#clusters.set(name, cluster);
+    return cluster;
+  }
+
+  /** Measures a row on each system. A system that fails gets a new cluster, and one more attempt in this row. */
+  async compare(
+    row: RowOptions,
+    measure: (cluster: Cluster) => Promise<Sample | Sample[]> | Sample,
+  ): Promise<void> {
+    const { id, title, systems, rounds = 1 } = row;
+    if (!this.#shouldMeasure(id, title)) return;
+    const entries = systems
+      .filter((system) => system === 'bramble' || this.options.hasEtcd)
+      .map((system) => ({ system, samples: [] as Sample[], errors: [] as string[] }));
+    for (let round = 0; round < rounds; round++) {
+      for (const { system, samples, errors } of entries) {
+        while (errors.length < (this.#hasTime() ? 2 : 1)) {
+          try {
+            const cluster = await this.#cluster(system);
+            samples.push(...[await measure(cluster)].flat());
+            this.#recordCipher(cluster);
+            break;
+          } catch (error) {
+            errors.push(`${system}: ${(error as Error).message}`);
+            await this.#stopCluster(system);
+          }
+        }
       }
     }
+    const series = entries.map(({ system, samples }) => ({ system, samples }));
+    this.#add({
+      id,
+      title,
+      series,
+      isInterleaved: rounds > 1,
+      failures: entries.flatMap(({ errors }) => errors),
+    });
   }
 
-  /** Starts an extra cluster, which the caller must stop. */
-  async startBramble(servers = 3, syncMs = 0): Promise<SystemUnderTest> {
-    const options = { programs: this.folder, servers, syncMs };
-    return { name: 'bramble', cluster: await startBramble(this.newFolder('bramble'), options) };
+  /** Measures a row that needs none of the run's clusters. */
+  async measure(id: string, title: string, measure: () => Promise<Series[]>): Promise<void> {
+    if (!this.#shouldMeasure(id, title)) return;
+    const failures: string[] = [];
+    const series = await measure().catch((error: Error) => {
+      failures.push(error.message);
+      return [];
+    });
+    this.#add({ id, title, series, isInterleaved: false, failures });
   }
 
-  async startEtcd(syncMs = 0): Promise<SystemUnderTest> {
-    return { name: 'etcd (Go)', cluster: await startEtcd(this.newFolder('etcd'), { syncMs }) };
+  /** Records why a selected row has no samples. */
+  skip(id: string, title: string, reason: string): void {
+    if (this.#isSelected(id)) this.#add({ id, title, series: [], isInterleaved: false, failures: [reason] });
   }
 
-  /** Stops a cluster that failed. The next row starts a new one. */
-  async discardCluster(cluster: Cluster): Promise<void> {
-    await cluster.stop();
-    for (const [kind, candidate] of this.#clusters) if (candidate === cluster) this.#clusters.delete(kind);
+  #recordCipher({ cipher }: Cluster): void {
+    if (cipher !== null && !this.results.ciphers.includes(cipher)) this.results.ciphers.push(cipher);
   }
 
-  /** The running shared clusters: bramble, and etcd with its Go client. */
-  get systems(): SystemUnderTest[] {
-    const names = { bramble: 'bramble', etcd: 'etcd (Go)' } as const;
-    return [...this.#clusters].map(([kind, cluster]) => ({
-      name: names[kind],
-      cluster,
-    }));
-  }
-
-  /** Stops the shared clusters permanently. Later measurements start their own. */
-  async stopClusters(): Promise<void> {
-    this.#requiredClusters.clear();
-    await Promise.all([...this.#clusters.values()].map((cluster) => cluster.stop()));
-    this.#clusters.clear();
-  }
-
-  /** Whether etcd and its client are available, so that an etcd cluster can be started. */
-  get hasEtcd(): boolean {
-    return this.#hasEtcd;
-  }
-
-  note(text: string): void {
-    this.results.notes.push(text);
-    process.stdout.write(`${text}\n`);
-    this.save();
-  }
-
-  save(): void {
-    this.results.tookSeconds = Math.round((performance.now() - this.#beganAt) / 1_000);
-    const { json } = this.#options;
-    if (json === null) return;
-    mkdirSync(dirname(json), { recursive: true });
-    // An error may include a stack trace, so strip this machine's paths.
-    writeFileSync(json, `${JSON.stringify(this.results, roundingReplacer, 1).replaceAll(ROOT, '')}\n`);
+  #isSelected(id: string): boolean {
+    return this.options.only.some((part) => id.includes(part));
   }
 
   #hasTime(): boolean {
-    return performance.now() - this.#beganAt < this.#options.secondsMax * 1_000;
+    return performance.now() - this.#startedAt < this.options.secondsMax * 1_000;
   }
 
-  /** Whether this measurement is selected and the run has time left for it. */
-  shouldRun(id: string, title: string): boolean {
-    if (!id.includes(this.#options.only)) return false;
-    if (this.#hasTime()) return true;
-    this.note(`${title}: skipped, because the time limit was reached`);
+  #shouldMeasure(id: string, title: string): boolean {
+    if (this.#hasTime()) return this.#isSelected(id);
+    this.skip(id, title, 'the time limit was reached');
     return false;
   }
 
-  /** Measures one row. A failure affects only this row. */
-  async row(
-    id: string,
-    title: string,
-    measure: () => Promise<readonly Figures[] | { systems: readonly Figures[]; failure: string }>,
-  ): Promise<void> {
-    if (!this.shouldRun(id, title)) return;
-    await this.#startMissing();
-    let row: Row;
-    try {
-      const measured = await measure();
-      row = 'systems' in measured ? { id, title, ...measured } : { id, title, systems: measured };
-    } catch (error) {
-      row = { id, title, systems: [], failure: (error as Error).message };
-    }
+  #add(row: Row): void {
     this.results.rows.push(row);
-    this.save();
-    process.stdout.write(rowText(row));
+    this.#save();
+    process.stdout.write(`[${this.results.elapsedSeconds} s] ${formatRow(row)}`);
   }
 
-  /** Measures a curve point by point, and stops at the first failure. */
-  async curve(
-    description: Omit<Curve, 'points' | 'failure'>,
-    points: readonly number[],
-    open: CurveSetup,
-  ): Promise<void> {
-    if (!this.shouldRun(description.id, description.title)) return;
-    let curve: Curve = { ...description, points: [] };
-    const index = this.results.curves.push(curve) - 1;
-    let activeCurve: Awaited<ReturnType<CurveSetup>> | null = null;
-    try {
-      activeCurve = await open();
-      for (const x of points) {
-        if (!this.#hasTime())
-          throw new Error(
-            `${formatQuantity(x, description.unit)} and above were skipped, because the time limit was reached`,
-          );
-        const systems = await activeCurve.measure(x);
-        curve = { ...curve, points: [...curve.points, { x, systems }] };
-        this.results.curves[index] = curve;
-        this.save();
-        const title = `${description.title}: ${formatQuantity(x, description.unit)}`;
-        process.stdout.write(rowText({ id: description.id, title, systems }));
-      }
-    } catch (error) {
-      const failure = (error as Error).message;
-      this.results.curves[index] = { ...curve, failure };
-      this.save();
-      process.stdout.write(`${description.title}: ${failure}\n`);
-    } finally {
-      await activeCurve?.close();
-    }
+  #save(): void {
+    this.results.elapsedSeconds = Math.round((performance.now() - this.#startedAt) / 1_000);
+    const { resultsFile } = this.options;
+    mkdirSync(dirname(resultsFile), { recursive: true });
+    // A failure may quote local paths.
+    const json = JSON.stringify(this.results, roundNumbers, 1).replaceAll(ROOT, '');
+    writeFileSync(resultsFile, `${json}\n`);
   }
 }
 
-/** Rounds to four digits, since the measurements are no more precise than that. */
-function roundingReplacer(_: string, value: unknown): unknown {
+/** Rounds to four digits, which is more than the measurements' precision. */
+function roundNumbers(_: string, value: unknown): unknown {
   return typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(4)) : value;
 }

@@ -1,12 +1,7 @@
 // Simulates a slow disk equally for both systems: strace delays each return from fdatasync and fsync.
 
 import { fileURLToPath } from 'node:url';
-import { firstOutputLine } from './processes.ts';
-
-export interface Program {
-  readonly command: string;
-  readonly args: readonly string[];
-}
+import { firstOutputLine, type Program } from './processes.ts';
 
 /** For Node's `--import`: makes a server sync by fdatasync, as etcd does. */
 export const SEPARATE_SYNCS = fileURLToPath(new URL('./separate-syncs.ts', import.meta.url));

@@ -2,7 +2,7 @@
 // start and response times in wall-clock milliseconds.
 
 import { connectWithCounters } from './client.ts';
-import type { Target } from './works.ts';
+import type { Target } from './workloads.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
 const { client } = await connectWithCounters(servers, keyFile);

@@ -1,9 +1,10 @@
-// The etcd counterpart of load.ts, watch.ts and hold.ts, using etcd's Go client. etcd.ts builds it.
+// The counterpart of load.ts, watch.ts and hold.ts for etcd, using its Go client. etcd.ts builds it.
 package main
 
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -18,15 +19,22 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
-type order struct {
-	Work struct {
-		Type    string
-		Clients int
-		Size    int
-		Shared  bool
+// roundRequest mirrors RoundRequest in workloads.ts.
+type roundRequest struct {
+	Workload struct {
+		Type       string
+		Clients    int
+		SizeBytes  int
+		Contended  bool
+		Connection string
 	}
 	Seconds       float64
 	WarmUpSeconds float64
+}
+
+var target struct {
+	Servers []string
+	TLS     bool
 }
 
 func must(err error) {
@@ -39,31 +47,53 @@ func must(err error) {
 func cpuSeconds() float64 {
 	var usage syscall.Rusage
 	must(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
-	of := func(t syscall.Timeval) float64 { return float64(t.Sec) + float64(t.Usec)/1e6 }
-	return of(usage.Utime) + of(usage.Stime)
+	seconds := func(t syscall.Timeval) float64 { return float64(t.Sec) + float64(t.Usec)/1e6 }
+	return seconds(usage.Utime) + seconds(usage.Stime)
 }
 
-// sessions has one session for each caller that has ever taken a lock.
-var sessions []*concurrency.Session
+var connections []*clientv3.Client
 
-// steps returns the function that runs one operation of a workload for a caller.
-func steps(ctx context.Context, client *clientv3.Client, told order) []func() {
-	work := told.Work
-	value := strings.Repeat("x", work.Size)
-	_, err := client.Put(ctx, "bench", value)
+// connection returns the connection with this index, and opens it on first use.
+func connection(index int) *clientv3.Client {
+	for len(connections) <= index {
+		config := clientv3.Config{Endpoints: target.Servers, DialTimeout: 10 * time.Second}
+		if target.TLS {
+			// The servers run on loopback with self-signed certificates.
+			config.TLS = &tls.Config{InsecureSkipVerify: true}
+		}
+		client, err := clientv3.New(config)
+		must(err)
+		connections = append(connections, client)
+	}
+	return connections[index]
+}
+
+// sessions has a session for each pair of connection index and caller that has used a lock.
+var sessions = map[[2]int]*concurrency.Session{}
+
+// steps returns a function for each caller that performs one operation.
+func steps(ctx context.Context, round roundRequest) []func() {
+	workload := round.Workload
+	value := strings.Repeat("x", workload.SizeBytes)
+	_, err := connection(0).Put(ctx, "bench", value)
 	must(err)
-	steps := make([]func(), work.Clients)
+	steps := make([]func(), workload.Clients)
 	for caller := range steps {
+		index := caller
+		if workload.Connection == "shared" {
+			index = 0
+		}
+		client := connection(index)
 		name := fmt.Sprintf("bench-%d", caller)
-		switch work.Type {
+		switch workload.Type {
 		case "lock":
-			if caller == len(sessions) {
-				session, err := concurrency.NewSession(client, concurrency.WithTTL(10))
+			session := sessions[[2]int{index, caller}]
+			if session == nil {
+				session, err = concurrency.NewSession(client, concurrency.WithTTL(10))
 				must(err)
-				sessions = append(sessions, session)
+				sessions[[2]int{index, caller}] = session
 			}
-			session := sessions[caller]
-			if work.Shared {
+			if workload.Contended {
 				name = "bench"
 			}
 			steps[caller] = func() {
@@ -71,10 +101,10 @@ func steps(ctx context.Context, client *clientv3.Client, told order) []func() {
 				must(mutex.Lock(ctx))
 				must(mutex.Unlock(ctx))
 			}
-		case "append":
-			steps[caller] = func() { _, err := client.Put(ctx, name, value); must(err) }
-		default:
+		case "read":
 			steps[caller] = func() { _, err := client.Get(ctx, "bench"); must(err) }
+		default:
+			steps[caller] = func() { _, err := client.Put(ctx, name, value); must(err) }
 		}
 	}
 	return steps
@@ -83,10 +113,10 @@ func steps(ctx context.Context, client *clientv3.Client, told order) []func() {
 const (
 	warming = iota
 	measuring
-	over
+	finished
 )
 
-func measure(steps []func(), told order) {
+func measure(steps []func(), round roundRequest) {
 	var state int32 = warming
 	latencies := make([][]float64, len(steps))
 	var all sync.WaitGroup
@@ -94,7 +124,7 @@ func measure(steps []func(), told order) {
 		all.Add(1)
 		go func(caller int, step func()) {
 			defer all.Done()
-			for atomic.LoadInt32(&state) != over {
+			for atomic.LoadInt32(&state) != finished {
 				started := time.Now()
 				step()
 				if atomic.LoadInt32(&state) == measuring {
@@ -103,47 +133,47 @@ func measure(steps []func(), told order) {
 			}
 		}(caller, step)
 	}
-	time.Sleep(time.Duration(told.WarmUpSeconds * float64(time.Second)))
-	cpuBefore, began := cpuSeconds(), time.Now()
+	time.Sleep(time.Duration(round.WarmUpSeconds * float64(time.Second)))
+	cpuBefore, startedAt := cpuSeconds(), time.Now()
 	atomic.StoreInt32(&state, measuring)
 	fmt.Println("begin")
-	time.Sleep(time.Duration(told.Seconds * float64(time.Second)))
-	atomic.StoreInt32(&state, over)
+	time.Sleep(time.Duration(round.Seconds * float64(time.Second)))
+	atomic.StoreInt32(&state, finished)
 	fmt.Println("end")
-	passed, cpu := time.Since(began).Seconds(), cpuSeconds()-cpuBefore
+	elapsed, cpu := time.Since(startedAt).Seconds(), cpuSeconds()-cpuBefore
 	all.Wait()
 	var sorted []float64
 	for _, each := range latencies {
 		sorted = append(sorted, each...)
 	}
 	sort.Float64s(sorted)
-	quantile := func(part float64) float64 {
+	quantile := func(fraction float64) float64 {
 		if len(sorted) == 0 {
 			return 0
 		}
-		return sorted[int(float64(len(sorted)-1)*part)]
+		return sorted[int(float64(len(sorted)-1)*fraction)]
 	}
 	out, err := json.Marshal(map[string]float64{
-		"operations": float64(len(sorted)), "perSecond": float64(len(sorted)) / passed,
+		"operations": float64(len(sorted)), "perSecond": float64(len(sorted)) / elapsed,
 		"p50Ms": quantile(0.5), "p99Ms": quantile(0.99), "cpuSeconds": cpu,
 	})
 	must(err)
 	fmt.Println(string(out))
 }
 
-// watch begins a write every 10 ms without waiting for earlier ones, and prints each write that is acknowledged.
+// watch starts a write every 10 ms without waiting for earlier ones, and prints each write that is acknowledged.
 func watch(ctx context.Context, client *clientv3.Client) {
 	milliseconds := func(at time.Time) float64 { return float64(at.UnixNano()) / 1e6 }
 	for range time.Tick(10 * time.Millisecond) {
-		go func(begun time.Time) {
+		go func(startedAt time.Time) {
 			if _, err := client.Put(ctx, "watch", "x"); err == nil {
-				fmt.Printf("%.2f %.2f\n", milliseconds(begun), milliseconds(time.Now()))
+				fmt.Printf("%.2f %.2f\n", milliseconds(startedAt), milliseconds(time.Now()))
 			}
 		}(time.Now())
 	}
 }
 
-// hold opens sessions up to the total that each input line requests, and keeps them alive.
+// hold opens sessions until it has the number that a line of input names, and keeps them alive.
 func hold(client *clientv3.Client) {
 	held := 0
 	lines := bufio.NewScanner(os.Stdin)
@@ -152,15 +182,15 @@ func hold(client *clientv3.Client) {
 		_, err := fmt.Sscanf(lines.Text(), "sessions %d", &wanted)
 		must(err)
 		var all sync.WaitGroup
-		places := make(chan bool, 64)
+		semaphore := make(chan bool, 64)
 		for ; held < wanted; held++ {
 			all.Add(1)
-			places <- true
+			semaphore <- true
 			go func() {
 				defer all.Done()
 				_, err := concurrency.NewSession(client, concurrency.WithTTL(60))
 				must(err)
-				<-places
+				<-semaphore
 			}()
 		}
 		all.Wait()
@@ -169,10 +199,8 @@ func hold(client *clientv3.Client) {
 }
 
 func main() {
-	var target struct{ Servers []string }
 	must(json.Unmarshal([]byte(os.Args[len(os.Args)-1]), &target))
-	client, err := clientv3.New(clientv3.Config{Endpoints: target.Servers, DialTimeout: 10 * time.Second})
-	must(err)
+	client := connection(0)
 	ctx := context.Background()
 	switch os.Args[1] {
 	case "watch":
@@ -180,11 +208,11 @@ func main() {
 	case "hold":
 		hold(client)
 	default:
-		orders := json.NewDecoder(os.Stdin)
-		for orders.More() {
-			var told order
-			must(orders.Decode(&told))
-			measure(steps(ctx, client, told), told)
+		requests := json.NewDecoder(os.Stdin)
+		for requests.More() {
+			var round roundRequest
+			must(requests.Decode(&round))
+			measure(steps(ctx, round), round)
 		}
 		for _, session := range sessions {
 			must(session.Close())

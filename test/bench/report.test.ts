@@ -1,157 +1,115 @@
-// The report reflects exactly the results of a run.
+// The benchmark page and the README report what a run measured, with units and spread, and name what it did not.
 
-import { posix } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
-import { describeKnee } from '../../bench/explain.ts';
-import { evaluateGoals } from '../../bench/goals.ts';
 import { cpuBreakdown } from '../../bench/profile.ts';
-import { goalsText } from '../../bench/report.ts';
-import { type Curve, type Metric, type Results, type Row, spread, summarize } from '../../bench/results.ts';
-import { REPORT, reportFiles } from '../../bench/write.ts';
+import {
+  PAGE_FILE,
+  README_FILE,
+  RESULTS_FILE,
+  updatePage,
+  updateReadme,
+  writeReport,
+} from '../../bench/report.ts';
+import { type Results, type Row, type Sample, spread } from '../../bench/results.ts';
+import { comparisonTable } from '../../bench/table.ts';
+import { temporaryFolder } from '../support/processes.ts';
 
-const row = (id: string, title: string, systems: Record<string, Partial<Record<Metric, number>>[]>): Row => ({
-  id,
-  title,
-  systems: Object.entries(systems).map(([system, rounds]) => summarize(system, rounds)),
-});
+function row(id: string, systems: Record<string, Sample[]>, rest: Partial<Row> = {}): Row {
+  const series = Object.entries(systems).map(([system, samples]) => ({ system, samples }));
+  return { id, title: id, series, isInterleaved: true, failures: [], ...rest };
+}
 
-const curve = (
-  id: string,
-  unit: string,
-  rates: readonly (readonly [x: number, rate: number, cpu: number])[],
-): Curve => ({
-  id,
-  unit,
-  title: 'append',
-  points: rates.map(([x, perSecond, serverMicroseconds]) => ({
-    x,
-    systems: [summarize('bramble', [{ perSecond, serverMicroseconds }])],
-  })),
-});
+const rates = (...values: number[]): Sample[] => values.map((perSecond) => ({ perSecond }));
 
-const results: Results = {
-  machine: {
-    processor: 'A <fast> one',
-    cores: 2,
-    memoryGibibytes: 4,
-    kernel: 'Linux 6',
-    disk: 'ext4 on /dev/x',
-  },
-  versions: { bramble: 'abcdef0', etcd: '3.4.23' },
-  began: '2026-01-02T03:04:05.000Z',
-  loadBefore: 0.1,
-  seconds: 4,
+const RESULTS: Results = {
+  machine: { processor: 'Test CPU', cores: 2, memoryGibibytes: 4, kernel: 'Linux 6', fileSystem: 'ext4' },
+  versions: { bramble: 'abcdef0', node: '24.0.0', etcd: '3.7.4' },
+  startedAt: '2026-01-01T00:00:00.000Z',
+  loadAverage: 0.1,
+  seconds: 2,
   rounds: 3,
-  tookSeconds: 700,
-  notes: ['loss: left out'],
+  ciphers: ['libsodium'],
+  elapsedSeconds: 600,
   rows: [
-    row('lock-64', 'locks', {
-      bramble: [7_000, 8_000, 9_000].map((perSecond) => ({ perSecond, p99Ms: 10 })),
-      'etcd (Go)': [{ perSecond: 1_000, p99Ms: 60 }],
+    row('read-64', {
+      bramble: rates(3_000, 4_000, 2_000),
+      etcd: rates(1_000, 1_000, 2_000),
+      'etcd with TLS': rates(500, 1_000, 500),
     }),
-    row('append-64', 'appends', {
-      bramble: [
-        {
-          perSecond: 4_000,
-          leaderMicroseconds: 200,
-          followerMicroseconds: 90,
-          clientMicroseconds: 70,
-          serverMicroseconds: 380,
-        },
-      ],
-      'etcd (Go)': [{ perSecond: 8_000 }],
+    row(
+      'gateway-get',
+      { bramble: rates(500, 400, 700), etcd: [] },
+      { failures: ['etcd: the load generator exited\nstack'] },
+    ),
+    row(
+      'failover',
+      { bramble: [{ outageMs: 200 }, { outageMs: 300 }], etcd: [{ outageMs: 1_500 }, { outageMs: 500 }] },
+      { isInterleaved: false },
+    ),
+    row('memory-fresh', {
+      bramble: [{ privateMebibytes: 30, residentMebibytes: 60 }],
+      etcd: [{ privateMebibytes: 10, residentMebibytes: 120 }],
     }),
-    row('lock-1-slow', 'one client, slow syncs', {
-      bramble: [{ perSecond: 20 }],
-      'etcd (Go)': [{ perSecond: 10 }],
-    }),
-    { ...row('failover', 'failover', {}), failure: 'no leader' },
-  ],
-  curves: [
-    curve('grow-locks', 'locks', [
-      [1, 4_000, 300],
-      [100_000, 3_900, 310],
-    ]),
-  ],
-  profiles: [
-    {
-      id: 'append-64',
-      role: 'leader',
-      parts: [
-        { name: 'garbage collection', part: 0.4 },
-        { name: 'raft', part: 0.2 },
-      ],
-    },
   ],
 };
 
-test('goalsText: if a run measured nothing to compare with, it reports that no goal can be evaluated', (t) => {
-  t.regex(goalsText(results), /^\d+ of \d+ goals met, in 700 s$/m);
-  t.regex(goalsText({ ...results, rows: [] }), /^no goal can be evaluated, /);
+test('comparisonTable: shows units, medians, the spread, and both kinds of memory', (t) => {
+  t.deepEqual(comparisonTable(RESULTS).split('\n').slice(2), [
+    '| read-64 | reads/s | 3,000 | 1,000 | 3 (1–4) | 500 | 6 (4–6) |',
+    '| gateway-get | reads/s | 500 (400–700) | – | – | – | – |',
+    '| failover | ms | 250 (200–300) | 1,000 (500–1,500) | 0.25 | – | – |',
+    '| memory-fresh: private | MiB | 30 | 10 | 3 | – | – |',
+    '| memory-fresh: resident | MiB | 60 | 120 | 0.5 | – | – |',
+  ]);
 });
 
-test('reportFiles: the report lists goals with their ratios, explains each unmet goal, and names what failed', (t) => {
-  const files = reportFiles(results);
-  const page = files.get(REPORT) ?? '';
-  t.true(page.includes('| 8,000 | 1,000 | 8× | ≥ 8 | met |'), page);
-  t.true(page.includes('| 4,000 | 8,000 | 0.5× | ≥ 5 | **not met** |'));
-  t.true(
-    page.includes(
-      '200 µs at the leader, 90 µs at each follower, 70 µs at the client; 1.8 of 2 cores are busy',
-    ),
-  );
-  t.true(page.includes('garbage collection 40 %, raft 20 %. Next: allocate fewer objects per request'));
-  t.true(page.includes('8,000 (7,000–9,000)'));
-  t.true(
-    page.includes(
-      'at most 5,000 appends per second on single-core servers, and multiple groups 7,895, 1.6 times as many',
-    ),
-  );
-  for (const said of ['A <fast> one', 'etcd 3.4.23', '- loss: left out', '- failover: no leader'])
-    t.true(page.includes(said), said);
-  for (const [, plot] of page.matchAll(/\]\((.*\.svg)\)/g))
-    t.true(files.has(posix.join(posix.dirname(REPORT), plot ?? '')), `${plot} is written`);
-  t.false(/NaN|undefined|Infinity/.test([...files.values()].join('')));
+test('updatePage: replaces only the comparison, and names the cipher and every failure', (t) => {
+  const page = updatePage('# Title\n\n## Comparison with etcd\n\nObsolete.\n\n## Limits\n\nKept.\n', RESULTS);
+  t.true(page.startsWith('# Title\n\n## Comparison') && page.endsWith('exited\n\n## Limits\n\nKept.\n'));
+  t.notRegex(page, /Obsolete|stack/);
+  t.regex(page, /using libsodium/);
+  t.regex(page, /^- gateway-get: etcd: the load generator exited$/m);
+  t.is(updatePage(page, RESULTS), page);
+  t.throws(() => updatePage('# Title\n', RESULTS), { message: /no heading/ });
 });
 
-test('reportFiles: workloads with slow syncs have a goal, and a table that says how the disk was slowed', (t) => {
-  const page = reportFiles(results).get(REPORT) ?? '';
-  t.true(page.includes('| 20 | 10 | 2× | ≥ 2.5 | **not met** |'), page);
-  const [, slow = ''] = page.split('## On a slow disk');
-  t.regex(slow, /by 15 ms, for both systems alike/);
-  t.regex(slow, /\*\*one client, slow syncs\*\*<br>bramble \| 20 \|/);
-  const without = { ...results, rows: results.rows.filter(({ id }) => id !== 'lock-1-slow') };
-  t.false(reportFiles(without).get(REPORT)?.includes('slow disk'));
-});
-
-test('verdicts: a goal without measurements is skipped, and a limit is met when it is just reached', (t) => {
-  t.is(evaluateGoals(results).length, 4);
-  const idle = row('idle', 'idle', { bramble: [{ bytesPerMinute: 0 }] });
-  t.deepEqual(
-    evaluateGoals({ ...results, rows: [idle] }).map(({ isMet }) => isMet),
-    [true],
-  );
-  const busy = row('idle', 'idle', { bramble: [{ bytesPerMinute: 1 }] });
-  t.deepEqual(
-    evaluateGoals({ ...results, rows: [busy] }).map(({ isMet }) => isMet),
-    [false],
-  );
-});
-
-test('describeKnee: names the point where a rate falls, and whether CPU or waiting is the cause', (t) => {
-  const of = (...points: [number, number, number][]): string =>
-    describeKnee(curve('grow-log', 'bytes', points), 2);
-  t.regex(of([1, 100, 10], [10, 95, 10], [100, 90, 10]), /^The curve has no knee/);
-  t.regex(of([1, 100, 10], [10, 95, 10], [100, 50, 10]), /^The knee is at 100 bytes.* it waits/);
+test('updateReadme: replaces one paragraph, but only if the results have all its figures', (t) => {
+  const readme = readFileSync(README_FILE, 'utf8');
+  t.is(updateReadme(readme, RESULTS), null);
+  const rows = [
+    ...RESULTS.rows,
+    row('lock-64', { bramble: rates(450), etcd: rates(100) }),
+    row('append-64', { bramble: rates(50), etcd: rates(100) }),
+  ];
+  const lines = (updateReadme(readme, { ...RESULTS, rows }) as string).split('\n');
+  const changed = lines.filter((line, index) => line !== readme.split('\n')[index]);
+  t.is(changed.length, 1);
   t.regex(
-    of([1, 100, 10], [10, 50, 20], [100, 45, 20]),
-    /^The knee is at 10 bytes.* costs more CPU there, 10 to 20 µs/,
+    changed.join(),
+    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .* needs 3 times/,
   );
 });
 
-test('spread: the median of an even number of rounds lies between the two middle values', (t) => {
-  t.deepEqual(spread([4, 1, 3, 2]), { median: 2.5, least: 1, most: 4 });
-  t.deepEqual(spread([7]), { median: 7, least: 7, most: 7 });
+test('the benchmark page matches the stored results, unless they come from an earlier method', (t) => {
+  const page = readFileSync(PAGE_FILE, 'utf8');
+  const stored = JSON.parse(readFileSync(RESULTS_FILE, 'utf8'));
+  if ('ciphers' in stored) t.is(updatePage(page, stored), page);
+  else t.notRegex(page, /generated by/);
+});
+
+test('writeReport: prints the results of an earlier release', (t) => {
+  const file = join(temporaryFolder(t), 'results.json');
+  const systems = [{ system: 'etcd (Go)', figures: { perSecond: { median: 200, min: 100, max: 300 } } }];
+  writeFileSync(file, JSON.stringify({ rows: [{ id: 'lock-1', title: 'one client', systems }] }));
+  t.regex(writeReport(file), /^one client\n {2}etcd \(Go\): perSecond 200 \(100–300\)\n\n.*not changed/);
+});
+
+test('spread: the median of an even number of values lies between the two middle ones', (t) => {
+  t.deepEqual(spread([4, 1, 3, 2]), { median: 2.5, min: 1, max: 4 });
+  t.deepEqual(spread([7]), { median: 7, min: 7, max: 7 });
+  t.is(spread([]), null);
 });
 
 test('cpuBreakdown: native functions count for their caller; idle time and samples outside the interval do not count', (t) => {

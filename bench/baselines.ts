@@ -5,23 +5,18 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { EchoOptions } from './echo.ts';
-import { readUsage, start, stdoutLines, stop, withTimeout } from './processes.ts';
-import type { Metric } from './results.ts';
+import { nextLine, readUsage, start, stdoutLines, stop, withTimeout } from './processes.ts';
+import type { Sample } from './results.ts';
 
-type Round = Partial<Record<Metric, number>>;
 const ECHO_SCRIPT = fileURLToPath(new URL('./echo.ts', import.meta.url));
 
-export async function measureEcho(options: Omit<EchoOptions, 'port'>): Promise<Round> {
-  const server = start(process.execPath, [ECHO_SCRIPT, 'server', JSON.stringify(options)]);
-  const [port] = await withTimeout(
-    10,
-    'the echo',
-    stdoutLines(server)
-      [Symbol.asyncIterator]()
-      .next()
-      .then((line) => [Number(line.value)]),
-  );
-  const client = start(process.execPath, [ECHO_SCRIPT, 'client', JSON.stringify({ ...options, port })]);
+export async function measureEcho(options: Omit<EchoOptions, 'port'>): Promise<Sample> {
+  const server = start({ command: process.execPath, args: [ECHO_SCRIPT, 'server', JSON.stringify(options)] });
+  const port = Number(await nextLine(server, 'the echo server'));
+  const client = start({
+    command: process.execPath,
+    args: [ECHO_SCRIPT, 'client', JSON.stringify({ ...options, port })],
+  });
   try {
     const serverCpuSeconds: number[] = [];
     const result = (async () => {
@@ -43,7 +38,7 @@ export async function measureEcho(options: Omit<EchoOptions, 'port'>): Promise<R
 export function measureSyncedWrites(
   folder: string,
   { size, seconds }: { size: number; seconds: number },
-): Round {
+): Sample {
   const path = join(folder, 'syncs');
   const file = openSync(path, 'w');
   const data = new Uint8Array(size).fill(120);
@@ -64,7 +59,7 @@ export function measureSyncedWrites(
 }
 
 /** Simulates the disk load of three servers: three writers each write every byte twice, with an fsync per megabyte. */
-export async function measureThreeWriters(folder: string, seconds: number): Promise<Round> {
+export async function measureThreeWriters(folder: string, seconds: number): Promise<Sample> {
   const data = new Uint8Array(1_000_000).fill(120);
   const startedAt = performance.now();
   const isOver = (): boolean => performance.now() - startedAt > seconds * 1_000;

@@ -1,0 +1,156 @@
+// Measurements other than throughput: failover time, idle cost, memory and start-up time.
+
+import { type ChildProcess, execFileSync } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Cluster, listeningAddress } from './cluster.ts';
+import {
+  nextLine,
+  type Program,
+  readUsage,
+  start,
+  stderrTail,
+  stdoutLines,
+  stop,
+  threadNanoseconds,
+  withTimeout,
+} from './processes.ts';
+import { median, type Sample } from './results.ts';
+
+/** Measures the time from SIGKILL of the leader to the first acknowledged write that started after it. */
+export async function measureFailover(cluster: Cluster, kills: number): Promise<Sample[]> {
+  const writer = cluster.startClient('watch');
+  const samples: Sample[] = [];
+  let waiting: { readonly since: number; resolve(outageMs: number): void } | null = null;
+  stdoutLines(writer).on('line', (line) => {
+    const [startedAt = 0, acknowledgedAt = 0] = line.split(' ').map(Number);
+    if (waiting !== null && startedAt >= waiting.since) waiting.resolve(acknowledgedAt - waiting.since);
+  });
+  const nextWrite = (): Promise<number> => {
+    const write = new Promise<number>((resolve) => {
+      waiting = { since: Date.now(), resolve };
+    });
+    return withTimeout(30, 'the next write', write);
+  };
+  try {
+    // The writer's own startup must not count as an outage.
+    await nextWrite();
+    for (let kill = 0; kill < kills; kill++) {
+      const leader = await cluster.leader();
+      // Let the previously killed member catch up, so that it can win the next election.
+      await sleep(1_000);
+      cluster.members[leader]?.kill('SIGKILL');
+      samples.push({ outageMs: await nextWrite() });
+      await cluster.restart(leader);
+    }
+    await cluster.leader();
+    return samples;
+  } finally {
+    await stop(writer, 'SIGTERM');
+  }
+}
+
+/** Measures the CPU use and disk writes of a cluster without clients. */
+export async function measureIdle(cluster: Cluster, seconds: number): Promise<Sample> {
+  const leader = await cluster.leader();
+  const read = () =>
+    cluster.members.map((member) => ({
+      cpu: threadNanoseconds(member),
+      bytes: readUsage(member).writtenBytes,
+    }));
+  // The search for the leader is itself a client.
+  await sleep(seconds * 100);
+  const [before, startedAt] = [read(), performance.now()];
+  await sleep(seconds * 1_000);
+  const [after, elapsedMs] = [read(), performance.now() - startedAt];
+  const perMs = (field: 'cpu' | 'bytes'): number[] =>
+    after.map((end, index) => (end[field] - (before[index]?.[field] ?? 0)) / elapsedMs);
+  const percents = perMs('cpu').map((nanoseconds) => nanoseconds / 10_000);
+  return {
+    leaderPercent: percents[leader] as number,
+    followerPercent: median(percents.filter((_, index) => index !== leader)),
+    bytesPerMinute: 60_000 * Math.max(...perMs('bytes')),
+  };
+}
+
+/** The total memory of these processes. */
+function memoryOf(...processes: ChildProcess[]): Sample {
+  const usages = processes.map(readUsage);
+  const total = (field: 'privateBytes' | 'residentBytes'): number =>
+    usages.reduce((sum, each) => sum + each[field], 0) / 1_048_576;
+  return { privateMebibytes: total('privateBytes'), residentMebibytes: total('residentBytes') };
+}
+
+/** Returns one sample for each server. */
+export async function measureMemory(cluster: Cluster): Promise<Sample[]> {
+  return cluster.members.map((member) => memoryOf(member));
+}
+
+/** Measures bramble's leader together with an agent and a gateway, after one scrape and `seconds` without requests. */
+export async function measureNodeMemory(
+  cluster: Cluster,
+  agentFolder: string,
+  seconds: number,
+): Promise<Sample> {
+  const leader = await cluster.leader();
+  const gateway = await cluster.gatewayAddress();
+  const server = ['--node', `n${leader + 1}`, '--server', cluster.target.servers[leader] as string];
+  const agent = start(
+    cluster.command(
+      'agent',
+      ...server,
+      '--listen',
+      '127.0.0.1:0',
+      '--data',
+      agentFolder,
+      '--gateway',
+      `http://${gateway}`,
+    ),
+  );
+  try {
+    await (await fetch(`http://${await listeningAddress(agent)}/metrics`)).text();
+    await sleep(seconds * 1_000);
+    return memoryOf(cluster.members[leader] as ChildProcess, agent, cluster.gatewayProcess as ChildProcess);
+  } finally {
+    await stop(agent, 'SIGTERM');
+    await cluster.disconnectClients();
+  }
+}
+
+/** Runs a bramble command and `node -e 0` in turns, and compares their median durations. */
+export function measureStartup(
+  cluster: Cluster,
+  [name, ...args]: readonly [string, ...string[]],
+  runs: number,
+): Sample {
+  const durationMs = ({ command, args }: Program): number => {
+    const startedAt = performance.now();
+    execFileSync(command, args, { stdio: ['ignore', 'ignore', 'pipe'], timeout: 30_000 });
+    return performance.now() - startedAt;
+  };
+  const program = cluster.command(name, '--servers', cluster.target.servers.join(), ...args);
+  const pairs = Array.from({ length: runs }, () => ({
+    bramble: durationMs(program),
+    node: durationMs({ command: process.execPath, args: ['-e', '0'] }),
+  }));
+  const brambleMs = median(pairs.map(({ bramble }) => bramble));
+  return { durationMs: brambleMs, timesNode: brambleMs / median(pairs.map(({ node }) => node)) };
+}
+
+/** Runs `measure` while another process holds state in the cluster. hold.ts lists the commands. */
+export async function whileHolding<T>(
+  cluster: Cluster,
+  command: string,
+  measure: () => Promise<T>,
+): Promise<T> {
+  const holder = cluster.startClient('hold');
+  try {
+    holder.stdin?.write(`${command}\n`);
+    await nextLine(holder, `the holder of ${command}`, 90);
+    await sleep(2_000);
+    const result = await measure();
+    if (holder.exitCode !== null) throw new Error(`the holder process exited: ${stderrTail(holder)}`);
+    return result;
+  } finally {
+    await stop(holder);
+  }
+}

@@ -1,0 +1,97 @@
+// Formats a run's results as one Markdown table.
+
+import { formatNumber, formatSpread } from './format.ts';
+import {
+  type Metric,
+  median,
+  metricValues,
+  type Results,
+  type Row,
+  type SystemName,
+  spread,
+} from './results.ts';
+import {
+  GATEWAY_WORKLOADS,
+  HEADLINE_WORKLOADS,
+  LARGE_APPENDS,
+  SHARED_WORKLOADS,
+  SLOW_DISK_WORKLOADS,
+} from './workloads.ts';
+
+const RATE_UNITS = { lock: 'cycles/s', append: 'writes/s', put: 'writes/s', read: 'reads/s' } as const;
+
+/** A line of the table. Its label is the row's title, followed by `suffix`. */
+type Line = readonly [id: string, metric: Metric, unit: string, suffix?: string];
+
+const LINES: readonly Line[] = [
+  ...[...HEADLINE_WORKLOADS, ...SLOW_DISK_WORKLOADS, ...SHARED_WORKLOADS, ...GATEWAY_WORKLOADS].map(
+    ({ id, workload }): Line => [id, 'perSecond', RATE_UNITS[workload.type]],
+  ),
+  [LARGE_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
+  ['grow-locks', 'percentOfBaseline', '% of the rate without them'],
+  ['grow-locks-renewed', 'percentOfBaseline', '% of the rate without them'],
+  ['lock-64', 'p99Ms', 'ms', ': p99 latency'],
+  ['lock-1', 'bytesWritten', 'B/cycle', ': disk writes'],
+  ['append-1', 'bytesWritten', 'B/write', ': disk writes'],
+  ['append-64', 'bytesWritten', 'B/write', ': disk writes'],
+  ['failover', 'outageMs', 'ms'],
+  ['idle', 'leaderPercent', '% of a core', ' leader: CPU'],
+  ['idle', 'followerPercent', '% of a core', ' follower: CPU'],
+  ...['memory-fresh', 'memory-loaded', 'memory-sessions', 'memory-node'].flatMap((id): Line[] => [
+    [id, 'privateMebibytes', 'MiB', ': private'],
+    [id, 'residentMebibytes', 'MiB', ': resident'],
+  ]),
+  ['startup-put', 'timesNode', '× `node -e 0`', ': duration'],
+  ['startup-lock', 'timesNode', '× `node -e 0`', ': duration'],
+];
+
+export function valuesOf(row: Row | undefined, name: SystemName, metric: Metric): number[] {
+  return metricValues(
+    row?.series.find(({ system }) => system === name),
+    metric,
+  );
+}
+
+/** The ratios of the rounds, or none if the samples do not form pairs. */
+function roundRatios(row: Row, ours: readonly number[], theirs: readonly number[]): number[] {
+  if (!row.isInterleaved || ours.length !== theirs.length || theirs.includes(0)) return [];
+  return ours.map((value, round) => value / (theirs[round] as number));
+}
+
+/** Each line shows its spread once: in the ratios if the rounds form pairs, and otherwise in the figures. */
+function cellsOf(row: Row, [, metric, unit, suffix = '']: Line): string[] {
+  const ours = valuesOf(row, 'bramble', metric);
+  const isPaired = roundRatios(row, ours, valuesOf(row, 'etcd', metric)).length > 0;
+  const figure = (values: readonly number[]): string => {
+    const range = spread(values);
+    if (range === null) return '–';
+    return isPaired ? formatNumber(range.median) : formatSpread(range);
+  };
+  const comparisons = (['etcd', 'etcd with TLS'] as const).flatMap((name) => {
+    const theirs = valuesOf(row, name, metric);
+    const ratio = median(ours) / median(theirs);
+    if (!Number.isFinite(ratio)) return [figure(theirs), '–'];
+    const ratios = [ratio, ...roundRatios(row, ours, theirs)];
+    return [
+      figure(theirs),
+      formatSpread({ median: ratio, min: Math.min(...ratios), max: Math.max(...ratios) }),
+    ];
+  });
+  return [`${row.title}${suffix}`, unit, figure(ours), ...comparisons];
+}
+
+export function comparisonTable({ rows }: Results): string {
+  const lines = LINES.flatMap((line) =>
+    rows.filter(({ id }) => id === line[0]).map((row) => cellsOf(row, line)),
+  );
+  const format = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+  const head = format(['measurement', 'unit', 'bramble', 'etcd', 'ratio', 'etcd with TLS', 'ratio']);
+  return [head, '|---|---|--:|--:|--:|--:|--:|', ...lines.map(format)].join('\n');
+}
+
+/** What failed or was skipped in the table's rows. */
+export function tableFailures({ rows }: Results): string[] {
+  return rows
+    .filter(({ id }) => LINES.some(([line]) => line === id))
+    .flatMap(({ title, failures }) => failures.map((error) => `${title}: ${error.split('\n')[0]}`));
+}

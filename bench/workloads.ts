@@ -1,0 +1,99 @@
+// The workloads, and the messages between the harness and its load generators.
+
+export interface Workload {
+  readonly type: 'append' | 'lock' | 'put' | 'read';
+  /** Each client has one request in flight. */
+  readonly clients: number;
+  /** The size of a record or value. */
+  readonly sizeBytes: number;
+  /** If true, all clients contend for one lock. Otherwise each has its own. */
+  readonly contended: boolean;
+  /**
+   * - `separate`: each client has its own connection, as separate processes do.
+   * - `shared`: all clients share one connection, as the callers in one process do.
+   * - `gateway`: each client has its own HTTP connection to the system's gateway.
+   */
+  readonly connection: 'separate' | 'shared' | 'gateway';
+}
+
+export interface NamedWorkload {
+  /** The id of its row in the results. */
+  readonly id: string;
+  readonly title: string;
+  readonly workload: Workload;
+}
+
+export function workload(type: Workload['type'], clients: number, rest: Partial<Workload> = {}): Workload {
+  return { type, clients, sizeBytes: 100, contended: false, connection: 'separate', ...rest };
+}
+
+function named(id: string, title: string, ...args: Parameters<typeof workload>): NamedWorkload {
+  return { id, title, workload: workload(...args) };
+}
+
+const SHARED = { connection: 'shared' } as const;
+const GATEWAY = { connection: 'gateway' } as const;
+
+/** The quick run measures only these. */
+export const HEADLINE_WORKLOADS: readonly NamedWorkload[] = [
+  named('lock-64', 'lock cycles, 64 clients', 'lock', 64),
+  named('lock-shared', 'lock cycles, 16 clients, one lock', 'lock', 16, { contended: true }),
+  named('lock-1', 'lock cycles, 1 client', 'lock', 1),
+  named('append-64', 'append 100 B, 64 clients', 'append', 64),
+  named('append-1', 'append 100 B, 1 client', 'append', 1),
+  named('read-64', 'linearizable read, 64 clients', 'read', 64),
+  named('read-1', 'linearizable read, 1 client', 'read', 1),
+];
+
+export const GATEWAY_WORKLOADS: readonly NamedWorkload[] = [
+  named('gateway-get', 'HTTP gateway: get, 64 clients', 'read', 64, GATEWAY),
+  named('gateway-put', 'HTTP gateway: put, 64 clients', 'put', 64, GATEWAY),
+];
+
+export const SHARED_WORKLOADS: readonly NamedWorkload[] = [
+  named('one-connection-lock', 'shared connection: lock cycles, 64 callers', 'lock', 64, SHARED),
+  named('one-connection-append', 'shared connection: append, 64 callers', 'append', 64, SHARED),
+  named('one-connection-read', 'shared connection: read, 64 callers', 'read', 64, SHARED),
+];
+
+export const LARGE_APPENDS = named('append-64k', 'append 64 KiB, 16 clients', 'append', 16, {
+  sizeBytes: 65_536,
+});
+
+/** The delay added to each sync in SLOW_DISK_WORKLOADS, to simulate a worn or busy SD card. */
+export const SLOW_SYNC_MS = 15;
+
+export const SLOW_DISK_WORKLOADS: readonly NamedWorkload[] = HEADLINE_WORKLOADS.filter(
+  (each) => each.workload.type === 'lock',
+).map((each) => ({ ...each, id: `${each.id}-slow`, title: `${each.title}, ${SLOW_SYNC_MS} ms syncs` }));
+
+/** The last argument of every client process, as JSON. */
+export interface Target {
+  readonly servers: readonly string[];
+  /** bramble's encryption key; null for etcd. */
+  readonly keyFile: string | null;
+  /** Whether etcd uses TLS. */
+  readonly tls: boolean;
+}
+
+/** One line of a load generator's input, as JSON. */
+export interface RoundRequest {
+  readonly workload: Workload;
+  readonly seconds: number;
+  readonly warmUpSeconds: number;
+  /** The gateway's `host:port`, for a gateway workload. */
+  readonly gateway: string | null;
+}
+
+/** A load generator prints `begin` and `end` around the measured interval, and then this as JSON. */
+export interface RoundResult {
+  readonly operations: number;
+  readonly perSecond: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  /** The load generator's own CPU time. */
+  readonly cpuSeconds: number;
+  /** For bramble's library only: the datagrams sent, and the library that encrypted them. */
+  readonly datagrams?: number;
+  readonly cipher?: string;
+}

@@ -1,0 +1,30 @@
+// A smoke test of the benchmark harness: every row of the manual's table yields a figure for bramble.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import test from 'ava';
+import type { Results } from '../../bench/results.ts';
+import { slowSyncsUnavailableReason } from '../../bench/slow-syncs.ts';
+import { comparisonTable } from '../../bench/table.ts';
+import { startProgram, temporaryFolder } from '../support/processes.ts';
+
+const MAIN = fileURLToPath(new URL('../../bench/main.ts', import.meta.url));
+
+// The harness reads /proc, and delays syncs with strace.
+const withStrace = slowSyncsUnavailableReason() === null ? test : test.skip;
+
+withStrace('npm run bench -- --comparison --small: measures every row, and records the cipher', async (t) => {
+  const file = join(temporaryFolder(t), 'results.json');
+  const flags = ['--comparison', '--small', '--seconds', '0.5', '--no-etcd', '--json', file];
+  const { code, stderr } = await startProgram(t, process.execPath, [MAIN, ...flags]).ended;
+  t.is(code, 0, stderr);
+  const results = JSON.parse(readFileSync(file, 'utf8')) as Results;
+  const lines = comparisonTable(results).split('\n').slice(2);
+  t.true(lines.length > 30);
+  t.deepEqual(
+    lines.filter((line) => !/^\d/.test(line.split(' | ')[2] ?? '')),
+    [],
+  );
+  t.true(results.ciphers.includes('libsodium'));
+});
