@@ -1,7 +1,7 @@
 // `bramble bench` without a cluster: its histogram and its flags.
 
 import test from 'ava';
-import { Latencies } from '#core/cli/bench/latencies.ts';
+import { Latencies } from '#core/cli/benchmark/latencies.ts';
 import { BENCH } from '#core/cli/commands/bench.ts';
 import { runCli } from './support.ts';
 

@@ -91,7 +91,7 @@ export function readSettings(input: SettingsInput): Settings {
   for (const flag of command.flags) {
     const variable = variableName(flag);
     const onCommandLine = flags.get(flag.name);
-    const inEnvironment = environment[variable];
+    const inEnvironment = flag.isFlagOnly === true ? undefined : environment[variable];
     if (onCommandLine !== undefined) {
       const parsed = parseValue(flag, onCommandLine);
       if ('problem' in parsed) {
@@ -99,14 +99,13 @@ export function readSettings(input: SettingsInput): Settings {
         throw new CommandError(message, badValueExit(command));
       }
       values.set(flag.name, { value: parsed.value, source: 'flag' });
-    } else if (flag.isFlagOnly === true) continue;
-    else if (inEnvironment !== undefined && inEnvironment !== '') {
+    } else if (inEnvironment !== undefined && inEnvironment !== '') {
       const parsed = parseValue(flag, inEnvironment);
       if ('problem' in parsed) {
         throw badConfiguration(`${variable} ${parsed.problem}, not ${JSON.stringify(inEnvironment)}`);
       }
       values.set(flag.name, { value: parsed.value, source: 'environment' });
-    } else if (file.has(flag.name)) {
+    } else if (flag.isFlagOnly !== true && file.has(flag.name)) {
       values.set(flag.name, { value: file.get(flag.name) as Value, source: 'file' });
     } else if (flag.default !== undefined) {
       const parsed = parseValue(flag, flag.default);
