@@ -132,6 +132,8 @@ export class Cluster {
   }
 }
 
+/** The `host:port` that a daemon announces when it is ready. */
 export async function listeningAddress(daemon: ChildProcess): Promise<string> {
-  return (JSON.parse(await nextLine(daemon, 'the daemon')) as { address: string }).address;
+  const { address } = JSON.parse(await nextLine(daemon, 'the daemon')) as { address: string };
+  return address.replace('http://', '');
 }

@@ -69,6 +69,8 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   const operation = await (gateway === null
     ? libraryOperation(workload, workload.clients)
     : gatewayOperation(workload, gateway));
+  // Handshakes and new sessions must not use up the warm-up.
+  await Promise.all(Array.from({ length: workload.clients }, (_, index) => operation(index)));
   const datagramsSent = (): number => connections.reduce((sum, each) => sum + each.datagrams(), 0);
   const latenciesMs: number[] = [];
   let phase: 'warm-up' | 'measuring' | 'done' = 'warm-up';

@@ -145,7 +145,7 @@ export async function whileHolding<T>(
   const holder = cluster.startClient('hold');
   try {
     holder.stdin?.write(`${command}\n`);
-    await nextLine(holder, `the holder of ${command}`, 90);
+    await nextLine(holder, `the holder of ${command}`, 120);
     await sleep(2_000);
     const result = await measure();
     if (holder.exitCode !== null) throw new Error(`the holder process exited: ${stderrTail(holder)}`);

@@ -126,6 +126,8 @@ async function heldLocksRow(run: Run, id: string, ttl: { ttlMs: number; label: s
   const title = `lock cycles, 64 clients, ${formatNumber(count)} other locks held with a TTL of ${ttl.label}`;
   await run.compare({ id, title, systems: BRAMBLE }, async (cluster) => {
     const measure = () => repeat(run, () => measureRound(cluster, workload('lock', 64), run.results.seconds));
+    // A baseline that V8 is still optimizing would flatter the rounds that follow it.
+    await measureRound(cluster, workload('lock', 64), 3 * run.results.seconds);
     const baseline = median((await measure()).map(({ perSecond = 0 }) => perSecond));
     const samples = await whileHolding(cluster, `locks ${count} ${ttl.ttlMs}`, measure);
     return samples.map((sample) => ({
