@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { formatNumber, formatSpread } from './format.ts';
-import { type Metric, median, type Results, type Spread, type SystemName } from './results.ts';
+import { type Metric, median, type Results, type SystemName } from './results.ts';
 import { comparisonTable, tableFailures, valuesOf } from './table.ts';
 
 const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -69,7 +69,7 @@ interface EarlierResults {
     readonly title: string;
     readonly systems: readonly {
       readonly system: string;
-      readonly figures: Readonly<Record<string, Spread>>;
+      readonly figures: Readonly<Record<string, { median: number; least: number; most: number }>>;
     }[];
   }[];
 }
@@ -78,7 +78,10 @@ function formatEarlierResults({ rows }: EarlierResults): string {
   const lines = rows.flatMap(({ title, systems }) => [
     title,
     ...systems.map(({ system, figures }) => {
-      const parts = Object.entries(figures).map(([metric, range]) => `${metric} ${formatSpread(range)}`);
+      const parts = Object.entries(figures).map(
+        ([metric, each]) =>
+          `${metric} ${formatSpread({ median: each.median, min: each.least, max: each.most })}`,
+      );
       return `  ${system}: ${parts.join(', ')}`;
     }),
   ]);

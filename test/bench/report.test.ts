@@ -101,7 +101,7 @@ test('the benchmark page matches the stored results, unless they come from an ea
 
 test('writeReport: prints the results of an earlier release', (t) => {
   const file = join(temporaryFolder(t), 'results.json');
-  const systems = [{ system: 'etcd (Go)', figures: { perSecond: { median: 200, min: 100, max: 300 } } }];
+  const systems = [{ system: 'etcd (Go)', figures: { perSecond: { median: 200, least: 100, most: 300 } } }];
   writeFileSync(file, JSON.stringify({ rows: [{ id: 'lock-1', title: 'one client', systems }] }));
   t.regex(writeReport(file), /^one client\n {2}etcd \(Go\): perSecond 200 \(100–300\)\n\n.*not changed/);
 });
