@@ -11,7 +11,7 @@ WORKDIR /src
 COPY . .
 RUN npm ci
 ARG TARGETARCH
-RUN node_modules/.bin/node deploy/container/rootfs.ts "$TARGETARCH" /rootfs
+RUN node_modules/.bin/node deploy/container/rootfs.ts "${TARGETARCH:-$(dpkg --print-architecture)}" /rootfs
 
 FROM scratch
 COPY --from=build /rootfs /
