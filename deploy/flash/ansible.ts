@@ -55,7 +55,7 @@ function template(): string {
     '{% set peers = {} %}',
     '{% for peer in groups[bramble_group | default("bramble")] | default([]) if peer != inventory_hostname %}',
     `{% set _ = peers.update({peer: {${peer.join(', ')}} }) %}{% endfor %}`,
-    `{{ {"variables": {${own.join(', ')}}, "peers": peers} | to_json | b64encode }}`,
+    `{{ {"variables": {${own.join(', ')}}, "names": query("varnames", "^bramble_"), "peers": peers} | to_json | b64encode }}`,
   ].join('');
 }
 

@@ -1,13 +1,15 @@
 // Reads one node's settings from the Ansible inventory, which describes the cluster for both the flasher and the
 // playbooks. Every error names the variable and its expected form.
 
-import { statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { isIP, isIPv4 } from 'node:net';
 import { homedir } from 'node:os';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
+import { parse } from 'yaml';
 import { PLAYBOOKS, readHostWithAnsible } from './ansible.ts';
 import { type KeyFolders, readAuthorizedKeys } from './authorized-keys.ts';
 import { checkAddress, isHostName, readAddress, readSshHost, type StaticAddress } from './network.ts';
+import { GROUPS } from './seed.ts';
 import { readTextFile } from './text-file.ts';
 import { type Host, readString, readValidList, type Variables, type Warn } from './variables.ts';
 import { readWifi, type Wifi } from './wifi.ts';
@@ -30,6 +32,26 @@ export interface NodeSettings {
   readonly wifi?: Wifi;
 }
 
+/** Other users and groups of Debian. The first boot cannot create a login user with such a name. */
+const SYSTEM_NAMES = [
+  ...[
+    'daemon',
+    'bin',
+    'sys',
+    'sync',
+    'man',
+    'lp',
+    'mail',
+    'news',
+    'proxy',
+    'www-data',
+    'backup',
+    'list',
+    'irc',
+  ],
+  ...['nobody', 'sshd', 'operator', 'staff', 'src', 'disk', 'tty', 'shadow', 'voice'],
+];
+
 const ignoreWarning: Warn = () => {};
 
 /**
@@ -42,10 +64,25 @@ export function readNodeAt(path: string, name: string, home = homedir(), warn = 
     if (statSync(path).isDirectory()) throw new Error(`the inventory is a folder: ${INSTALL_ANSIBLE}`);
     host = readWithoutAnsible(readTextFile(path), name, [dirname(path), PLAYBOOKS], warn);
   }
+  checkNames(host, warn);
   const node = toSettings(name, host.variables, { home, bases: ['.', dirname(path)] }, warn);
   if (node.address !== null) checkAddress(node.address, node.timeServers, warn);
   checkUnique(name, node, host, warn);
   return node;
+}
+
+/** Only warns, because the owner may use such a name for a variable of their own. */
+function checkNames({ names }: Host, warn: Warn): void {
+  const known = ['base', 'bramble'].flatMap((role) => {
+    const source = readFileSync(join(PLAYBOOKS, 'roles', role, 'meta/argument_specs.yml'), 'utf8');
+    const entries: { options: object }[] = Object.values(parse(source).argument_specs);
+    return entries.flatMap(({ options }) => Object.keys(options));
+  });
+  for (const name of names.filter((name) => !known.includes(name))) {
+    warn(
+      `bramble ignores the unknown variable ${name}; check its spelling against ansible/inventory.example`,
+    );
+  }
 }
 
 /** Parses a host's settings from the source of a YAML inventory, without Ansible and without the cross-checks. */
@@ -85,6 +122,11 @@ function readUser(variables: Variables): string | null {
   for (const name of ['ansible_ssh_user', 'ansible_user']) {
     const user = readString(variables, name);
     if (user === null) continue;
+    if (GROUPS.includes(user) || SYSTEM_NAMES.includes(user)) {
+      throw new Error(
+        `ansible_user is ${user}, the name of a system user or group; choose another, such as pi`,
+      );
+    }
     if (/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) return user;
     throw new Error(`ansible_user has ${JSON.stringify(user)}; it must be a user name of a-z, 0-9, _ and -`);
   }

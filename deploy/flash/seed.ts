@@ -18,7 +18,7 @@ const SSH: Files = { ssh: '' };
 const TIME_FILE = '/etc/systemd/timesyncd.conf.d/bramble.conf';
 
 /** The groups of the default user of Raspberry Pi OS. vcgencmd needs video; the pins need gpio, i2c and spi. */
-const GROUPS = [
+export const GROUPS = [
   ...['adm', 'sudo', 'users', 'dialout', 'cdrom', 'audio', 'video', 'plugdev', 'games', 'input', 'render'],
   ...['netdev', 'gpio', 'i2c', 'spi'],
 ];

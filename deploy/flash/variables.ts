@@ -9,6 +9,8 @@ export type Warn = (message: string) => void;
 /** What an inventory reader returns for one host. */
 export interface Host {
   readonly variables: Variables;
+  /** The names of all its variables that start with `bramble_`. */
+  readonly names: readonly string[];
   /** The `IDENTITY_VARIABLES` of the cluster's other nodes, by inventory name. */
   readonly peers: Readonly<Record<string, Variables>>;
 }

@@ -47,6 +47,7 @@ export function readHostFromYaml(source: string, name: string, folders: readonly
   );
   return {
     variables: Object.fromEntries(VARIABLES.map((key) => [key, evaluate(key, merged[key])])),
+    names: Object.keys(merged).filter((key) => key.startsWith('bramble_')),
     peers: Object.fromEntries(peers.map((peer) => [peer, mergeVariables(inventory, peer, folders)])),
   };
 }

@@ -68,10 +68,17 @@ for (const [title, files] of Object.entries(INVENTORIES)) {
       Object.entries(variables).filter(
         ([name, value]) => name.startsWith('bramble_') && (value ?? null) !== null,
       );
-    const expected = comparable(readHostWithAnsible(path, 'pi1', () => {})?.variables);
-    const { variables } = readHostFromYaml(files['hosts.yml'] as string, 'pi1', [dirname(path)], () => {});
+    const host = readHostWithAnsible(path, 'pi1', () => {});
+    const expected = comparable(host?.variables);
+    const { variables, names } = readHostFromYaml(
+      files['hosts.yml'] as string,
+      'pi1',
+      [dirname(path)],
+      () => {},
+    );
     t.true(expected.length >= 5);
     t.deepEqual(comparable(variables), expected);
+    t.deepEqual(names.toSorted(), host?.names.toSorted());
   });
 }
 
@@ -86,9 +93,12 @@ test('readNodeAt: names the cause of each mistake in an inventory', (t) => {
   t.regex(failure(cluster('pi1: { ansible_host: "{{ typo }}" }')), /'typo' is undefined/);
   t.regex(failure(cluster('pi1: , pi2: '), 'bramble'), /no host bramble; it has pi1, pi2$/);
   const warnings: string[] = [];
-  const duplicates = cluster('pi1: { ansible_host: 10.0.0.7 }, 10.0.0.7: , pi1.local: ');
+  const duplicates = cluster(
+    'pi1: { ansible_host: 10.0.0.7, bramble_wifi_ssid: Home, bramble_port: 7701 }, 10.0.0.7: , pi1.local: ',
+  );
   readNodeAt(writeInventory(t, { 'hosts.yml': duplicates }), 'pi1', '', (line) => warnings.push(line));
   t.regex(warnings.join('\n'), /10\.0\.0\.7 also has the address .*\npi1\.local also has the name pi1/);
+  t.deepEqual(warnings.join('\n').match(/(?<=unknown variable )\w+/g), ['bramble_wifi_ssid']);
 });
 
 test('cloudInitFiles: PyYAML reads every name back as the same string', (t) => {

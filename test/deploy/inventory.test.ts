@@ -164,6 +164,8 @@ test('readNode: an error names the variable and its expected form', (t) => {
     /neither a public key nor a file .*; ssh-keygen makes one/,
   );
   fails(INVENTORY.replace('user: pi', 'user: "pi; reboot"'), /ansible_user has "pi; reboot"/);
+  for (const user of ['video', 'operator', 'backup'])
+    fails(INVENTORY.replace('user: pi', `user: ${user}`), /the name of a system user or group/);
   fails(INVENTORY.replace('user: pi', 'user: "{{ me }}"'), /only Ansible evaluates/);
   fails(INVENTORY.replace('gateway: 192.168.1.1', 'gateway: router'), /an IPv4 address/);
 });
