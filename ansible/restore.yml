@@ -4,6 +4,18 @@
 #   ansible-playbook restore.yml -e restore_from=FILE                          a file on this machine
 #   ansible-playbook restore.yml -e restore_from=FILE -e restore_from_node=pi2   a file on a node
 
+# site.yml checks this too, but by then all servers except one are stopped.
+- name: Check the monitoring before anything changes
+  hosts: bramble:monitoring
+  become: true
+  any_errors_fatal: true
+  gather_facts: false
+  tasks:
+    - name: Check the monitoring
+      ansible.builtin.include_role:
+        name: monitoring
+        tasks_from: preflight
+
 - name: Check all nodes before anything changes
   hosts: bramble
   become: true

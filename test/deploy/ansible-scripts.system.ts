@@ -1,7 +1,9 @@
 // Tests the Python scripts of the roles, and the contents of the built collection.
 
 import { execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import test from 'ava';
@@ -167,6 +169,43 @@ test('backup.py keeps older backups when a new one cannot be restored, and never
   t.not(newest, old);
   t.deepEqual(rest, kept);
   t.regex(metrics(), /\{location="local"\} \d{10}$/m);
+});
+
+test('backup.py creates the remote folder with its parents', (t) => {
+  const root = temporaryFolder(t);
+  put(root, 'bin/bramble', '#!/bin/sh\n[ $1 != backup ] || echo data >"$2"\n');
+  // The real client, connected directly to a server process.
+  put(
+    root,
+    'bin/sftp',
+    `#!/bin/sh\ncd ${root}/nas && exec /usr/bin/sftp -b - -D /usr/lib/openssh/sftp-server\n`,
+  );
+  mkdirSync(join(root, 'nas'));
+  const config = {
+    prefix: 'c-n1',
+    servers: 's',
+    key_file: 'k',
+    data: root,
+    folder: root,
+    keep: 2,
+    state: root,
+  };
+  const remote = { copy_to: 'me@nas:~/my backups/pis/', copy_port: 22, ssh_key: '', max_age_seconds: 60 };
+  put(root, 'config', JSON.stringify({ ...config, ...remote }));
+  execFileSync('python3', [scriptOf('bramble', 'backup.py'), join(root, 'config')], {
+    env: { PATH: `${root}/bin:${process.env.PATH}` },
+  });
+  t.regex(readdirSync(join(root, 'nas/my backups/pis')).join(), /^c-n1-\w+\.backup$/);
+});
+
+test('probe.py reports the port of another program, also while the unit is active', async (t) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const listen = [{ unit: 'bramble-gateway', protocol: 'TCP', address: '127.0.0.1', port }];
+  const request = JSON.stringify({ listen, active: ['bramble-gateway'], reach: [] });
+  t.deepEqual(JSON.parse(python(scriptOf('bramble', 'probe.py'), [request])).taken, listen);
 });
 
 test('every default of a role has a description in its argument specs', (t) => {

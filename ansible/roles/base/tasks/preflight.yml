@@ -1,5 +1,5 @@
 ---
-# Checks the operating system. Changes nothing.
+# Checks the operating system and the variables that the roles share. Changes nothing.
 
 - name: Connect to the node
   ansible.builtin.include_tasks: connect.yml
@@ -15,3 +15,7 @@
       {{ inventory_hostname }} runs {{ ansible_facts.distribution }} {{ ansible_facts.distribution_version }}, which is not supported.
       Install Raspberry Pi OS Bookworm, Debian 12, Ubuntu 24.04, or a later release of one of them.
     quiet: true
+
+- name: Check the variables, once for all roles
+  ansible.builtin.include_tasks: variables.yml
+  when: base_variables_checked is not defined

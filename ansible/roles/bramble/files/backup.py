@@ -69,7 +69,10 @@ def check_space(config: Config) -> None:
 def back_up(config: Config) -> Path:
     folder = Path(config.folder)
     if not os.access(folder, os.W_OK):
-        sys.exit(f"Cannot back up: the user bramble cannot write to {folder}. Run: sudo chown bramble: {folder}")
+        remedy = f"Run: sudo chown bramble: {folder}"
+        if not os.access(folder.parent, os.X_OK):
+            remedy = f"It may not enter {folder.parent}, so set bramble_backup_folder to a folder elsewhere."
+        sys.exit(f"Cannot back up: the user bramble cannot write to {folder}. {remedy}")
     scratch = folder / f".{config.prefix}-scratch"
     shutil.rmtree(scratch, ignore_errors=True)
     check_space(config)
@@ -93,12 +96,14 @@ def copy(config: Config, backup: Path) -> None:
     host, folder = config.copy_to.split(":", 1)
     # SFTP paths are relative to the home folder, and not every server expands ~.
     folder = re.sub(r"^~/?", "", folder) or "."
+    # SFTP's mkdir creates no parents.
+    folders = [*reversed(Path(folder).parents[:-1]), folder]
     options = ["BatchMode=yes", "ConnectTimeout=30", "ServerAliveInterval=15", "IdentitiesOnly=yes"]
     options += ["StrictHostKeyChecking=accept-new", f"UserKnownHostsFile={config.state}/known_hosts"]
     command = ["sftp", "-b", "-", "-P", str(config.copy_port), "-i", config.ssh_key, *(f"-o{one}" for one in options), host]
 
     def sftp(*lines: str) -> str:
-        script = "".join(f"{line}\n" for line in (f'-mkdir "{folder}"', f'cd "{folder}"', *lines))
+        script = "".join(f"{line}\n" for line in (*(f'-mkdir "{one}"' for one in folders), f'cd "{folder}"', *lines))
         return run(f"copy the backup to {config.copy_to}", command, script)
 
     draft = f"{config.prefix}.part"

@@ -3,14 +3,12 @@
 
 - name: Probe the ports
   ansible.builtin.command:
-    argv: [python3, "-", "{{ {'listen': bramble_listen | rejectattr('unit', 'in', bramble_active) | list, 'reach': bramble_reach} | to_json }}"]
+    argv: [python3, "-", "{{ {'listen': bramble_listen, 'active': bramble_found.active.split(), 'reach': bramble_reach} | to_json }}"]
     stdin: "{{ lookup('ansible.builtin.file', 'probe.py') }}"
   register: bramble_probe
   changed_when: false
   check_mode: false
-  when: bramble_active | length < 3 or bramble_reach | length > 0
   vars:
-    bramble_active: "{{ bramble_found.active.split() }}"
     bramble_listen:
       - { unit: bramble, variable: bramble_port, protocol: UDP, address: "{{ bramble_ip }}", port: "{{ bramble_port }}" }
       - { unit: bramble-agent, variable: bramble_agent_port, protocol: TCP, address: "{{ bramble_ip }}", port: "{{ bramble_agent_port }}" }
@@ -29,7 +27,6 @@
       %}{% endif %}{% endfor %}{{ items }}
 
 - name: Report the results of the probe
-  when: bramble_probe is not skipped
   vars:
     bramble_probed: "{{ bramble_probe.stdout | from_json }}"
   block:

@@ -78,6 +78,13 @@
           Give the nodes their old addresses as well, and change one of them in the inventory for each run.
       - ok: "{{ bramble_twins | length == 0 }}"
         otherwise: "{{ bramble_ip }} is also the address of {{ bramble_twins | join(', ') }} in the inventory."
+      # Ansible would parse each key as an inventory file, and print it as a host name or in an error.
+      - ok: >-
+          {{ (bramble_keys_path ~ '/cluster.key') is file or bramble_keys_path | basename is match('[.]')
+             or bramble_keys_path | dirname not in ansible_inventory_sources | map('realpath') }}
+        otherwise: >-
+          The keys would go to {{ bramble_keys_path }}, but Ansible reads every file in that folder as part of the inventory.
+          Pass the inventory's file to -i instead of its folder, or set bramble_keys to a folder outside it.
       - ok: "{{ bramble_found.key == '' or (bramble_keys_path ~ '/cluster.key') is file }}"
         otherwise: >-
           The node has a cluster key, but {{ bramble_keys_path }} has none, and a new key would lock out all clients. Copy that
@@ -97,6 +104,10 @@
         otherwise: "bramble_backup_keep and bramble_backup_max_age_hours must be positive. To disable backups, set bramble_backup: false."
       - ok: "{{ bramble_backup_folder is match('/[^\"%]+$') and bramble_backup_folder is not match('/var/lib/bramble(/|$)') }}"
         otherwise: bramble_backup_folder is "{{ bramble_backup_folder }}"; it must be an absolute path outside the server's data directory.
+      - ok: "{{ not bramble_backup | bool or bramble_backup_folder is not match('(/var)?/tmp(/|$)') }}"
+        otherwise: bramble_backup_folder is "{{ bramble_backup_folder }}", but the system deletes old files there. Choose another folder.
+      - ok: "{{ bramble_backup_target is not search(':[0-9]+[:/]') }}"
+        otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER. The port belongs in bramble_backup_copy_port.
       - ok: "{{ bramble_backup_target is match('$|[A-Za-z0-9_][^@: ]*@[^@:/ ]+:[^\"]*$') }}"
         otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER, such as backup@nas.local:bramble.
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"

@@ -9,11 +9,17 @@
     state: absent
     purge: true
 
+- name: List the node's users
+  ansible.builtin.getent:
+    database: passwd
+
+# A login user may have one of these names. System users have IDs below 1000.
 - name: Remove the service users
   ansible.builtin.user:
     name: "{{ item }}"
     state: absent
   loop: [bramble, bramble-agent, bramble-gateway]
+  when: item in ansible_facts.getent_passwd and ansible_facts.getent_passwd[item][1] | int < 1000
 
 # A backup folder that the owner chose stays.
 - name: Remove the cached packages, old data and local backups

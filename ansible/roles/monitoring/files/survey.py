@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import http.client
 import json
+import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -54,7 +56,19 @@ def is_taken(port: int) -> bool:
             probe.bind(("", port))
         except OSError:
             return True
+        except OverflowError:
+            # variables.yml refuses such a port if the host needs it.
+            return False
     return False
+
+
+def is_used_by_unit(port: int, unit: str) -> bool:
+    """An active unit may still listen on an earlier port, while another program has this one."""
+    if output("systemctl", "is-active", unit) != "active":
+        return False
+    listeners = output("ss", "-Hlntp", f"sport = :{port}") if shutil.which("ss") else ""
+    pids = re.findall(r"pid=(\d+)", listeners)
+    return not pids or any(f"/{unit}.service" in read(Path("/proc", pid, "cgroup")) for pid in pids)
 
 
 def responds_as(part: Part, port: int) -> bool:
@@ -63,7 +77,7 @@ def responds_as(part: Part, port: int) -> bool:
         connection.request("GET", part.path)
         response = connection.getresponse()
         return response.status == 200 and part.signature in response.read(1 << 20).lower()
-    except (OSError, http.client.HTTPException):
+    except (OSError, OverflowError, http.client.HTTPException):
         return False
     finally:
         connection.close()
@@ -99,14 +113,15 @@ def main() -> None:
     ports = {name: int(port) for name, port in request["ports"].items()}
     packages = [name for name, part in PARTS.items() if has_package(part)]
     found = {name: origin(name, read(Path(request["marks"], name)).strip(), ports[name], name in packages) for name in PARTS}
-    taken = [
-        name
-        for name, part in PARTS.items()
-        if found[name] != "owner" and is_taken(ports[name]) and output("systemctl", "is-active", part.unit) != "active"
-    ]
+    programs = {**{name: name for name in PARTS}, "gossip": "alertmanager"}
+    units = {name: PARTS[program].unit for name, program in programs.items() if found[program] != "owner"}
+    taken = [name for name, unit in units.items() if is_taken(ports[name]) and not is_used_by_unit(ports[name], unit)]
+    # The services do not run as root. One that already listens on such a port was given the capability.
+    privileged = [name for name in units if ports[name] < 1024 and not is_taken(ports[name])]
     state = {
         "found": found,
         "taken": taken,
+        "privileged": privileged,
         "ports": ports,
         "packages": packages,
         "has_ufw": Path("/etc/ufw").is_dir(),

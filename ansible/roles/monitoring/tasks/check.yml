@@ -8,6 +8,7 @@
     quiet: true
   vars:
     monitoring_problems: "{{ monitoring_checks | selectattr('part', 'in', monitoring_parts) | rejectattr('ok') | map(attribute='otherwise') }}"
+    monitoring_privileged: "{{ monitoring_state.privileged | intersect(monitoring_parts) }}"
     monitoring_checks:
       - part: exporter
         ok: "{{ 'exporter' not in monitoring_state.taken }}"
@@ -24,6 +25,16 @@
         otherwise: >-
           A program other than Alertmanager listens on port {{ monitoring_alertmanager_port }}; sudo ss -lntp names it.
           Stop it, or choose another port with monitoring_alertmanager_port.
+      - part: alertmanager
+        ok: "{{ not monitoring_gossips or 'gossip' not in monitoring_state.taken }}"
+        otherwise: >-
+          A program other than Alertmanager listens on port {{ monitoring_alertmanager_cluster_port }}; sudo ss -lntp names it.
+          Stop it, or choose another port with monitoring_alertmanager_cluster_port.
+      - part: "{{ monitoring_privileged | first | default('') }}"
+        ok: false
+        otherwise: >-
+          monitoring_{{ monitoring_privileged | first | default('') }}_port is below 1024, but the service does not run as root.
+          Choose a port from 1024 to 65535.
       - part: grafana
         ok: "{{ 'grafana' not in monitoring_state.taken }}"
         otherwise: >-

@@ -21,6 +21,7 @@
       exporter: "{{ monitoring_exporter_port }}"
       prometheus: "{{ monitoring_prometheus_port }}"
       alertmanager: "{{ monitoring_alertmanager_port }}"
+      gossip: "{{ monitoring_alertmanager_cluster_port }}"
       grafana: "{{ monitoring_grafana_port }}"
 
 - name: Record the result

@@ -22,7 +22,7 @@
       ports: >-
         {{ [monitoring_exporter_port | int ~ '/tcp']
            + ([monitoring_alertmanager_cluster_port | int ~ '/tcp', monitoring_alertmanager_cluster_port | int ~ '/udp']
-              if 'alertmanager' in monitoring_wanted and monitoring_hosts | length > 1 else []) }}
+              if monitoring_gossips else []) }}
     # A monitoring host outside the cluster also scrapes the agents.
     - profile: bramble-agent
       peers: "{{ monitoring_hosts | difference(monitoring_nodes) | map('extract', hostvars, 'monitoring_address') | list }}"

@@ -25,25 +25,8 @@
       without --limit or serial. If the nodes' group is not called bramble, set bramble_group.
     quiet: true
 
-# The message names no value, because the values are secrets.
-- name: Check monitoring_alerts
-  ansible.builtin.assert:
-    that:
-      - monitoring_receivers is mapping
-      - monitoring_receivers.keys() | reject('in', ['ntfy', 'ntfy_token', 'webhook', 'email']) | list | length == 0
-      - "'ntfy_token' not in monitoring_receivers or 'ntfy' in monitoring_receivers"
-      - monitoring_receivers.ntfy | default('http://a/b') | trim is match('https?://[^/ ]+/[^/ ]')
-      - monitoring_receivers.webhook | default('http://a') | trim is match('https?://[^/ ]')
-      - monitoring_email is mapping and 'to' in monitoring_email and 'smarthost' in monitoring_email
-      - monitoring_email.keys() | reject('in', ['to', 'smarthost', 'from', 'username', 'password', 'require_tls']) | list | length == 0
-      - monitoring_hosts | length > 0
-    fail_msg: >-
-      monitoring_alerts must be a dictionary such as {ntfy: "https://ntfy.sh/TOPIC"}, {webhook: URL} or
-      {email: {to: ADDRESS, smarthost: "HOST:587"}}, and the group {{ monitoring_group }} must have a host. See docs/operations/alerting.md.
-    quiet: true
-  vars:
-    monitoring_email: "{{ monitoring_receivers.email | default({'to': '', 'smarthost': ''}) }}"
-  when: monitoring_alerts | default({}, true) != {}
+- name: Check the values of the variables
+  ansible.builtin.include_tasks: variables.yml
 
 - name: Inspect the host
   ansible.builtin.include_tasks: look.yml

@@ -12,6 +12,7 @@ monitoring_wanted: >-
      + (['prometheus'] if monitoring_here and not monitoring_other_prometheus else [])
      + (['alertmanager'] if monitoring_here and monitoring_receivers else [])
      + (['grafana'] if monitoring_here and monitoring_grafana | bool and not monitoring_other_grafana else []) }}
+monitoring_gossips: "{{ 'alertmanager' in monitoring_wanted and monitoring_hosts | length > 1 }}"
 monitoring_host_addresses: "{{ monitoring_hosts | map('extract', hostvars, 'monitoring_address') | list }}"
 
 # Holds a file for each part that says who installed it.
