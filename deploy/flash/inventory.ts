@@ -9,8 +9,8 @@ import { parse } from 'yaml';
 import { PLAYBOOKS, readHostWithAnsible } from './ansible.ts';
 import { type KeyFolders, readAuthorizedKeys } from './authorized-keys.ts';
 import { checkAddress, isHostName, readAddress, readSshHost, type StaticAddress } from './network.ts';
-import { GROUPS } from './seed.ts';
 import { readTextFile } from './text-file.ts';
+import { GROUPS, SYSTEM_NAMES } from './users.ts';
 import { type Host, readString, readValidList, type Variables, type Warn } from './variables.ts';
 import { readWifi, type Wifi } from './wifi.ts';
 import { INSTALL_ANSIBLE, readHostFromYaml } from './yaml-inventory.ts';
@@ -31,26 +31,6 @@ export interface NodeSettings {
   /** If set, `address` applies to Wi-Fi instead of Ethernet. */
   readonly wifi?: Wifi;
 }
-
-/** Other users and groups of Debian. The first boot cannot create a login user with such a name. */
-const SYSTEM_NAMES = [
-  ...[
-    'daemon',
-    'bin',
-    'sys',
-    'sync',
-    'man',
-    'lp',
-    'mail',
-    'news',
-    'proxy',
-    'www-data',
-    'backup',
-    'list',
-    'irc',
-  ],
-  ...['nobody', 'sshd', 'operator', 'staff', 'src', 'disk', 'tty', 'shadow', 'voice'],
-];
 
 const ignoreWarning: Warn = () => {};
 

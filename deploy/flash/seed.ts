@@ -7,6 +7,7 @@
 import { createHash } from 'node:crypto';
 import { Scalar, stringify } from 'yaml';
 import type { NodeSettings } from './inventory.ts';
+import { GROUPS } from './users.ts';
 import { preSharedKey } from './wifi.ts';
 
 /** File contents by name, for the root of the boot partition. */
@@ -16,12 +17,6 @@ export type Files = Readonly<Record<string, string>>;
 const SSH: Files = { ssh: '' };
 
 const TIME_FILE = '/etc/systemd/timesyncd.conf.d/bramble.conf';
-
-/** The groups of the default user of Raspberry Pi OS. vcgencmd needs video; the pins need gpio, i2c and spi. */
-export const GROUPS = [
-  ...['adm', 'sudo', 'users', 'dialout', 'cdrom', 'audio', 'video', 'plugdev', 'games', 'input', 'render'],
-  ...['netdev', 'gpio', 'i2c', 'spi'],
-];
 
 /** The kernel arguments that run a first-boot script, either ours or Raspberry Pi Imager's. */
 const SCRIPT_ARGUMENTS = /\s+systemd\.(run=\S*|run_success_action=\S*|unit=kernel-command-line\.target)/g;
