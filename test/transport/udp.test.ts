@@ -49,10 +49,12 @@ test('UdpSocket.send: counts send errors instead of throwing', async (t) => {
   socket.send(new Uint8Array(70_000), socket.address);
   while (socket.errors.EMSGSIZE === undefined) await new Promise((resolve) => setImmediate(resolve));
   t.is(socket.errors.EMSGSIZE, 1);
-  // A short datagram to the loopback's broadcast address, for which a socket needs permission first.
-  socket.send(utf8('x'), '127.255.255.255:7700');
-  while (socket.errors.EACCES === undefined) await new Promise((resolve) => setImmediate(resolve));
-  t.is(socket.errors.EACCES, 1);
+  // A socket needs permission to send to a broadcast address. Only on Linux does the loopback have one.
+  if (process.platform === 'linux') {
+    socket.send(utf8('x'), '127.255.255.255:7700');
+    while (socket.errors.EACCES === undefined) await new Promise((resolve) => setImmediate(resolve));
+    t.is(socket.errors.EACCES, 1);
+  }
   await socket.close();
   await socket.close();
   t.notThrows(() => socket.send(utf8('x'), '127.0.0.1:7700'));
