@@ -2,40 +2,17 @@
 
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { bundledPackages, readManifest } from './bundled-packages.ts';
 import { nodeBinary } from './node-binary.ts';
 import { ROOT } from './places.ts';
-
-interface Manifest {
-  readonly license?: string;
-  readonly dependencies?: Readonly<Record<string, string>>;
-}
-
-/** The root's development dependencies that the program or its pages contain. */
-const BUNDLED_PACKAGES = ['@noble/hashes', 'libsodium', 'preact', 'uplot'];
 
 export function copyrightText(): string {
   const nodeFolder = join(dirname(nodeBinary(process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64')), '..');
   return [
     licenseSection('bramble', ROOT),
-    ...[...BUNDLED_PACKAGES, ...collectDependencies('agent')]
-      .sort()
-      .map((name) => licenseSection(name, join(ROOT, 'node_modules', name))),
+    ...bundledPackages().map((folder) => licenseSection(readManifest(folder).name, folder)),
     licenseSection('Node.js', nodeFolder),
   ].join('\n');
-}
-
-/** The transitive dependencies of the package in `folder`, except `bramble`, which is core itself. */
-function collectDependencies(folder: string, names = new Set<string>()): ReadonlySet<string> {
-  for (const name of Object.keys(readManifest(join(ROOT, folder)).dependencies ?? {})) {
-    if (name === 'bramble' || names.has(name)) continue;
-    names.add(name);
-    collectDependencies(join('node_modules', name), names);
-  }
-  return names;
-}
-
-function readManifest(folder: string): Manifest {
-  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
 }
 
 /** A package's license text, or the name of its license if it has no license file. */

@@ -22,7 +22,7 @@ function currentCommit(): string {
   }
 }
 
-function git(...args: readonly string[]): string {
+export function git(...args: readonly string[]): string {
   return execFileSync(programPath('git'), args, {
     cwd: ROOT,
     encoding: 'utf8',

@@ -1,84 +1,81 @@
-// `npm run build`: builds the Linux binaries and their Debian packages in dist/, with checksums. With `--all`, it builds
-// all release artifacts in a subfolder.
+// `npm run build` and `npm run release`: builds the files of a deployment or of a whole release, with checksums.
 
-import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { programPath } from '#core/node/programs.ts';
 import { readOptions } from '../options.ts';
+import { type Artifact, billName, billOfMaterials } from './bill-of-materials.ts';
+import { writeChecksums } from './checksums.ts';
 import { copyrightText } from './copyright.ts';
 import { identityOfCheckout } from './identity.ts';
-import { canSign } from './mac-signature.ts';
-import { ARCHITECTURES, type Architecture, TARGETS, type Target } from './node-binary.ts';
-import { buildPackage, packageName } from './package.ts';
-import { DIST, ROOT } from './places.ts';
-import { builtProgram } from './program.ts';
+import { ARCHITECTURES, TARGETS } from './node-binary.ts';
+import { DIST, releaseFolder } from './places.ts';
+import { imageRepository } from './publish.ts';
 import { releasePage } from './release-page.ts';
+import { binaryStep, imageStep, packageSteps } from './steps.ts';
 
-const USAGE = `Usage: npm run build [-- --arch arm64|x64 | --all]\n`;
+const USAGE = `Usage: npm run build [-- OPTION...]
+
+Builds the Linux binaries, their Debian packages and the container image in dist/.
+
+  --arch arm64|x64  only for this architecture
+  --no-image        without the container image
+  --all             all files of a release, in dist/bramble-VERSION/
+  --strict          fail instead of skipping a file; npm run release is --all --strict
+
+With --all, BRAMBLE_IMAGE_REPOSITORY names the repository from which the chart pulls the image.
+`;
+
+function fail(message: string, code: number): never {
+  process.stderr.write(`${message}\n`);
+  process.exit(code);
+}
 
 const { values } = readOptions(USAGE, {
-  options: { arch: { type: 'string', multiple: true }, all: { type: 'boolean', default: false } },
+  options: {
+    arch: { type: 'string', multiple: true },
+    'no-image': { type: 'boolean', default: false },
+    all: { type: 'boolean', default: false },
+    strict: { type: 'boolean', default: false },
+  },
 });
-const architectures = values.arch ?? ARCHITECTURES;
-const unknownArchitecture = architectures.find(
-  (name) => !ARCHITECTURES.some((candidate) => candidate === name),
-);
-if (unknownArchitecture !== undefined) {
-  process.stderr.write(
-    `Cannot build for ${unknownArchitecture}: --arch must be one of ${ARCHITECTURES.join(', ')}\n`,
-  );
-  process.exit(2);
-}
-if (values.all && values.arch !== undefined) {
-  process.stderr.write(`Cannot combine --all with --arch\n\n${USAGE}`);
-  process.exit(2);
-}
+const unknown = values.arch?.find((name) => !ARCHITECTURES.some((candidate) => candidate === name));
+if (unknown !== undefined)
+  fail(`Cannot build for ${unknown}: --arch must be one of ${ARCHITECTURES.join(', ')}`, 2);
+if (values.all && values.arch !== undefined) fail(`Cannot combine --all with --arch\n\n${USAGE}`, 2);
+
+const architectures = ARCHITECTURES.filter((name) => values.arch?.includes(name) ?? true);
+const steps = [
+  ...(values.all ? TARGETS : architectures.map((name) => `linux-${name}` as const)).map(binaryStep),
+  ...(values['no-image'] ? [] : [imageStep(architectures)]),
+  ...(values.all ? packageSteps(imageRepository(process.env)) : []),
+];
+const gaps = steps.flatMap(({ name, missing }) => (missing ? [`${name}: it needs ${missing}`] : []));
+if (values.strict && gaps.length > 0) fail(gaps.map((gap) => `Cannot build ${gap}`).join('\n'), 1);
+for (const gap of gaps) process.stderr.write(`Skipping ${gap}\n`);
 
 const identity = identityOfCheckout();
-const { version } = identity;
-const folder = values.all ? join(DIST, `bramble-${version}`) : DIST;
+const folder = values.all ? releaseFolder(identity.version) : DIST;
 if (values.all) rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 
-const artifacts: string[] = [];
-for (const target of TARGETS.filter(shouldBuild)) {
-  const program = await builtProgram(target, identity);
-  const name = `bramble-${target}${target === 'windows-x64' ? '.exe' : ''}`;
-  copyFileSync(program, join(folder, `${name}.new`));
-  renameSync(join(folder, `${name}.new`), join(folder, name));
-  artifacts.push(name);
-  const architecture = ARCHITECTURES.find((candidate) => target === `linux-${candidate}`);
-  if (architecture !== undefined) artifacts.push(makePackage(architecture, program));
+const artifacts: Artifact[] = [];
+for (const step of steps.filter(({ missing }) => missing === undefined)) {
+  try {
+    artifacts.push(...(await step.run({ identity, folder })));
+  } catch (error) {
+    const problem = `${step.name}: ${(error as Error).message}`;
+    if (values.strict || !step.isOptional) fail(`Cannot build ${problem}`, 1);
+    process.stderr.write(`Skipping ${problem}\n`);
+  }
 }
+
+const names = artifacts.map(({ name }) => name);
 writeFileSync(join(folder, 'COPYRIGHT'), copyrightText());
 if (values.all) {
-  execFileSync(programPath('npm'), ['pack', '--silent', '--pack-destination', folder], {
-    cwd: ROOT,
-    stdio: 'inherit',
-  });
-  artifacts.push(`bramble-${version}.tgz`);
-  writeFileSync(join(folder, 'README.md'), releasePage(identity, artifacts));
+  const bill = billName(identity.version);
+  writeFileSync(join(folder, bill), billOfMaterials(identity, folder, artifacts));
+  writeFileSync(join(folder, 'README.md'), releasePage(identity, [...names, bill]));
+  names.push(bill, 'COPYRIGHT', 'README.md');
 }
-const sums = artifacts.map((name) => `${sha256(join(folder, name))}  ${name}\n`).join('');
-writeFileSync(join(folder, 'SHA256SUMS'), sums);
-process.stdout.write(sums);
-
-function shouldBuild(target: Target): boolean {
-  if (!values.all) return architectures.some((architecture) => target === `linux-${architecture}`);
-  if (!target.startsWith('macos') || canSign()) return true;
-  process.stderr.write(`Skipping ${target}: signing it needs micromamba, which is not installed.\n`);
-  return false;
-}
-
-function makePackage(architecture: Architecture, program: string): string {
-  const outfile = packageName({ architecture, version });
-  buildPackage({ architecture, version, program, outfile: join(folder, outfile) });
-  return outfile;
-}
-
-function sha256(path: string): string {
-  return createHash('sha256').update(readFileSync(path)).digest('hex');
-}
+process.stdout.write(writeChecksums(folder, names));

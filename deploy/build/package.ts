@@ -10,7 +10,7 @@ import { type Entry, encodeDeb } from './deb.ts';
 import type { Architecture } from './node-binary.ts';
 import { ROOT } from './places.ts';
 
-const DEBIAN_NAMES: Readonly<Record<Architecture, string>> = { arm64: 'arm64', x64: 'amd64' };
+export const DEBIAN_NAMES: Readonly<Record<Architecture, string>> = { arm64: 'arm64', x64: 'amd64' };
 
 /** Maps files in deploy/ to their paths on the node. */
 const FILES: Readonly<Record<string, string>> = {
@@ -73,7 +73,7 @@ function controlFile(architecture: string, version: string, installedKiB: number
   return `Package: bramble
 Version: ${version}
 Architecture: ${architecture}
-Maintainer: The bramble authors <bramble@localhost>
+Maintainer: The bramble authors
 Section: net
 Priority: optional
 Installed-Size: ${installedKiB}

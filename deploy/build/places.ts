@@ -9,3 +9,7 @@ export const CACHE = join(ROOT, '.artifacts', 'build');
 
 /** The build's output. */
 export const DIST = join(ROOT, 'dist');
+
+export function releaseFolder(version: string): string {
+  return join(DIST, `bramble-${version}`);
+}

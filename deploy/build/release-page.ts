@@ -21,7 +21,12 @@ const PURPOSES: readonly (readonly [RegExp, string])[] = [
     /windows-x64\.exe$/,
     `Windows 10 or later: the client’s commands. Server and lab run in WSL2. ${UNTESTED_NOTE}`,
   ],
+  [/-image\.tar$/, 'The container image for amd64 and arm64, as an OCI archive.'],
+  [/-chart-.*\.tgz$/, 'The Helm chart: `helm install bramble ./FILE`.'],
   [/\.tgz$/, 'The library and the command for Node 20 or later: `npm install ./FILE`.'],
+  [/\.whl$/, 'The client for Python 3.9 or later: `pip install ./FILE`.'],
+  [/-cluster-.*\.tar\.gz$/, 'The playbooks and roles: `ansible-galaxy collection install ./FILE`.'],
+  [/\.cdx\.json$/, 'The bill of materials, in CycloneDX format.'],
 ];
 
 export function releasePage({ version, commit }: Identity, files: readonly string[]): string {
@@ -34,7 +39,7 @@ export function releasePage({ version, commit }: Identity, files: readonly strin
   return [
     `# bramble ${version}`,
     '',
-    `Built from commit ${commit}. \`sha256sum --check SHA256SUMS\` verifies the files; COPYRIGHT has their licences.`,
+    `Built from commit ${commit}. \`sha256sum --check --ignore-missing SHA256SUMS\` verifies the files; COPYRIGHT has their licences.`,
     '',
     '| file | purpose |',
     '|---|---|',

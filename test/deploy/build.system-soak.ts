@@ -116,7 +116,9 @@ test.serial('build: the same sources give the same bytes in another folder', asy
   }
   // Use hard links instead of copies, since node_modules has many files.
   execFileSync('cp', ['--archive', '--link', join(ROOT, 'node_modules'), elsewhere]);
-  execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch], { cwd: elsewhere });
+  execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch, '--no-image'], {
+    cwd: elsewhere,
+  });
 
   const artifact = (name: string): Buffer => readFileSync(join(elsewhere, 'dist', name));
   t.true(artifact(`bramble-linux-${process.arch}`).equals(readFileSync(await programFor())));

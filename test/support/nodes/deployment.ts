@@ -3,7 +3,7 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'yaml';
 import { packageFor } from '../build.ts';
@@ -45,6 +45,7 @@ export class Deployment {
   #nodes: readonly Described[] = [];
   /** Ansible's working directory. */
   #playbooks = PLAYBOOKS;
+  #hasNode = false;
 
   constructor(t: Teardown, bed: Login) {
     this.#t = t;
@@ -112,12 +113,21 @@ export class Deployment {
     writeFileSync(this.inventory, stringify(inventory, { version: '1.1' }));
   }
 
-  /** Builds and installs the collection. From then on, Ansible runs in `folder` and sees nothing of the checkout. */
-  installCollection(): void {
+  /** From now on, runs the playbooks in `folder`. Those of earlier releases need Node on the controller. */
+  usePlaybooks(folder: string, { hasNode = false } = {}): void {
+    this.#playbooks = folder;
+    this.#hasNode = hasNode;
+  }
+
+  /**
+   * Installs the collection from the file `source`, or else builds it first. From then on, Ansible runs in
+   * `folder` and sees nothing of the checkout.
+   */
+  installCollection(source?: string): void {
     const galaxy = (...args: string[]) =>
       execFileSync('ansible-galaxy', ['collection', ...args], { cwd: this.folder, stdio: 'pipe' });
-    galaxy('build', PLAYBOOKS);
-    const archive = readdirSync(this.folder).find((name) => name.endsWith('.tar.gz')) as string;
+    if (source === undefined) galaxy('build', PLAYBOOKS);
+    const archive = source ?? (readdirSync(this.folder).find((name) => name.endsWith('.tar.gz')) as string);
     galaxy('install', archive, '--collections-path', 'collections');
     const settings = ['collections_path = collections', 'internal_poll_interval = 0.01', 'pipelining = True'];
     writeFileSync(join(this.folder, 'ansible.cfg'), `[defaults]\n${settings.join('\n')}\n`);
@@ -128,7 +138,7 @@ export class Deployment {
   async play(playbook: string, ...args: readonly string[]): Promise<Played> {
     const command = ['-i', this.inventory, playbook, ...args];
     const environment = {
-      PATH: `${this.#stubs}:${process.env.PATH}`,
+      PATH: `${this.#hasNode ? dirname(process.execPath) : this.#stubs}:${process.env.PATH}`,
       ANSIBLE_LOCAL_TEMP: join(this.folder, 'ansible'),
       ANSIBLE_SSH_CONTROL_PATH_DIR: this.#connections,
       ANSIBLE_NOCOLOR: '1',
