@@ -1,0 +1,57 @@
+# Checks each push on the three supported systems, and publishes a release for each version tag.
+name: CI
+
+on:
+  push:
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run lint
+      - run: npm run types
+      - run: npm test
+
+  release:
+    if: startsWith(github.ref, 'refs/tags/v')
+    needs: test
+    runs-on: ubuntu-24.04
+    # The tests run the build with Debian 12's tools.
+    container: node:24-bookworm
+    timeout-minutes: 60
+    permissions:
+      contents: write
+      packages: write
+    env:
+      BRAMBLE_IMAGE_REPOSITORY: ghcr.io/${{ github.repository }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/debian
+      - run: apt-get install -y --no-install-recommends ansible-core gh mmdebstrap python3-venv skopeo
+      - run: npm ci
+      - run: npm run release
+      - name: Publish
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          printenv GH_TOKEN | skopeo login --username "$GITHUB_ACTOR" --password-stdin "${BRAMBLE_IMAGE_REPOSITORY%%/*}"
+          npm run release:publish -- "$GITHUB_REF_NAME"
