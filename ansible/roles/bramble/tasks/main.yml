@@ -61,7 +61,7 @@
       {{ bramble_package_version if bramble_package_version != bramble_found.version else 'the new build' }}, one node at a time.
   when:
     - bramble_found.version != ''
-    - bramble_package_version != bramble_found.version if bramble_packages_url else bramble_build not in ['', bramble_found.build]
+    - (bramble_package_version != bramble_found.version if bramble_packages_url else bramble_build not in ['', bramble_found.build])
 
 # Without the package, check mode ends here, because the users that own the files do not exist yet.
 - name: Configure and start bramble
