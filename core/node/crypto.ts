@@ -20,6 +20,7 @@ import { assert } from '../base/assert.ts';
 import { discard } from '../base/bytes.ts';
 import type { Entropy } from '../base/ports.ts';
 import { type Aead, type Crypto, KEY_BYTES, TAG_BYTES } from '../wire/seal.ts';
+import { nodeClock } from './clock.ts';
 import { loadSodium, SODIUM_BYTES_MAX, type Sodium } from './sodium.ts';
 
 const ALGORITHM = 'chacha20-poly1305';
@@ -54,10 +55,10 @@ export function cipherLibrary(): 'libsodium' | 'node:crypto' {
 function sodiumFor(datagramBytes: number): Sodium | null {
   if (datagramBytes > SODIUM_BYTES_MAX) return null;
   if (loading !== null) return sodium;
-  if (windowDatagrams === 0) windowStartMs = performance.now();
+  if (windowDatagrams === 0) windowStartMs = nodeClock.now();
   if (++windowDatagrams === BUSY_DATAGRAMS) {
     windowDatagrams = 0;
-    if (performance.now() - windowStartMs <= BUSY_WINDOW_MS) void preloadCipher();
+    if (nodeClock.now() - windowStartMs <= BUSY_WINDOW_MS) void preloadCipher();
   }
   return null;
 }

@@ -74,7 +74,7 @@ function libraryAfter(datagrams: number, intervalMs: number, flags: readonly str
     const { nodeCrypto, cipherLibrary } = await import('${import.meta.resolve('#core/node/crypto.ts')}');
     if (process.argv.includes('no-wasm')) delete globalThis.WebAssembly;
     let now = 0;
-    performance.now = () => now;
+    (await import('${import.meta.resolve('#core/node/clock.ts')}')).nodeClock.now = () => now;
     const aead = nodeCrypto.aead(new Uint8Array(32));
     const seal = () => aead.seal(new Uint8Array(12), new Uint8Array(8), new Uint8Array(100)).join();
     const first = seal();
