@@ -134,6 +134,12 @@ export interface LockView {
   readonly pausable?: true;
 }
 
+/** A gap between writes of at most this length is not reported as a stall. */
+export const STALL_MS_MIN = 300;
+
+/** A ClusterView lists at most this many locks. */
+export const VIEW_LOCKS_MAX = 100;
+
 export interface WaiterView {
   readonly session: number;
   readonly mode: 'exclusive' | 'shared';

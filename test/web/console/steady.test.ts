@@ -41,7 +41,8 @@ test('describeStall: an outage in progress replaces the earlier stall', (t) => {
     const frame = { view, elapsedMs: 0, nowMs: 13_000, history: applyView(NO_HISTORY, view, 1_000) };
     return describeStall({ ...SCENARIO, ...changes }, frame).text.replace('\u00a0', ' ');
   };
-  t.is(text('n1'), 'At the last fault, writes stalled for 216 ms.');
+  t.is(text('n1', { recoveredAfterMs: 396 }), 'At the last fault, writes stalled for 396 ms.');
+  t.is(text('n1'), 'At the last fault, writes continued.', 'as the event list says of 216 ms');
   t.is(text(null), 'Writes are stalled, for 12 s so far.');
   t.is(text('n1', { stalledForMs: 4_000 }), 'Writes are stalled, for 4.0 s so far.');
 });
