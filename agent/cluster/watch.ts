@@ -4,7 +4,14 @@
  */
 
 import type { Clock, Timer } from 'bramble';
-import type { FaultView, NodeReport, ScenarioView, TimedView, TimelineEvent } from '../api.ts';
+import {
+  type FaultView,
+  type NodeReport,
+  type ScenarioView,
+  type TimedView,
+  type TimelineEvent,
+  VIEW_LOCKS_MAX,
+} from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import type { Pi } from '../collectors/pi.ts';
@@ -15,6 +22,7 @@ import { Timeline } from './timeline.ts';
 import { Trend } from './trend.ts';
 import { ageFaults, clusterView, FRESH_MS } from './view.ts';
 import { nodeVitals } from './vitals.ts';
+import { WaiterAges } from './waiter-ages.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const LIVE_POLL_INTERVAL_MS = 300;
@@ -51,6 +59,7 @@ export interface WatchOptions {
 export class Watch {
   readonly timeline: Timeline;
   readonly trend = new Trend();
+  readonly waiterAges = new WaiterAges();
   readonly #options: WatchOptions;
   readonly #listeners = new Set<Listener>();
   #faults: readonly FaultView[] = [];
@@ -208,6 +217,9 @@ export class Watch {
         : this.timeline.add(eventsBetween(this.#lastObservation, observation));
     this.#lastObservation = observation;
     this.trend.observe(view, reports);
+    // A view also has no locks if the leader, or its agent, is unresponsive.
+    if (reports.some(({ node, locks }) => node.id === view.leader && locks !== null))
+      this.waiterAges.observeAll(view.locks, view.locks.length < VIEW_LOCKS_MAX, view.clockMs);
     for (const listener of this.#listeners) {
       listener.view(view);
       for (const event of events) listener.event(event);

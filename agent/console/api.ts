@@ -7,7 +7,7 @@
  * - `GET /api/locks` returns a LockPage. `?contains=` filters by lock or client name, and `?skip=` pages.
  */
 
-import type { LockView, NodeVitals } from '../api.ts';
+import type { LockView, NodeVitals, WaiterView } from '../api.ts';
 
 export interface AlertView {
   readonly name: string;
@@ -37,13 +37,14 @@ export interface TrendSample {
 
 export interface LockAge {
   readonly ms: number;
-  /** True if the agent did not observe the grant, which may therefore be older. */
+  /** True if the agent did not observe the start of the grant or wait, which may therefore be older. */
   readonly isLowerBound: boolean;
 }
 
 export interface ListedLock extends LockView {
   /** `age` is null if the server runs an earlier release. */
   readonly holders: readonly (LockView['holders'][number] & { readonly age: LockAge | null })[];
+  readonly queue: readonly (WaiterView & { readonly age: LockAge })[];
 }
 
 export const LOCKS_PER_PAGE = 50;

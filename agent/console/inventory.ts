@@ -89,7 +89,7 @@ export class Inventory {
         ...holder,
         age: server.tokenAges.of(holder.token, clock.now()),
       }));
-      return { ...view, holders };
+      return { ...view, holders, queue: watch.waiterAges.observe(view, clock.now()) };
     });
     return { total: found.length, locks };
   }

@@ -18,7 +18,7 @@ type Holder = ListedLock['holders'][number];
 const nameOf = ({ client, address, session }: Pick<Holder, 'client' | 'address' | 'session'>): string =>
   client ?? address ?? `session ${session}`;
 
-function describeAge({ age }: Holder): string {
+function describeAge({ age }: Pick<Holder, 'age'>): string {
   if (age === null) return '–';
   if (age.isLowerBound) return `over ${formatSpan(age.ms)}`;
   return age.ms < 1_000 ? 'under 1 s' : formatSpan(age.ms);
@@ -29,7 +29,7 @@ function describeHolders({ holders: [first, ...others] }: ListedLock): string {
   return others.length === 0 ? nameOf(first) : `${nameOf(first)} and ${formatCount(others.length)} more`;
 }
 
-function describeQueue({ waiters, queue: [next] = [] }: ListedLock): string {
+function describeQueue({ waiters, queue: [next] }: ListedLock): string {
   if (next === undefined) return waiters === 0 ? '' : pluralize(waiters, 'waiter');
   return waiters === 1 ? nameOf(next) : `${nameOf(next)} and ${formatCount(waiters - 1)} more`;
 }
@@ -77,10 +77,11 @@ async function readLock(name: string, signal: AbortSignal): Promise<ListedLock |
 
 function LockDetail({ name }: { readonly name: string }) {
   const { value: lock } = usePolled(name, POLL_INTERVAL_MS, (signal) => readLock(name, signal));
-  const queue = lock?.queue?.map((waiter, at) => ({ ...waiter, position: at + 1 })) ?? [];
+  const queue = lock?.queue.map((waiter, at) => ({ ...waiter, position: at + 1 })) ?? [];
   const columns: Column<(typeof queue)[number]>[] = [
     { title: 'Waiter', cell: nameOf },
     { title: 'Mode', kind: 'small', cell: ({ mode }) => mode },
+    { title: 'Age', kind: 'small', cell: describeAge },
     { title: 'Position', kind: 'small number', cell: ({ position }) => position },
   ];
   return (
