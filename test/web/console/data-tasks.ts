@@ -28,6 +28,11 @@ const link = (page: Page, name: string) => page.getByRole('link', { name, exact:
 const row = (page: Page, table: string, hasText: string | RegExp) =>
   page.getByRole('table', { name: table, exact: true }).getByRole('row').filter({ hasText });
 const confirm = (page: Page, name: string) => page.getByRole('dialog').getByRole('button', { name }).click();
+const setHidden = (page: Page, isHidden: boolean) =>
+  page.evaluate(
+    `Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true });
+    document.dispatchEvent(new Event('visibilitychange'))`,
+  );
 
 async function assertUsable({ t }: Task, page: Page): Promise<void> {
   t.deepEqual(await usabilityProblems(page), []);
@@ -46,7 +51,11 @@ async function keys(task: Task): Promise<void> {
   await link(page, 'ephemeral').click();
   await page.getByText(`lock ${id}-owner, token ${lock.token}`).waitFor();
   await page.getByText('watching').waitFor();
+  // A hidden tab disconnects, and then catches up.
+  await setHidden(page, true);
+  await page.getByText('connecting', { exact: true }).waitFor();
   await lock.release();
+  await setHidden(page, false);
   await page.getByText('This key does not exist.').waitFor();
   await page.locator('.changes li').filter({ hasText: 'ephemeraldeleted' }).waitFor();
 
@@ -123,7 +132,9 @@ async function locks(task: Task): Promise<void> {
   await row(page, 'Periodic jobs', new RegExp(`${id}-backup.*on pi1succeeded`)).waitFor();
   await link(page, name).click();
   await row(page, 'Holders', new RegExp(`alice${held.token}.*\\d.s`)).waitFor();
-  await row(page, 'Queue', MARKUP).waitFor();
+  await row(page, 'Queue', MARKUP)
+    .filter({ hasText: /exclusive.*\d.s/ })
+    .waitFor();
   await assertUsable(task, page);
   await button(page, `Force-release ${name}`).click();
   await confirm(page, 'Cancel');

@@ -1,6 +1,6 @@
 // Shows the changes under a prefix as they are committed.
 
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { formatCount, truncate } from '../../format.ts';
 import { gateway, linesOf, readGateway } from '../session.ts';
 import { isVisible, sleep, useCell } from '../state.ts';
@@ -17,23 +17,36 @@ interface Change {
   readonly revision: number;
 }
 
+/** The revision after which a watch resumes. Null means the current revision. */
+interface Cursor {
+  revision: number | null;
+}
+
 /**
- * Yields null once the watch is established, and then each change. Ends if the watch has a gap, because the gateway
- * would then send all keys.
+ * Yields null once the watch is established, and then each change after `cursor`, which it advances. If the servers
+ * cannot resume there, it clears the cursor and ends, because the gateway would send all keys.
  */
-async function* watch(prefix: string, signal: AbortSignal): AsyncGenerator<Change | null> {
-  const { revision } = await readGateway<KeyPage>('keys', { prefix, limit: 1 }, signal);
-  const response = await gateway('kv', { prefix, since: revision, as: 'events' }, { signal });
+async function* watch(prefix: string, cursor: Cursor, signal: AbortSignal): AsyncGenerator<Change | null> {
+  cursor.revision ??= (await readGateway<KeyPage>('keys', { prefix, limit: 1 }, signal)).revision;
+  const response = await gateway('kv', { prefix, since: cursor.revision, as: 'events' }, { signal });
   yield null;
   for await (const line of linesOf(response)) {
-    if (line === 'event: reset') return;
-    if (line.startsWith('data: ')) yield JSON.parse(line.slice('data: '.length));
+    if (signal.aborted) return;
+    if (line === 'event: reset') {
+      cursor.revision = null;
+      return;
+    }
+    if (!line.startsWith('data: ')) continue;
+    const change: Change = JSON.parse(line.slice('data: '.length));
+    cursor.revision = change.revision;
+    yield change;
   }
 }
 
 export function Changes({ prefix }: { readonly prefix: string }) {
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [isLive, setLive] = useState(false);
+  const cursor = useRef<Cursor>({ revision: null }).current;
   const isActive = useCell(isVisible);
   useEffect(() => {
     const stop = new AbortController();
@@ -42,7 +55,7 @@ export function Changes({ prefix }: { readonly prefix: string }) {
     void (async () => {
       for (; isActive && !stop.signal.aborted; await sleep(RETRY_MS)) {
         try {
-          for await (const change of watch(prefix, stop.signal)) {
+          for await (const change of watch(prefix, cursor, stop.signal)) {
             if (change === null) setLive(true);
             else latest = [change, ...latest.slice(0, CHANGES_SHOWN_MAX - 1)];
           }
@@ -55,6 +68,7 @@ export function Changes({ prefix }: { readonly prefix: string }) {
     return () => {
       stop.abort();
       clearInterval(timer);
+      setChanges(latest);
     };
   }, [isActive]);
   return (
