@@ -1,4 +1,4 @@
-# The number of servers. Each pod has a server, its agent and a gateway.
+# The number of servers. Each pod has a server, its agent and a gateway. With fewer than 3, each update is an outage.
 replicas: 3
 # To reduce `replicas`, first run `bramble members remove` for each surplus pod, then also set this to the new number.
 scaleDownTo: 0
@@ -8,10 +8,12 @@ fullnameOverride: ""
 clusterDomain: cluster.local
 
 image:
+  # Without a tag.
   repository: localhost/bramble
   # By default, the chart's version.
   tag: ""
   pullPolicy: IfNotPresent
+  # Such as [{ name: my-registry }].
   pullSecrets: []
 
 keys:
@@ -29,6 +31,7 @@ persistence:
 
 # "required" gives each server a node of its own. With "preferred", servers may share a node and fail together.
 antiAffinity: required
+# Labels and annotations are strings: quote true and 1, or use --set-string.
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

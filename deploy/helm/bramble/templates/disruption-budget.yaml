@@ -1,7 +1,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "bramble.name" . }}
+  name: {{ include "bramble.name" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "bramble.labels" . | nindent 4 }}
 spec:

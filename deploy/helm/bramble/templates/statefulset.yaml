@@ -1,13 +1,17 @@
 {{- $name := include "bramble.name" . }}
 {{- $replicas := int .Values.replicas }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 | int }}
-{{- if and (lt $replicas $running) (ne $replicas (int .Values.scaleDownTo)) }}
+{{- $confirmed := int .Values.scaleDownTo }}
+{{- if and $confirmed (gt $replicas $confirmed) }}
+{{- fail (printf "Cannot run %d replicas with scaleDownTo=%d, which would confirm a later reduction: set scaleDownTo=0" $replicas $confirmed) }}
+{{- end }}
+{{- if and (lt $replicas $running) (ne $replicas $confirmed) }}
 {{- fail (printf "Cannot reduce replicas from %d to %d: the cluster could lose its majority. Run bramble members remove for each surplus pod, then set scaleDownTo=%d" $running $replicas $replicas) }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "bramble.labels" . | nindent 4 }}
 spec:
@@ -15,7 +19,8 @@ spec:
   replicas: {{ $replicas }}
   # No pod is ready before the cluster has a leader, so all must start at once. Updates still replace one at a time.
   podManagementPolicy: Parallel
-  updateStrategy: { type: RollingUpdate }
+  # Without a partition, a deleted pod may return with its old settings, so a stuck update could not be repaired.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
   selector:
     matchLabels: {{- include "bramble.selector" . | nindent 6 }}
   template:
