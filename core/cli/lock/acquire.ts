@@ -72,8 +72,10 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
     interruptedBy = signal;
     interrupt.abort();
   });
+  signals.dispatchUnhandled();
   const progressLine = showWaiting(context, client, options);
   try {
+    interrupt.signal.throwIfAborted();
     const lock = await acquireThroughOutages(request, (waitMs) =>
       client.lock(options.name, {
         ...(options.slots === null ? { shared: options.shared } : { slots: options.slots }),

@@ -5,7 +5,10 @@ import process from 'node:process';
 export const FORWARDED_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 export class Signals {
-  #handler: (signal: NodeJS.Signals) => void = () => {};
+  #unhandled: NodeJS.Signals | null = null;
+  #handler = (signal: NodeJS.Signals): void => {
+    this.#unhandled ??= signal;
+  };
 
   setHandler(handler: (signal: NodeJS.Signals) => void): void {
     this.#handler = handler;
@@ -13,6 +16,13 @@ export class Signals {
 
   dispatch(signal: NodeJS.Signals): void {
     this.#handler(signal);
+  }
+
+  /** Dispatches the first signal that arrived before any handler was set, such as while the client was connecting. */
+  dispatchUnhandled(): void {
+    const signal = this.#unhandled;
+    this.#unhandled = null;
+    if (signal !== null) this.dispatch(signal);
   }
 
   /** Dispatches the signals that this process receives. Returns a function that stops listening. */
