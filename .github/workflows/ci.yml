@@ -40,7 +40,7 @@ jobs:
       contents: write
       packages: write
     env:
-      BRAMBLE_IMAGE_REPOSITORY: ghcr.io/${{ github.repository }}
+      BRAMBLE_IMAGE_REPOSITORY: ${{ vars.BRAMBLE_IMAGE_REPOSITORY }}
     steps:
       - uses: actions/checkout@v5
         with:
