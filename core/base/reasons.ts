@@ -187,8 +187,8 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
   ),
   'faults-not-allowed': row('The server does not inject faults.', 'Start it with `--allow-fault-injection`.'),
   'too-few-left': row(
-    'Without this member, no majority of the voters would be responsive.',
-    'Start or remove the unresponsive servers first.',
+    'Without this member, no majority of the voters would respond and accept entries.',
+    'Start or remove the unresponsive servers first. Let a server that lags catch up, and free space on its disk.',
   ),
   'version-not-supported': row(
     'A member is unreachable, or does not support a higher cluster version.',

@@ -98,7 +98,7 @@ const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
   'no-such-member': 'there is no voter of that name',
   'last-voter': 'it is the last voter',
   'too-few-left':
-    'the remaining responsive servers would not form a majority; start or replace the unresponsive servers first',
+    'the remaining responsive servers would not form a majority; start or replace the unresponsive servers first, or let them catch up',
   'version-not-supported':
     'a member is unreachable or supports no higher version; see `bramble cluster-version`',
   'version-too-low': ({ lock }) =>

@@ -11,13 +11,14 @@ import { ManualClock } from '../../support/manual-clock.ts';
 function leaderHearing(
   heard: readonly string[],
   wiped: string | null = null,
+  progressOfN2 = {},
 ): {
   membership: Membership;
   proposed: Configuration[];
   /** Commits all entries up to this index. */
   commit: (index: number) => void;
   /** Pauses the leader for this long, so that the members' last reports grow older. */
-  standStill: (forMs: number) => void;
+  pause: (forMs: number) => void;
 } {
   const clock = new ManualClock();
   let pausedMs = 0;
@@ -41,6 +42,10 @@ function leaderHearing(
             // An acknowledgement of entries does not say which version the member runs now.
             heardAt: clock.now(),
             reportedAt: clock.now() - pausedMs - (heard.includes(node) ? 0 : 1_000),
+            state: 'replicate',
+            matchIndex: 0,
+            disk: { roomy: true },
+            ...(node === 'n2' ? progressOfN2 : {}),
           },
     proposeConfiguration: (next: Configuration) => proposed.push(next),
   } as unknown as Raft;
@@ -60,11 +65,11 @@ function leaderHearing(
     Object.assign(raft, { commitIndex: index });
     membership.tick();
   };
-  const standStill = (forMs: number): void => {
+  const pause = (forMs: number): void => {
     pausedMs = forMs;
     clock.skip(forMs);
   };
-  return { membership, proposed, commit, standStill };
+  return { membership, proposed, commit, pause };
 }
 
 test('Membership: the leader refuses to remove a voter if the remaining live voters would not form a quorum', (t) => {
@@ -80,6 +85,22 @@ test('Membership: the leader refuses to remove a voter if the remaining live vot
     proposed.map(({ members }) => members.map((member) => member.node)),
     [['n1', 'n2']],
   );
+});
+
+test('Membership: a voter that responds but accepts no entries does not count as a live voter', (t) => {
+  const removeN3 = (progressOfN2: object): string | null => {
+    const { membership, commit } = leaderHearing(['n2', 'n3'], undefined, progressOfN2);
+    commit(9);
+    let refusal: string | null = null;
+    membership.request({ type: 'member-remove', node: 'n3' }, (refused) => {
+      refusal = refused;
+    });
+    return refusal;
+  };
+  t.is(removeN3({ state: 'snapshot' }), 'too-few-left');
+  t.is(removeN3({ disk: { roomy: false }, matchIndex: 8 }), 'too-few-left');
+  t.is(removeN3({ disk: { roomy: false }, matchIndex: 9 }), null);
+  t.is(removeN3({ matchIndex: 8 }), null);
 });
 
 test('Membership: a voter that requests to rejoin with an empty disk does not count as a live voter', (t) => {
@@ -105,8 +126,8 @@ test('Membership: the leader does not raise the cluster version while a member i
 
 test('Membership: after a pause, the leader does not raise the version on reports from before the pause', (t) => {
   const refusals: (string | null)[] = [];
-  const { membership, proposed, standStill } = leaderHearing(['n2', 'n3']);
-  standStill(5_000);
+  const { membership, proposed, pause } = leaderHearing(['n2', 'n3']);
+  pause(5_000);
   membership.request({ type: 'raise-version' }, (refused) => refusals.push(refused));
   t.deepEqual(refusals, ['version-not-supported']);
   // The pause does not count towards the members' timeouts, so the leader still considers them alive.

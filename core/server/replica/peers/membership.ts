@@ -96,8 +96,8 @@ export class Membership {
   }
 
   /**
-   * Whether a majority of the voters in `next` is responsive. Otherwise the change would leave a cluster without a
-   * quorum.
+   * Whether a majority of the voters in `next` responds and accepts entries. Otherwise the change would leave a cluster
+   * without a quorum.
    */
   #hasResponsiveMajority(next: Configuration): boolean {
     const { self, policy } = this.#options;
@@ -105,9 +105,17 @@ export class Membership {
     const responsive = voters.filter(({ node, storageId }) => {
       // This node requests to join with a different storage id, so the voter's disk is lost.
       if ((policy.joiner(node)?.storageId ?? storageId) !== storageId) return false;
-      return node === self || this.#isResponsive(node);
+      return node === self || (this.#isResponsive(node) && this.#acceptsEntries(node));
     });
     return responsive.length >= majority(voters.length);
+  }
+
+  /** A member acknowledges heartbeats but no entries while it needs a snapshot, or has fallen behind on a full disk. */
+  #acceptsEntries(node: string): boolean {
+    const { raft } = this.#options;
+    const progress = raft.progress(node);
+    if (progress === null || progress.state === 'snapshot') return false;
+    return progress.disk.roomy || progress.matchIndex >= raft.commitIndex;
   }
 
   #isResponsive(node: string): boolean {
