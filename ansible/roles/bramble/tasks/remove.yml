@@ -22,11 +22,17 @@
   when: item in ansible_facts.getent_passwd and ansible_facts.getent_passwd[item][1] | int < 1000
 
 # A backup folder that the owner chose stays.
-- name: Remove the cached packages, old data and local backups
+- name: Remove the caches, old data and local backups
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
-  loop: ["{{ bramble_cache }}", /var/lib/bramble-before-restore, /var/backups/bramble]
+  loop:
+    - "{{ bramble_cache }}"
+    - /var/lib/bramble-before-restore
+    - /var/backups/bramble
+    # Client commands cache compiled code in the home folder.
+    - ~root/.cache/bramble
+    - "~{{ ansible_user | default('root') }}/.cache/bramble"
 
 - name: Close the firewall
   ansible.builtin.include_role:
