@@ -8,7 +8,7 @@ import { pythonTools } from '../support/python.ts';
 
 test('Schemathesis finds nothing', async (t) => {
   t.timeout(15 * 60_000);
-  const [tools, server] = await Promise.all([pythonTools('openapi'), startServer(t)]);
+  const [tools, server] = await Promise.all([pythonTools('schemathesis'), startServer(t)]);
   const { url } = await startGateway(t, [server.address]);
   const config = join(import.meta.dirname, 'schemathesis.toml');
   const args = ['--config-file', config, 'run', `${url}/v1/openapi.json`];
