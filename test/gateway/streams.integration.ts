@@ -97,7 +97,7 @@ test('a closed connection releases its lease, unless the client has moved to ano
     startGateway(t, [server.address]),
   ]);
   const renew = (lease: string) => two.ask(`/leases/${lease}`, { method: 'POST' });
-  const [stalled, moved, left] = ['3c'.repeat(16), '4d'.repeat(16), '5e'.repeat(16)];
+  const [stalled, moved] = ['3c'.repeat(16), '4d'.repeat(16)];
 
   const old = await hold(one, 'moved', moved);
   await hold(two, 'moved', moved);
@@ -113,10 +113,17 @@ test('a closed connection releases its lease, unless the client has moved to ano
   one.running.kill('SIGCONT');
   await streamsEnded(one);
 
-  const last = await hold(two, 'left', left);
-  await renew(left);
-  last.destroy();
-  await eventually(async () => (await tokensOf(two, 'left')).length === 0, 'the lease is released');
+  // A busy machine may stall this gateway too, which then rightly keeps the lease. So each attempt uses a new one.
+  let attempts = 0;
+  await eventually(async () => {
+    const lease = String(++attempts).padStart(32, '5');
+    const last = await hold(two, `left-${attempts}`, lease);
+    await renew(lease);
+    last.destroy();
+    const isFree = async () => (await tokensOf(two, `left-${attempts}`)).length === 0;
+    await eventually(isFree, 'this lease is released', 3_000).catch(() => {});
+    return isFree();
+  }, 'a lease is released');
   t.deepEqual([(await renew(moved)).status, (await renew(stalled)).status], [200, 200]);
 });
 

@@ -331,9 +331,9 @@ export function isRunning(pid: number): boolean {
 export async function eventually(
   condition: () => boolean | Promise<boolean>,
   what: string,
-  patienceMs = WAIT_TIMEOUT_MS,
+  timeoutMs = WAIT_TIMEOUT_MS,
 ): Promise<void> {
-  const deadline = performance.now() + patienceMs;
+  const deadline = performance.now() + timeoutMs;
   while (!(await condition())) {
     if (performance.now() > deadline) throw new Error(`timed out waiting for condition: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
