@@ -53,13 +53,13 @@ export function updateReadme(readme: string, { rows, versions, machine }: Result
   const figures = [
     ...['lock-64', 'append-64', 'read-64'].map((id) => ratio(id, 'perSecond')),
     figure('failover', 'bramble', 'outageMs') / 1_000,
-    ratio('memory-fresh', 'privateMebibytes'),
+    ...['memory-fresh', 'memory-loaded'].map((id) => ratio(id, 'privateMebibytes')),
   ];
   if (!figures.every(Number.isFinite)) return null;
-  const [locks, appends, reads, outage, memory] = figures.map(formatNumber);
+  const [locks, appends, reads, outage, freshMemory, loadedMemory] = figures.map(formatNumber);
   return readme.replace(
     paragraph,
-    `${HEADLINE_START}, bramble had ${locks} times the throughput of etcd ${versions.etcd} for locks, ${appends} times for small appends and ${reads} times for reads. Writes resumed ${outage} s after the leader was killed. A new server needs ${memory} times etcd's private memory. These [benchmarks](docs/internals/benchmarks.md) ran three servers on one machine with ${machine.cores} cores; [\`bramble bench\`](docs/operations/benchmark.md) measures your own cluster.`,
+    `${HEADLINE_START}, bramble had ${locks} times the throughput of etcd ${versions.etcd} for locks, ${appends} times for small appends and ${reads} times for reads. Writes resumed ${outage} s after the leader was killed. A server needs ${freshMemory} times etcd's private memory at start, and ${loadedMemory} times after load. These [benchmarks](docs/internals/benchmarks.md) ran three servers on one machine with ${machine.cores} cores; [\`bramble bench\`](docs/operations/benchmark.md) measures your own cluster.`,
   );
 }
 
