@@ -138,6 +138,16 @@ testRelease('is retried at the next leader', (t, fixture) => {
   );
 });
 
+testRelease("precedes its client's next acquire at the next leader", (t, fixture) => {
+  const name = fixture.run(async (client) => {
+    await (await client.lock('a', { ttlMs: TTL_MS })).release();
+    fixture.leader.kill();
+    return (await client.lock('a', { try: true })).name;
+  });
+  t.is(name, 'a');
+  t.true(fixture.leader.server!.counters.entries().some(({ name }) => name === 'refused.release-pending'));
+});
+
 testRelease('is written before the response if the caller requests durability', (t, fixture) => {
   fixture.run(async (client) => (await client.lock('a')).release({ durable: true }));
   t.false(fixture.isHeld);
