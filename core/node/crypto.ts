@@ -18,7 +18,7 @@ import {
 } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { discard } from '../base/bytes.ts';
-import type { Entropy } from '../base/ports.ts';
+import { type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
 import { type Aead, type Crypto, KEY_BYTES, TAG_BYTES } from '../wire/seal.ts';
 import { nodeClock } from './clock.ts';
 import { loadSodium, SODIUM_BYTES_MAX, type Sodium } from './sodium.ts';
@@ -34,14 +34,24 @@ let sodium: Sodium | null = null;
 let loading: Promise<void> | null = null;
 let windowDatagrams = 0;
 let windowStartMs = 0;
+let cipherLogger: Logger = SILENT_LOGGER;
+
+/** Reports to `logger` when this process changes to libsodium, or cannot. */
+export function logCipherChange(logger: Logger): void {
+  cipherLogger = logger;
+}
 
 /** Loads libsodium now. If it is unavailable, node:crypto stays in use. */
 export function preloadCipher(): Promise<void> {
   loading ??= loadSodium().then(
     (loaded) => {
       sodium = loaded;
+      cipherLogger.log('info', 'encrypting small datagrams with libsodium');
     },
-    () => {},
+    (error: unknown) =>
+      cipherLogger.log('info', 'cannot load libsodium; continuing with node:crypto', {
+        error: String(error),
+      }),
   );
   return loading;
 }

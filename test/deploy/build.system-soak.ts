@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { connect } from '#core/index.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { splitProgram } from '../../deploy/build/launcher.ts';
 import { signatureProblem } from '../../deploy/build/mac-signature.ts';
@@ -11,6 +12,8 @@ import { CACHE, ROOT } from '../../deploy/build/places.ts';
 import { builtProgram } from '../../deploy/build/program.ts';
 import { packageFor, programFor } from '../support/build.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
+
+const QEMU = ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu'] as const;
 
 test.serial('binary: reports its version and commit', async (t) => {
   const program = await programFor();
@@ -59,11 +62,31 @@ test.serial(
   'binary for arm64: under QEMU it prints its version and runs as a server and as a client',
   async (t) => {
     const program = await programFor({ architecture: 'arm64' });
-    const runner = ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu'];
-    const output = execFileSync(runner[0]!, [...runner.slice(1), program, 'version'], { encoding: 'utf8' });
+    const output = execFileSync(QEMU[0], [...QEMU.slice(1), program, 'version'], { encoding: 'utf8' });
     t.log(output.trim());
     t.regex(output, new RegExp(`Node ${process.version}`));
-    await roundTrip(t, program, runner);
+    await roundTrip(t, program, QEMU);
+  },
+);
+
+test.serial(
+  'binary for arm64: a busy server changes to libsodium, and its clients keep working',
+  async (t) => {
+    const folder = temporaryFolder(t);
+    const keyFile = join(folder, 'key');
+    execFileSync(await programFor(), ['key', 'new', keyFile]);
+    const program = await programFor({ architecture: 'arm64' });
+    const args = ['server', '--listen', '127.0.0.1:0', '--data', 'data', '--key-file', keyFile];
+    const server = startProgram(t, QEMU[0], [...QEMU.slice(1), program, ...args], { folder });
+    const { address } = JSON.parse(await server.line(/"listening"/));
+    const options = { servers: [address], keyFile, timeoutMs: 120_000 };
+    const clients = await Promise.all(Array.from({ length: 32 }, () => connect(options)));
+    t.teardown(async () => void (await Promise.all(clients.map((client) => client.close()))));
+    while (!server.stderr.includes('libsodium'))
+      await Promise.all(clients.map((client) => client.kv.get('a')));
+    t.regex(server.stderr, /encrypting small datagrams with libsodium/);
+    await clients[0]!.kv.put('greeting', 'hello');
+    t.like(await clients[1]!.kv.get('greeting'), { value: 'hello' });
   },
 );
 

@@ -56,7 +56,7 @@ test.serial('the gateway and the agent serve their embedded files', async (t) =>
   t.regex(await text(`${agent}/metrics`), /^# TYPE bramble_/m);
 });
 
-// A failure to load libsodium is silent, since node:crypto takes over.
+// Other tests pass without libsodium, since node:crypto takes over.
 test.serial('every chunk loads, and libsodium starts', async (t) => {
   const { folder } = await install(t);
   const chunks = readdirSync(folder).filter((name) => /-.*\.js$/.test(name));

@@ -51,6 +51,11 @@ test('package: the units behave when installed, configured, killed, frozen, misc
   await eventually(async () => (await show('bramble', 'NRestarts')) === '1', 'systemd starts it again');
   t.is(await run(`${client} kv get greeting`), 'hello\n');
 
+  // The unit's sandbox lets a busy server run WebAssembly.
+  await run(`until journalctl -u bramble --output=cat | grep -q libsodium; do
+    ${client} bench --workloads get --clients 16 --duration 2s || exit; done`);
+  t.regex(await run('journalctl -u bramble --output=cat'), /encrypting small datagrams with libsodium/);
+
   // A server that is killed as an experiment stays down until the experiment is over.
   // The agent looks at its server once a second, and must have seen it.
   const inject = (kind: string, ttl: string): string =>

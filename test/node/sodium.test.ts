@@ -68,11 +68,12 @@ test('Sodium: a short nonce and an oversized datagram fail an assertion', async 
   t.throws(() => sodium.seal(key, new Uint8Array(12), empty, large), { name: 'AssertionError' });
 });
 
-/** Seals datagrams in a new process, `intervalMs` apart on a fake clock. Returns the library in use afterwards. */
+/** Seals datagrams in a new process, `intervalMs` apart on a fake clock. Returns its log and final library. */
 function libraryAfter(datagrams: number, intervalMs: number, flags: readonly string[] = []): string {
   const script = `
-    const { nodeCrypto, cipherLibrary } = await import('${import.meta.resolve('#core/node/crypto.ts')}');
+    const { nodeCrypto, cipherLibrary, logCipherChange } = await import('${import.meta.resolve('#core/node/crypto.ts')}');
     if (process.argv.includes('no-wasm')) delete globalThis.WebAssembly;
+    logCipherChange({ log: (level, message) => console.log(message) });
     let now = 0;
     (await import('${import.meta.resolve('#core/node/clock.ts')}')).nodeClock.now = () => now;
     const aead = nodeCrypto.aead(new Uint8Array(32));
@@ -87,12 +88,12 @@ function libraryAfter(datagrams: number, intervalMs: number, flags: readonly str
 }
 
 test('nodeCrypto.aead: a busy process changes to libsodium, and a slow one does not', (t) => {
-  t.is(libraryAfter(BUSY_DATAGRAMS, 1), 'libsodium');
+  t.is(libraryAfter(BUSY_DATAGRAMS, 1), 'encrypting small datagrams with libsodium\nlibsodium');
   t.is(libraryAfter(2 * BUSY_DATAGRAMS, 4), 'node:crypto');
 });
 
 test('nodeCrypto.aead: a busy process without WebAssembly continues with node:crypto', (t) => {
-  t.is(libraryAfter(BUSY_DATAGRAMS, 1, ['no-wasm']), 'node:crypto');
+  t.regex(libraryAfter(BUSY_DATAGRAMS, 1, ['no-wasm']), /^cannot load libsodium.*\nnode:crypto$/);
 });
 
 test('Sodium.seal: a datagram keeps its bytes while later ones are sealed and discarded', async (t) => {

@@ -12,7 +12,7 @@ import { ClusterVersionError } from '../../base/cluster-version.ts';
 import type { Logger } from '../../base/ports.ts';
 import { AddressBook, withNames } from '../../node/address-book.ts';
 import { nodeClock } from '../../node/clock.ts';
-import { nodeCrypto, nodeEntropy } from '../../node/crypto.ts';
+import { logCipherChange, nodeCrypto, nodeEntropy } from '../../node/crypto.ts';
 import { KeyFileError, readKeyFile } from '../../node/keys-file.ts';
 import { createLogger } from '../../node/logger.ts';
 import { packetBytesMax } from '../../node/packet-size.ts';
@@ -62,6 +62,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const keys = await readKeys(config, logger);
   const disk = config.allowFaultInjection ? new FaultyDisk(realFileSystem, nodeClock) : null;
   limitHeapGrowth();
+  logCipherChange(logger);
   const storage = await openDataDirectory(config, logger, disk);
   // Read this only at startup: listing a directory updates its access time, and an idle server must not write to disk.
   const quarantined = await quarantinedFolders(config);
