@@ -89,7 +89,7 @@ test('updateReadme: replaces one paragraph, but only if the results have all its
   t.is(changed.length, 1);
   t.regex(
     changed.join(),
-    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .* needs 3 times .* 4 times after load/,
+    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .*etcd: 1 s.* needs 3 times .* 4 times after load/,
   );
 });
 
