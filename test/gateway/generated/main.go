@@ -60,7 +60,7 @@ func main() {
 	token := ok(c.AcquireLeaseWithResponse(x, holder, &lock)).JSON200.Token
 	equal(ok(c.AcquireLeaseWithResponse(x, waiter, &lock)).JSON202.Token, nil)
 	equal(*ok(c.RenewLeaseWithResponse(x, holder, &RenewLeaseParams{Token: token})).JSON200.Token, *token)
-	equal((*ok(c.ListLocksWithResponse(x)).JSON200)[0].Holders[0].Token, *token)
+	equal((*ok(c.ListLocksWithResponse(x, nil)).JSON200)[0].Holders[0].Token, *token)
 	equal(ok(c.ReleaseLeaseWithResponse(x, waiter)).JSON200.Lease, waiter)
 	equal(ok(c.ForceReleaseWithResponse(x, "go", &ForceReleaseParams{UpToToken: token})).JSON200.Lock, "go")
 
