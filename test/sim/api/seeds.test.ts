@@ -66,6 +66,10 @@ test.serial(
   },
 );
 
+test.serial('api simulation: a session from before the upgrade reaches the limit on values', async (t) => {
+  t.is((await runApiSeed(3_070_977_989_031)).failure, null);
+});
+
 const grant = (token: number, fromMs: number, toMs: number): Step => ({
   label: `grant ${token}`,
   fromMs,
