@@ -14,8 +14,14 @@ const CHECK_INTERVAL_MS = 100;
 const IDLE_CHANGE_BYTES = 1_048_576;
 const IDLE_CHECK_INTERVAL_MS = 500;
 
-export function limitHeapGrowth(): void {
-  let currentPercent = 0;
+/**
+ * Call this before the data directory is opened, and call the result once the state is loaded. Until then the young
+ * generation does not grow: verifying a long WAL would enlarge it while the heap is still small, and it does not shrink
+ * under load.
+ */
+export function limitHeapGrowth(): () => void {
+  let isLoaded = false;
+  let currentFlags = '';
   let lastUsedBytes = 0;
   const check = (): void => {
     const { used_heap_size: usedBytes } = getHeapStatistics();
@@ -23,11 +29,13 @@ export function limitHeapGrowth(): void {
     lastUsedBytes = usedBytes;
     setTimeout(check, isIdle ? IDLE_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS).unref();
     const percent = usedBytes < LARGE_HEAP_BYTES ? 0 : 5 * Math.ceil((20 * GROWTH_BYTES) / usedBytes);
-    if (percent === currentPercent) return;
-    currentPercent = percent;
     // 0 and 2 are V8's defaults.
-    setFlagsFromString(`--heap-growing-percent=${percent}`);
-    setFlagsFromString(`--semi-space-growth-factor=${percent === 0 ? 2 : 1}`);
+    const flags = `--heap-growing-percent=${percent} --semi-space-growth-factor=${isLoaded && percent === 0 ? 2 : 1}`;
+    if (flags !== currentFlags) setFlagsFromString(flags);
+    currentFlags = flags;
   };
   check();
+  return () => {
+    isLoaded = true;
+  };
 }

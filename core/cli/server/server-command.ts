@@ -61,7 +61,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const shutdownRequested = waitForShutdown();
   const keys = await readKeys(config, logger);
   const disk = config.allowFaultInjection ? new FaultyDisk(realFileSystem, nodeClock) : null;
-  limitHeapGrowth();
+  const onStateLoaded = limitHeapGrowth();
   logCipherChange(logger);
   const storage = await openDataDirectory(config, logger, disk);
   // Read this only at startup: listing a directory updates its access time, and an idle server must not write to disk.
@@ -104,6 +104,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
     onFatal: (error) => reportFailure(error),
   });
   storage.releaseRecovered();
+  onStateLoaded();
   const serving = server.start().then(() => null);
   isServing = true;
   if (isSingle && (await Promise.race([serving, failure, shutdownRequested])) === null) {
