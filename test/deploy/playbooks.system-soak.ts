@@ -328,7 +328,7 @@ test('survey.py: distinguishes the monitoring of site.yml, of release a7961ef an
   const ports = { exporter: 0, prometheus: 0, alertmanager: 0, grafana: 0 };
   const found = (): string => {
     const env = { PATH: `${join(folder, 'bin')}:${process.env.PATH}` };
-    const request = JSON.stringify({ marks: join(folder, 'marks'), ports });
+    const request = JSON.stringify({ marks: join(folder, 'marks'), ports: { ...ports, gossip: 0 } });
     const output = execFileSync('python3', ['-', request], { env, input, encoding: 'utf8' });
     return Object.values(JSON.parse(output).found).join(' ');
   };
