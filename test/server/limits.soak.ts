@@ -11,7 +11,11 @@ import type { Probed } from './limits/probe.ts';
 import { LARGE_VALUES, nameOf, STATES, writeLongestLog, writeState } from './limits/states.ts';
 
 const PEAK_MB_MAX = 600;
-const run = { environment: { NODE_OPTIONS: `--import ${new URL('limits/probe.ts', import.meta.url)}` } };
+const run = {
+  environment: { NODE_OPTIONS: `--import ${new URL('limits/probe.ts', import.meta.url)}` },
+  // On a busy machine, loading the largest state and replaying the longest log take more than a minute.
+  waitTimeoutMs: 600_000,
+};
 
 async function probe({ running }: Member): Promise<Probed> {
   const lines = (): string[] => running?.stderr.match(/(?<=^probed ).*(?=\n)/gm) ?? [];

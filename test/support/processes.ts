@@ -53,6 +53,8 @@ export interface RunOptions {
   readonly input?: string | Uint8Array;
   /** Stdin stays open, for the test to write to or to close. */
   readonly keepStdin?: boolean;
+  /** How long `line` and `errorLine` wait. */
+  readonly waitTimeoutMs?: number;
 }
 
 export interface Ended {
@@ -66,12 +68,14 @@ export interface Ended {
 export class Running {
   readonly child: ChildProcess;
   readonly ended: Promise<Ended>;
+  readonly #waitTimeoutMs: number;
   #stdout = Buffer.alloc(0);
   #stderr = '';
   #changed: (() => void)[] = [];
 
-  constructor(child: ChildProcess) {
+  constructor(child: ChildProcess, waitTimeoutMs = WAIT_TIMEOUT_MS) {
     this.child = child;
+    this.#waitTimeoutMs = waitTimeoutMs;
     child.stdout?.on('data', (data: Buffer) => {
       this.#stdout = Buffer.concat([this.#stdout, data]);
       this.#tell();
@@ -119,7 +123,7 @@ export class Running {
   }
 
   async #find(pattern: RegExp, text: () => string): Promise<string> {
-    const deadline = performance.now() + WAIT_TIMEOUT_MS;
+    const deadline = performance.now() + this.#waitTimeoutMs;
     for (;;) {
       const line = text()
         .split('\n')
@@ -156,7 +160,7 @@ export function startProgram(
     env: cleanEnvironment(options.environment),
     stdio: [options.input === undefined && options.keepStdin !== true ? 'ignore' : 'pipe', 'pipe', 'pipe'],
   });
-  const running = new Running(child);
+  const running = new Running(child, options.waitTimeoutMs);
   // A process that ends without reading all of its input is not a failure of the test.
   child.stdin?.on('error', () => {});
   if (options.input !== undefined) child.stdin?.end(options.input);
