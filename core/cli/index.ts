@@ -22,6 +22,7 @@ export { findProgram } from '../node/programs.ts';
 export { readThrottled } from './doctor/firmware.ts';
 export { columns, recordJson, recordLine } from './io/record-text.ts';
 export { confirm, notice } from './io/report.ts';
+export { withoutUnsetFields } from './io/unset-fields.ts';
 export { main } from './main.ts';
 export { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
 export type { Command, Context, Flag, Surroundings } from './parsing/command.ts';
