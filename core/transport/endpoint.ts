@@ -175,8 +175,8 @@ class DatagramEndpoint implements Endpoint {
     return this.#options.socket.address;
   }
 
-  watch(address: Address): LinkCounters {
-    return this.#links.watch(address);
+  watch(address: Address, source?: Address): LinkCounters {
+    return this.#links.watch(address, source);
   }
 
   pathInfo(to: Address): PathInfo | null {

@@ -116,8 +116,8 @@ export interface Endpoint {
    * if messages already go to `lastSeenBoot`, the boot that last sent from there.
    */
   suspect(to: Address, lastSeenBoot?: string): void;
-  /** Counts the datagrams to and from an address, from the first call on. */
-  watch(address: Address): LinkCounters;
+  /** Counts the datagrams to and from an address and its owner's `source` address, from the first call on. */
+  watch(address: Address, source?: Address): LinkCounters;
   /** Returns null for an address that has not replied yet. */
   pathInfo(to: Address): PathInfo | null;
   /** See DatagramSocket.diagnose. */

@@ -15,9 +15,17 @@ const LATE_DATAGRAMS = 32;
 
 export class Links {
   readonly #links = new Map<Address, LinkCounters>();
+  /** The watched address that each second address of a peer belongs to. A peer has at most one. */
+  readonly #watchedBySource = new Map<Address, Address>();
 
-  /** Returns the counters of an address. If too many addresses are watched already, these counters stay at zero. */
-  watch(address: Address): LinkCounters {
+  /**
+   * Returns the counters of an address, which include the traffic of `source`. If too many addresses are watched
+   * already, these counters stay at zero.
+   */
+  watch(address: Address, source = address): LinkCounters {
+    for (const [former, watched] of this.#watchedBySource)
+      if (watched === address || former === address) this.#watchedBySource.delete(former);
+    if (source !== address && this.#links.has(address)) this.#watchedBySource.set(source, address);
     const existing = this.#links.get(address);
     if (existing !== undefined) return existing;
     const counters = {
@@ -33,7 +41,7 @@ export class Links {
   }
 
   get(address: Address): LinkCounters | undefined {
-    return this.#links.get(address);
+    return this.#links.get(this.#watchedBySource.get(address) ?? address);
   }
 }
 

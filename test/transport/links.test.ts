@@ -54,3 +54,14 @@ test('Links: only watched addresses have counters, and their number is limited',
   for (let at = 0; at < 1_000; at++) links.watch(`10.0.1.${at}:7700`);
   t.is(links.get('10.0.1.999:7700'), undefined);
 });
+
+test('Links: a peer’s second address shares its counters, until the peer sends from another', (t) => {
+  const links = new Links();
+  const counters = links.watch('10.0.0.2:7700');
+  links.watch('10.0.0.2:7700', '10.0.0.12:7700');
+  t.is(links.get('10.0.0.12:7700'), counters);
+  links.watch('10.0.0.2:7700', '10.0.0.22:7700');
+  t.is(links.get('10.0.0.12:7700'), undefined);
+  t.not(links.watch('10.0.0.22:7700'), counters, 'a new member has that address');
+  t.not(links.get('10.0.0.22:7700'), counters);
+});

@@ -106,7 +106,8 @@ export class Service implements ReplicaListener {
     this.#notServing = new NotServingResponder({ serving, replica, sender, clock, counters });
     this.#incidents = new Incidents({ replica, names, clock: pauseAwareClock });
     const injectors = server.faultInjectors ?? null;
-    this.#faults = new Faults({ injectors, clock, logger, self, configuration: () => raft.configuration });
+    const configuration = () => raft.configuration;
+    this.#faults = new Faults({ injectors, clock, logger, self, peers, configuration });
     this.reads = new Reads({
       replica,
       guard: this.#guard,

@@ -32,6 +32,7 @@ function bench(allowed = true, clock = new ManualClock()) {
     clock,
     logger,
     self: 'n1',
+    peers: { sourceOf: () => undefined },
     configuration: () => ({
       version: 1,
       clusterId: '',

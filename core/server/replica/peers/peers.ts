@@ -178,6 +178,16 @@ export class Peers {
     return this.#movedTo.get(node)?.address ?? findMember(this.#options.configuration(), node)?.address;
   }
 
+  /**
+   * The source address of a member's datagrams, unless it is a configured address. For a server that listens on a
+   * wildcard address, its kernel chooses the source.
+   */
+  sourceOf(node: string): string | undefined {
+    const source = this.#remotes.get(node)?.address;
+    const { members } = this.#options.configuration();
+    return members.some(({ address }) => address === source) ? undefined : source;
+  }
+
   /** Returns a member whose host name resolves to its new address, with that address; null if there is none. */
   relocatedMember(): Member | null {
     const { self, configuration, resolveHost } = this.#options;
@@ -217,7 +227,7 @@ export class Peers {
     const message = encodePeerMessage({ type: 'probe', from: self, number });
     const members = this.#others();
     for (const { node, address } of members) {
-      endpoint.watch(address);
+      endpoint.watch(address, this.sourceOf(node));
       const probe = this.#probes.get(node) ?? { sentAt: new Map(), roundTripMs: null, recentMs: [] };
       this.#probes.set(node, probe);
       probe.sentAt.set(number, now);
@@ -268,7 +278,8 @@ export class Peers {
   metrics(): MetricSample[] {
     const { endpoint, clock } = this.#options;
     return this.#others().flatMap(({ node, address }): MetricSample[] => {
-      const link = endpoint.watch(address);
+      const source = this.sourceOf(node);
+      const link = endpoint.watch(address, source);
       const path = endpoint.pathInfo(address);
       const lastContactAt = this.#lastContactAt.get(node);
       const roundTripMs = this.#probes.get(node)?.roundTripMs ?? null;
@@ -278,6 +289,8 @@ export class Peers {
           : [[`peer_silent_ms.${node}`, clock.now() - lastContactAt] as const]),
         ...(roundTripMs === null ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
         ...(path === null ? [] : pathMetrics(node, path)),
+        // The address is part of the name, because older clients could not decode a new status field.
+        ...(source === undefined ? [] : [[`peer_source.${node}.${source}`, 1] as const]),
         [`peer_sent.${node}`, link.datagramsSent],
         [`peer_received.${node}`, link.datagramsReceived],
         [`peer_lost.${node}`, link.datagramsLost],

@@ -19,6 +19,7 @@ import type { Clock, Logger, Timer } from '../../../base/ports.ts';
 import type { Configuration } from '../../../raft/configuration.ts';
 import type { FaultyDisk } from '../../../storage/fs/faulty-disk.ts';
 import type { Shaper, ShaperRule } from '../../../transport/shaper.ts';
+import type { Peers } from '../../replica/peers/peers.ts';
 
 /** The components that faults act on. */
 export interface FaultInjectors {
@@ -44,6 +45,7 @@ export class Faults {
   readonly #logger: Logger;
   readonly #self: string;
   readonly #configuration: () => Configuration;
+  readonly #peers: Pick<Peers, 'sourceOf'>;
   readonly #active = new Map<string, ActiveFault>();
   #timer: Timer | null = null;
 
@@ -53,7 +55,9 @@ export class Faults {
     readonly logger: Logger;
     readonly self: string;
     readonly configuration: () => Configuration;
+    readonly peers: Pick<Peers, 'sourceOf'>;
   }) {
+    this.#peers = options.peers;
     this.#injectors = options.injectors;
     this.#clock = options.clock;
     this.#logger = options.logger;
@@ -136,7 +140,9 @@ export class Faults {
   }
 
   #peerAt(address: string): string | null {
-    const member = this.#configuration().members.find((candidate) => candidate.address === address);
+    const member = this.#configuration().members.find(
+      (candidate) => candidate.address === address || this.#peers.sourceOf(candidate.node) === address,
+    );
     return member === undefined || member.node === this.#self ? null : member.node;
   }
 
