@@ -82,12 +82,14 @@ async function run(
     return EXIT.fine;
   }
   refuseOnWindows(command);
+  const warnings: string[] = [];
   const settings = readSettings({
     command,
     commands,
     flags: parsed.flags,
     environment: surroundings.environment,
     readFile: (path) => readTextFile(surroundings.folder, path),
+    warn: (message) => warnings.push(message),
   });
   state.isJson = settings.switch('json');
   const context: Context = {
@@ -108,6 +110,7 @@ async function run(
       state.onStdoutClosed = onClosed;
     },
   };
+  for (const warning of warnings) context.output.message(warning);
   return command.run(context);
 }
 

@@ -31,15 +31,25 @@ export const KV_IMPORT: Command = {
   summary: 'Write the keys of an export, from FILE or stdin',
   details: [
     'Each line is {"key":KEY,"value":TEXT}. "ttlMs":N gives the key a TTL, and the value null deletes it. "revision", as printed by kv list --json, is accepted, but keys get new revisions. Existing keys are overwritten, and other keys remain.',
+    'Existing keys under _bramble/ are skipped and reported, because older values would make consumers and periodic jobs repeat their work.',
     'Lines are applied in order, in several transactions. After a failure, earlier lines remain applied, and the import can be repeated. FILE is validated before anything is written; stdin is applied as it arrives.',
     FENCE_HELP,
   ],
   positionals: [{ name: 'FILE', optional: true }],
-  flags: [...FENCE_FLAGS, ...CLIENT_FLAGS],
+  flags: [
+    {
+      name: 'overwrite-internal',
+      type: 'switch',
+      help: 'also overwrite or delete existing keys under _bramble/',
+      isFlagOnly: true,
+    },
+    ...FENCE_FLAGS,
+    ...CLIENT_FLAGS,
+  ],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: [
     'bramble kv import app.jsonl',
-    'bramble kv export | bramble kv import --config other-cluster.json',
+    'bramble kv export | bramble kv import --servers 10.0.1.11 --key-file other.key',
   ],
   async run(context) {
     const { importKeys } = await import('../transfer/keys.ts');

@@ -10,6 +10,7 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { parseJson } from '../../base/json.ts';
 import { badConfiguration, CommandError } from '../process/exit.ts';
+import { parseAddress } from './addresses.ts';
 import { badValueExit, closestMatch, commandName } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { DURATION_FORM, parseDuration } from './durations.ts';
@@ -82,6 +83,7 @@ export interface SettingsInput {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Reads the text of a file; throws if it cannot. */
   readFile(path: string): string;
+  warn?(message: string): void;
 }
 
 export function readSettings(input: SettingsInput): Settings {
@@ -113,7 +115,21 @@ export function readSettings(input: SettingsInput): Settings {
       values.set(flag.name, { value: parsed.value, source: 'default' });
     }
   }
-  return new Settings(values);
+  const settings = new Settings(values);
+  warnOfOtherCluster(input, settings, file.get('servers'));
+  return settings;
+}
+
+/** A user who passes --config expects the file's cluster, and may have forgotten a variable in the shell's profile. */
+function warnOfOtherCluster(input: SettingsInput, settings: Settings, inFile: Value | undefined): void {
+  const path = input.flags.get('config');
+  if (path === undefined || !Array.isArray(inFile) || settings.source('servers') !== 'environment') return;
+  const used = settings.list('servers') as readonly string[];
+  // Lists that share a server name one cluster.
+  if (used.some((server) => inFile.some((other) => parseAddress(other) === parseAddress(server)))) return;
+  input.warn?.(
+    `Warning: BRAMBLE_SERVERS overrides ${path}, so this command uses ${used.join(',')}, not ${inFile.join(',')}. Unset the variable, or pass --servers`,
+  );
 }
 
 /** Reads the values in the file that --config (or BRAMBLE_CONFIG) names, by flag name. */

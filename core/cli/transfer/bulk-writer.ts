@@ -23,6 +23,10 @@ export class BulkWriter {
   appliedCount = 0;
   /** The applied deletions whose key did not exist. */
   absentCount = 0;
+  /** The protected keys that were left as they are. */
+  readonly skippedKeys = new Set<string>();
+  /** The protected keys that this writer has created, and so may change again. */
+  readonly #createdKeys = new Set<string>();
   readonly #client: Client;
   readonly #runFenced: FencedWriter;
 
@@ -44,6 +48,36 @@ export class BulkWriter {
       }
       onProgress();
     }
+  }
+
+  /** Like `write`, but skips the keys that begin with `prefix` and already exist. */
+  async writeProtecting(prefix: string, writes: readonly KeyWrite[], onProgress: () => void): Promise<void> {
+    const pending: KeyWrite[] = [];
+    for (const write of writes) {
+      const key = 'put' in write ? write.put : write.delete;
+      if (!key.startsWith(prefix) || this.#createdKeys.has(key)) {
+        pending.push(write);
+        continue;
+      }
+      await this.write(pending.splice(0), onProgress);
+      if (await this.#writeIfAbsent(write)) this.appliedCount += 1;
+      else this.skippedKeys.add(key);
+    }
+    await this.write(pending, onProgress);
+  }
+
+  async #writeIfAbsent(write: KeyWrite): Promise<boolean> {
+    const { kv } = this.#client;
+    if ('delete' in write) return (await kv.get(write.delete)) === null;
+    const { put, value, ...ttl } = write;
+    try {
+      await this.#runFenced((options) => kv.cas(put, null, value, { ...options, ...ttl }));
+    } catch (error) {
+      if (error instanceof RefusedError && error.code === CODES.comparisonFailed) return false;
+      throw error;
+    }
+    this.#createdKeys.add(put);
+    return true;
   }
 
   async #writeOne(write: KeyWrite): Promise<void> {

@@ -2,6 +2,7 @@
 
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { escapeControls } from '../../base/printable.ts';
+import { INTERNAL_PREFIX } from '../../client/recipes/layout.ts';
 import { withClient } from '../client.ts';
 import { interactiveStdin } from '../io/input.ts';
 import { readJsonLines } from '../io/json-lines.ts';
@@ -15,6 +16,7 @@ import { keyLineFormat } from './formats.ts';
 
 /** Turns off the generic progress line of `withClient`, because these commands show their own. */
 const NO_WAITING_MESSAGE = { endless: true };
+const SKIPPED_KEYS_SHOWN_MAX = 10;
 
 const formatKeyCount = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
 
@@ -79,11 +81,11 @@ export async function importKeys(context: Context, file: string): Promise<number
         const showProgress = (): void =>
           output.progress(`Imported ${writer.appliedCount}${totalSuffix} keys`);
         try {
-          for await (const lines of read())
-            await writer.write(
-              lines.map(({ item }) => item),
-              showProgress,
-            );
+          for await (const lines of read()) {
+            const writes = lines.map(({ item }) => item);
+            if (context.settings.switch('overwrite-internal')) await writer.write(writes, showProgress);
+            else await writer.writeProtecting(INTERNAL_PREFIX, writes, showProgress);
+          }
         } catch (error) {
           if (writer.appliedCount > 0)
             output.message(
@@ -91,15 +93,23 @@ export async function importKeys(context: Context, file: string): Promise<number
             );
           throw error;
         }
+        const skipped = [...writer.skippedKeys];
+        if (skipped.length > 0) output.message(skipNotice(skipped));
         await confirm(
           context,
-          { imported: writer.appliedCount },
+          { imported: writer.appliedCount, ...(skipped.length > 0 ? { skipped } : {}) },
           `Imported ${formatKeyCount(writer.appliedCount)}.`,
         );
         return EXIT.fine;
       }),
     NO_WAITING_MESSAGE,
   );
+}
+
+function skipNotice(keys: readonly string[]): string {
+  const shown = keys.slice(0, SKIPPED_KEYS_SHOWN_MAX);
+  const rest = keys.length > shown.length ? ` and ${keys.length - shown.length} more` : '';
+  return `Skipped ${formatKeyCount(keys.length)} with existing recipe state: ${escapeControls(shown.join(', '))}${rest}. Pass --overwrite-internal to replace that state.`;
 }
 
 export function deleteKeys(context: Context, prefix: string): Promise<number> {

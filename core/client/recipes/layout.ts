@@ -8,6 +8,7 @@ import { NAME_BYTES_MAX } from '../../base/limits.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { checkLockName } from '../options/arguments.ts';
 
+export const INTERNAL_PREFIX = '_bramble/';
 export const ELECTIONS_PREFIX = '_bramble/elections/';
 export const SERVICES_PREFIX = '_bramble/services/';
 export const CONSUMERS_PREFIX = '_bramble/consumers/';
