@@ -36,7 +36,11 @@ const Recipes = z
       z.object({ name: text, value: text.nullable(), token: int64 }).meta({ id: 'Election' }),
     ),
     consumers: z.array(z.object({ ...lag, offset: int64, state: text }).meta({ id: 'Consumer' })),
-    jobs: z.array(z.object({ ...success, everyMs: int64, lastRun: Run }).meta({ id: 'Job' })),
+    jobs: z.array(
+      z
+        .object({ ...success, everyMs: int64, everyMonths: int64.optional(), lastRun: Run })
+        .meta({ id: 'Job' }),
+    ),
   })
   .meta({ id: 'Recipes' });
 

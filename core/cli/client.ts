@@ -1,7 +1,9 @@
 /** Creates a client from a command's flags, and closes it however the command ends. */
 
 import type { Logger } from '../base/ports.ts';
+import { type OutageWait, outlastOutage } from '../client/request/startup.ts';
 import type { Client } from '../index.ts';
+import { nodeClock } from '../node/clock.ts';
 import { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
 import type { Context } from './parsing/command.ts';
 import { fromFolder } from './parsing/paths.ts';
@@ -23,14 +25,23 @@ const PROGRESS_DELAY_MS = 1_000;
  * would stay in lock queues until it expires.
  *
  * `endless`: the command blocks by design, so no progress line is shown. `handlesSignals`: the command installs its own
- * signal handlers. `name`: the client name shown for the locks that the command acquires.
+ * signal handlers. `name`: the client name shown for the locks that the command acquires. `startWait`: the command
+ * waits for the cluster at its start, and so also for the servers' names, which may not resolve until they have booted.
  */
 export async function withClient(
   context: Context,
   use: (client: Client) => Promise<number>,
-  options: { readonly endless?: boolean; readonly handlesSignals?: boolean; readonly name?: string } = {},
+  options: {
+    readonly endless?: boolean;
+    readonly handlesSignals?: boolean;
+    readonly name?: string;
+    readonly startWait?: OutageWait | undefined;
+  } = {},
 ): Promise<number> {
-  const client = await openClient(context, options.name ?? '');
+  const open = () => openClient(context, options.name ?? '');
+  const client = await (options.startWait === undefined || hasExplicitTimeout(context)
+    ? open()
+    : outlastOutage(nodeClock, open, { ...options.startWait, onOutage: outageReporter(context) }));
   const unregisterCleanup = context.onEnd(() => closeClient(client));
   const interruptible = options.handlesSignals === true ? null : onInterrupt(() => closeClient(client));
   const progressTimer = setTimeout(() => {
@@ -51,9 +62,15 @@ export async function withClient(
   }
 }
 
-/** Formats the notice for an outage that the command waits out. */
-export function retryNotice({ message }: Error): string {
-  return message.endsWith('?') ? `${message} Retrying` : `${message}; retrying`;
+/** A timeout that the user has chosen also limits a long-running command's wait for the cluster at its start. */
+export function hasExplicitTimeout({ settings }: Context): boolean {
+  return settings.source('timeout') !== 'default';
+}
+
+/** Returns a function that reports an outage which the command waits out. */
+export function outageReporter({ output }: Context): (error: Error) => void {
+  return ({ message }) =>
+    output.message(message.endsWith('?') ? `${message} Retrying` : `${message}; retrying`);
 }
 
 async function closeClient(client: Client): Promise<void> {
@@ -78,7 +95,8 @@ export async function openClient(context: Context, name: string): Promise<Client
   const security = insecure
     ? { insecure }
     : { keyFile: fromFolder(folder, settings.text('key-file') as string) };
-  const client = await connect({ servers, timeoutMs, name, logger, ...security });
+  const timeout = hasExplicitTimeout(context) ? { timeoutMs } : {};
+  const client = await connect({ servers, name, logger, ...timeout, ...security });
   isConnected = true;
   return client;
 }

@@ -58,6 +58,7 @@ import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
 import { Reader } from './request/reader.ts';
 import { type LookUp, refreshAddresses } from './request/server-names.ts';
+import { Startup } from './request/startup.ts';
 import { checkClientName, NameAnnouncer } from './session/name-announcer.ts';
 import { Sessions } from './session/sessions.ts';
 
@@ -186,7 +187,8 @@ export class Client {
     this.#channel = new Channel({ endpoint, clock, entropy, tracker, logger, discoversMembers: true });
     this.#sessions = new Sessions(this.#channel, { timeoutMs, profile: 'default' });
     this.#reader = new Reader(this.#channel, timeoutMs);
-    const logs = new AppendLogs(this.#sessions, this.#reader);
+    const startup = new Startup(clock, this.#channel.logger, options.timeoutMs !== undefined);
+    const logs = new AppendLogs(this.#sessions, this.#reader, startup);
     this.#announcer = new NameAnnouncer(this.#channel, toClientName(options.name ?? ''));
     const locks = new Locks(this.#channel, this.#sessions, this.#announcer, timeoutMs);
     this.#appendLogs = logs;
@@ -194,11 +196,11 @@ export class Client {
     this.members = new Members(this.#channel, this.#sessions, this.#timeoutMs);
     this.faults = new ServerFaults(this.#channel, this.#timeoutMs);
     this.leases = new Leases(this.#channel, this.#announcer, timeoutMs);
-    this.kv = new KeyValues(this.#sessions, this.#reader);
-    this.elections = new Elections(this, this.#reader);
-    this.services = new Services(this, this.#reader, this.#channel.logger);
-    this.consumers = new Consumers(this);
-    this.jobs = new Jobs(this, options.host ?? { name: '', now: () => 0 });
+    this.kv = new KeyValues(this.#sessions, this.#reader, startup);
+    this.elections = new Elections(this, this.#reader, startup);
+    this.services = new Services(this, this.#reader, this.#channel.logger, startup);
+    this.consumers = new Consumers(this, startup);
+    this.jobs = new Jobs(this, options.host ?? { name: '', now: () => 0 }, startup);
     this.logs = logs;
     this.locks = {
       list: (limit) => listLocks(this.#reader, limit),

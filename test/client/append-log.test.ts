@@ -178,7 +178,8 @@ test('tail: with onOutage, it survives long outages and reports each of them onc
   await tail.return();
   await tailing;
   servers.handlers.delete(A);
-  await t.throwsAsync(settled(clock, client.tail('log', { follow: true, onOutage }).next()), {
+  const limited = scene({}, { clock, timeoutMs: 10_000 }).client;
+  await t.throwsAsync(settled(clock, limited.tail('log', { follow: true, onOutage }).next()), {
     instanceOf: UnreachableError,
   });
 });

@@ -2,7 +2,14 @@
 
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm, printList } from '../io/report.ts';
-import { GRACE_FLAG, JOB_TTL_FLAG, readGrace, readTtl } from '../lock/hold-flags.ts';
+import {
+  GRACE_FLAG,
+  JOB_TTL_FLAG,
+  readGrace,
+  readTimeLimit,
+  readTtl,
+  TIME_LIMIT_FLAG,
+} from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import { commandName } from '../parsing/arguments.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
@@ -32,7 +39,8 @@ export const CONSUME: Command = {
   details: [
     'CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_CONSUMER, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, bramble commits the position; with --json it then prints {"log","consumer","offset"}. Delivery is at least once: after a crash, CMD can receive a record again.',
     'If CMD fails, bramble exits with its code, and the next start receives the same record. bramble consume seek skips it.',
-    'One instance of a consumer runs at a time, and the others wait to take over. If the consumer’s lock is lost, bramble terminates CMD and waits for the lock again. A termination signal is passed to CMD, and no further record is started.',
+    'One instance of a consumer runs at a time, and the others wait to take over. If the consumer’s lock is lost, bramble terminates CMD and waits for the lock again. A termination signal is passed to CMD, and its record is delivered again at the next start, even if CMD exits with 0.',
+    'If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
   ],
   positionals: [{ name: 'LOG' }],
   child: 'required',
@@ -51,6 +59,7 @@ export const CONSUME: Command = {
       type: 'switch',
       help: 'continue with a warning if unconsumed records were trimmed, or the log was recreated',
     },
+    { ...TIME_LIMIT_FLAG, help: 'terminate CMD after this time for one record, and exit with 124' },
     JOB_TTL_FLAG,
     GRACE_FLAG,
     CLIENT_NAME_FLAG,
@@ -77,6 +86,7 @@ export const CONSUME: Command = {
       follow: !settings.switch('no-follow'),
       skipGaps: settings.switch('skip-gaps'),
       ttlMs,
+      timeLimitMs: readTimeLimit(context),
       graceMs: readGrace(context, ttlMs),
     } as const;
     // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.

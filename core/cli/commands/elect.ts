@@ -19,7 +19,7 @@ export const ELECT: Command = {
   family: 'client',
   summary: 'Leader election: run CMD as the leader, or show who leads',
   details: [
-    'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait. The leader resigns when CMD exits. With --value and no CMD, it prints its token and leads until Ctrl-C.',
+    'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait. The leader resigns when CMD exits. With --value and no CMD, it prints its token and leads until Ctrl-C. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
     '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
     '--observe prints a line now and after each change: "leader", the token and the value, separated by tabs; "none"; or "unknown" after 2 s without a response from the cluster. Control characters in the value are escaped. With --json, both print {"election","type","token","value"}.',
@@ -62,7 +62,11 @@ export const ELECT: Command = {
     if (conflictingFlag !== undefined)
       throw wrongUsage(`bramble elect: --${mode} and --${conflictingFlag} are mutually exclusive`);
     const read = mode === 'leader' ? printLeader : observe;
-    return withClient(context, (client) => read(context, client, name), { endless: mode === 'observe' });
+    return withClient(
+      context,
+      (client) => read(context, client, name),
+      mode === 'observe' ? { endless: true, startWait: {} } : {},
+    );
   },
 };
 

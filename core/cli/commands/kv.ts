@@ -1,12 +1,14 @@
 /** `bramble kv get | put | delete | cas | list | watch`. */
 
+import process from 'node:process';
 import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
 import { KEY_TTL_MAX_MS, VALUE_BYTES_MAX } from '../../base/limits.ts';
 import type { PutOptions, RevisionOptions } from '../../index.ts';
-import { CONNECTION_EXITS, retryNotice, withClient } from '../client.ts';
+import { CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
 import { notice, printPosition } from '../io/report.ts';
+import { warnIfProcessOne } from '../job/process-one.ts';
 import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { parseLongDuration } from '../parsing/durations.ts';
@@ -286,7 +288,7 @@ export const KV_WATCH: Command = {
   family: 'client',
   summary: 'Watch the keys that begin with PREFIX: print each change, or run CMD for it',
   details: [
-    'Runs until Ctrl-C. Each line has the key, a tab and the new value; a deletion has only the key. With --json, a deletion has the value null.',
+    'Runs until Ctrl-C. Each line has the key, a tab and the new value; a deletion has only the key. With --json, a deletion has the value null. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
     'CMD runs once per change, sequentially. It receives the new value on stdin, and the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. BRAMBLE_VALUE is unset for a deletion. If CMD fails, the watch reports the failure and continues. To run CMD for all keys, pass "" as PREFIX.',
     '--since resumes after a revision, as printed by --json. If the servers have compacted that revision, the watch prints the latest change of each key and may miss deletions.',
     'When piped to head -1, the command exits at the second change, because it detects a closed pipe only when it writes.',
@@ -295,6 +297,12 @@ export const KV_WATCH: Command = {
   child: 'optional',
   flags: [
     { name: 'initial', type: 'switch', help: 'start with the existing keys' },
+    {
+      name: 'latest',
+      type: 'switch',
+      help: 'skip values that were replaced while CMD or the reader was busy',
+      isFlagOnly: true,
+    },
     {
       name: 'since',
       type: 'integer',
@@ -308,7 +316,7 @@ export const KV_WATCH: Command = {
   examples: [
     'bramble kv watch app/ --json',
     'bramble kv watch app/ --since 17 --json',
-    'bramble kv watch app/config --initial -- sh -c "cat > app.conf && systemctl reload app"',
+    'bramble kv watch app/config --initial --latest -- sh -c "cat > app.conf && systemctl reload app"',
   ],
   async run(context) {
     const { settings, child } = context;
@@ -317,12 +325,18 @@ export const KV_WATCH: Command = {
     if (initial && since !== undefined) {
       throw wrongUsage('bramble kv watch: --initial and --since are mutually exclusive');
     }
+    if (child !== null) warnIfProcessOne(context.output, process.pid);
     const { runForChange } = await import('../job/change-command.ts');
     return withClient(
       context,
       async (client) => {
-        const onOutage = (error: Error) => context.output.message(retryNotice(error));
-        const changes = client.kv.watch(readKey(context), { initial, since, onOutage });
+        const onOutage = outageReporter(context);
+        const changes = client.kv.watch(readKey(context), {
+          initial,
+          since,
+          latest: settings.switch('latest'),
+          onOutage,
+        });
         for await (const change of changes) {
           if (child !== null) await runForChange(context, child, change);
           else
@@ -334,7 +348,7 @@ export const KV_WATCH: Command = {
         }
         return EXIT.fine;
       },
-      { endless: true },
+      { endless: true, startWait: {} },
     );
   },
 };

@@ -1,9 +1,17 @@
 /** `bramble once …`: jobs that run on one node per period. */
 
-import type { JobInfo } from '../../index.ts';
+import type { JobInfo, JobOptions } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm, printList } from '../io/report.ts';
-import { GRACE_FLAG, JOB_TTL_FLAG, readGrace, readTtl, WAIT_FLAG } from '../lock/hold-flags.ts';
+import {
+  GRACE_FLAG,
+  JOB_TTL_FLAG,
+  readGrace,
+  readTimeLimit,
+  readTtl,
+  TIME_LIMIT_FLAG,
+  WAIT_FLAG,
+} from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { compactDuration, parseLongDuration } from '../parsing/durations.ts';
@@ -18,8 +26,9 @@ export const ONCE: Command = {
   family: 'client',
   summary: 'Run CMD on one node per period, such as a cron job',
   details: [
-    'Start this command on every node. One node runs CMD, and the others wait. If CMD fails or its node dies, a waiting node runs it again, up to --attempts times in the period. A node that skips prints nothing and exits with 0; with --json it prints the reason.',
-    'The period is fixed at the start, from this node’s clock. Days begin at midnight in --time-zone, and weeks (7d) on Monday. A clock outside the years 2026 to 2099 is refused.',
+    'Start this command on every node. One node runs CMD, and the others wait. If CMD fails or its node dies, a waiting node runs it again, up to --attempts times in the period. A node that skips exits with 0; with --json it prints the reason. A run that receives a termination signal through bramble has failed, even if CMD exits with 0.',
+    'A node waits for another run until its period is over, and then says so. It waits equally long for a cluster that is unreachable at the start, unless --timeout is set.',
+    'The period is fixed at the start, from this node’s clock. Days begin at midnight in --time-zone, weeks (7d) on Monday, and calendar months (1mo to 12mo) on their first day. A call up to a second early counts for the next period. A clock outside the years 2026 to 2099 is refused.',
     'CMD receives BRAMBLE_PERIOD, BRAMBLE_ATTEMPT, BRAMBLE_LOCK and BRAMBLE_TOKEN. If the job’s lock is lost, bramble terminates CMD and all its descendants.',
   ],
   positionals: [{ name: 'NAME' }],
@@ -29,7 +38,7 @@ export const ONCE: Command = {
       name: 'every',
       type: 'text',
       placeholder: 'TIME',
-      help: 'the length of a period, such as 15m, 1h or 1d (required)',
+      help: 'the length of a period, such as 15m, 1h, 1d or 1mo (required)',
       isFlagOnly: true,
     },
     {
@@ -61,6 +70,7 @@ export const ONCE: Command = {
       help: 'the node name in once list (default: host name)',
     },
     { ...WAIT_FLAG, help: 'skip if another node’s run has not ended after this time' },
+    TIME_LIMIT_FLAG,
     JOB_TTL_FLAG,
     GRACE_FLAG,
     CLIENT_NAME_FLAG,
@@ -70,16 +80,14 @@ export const ONCE: Command = {
   exitNotes: CMD_EXIT_NOTES,
   examples: [
     'bramble once backup --every 1d --time-zone Europe/Berlin -- ./backup.sh',
-    'bramble once invoices --every 7d --at-most-once -- ./send-invoices',
+    'bramble once invoices --every 1mo --at-most-once -- ./send-invoices',
   ],
   async run(context) {
     const { settings } = context;
-    const everyMs = readDurationMs(context, 'every');
-    if (everyMs === undefined) throw wrongUsage('bramble once: --every TIME is required, such as --every 1d');
-    if (everyMs > PERIOD_MS_MAX) throw wrongUsage('bramble once: --every must be at most 366d');
+    const period = readPeriod(context);
     const ttlMs = readTtl(context);
     const options = {
-      everyMs,
+      ...period,
       timeZone: settings.text('time-zone') as string,
       attempts: readAttempts(context),
       overdueAfterMs: readDurationMs(context, 'overdue-after'),
@@ -87,12 +95,26 @@ export const ONCE: Command = {
       waitMs: settings.number('wait') ?? undefined,
       ttlMs,
     };
-    const graceMs = readGrace(context, ttlMs);
+    const limits = { graceMs: readGrace(context, ttlMs), timeLimitMs: readTimeLimit(context) };
     // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
     const { runOnce } = await import('../recipes/run-once.ts');
-    return runOnce(context, options, graceMs);
+    return runOnce(context, options, limits);
   },
 };
+
+function readPeriod(context: Context): Pick<JobOptions, 'everyMs' | 'everyMonths'> {
+  const text = context.settings.text('every') ?? '';
+  const months = /^([1-9]|1[0-2]) ?(?:mo|months?)$/.exec(text)?.[1];
+  if (months !== undefined) return { everyMonths: Number(months) };
+  if (/mo|M|y$/.test(text))
+    throw wrongUsage(
+      `bramble once: --every must be a time such as 15m or 1d, or 1mo to 12mo for calendar months, not ${JSON.stringify(text)}`,
+    );
+  const everyMs = readDurationMs(context, 'every');
+  if (everyMs === undefined) throw wrongUsage('bramble once: --every TIME is required, such as --every 1d');
+  if (everyMs > PERIOD_MS_MAX) throw wrongUsage('bramble once: --every must be at most 366d');
+  return { everyMs };
+}
 
 /** Reads a duration flag, such as `30s` or `7d`, in milliseconds. The duration must be a whole number of seconds. */
 function readDurationMs({ settings }: Context, flag: string): number | undefined {
@@ -119,7 +141,7 @@ export const ONCE_LIST: Command = {
   summary: 'List the periodic jobs with their last runs, or only the job NAME',
   details: [
     'A run is lost if its node died or lost the lock before recording a result. Times are in UTC.',
-    'With --json, each line is {"job","everyMs","timeZone","lastRun","lastSuccessAt","overdueAt","overdue"}, with times in milliseconds since 1970.',
+    'With --json, each line is {"job","everyMs","timeZone","lastRun","lastSuccessAt","overdueAt","overdue"}, with times in milliseconds since 1970. A job with calendar months also has "everyMonths".',
   ],
   positionals: [{ name: 'NAME', optional: true }],
   flags: CLIENT_FLAGS,
@@ -142,11 +164,12 @@ export const ONCE_LIST: Command = {
   },
 };
 
-function jobRow({ name, everyMs, lastRun, overdue }: JobInfo): string[] {
+function jobRow({ name, everyMs, everyMonths, lastRun, overdue }: JobInfo): string[] {
   const { node, startedAt, attempt, exitCode, status } = lastRun;
   const started = new Date(startedAt).toJSON()?.replace(/\.\d+/, '') ?? '-';
   const state = overdue ? `${status}, overdue` : status;
-  return [name, compactDuration(everyMs), node, started, String(attempt), String(exitCode ?? '-'), state];
+  const every = everyMonths === undefined ? compactDuration(everyMs) : `${everyMonths}mo`;
+  return [name, every, node, started, String(attempt), String(exitCode ?? '-'), state];
 }
 
 export const ONCE_DELETE: Command = {

@@ -1,7 +1,7 @@
 /** `bramble append`, `bramble read` and `bramble tail`. */
 
 import { PAGE_BYTES_MAX, PAGE_RECORDS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
-import { CONNECTION_EXITS, retryNotice, withClient } from '../client.ts';
+import { CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
 import { interactiveStdin, readInput } from '../io/input.ts';
 import type { Line } from '../io/json-lines.ts';
 import { splitLines } from '../io/lines.ts';
@@ -122,7 +122,7 @@ function appendLines(
         const { result, mayBeDuplicate } = await retryThroughOutages(write, {
           clock: client.clock,
           hasIdempotencyKey: idempotencyKey !== undefined,
-          onOutage: (error) => output.message(retryNotice(error)),
+          onOutage: outageReporter(context),
         });
         await printPosition(context, { log, offset: result.offset }, result.offset);
         if (!mayBeDuplicate) continue;
@@ -133,7 +133,7 @@ function appendLines(
       }
       return exit;
     },
-    { endless: true },
+    { endless: true, startWait: {} },
   );
 }
 
@@ -247,7 +247,7 @@ export const TAIL: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble tail file_7 -n 10 -f', 'bramble tail file_7 --from 100 --follow --json'],
   async run(context) {
-    const { settings, positionals, output } = context;
+    const { settings, positionals } = context;
     const log = positionals[0] as string;
     const follow = settings.switch('follow');
     const start = readStart(context);
@@ -256,12 +256,12 @@ export const TAIL: Command = {
       context,
       async (client) => {
         // An outage does not end the command; Ctrl-C does.
-        const onOutage = (error: Error) => output.message(retryNotice(error));
+        const onOutage = outageReporter(context);
         for await (const record of client.tail(log, { ...start, follow, onOutage }))
           await printRecord(context, record, isRaw);
         return EXIT.fine;
       },
-      { endless: follow },
+      follow ? { endless: true, startWait: {} } : {},
     );
   },
 };

@@ -17,7 +17,8 @@ export const SERVICE_REGISTER: Command = {
   summary: 'Register an address while CMD runs, or until Ctrl-C',
   details: [
     'ADDRESS is any non-empty string, such as 10.0.0.11:8080. Listings escape its control characters. If the node dies, the address disappears within --ttl, or twice that across a failover.',
-    'An outage does not stop CMD: bramble registers the address again afterwards. CMD is terminated if bramble is killed.',
+    'An outage does not stop CMD: bramble registers the address again afterwards. CMD is terminated if bramble is killed. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
+    'On SIGTERM, SIGINT or SIGQUIT, bramble removes the address and then passes the signal to CMD, which can finish its open requests.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'ADDRESS' }],
   child: 'optional',
@@ -90,7 +91,7 @@ export const SERVICE_WATCH: Command = {
         }
         return EXIT.fine;
       },
-      { endless: true },
+      { endless: true, startWait: {} },
     );
   },
 };

@@ -113,8 +113,8 @@ export class Job implements LockUser {
     this.#send({ type: 'deadline', deadlineMs });
   }
 
-  /** Terminates the job, because the lock was lost or yielded. */
-  onLockLost(): void {
+  /** Terminates the job, because the lock was lost or yielded, or at its time limit. */
+  terminate(): void {
     if (!this.#isStarted) this.#send({ type: 'cancel' });
     this.#guard?.stop();
   }

@@ -41,11 +41,13 @@ export type ToWrapper =
       readonly variables: Readonly<Record<string, string | null>>;
       /** CMD's stdin, in base64. It is set if CMD runs once per record, so another `run` may follow this one. */
       readonly input?: string;
+      /** If true, the wrapper forwards a signal to CMD only through the watcher, which can act on it first. */
+      readonly relaysSignals?: boolean;
     } & JobLease)
   | { readonly type: 'deadline'; readonly deadlineMs: number }
   /** The lock is lost: the wrapper must not start CMD, and terminates it if it has just started. */
   | { readonly type: 'cancel' }
-  /** A signal for CMD that arrived before CMD started. */
+  /** A signal for CMD that arrived before CMD started, or that the watcher relays. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 
 export type FromWrapper =
@@ -58,7 +60,7 @@ export type FromWrapper =
   | { readonly type: 'ended'; readonly exit: number | null; readonly signal: NodeJS.Signals | null }
   /** A signal that the wrapper received while CMD was running. The wrapper forwards it to CMD itself. */
   | { readonly type: 'signalled'; readonly signal: NodeJS.Signals }
-  /** A signal that the wrapper received while CMD was not running. The watcher handles it. */
+  /** A signal that the wrapper received while CMD was not running, or with `relaysSignals`. The watcher handles it. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 
 export interface StopState extends JobLease {

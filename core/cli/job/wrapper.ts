@@ -79,6 +79,7 @@ export class Wrapper {
   #lease: JobLease | null = null;
   readonly #outerJobIds = process.env.BRAMBLE_JOB;
   #isCancelled = false;
+  #relaysSignals = false;
   /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
   #isWatcherStalled = false;
   #child: ChildProcess | null = null;
@@ -143,6 +144,7 @@ export class Wrapper {
     switch (message.type) {
       case 'run':
         this.#lease = message;
+        this.#relaysSignals = message.relaysSignals === true;
         this.#isCancelled = this.#isWatcherStalled;
         // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
         void this.#fileLimitRestored.then(() => setImmediate(() => this.#start(message)));
@@ -261,7 +263,7 @@ export class Wrapper {
     if (hadCommand) this.#send({ type: 'signalled', signal });
     const wasForGroup = await this.#probe.wasForGroup();
     if (wasForGroup && signal === 'SIGINT') this.#isInterrupted = true;
-    if (!hadCommand) this.#send({ type: 'signal', signal });
+    if (!hadCommand || (this.#relaysSignals && !wasForGroup)) this.#send({ type: 'signal', signal });
     else if (!wasForGroup) this.#signalJob(signal);
   }
 

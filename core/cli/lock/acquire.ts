@@ -7,7 +7,7 @@ import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '../../base/errors.ts';
 import type { Client, LockHandle } from '../../index.ts';
 import { nodeClock } from '../../node/clock.ts';
-import { retryNotice } from '../client.ts';
+import { hasExplicitTimeout, outageReporter } from '../client.ts';
 import type { Context } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
@@ -99,10 +99,7 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
     }
     return lock;
   } catch (error) {
-    if (interruptedBy !== null) {
-      const exit = EXIT.signalBase + constants.signals[interruptedBy];
-      throw new CommandError(`Stopped waiting for lock "${options.name}": ${interruptedBy}`, exit);
-    }
+    if (interruptedBy !== null) throw stoppedWaiting(options.name, interruptedBy);
     if (isConflict(error)) throw new CommandError(error.message, options.conflictExit);
     throw error;
   } finally {
@@ -113,17 +110,18 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
 /**
  * Requests the lock, and retries after an outage while time remains.
  *
- * With --wait, retries continue until that time has passed. Without --wait, the command fails if no server accepts the
- * request within --timeout. Once a server has accepted it, the client itself waits through outages.
+ * With --wait, retries continue until that time has passed. Without it they continue indefinitely, unless --try or
+ * --timeout is set. Once a server has accepted the request, the client itself waits through outages.
  *
  * The client cancels a failed request, so a retry is safe. An attempt during which this process or the job was
  * suspended (Ctrl-Z) did not get its full timeout, and is also retried.
  */
 async function acquireThroughOutages(
-  { context, options: { waitMs }, user }: AcquireRequest,
+  { context, options: { waitMs, try: isTry }, user }: AcquireRequest,
   acquire: (waitMs: number | null) => Promise<LockHandle>,
 ): Promise<LockHandle> {
   const startedAt = nodeClock.now();
+  const waitsForCluster = !isTry && !hasExplicitTimeout(context);
   let isOutageReported = false;
   let wasSuspended = false;
   const onContinued = (): void => {
@@ -144,16 +142,23 @@ async function acquireThroughOutages(
         }
         if (waitMs !== null) remainingMs = waitMs - (nodeClock.now() - startedAt);
         // A timer may fire a fraction of a millisecond early.
-        const hasTime = remainingMs === null ? wasSuspended : remainingMs >= 1;
+        const hasTime = remainingMs === null ? waitsForCluster || wasSuspended : remainingMs >= 1;
         if (!isOutage || !hasTime) throw error;
         wasSuspended = false;
-        if (!isOutageReported) context.output.message(retryNotice(error));
+        if (!isOutageReported) outageReporter(context)(error);
         isOutageReported = true;
       }
     }
   } finally {
     process.off('SIGCONT', onContinued);
   }
+}
+
+export function stoppedWaiting(name: string, signal: NodeJS.Signals): CommandError {
+  return new CommandError(
+    `Stopped waiting for lock "${name}": ${signal}`,
+    EXIT.signalBase + constants.signals[signal],
+  );
 }
 
 function isConflict(error: unknown): error is RefusedError {

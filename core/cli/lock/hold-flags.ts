@@ -3,7 +3,7 @@
 import { TTL_MAX_MS, TTL_MIN_MS } from '../../base/limits.ts';
 import { graceLimitMs, ttlForGraceMs } from '../job/watch-protocol.ts';
 import type { Context, Flag } from '../parsing/command.ts';
-import { formatDuration } from '../parsing/durations.ts';
+import { formatDuration, parseLongDuration } from '../parsing/durations.ts';
 import { wrongUsage } from '../process/exit.ts';
 
 export const TTL_FLAG: Flag = {
@@ -30,6 +30,24 @@ export const WAIT_FLAG: Flag = {
   placeholder: 'TIME',
   help: 'stop waiting after this time',
 };
+
+export const TIME_LIMIT_FLAG: Flag = {
+  name: 'time-limit',
+  type: 'text',
+  placeholder: 'TIME',
+  help: 'terminate CMD after this time, and exit with 124',
+  isFlagOnly: true,
+};
+
+export function readTimeLimit({ command, settings }: Context): number | null {
+  const text = settings.text('time-limit');
+  if (text === null) return null;
+  const limitMs = parseLongDuration(text) ?? 0;
+  if (limitMs >= 1) return limitMs;
+  throw wrongUsage(
+    `bramble ${command.words[0]}: --time-limit must be a positive time with its unit, such as 30s, 2h or 1d, not ${JSON.stringify(text)}`,
+  );
+}
 
 export function readTtl({ command, settings }: Context): number {
   const ttlMs = settings.number('ttl') as number;

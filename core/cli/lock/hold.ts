@@ -16,7 +16,7 @@ import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
 import { Signals } from '../process/signals.ts';
-import { acquireLock, type HoldOptions } from './acquire.ts';
+import { acquireLock, type HoldOptions, stoppedWaiting } from './acquire.ts';
 import { holderName } from './holder-name.ts';
 import { supervise } from './supervisor.ts';
 
@@ -26,16 +26,23 @@ import { supervise } from './supervisor.ts';
  */
 const RELEASE_GRACE_MS = 500;
 
+const startWaitMs = (options: HoldOptions): number | undefined =>
+  options.try ? 0 : (options.waitMs ?? undefined);
+
 /** Holds the lock until a signal arrives (exit code 0) or the lock is lost (exit code 75). */
 export async function holdUntilSignal(context: Context, options: HoldOptions): Promise<number> {
   const signals = new Signals();
   const stopListening = signals.listen();
+  const connecting = new AbortController();
+  signals.setHandler((signal) => connecting.abort(stoppedWaiting(options.name, signal)));
+  const startWait = { waitMs: startWaitMs(options), signal: connecting.signal };
   // If another program started this one to hold a lock, the lock is released when that program dies.
   watchParentPipe(() => process.kill(process.pid, 'SIGTERM'));
   try {
     return await withClient(
       context,
       async (client) => {
+        connecting.signal.throwIfAborted();
         const lock = await acquireLock({ context, client, options, signals });
         const unregisterCleanup = context.onEnd(() => lock.release({ durable: true }));
         const interrupted = new Promise<'interrupted'>((done) =>
@@ -56,7 +63,7 @@ export async function holdUntilSignal(context: Context, options: HoldOptions): P
         await releaseLock(lock, signals);
         return EXIT.fine;
       },
-      { endless: true, handlesSignals: true, name: holderName(context) },
+      { endless: true, handlesSignals: true, name: holderName(context), startWait },
     );
   } finally {
     stopListening();
@@ -78,7 +85,7 @@ function ignoreSuspend({ output }: Context, name: string): () => void {
 
 /** Lets the wrapper run CMD while the lock is held. Resolves to the exit code. */
 export function holdForCommand(context: Context, options: HoldOptions): Promise<number> {
-  return supervise(context, async (client, supervisor) => {
+  return supervise(context, { waitMs: startWaitMs(options) }, async (client, supervisor) => {
     const { signals, job } = supervisor;
     const lock = await acquireLock({ context, client, options, signals, user: job });
     signals.setHandler((signal) => job.signal(signal));

@@ -23,6 +23,7 @@ export const EXIT = {
   unreachable: 5,
   lockLost: 75,
   configuration: 78,
+  timeLimit: 124,
   notExecutable: 126,
   notFound: 127,
   signalBase: 128,

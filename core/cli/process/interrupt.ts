@@ -3,8 +3,10 @@
  * ended the command. A second signal does not wait for `cleanup`.
  */
 
+import { constants } from 'node:os';
 import process from 'node:process';
 import { isUnderNohup } from '../job/nohup.ts';
+import { EXIT } from './exit.ts';
 
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -23,6 +25,8 @@ export function onInterrupt(cleanup: () => Promise<void>): Interruptible {
       // Any remaining listener would suppress the signal's default action.
       process.removeAllListeners(signal);
       process.kill(process.pid, signal);
+      // The kernel applies no default action to process 1 of a container.
+      if (process.pid === 1) process.exit(EXIT.signalBase + constants.signals[signal]);
     };
     if (isInterrupted) return reraise();
     isInterrupted = true;

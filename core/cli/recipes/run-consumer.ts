@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, ConsumeOptions, RecordHandler } from '../../index.ts';
-import { retryNotice } from '../client.ts';
+import { outageReporter } from '../client.ts';
 import { notice } from '../io/report.ts';
 import { supervise } from '../lock/supervisor.ts';
 import type { Context } from '../parsing/command.ts';
@@ -16,6 +16,7 @@ export interface ConsumerPlan extends Pick<ConsumeOptions, 'from' | 'follow' | '
   readonly log: string;
   readonly name: string;
   readonly graceMs: number | null;
+  readonly timeLimitMs: number | null;
   readonly skipGaps: boolean;
 }
 
@@ -34,8 +35,8 @@ async function reportStandby(context: Context, client: Client, { log, name }: Co
 
 export function runConsumer(context: Context, plan: ConsumerPlan): Promise<number> {
   const { output } = context;
-  const { log, name, graceMs, skipGaps, ...options } = plan;
-  return supervise(context, async (client, supervisor) => {
+  const { log, name, graceMs, timeLimitMs, skipGaps, ...options } = plan;
+  return supervise(context, {}, async (client, supervisor) => {
     const { interrupted, program, job } = supervisor;
     let stdoutExit: number | null = null;
     context.outliveStdout((failed) => {
@@ -46,7 +47,7 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
       await job.whenIdle();
       interrupted.throwIfAborted();
       const variables = { BRAMBLE_LOG: log, BRAMBLE_CONSUMER: name, BRAMBLE_OFFSET: String(offset) };
-      const result = await supervisor.run(client, lock, { variables, input: data, graceMs });
+      const result = await supervisor.run(client, lock, { variables, input: data, graceMs, timeLimitMs });
       const exit = result.exitCode();
       if (result.isStopped) {
         // Release the lock, so that `consume` queues for it again instead of failing on the error below.
@@ -56,6 +57,10 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
       if (exit !== EXIT.fine) {
         const outcome = result.isStopped ? 'was stopped' : `failed with exit code ${exit}`;
         throw new CommandError(`${program} ${outcome} at record ${offset} of "${log}"`, exit);
+      }
+      if (supervisor.isCutShort(exit)) {
+        output.message(`${program} was interrupted, so record ${offset} of "${log}" will be delivered again`);
+        throw interrupted.reason;
       }
       await commit();
       if (context.settings.switch('json')) await output.json({ log, consumer: name, offset });
@@ -69,7 +74,7 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
         ...options,
         signal: interrupted,
         onQueued: () => void reportStandby(context, client, plan),
-        onOutage: (error) => output.message(retryNotice(error)),
+        onOutage: outageReporter(context),
         onGap: skipGaps ? onGap : undefined,
       });
       await supervisor.unlessAbandoned(consuming);

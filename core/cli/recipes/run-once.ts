@@ -2,7 +2,8 @@
 
 import { LockLostError } from '../../base/errors.ts';
 import type { JobContext, JobOptions } from '../../index.ts';
-import { supervise } from '../lock/supervisor.ts';
+import { outageReporter } from '../client.ts';
+import { type RunOptions, supervise } from '../lock/supervisor.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 
@@ -15,23 +16,29 @@ class RunFailed extends Error {
   }
 }
 
-export function runOnce(context: Context, options: JobOptions, graceMs: number | null): Promise<number> {
+export function runOnce(context: Context, options: JobOptions, limits: RunOptions): Promise<number> {
   const { output, settings } = context;
   const name = context.positionals[0] as string;
   const report = (json: object): Promise<void> | undefined =>
     settings.switch('json') ? output.json({ job: name, ...json }) : undefined;
-  return supervise(context, async (client, supervisor) => {
+  return supervise(context, { waitMs: options.waitMs ?? options.everyMs }, async (client, supervisor) => {
     const signal = supervisor.interrupted;
     let exitCode: number | null = null;
     const run = async ({ lock, period, attempt }: JobContext): Promise<void> => {
       await report({ period, attempt, token: lock.token });
       signal.throwIfAborted();
       const variables = { BRAMBLE_PERIOD: period, BRAMBLE_ATTEMPT: String(attempt) };
-      exitCode = (await supervisor.run(client, lock, { variables, graceMs })).exitCode();
+      exitCode = (await supervisor.run(client, lock, { ...limits, variables })).exitCode();
       if (exitCode !== EXIT.fine) throw new RunFailed(exitCode);
+      if (!supervisor.isCutShort(exitCode)) return;
+      const { message, exit } = signal.reason as CommandError;
+      output.message(`${message}, so this run of job "${name}" does not count as a success`);
+      throw new RunFailed(exit);
     };
     try {
-      const result = await supervisor.unlessAbandoned(client.jobs.once(name, { ...options, signal }, run));
+      const call = client.jobs.once(name, { ...options, signal, onOutage: outageReporter(context) }, run);
+      const result = await supervisor.unlessAbandoned(call);
+      if (result.type === 'skipped' && result.warning !== undefined) output.message(result.warning);
       if (result.type === 'skipped') await report({ period: result.period, skipped: result.reason });
       return EXIT.fine;
     } catch (error) {

@@ -1,8 +1,8 @@
 /** Keeps the address of `bramble service register` registered, until a signal or for as long as CMD runs. */
 
 import process from 'node:process';
-import type { Client } from '../../index.ts';
-import { withClient } from '../client.ts';
+import type { Client, Registration } from '../../index.ts';
+import { outageReporter, withClient } from '../client.ts';
 import { confirm } from '../io/report.ts';
 import { isUnderNohup } from '../job/nohup.ts';
 import { holderName } from '../lock/holder-name.ts';
@@ -14,16 +14,18 @@ import { Signals } from '../process/signals.ts';
 
 export async function runService(context: Context, ttlMs: number): Promise<number> {
   const [service, address] = context.positionals as [string, string];
-  const register = async (client: Client, signal: AbortSignal): Promise<void> => {
-    await client.services.register(service, address, { ttlMs, signal });
+  const register = async (client: Client, signal: AbortSignal): Promise<Registration> => {
+    const onOutage = outageReporter(context);
+    const registration = await client.services.register(service, address, { ttlMs, signal, onOutage });
     await confirm(context, { service, address }, `Registered ${address} with service "${service}".`);
+    return registration;
   };
   // In both cases, closing the client removes the address.
   if (context.child !== null) {
-    return supervise(context, async (client, supervisor) => {
-      await supervisor.unlessAbandoned(register(client, supervisor.interrupted));
+    return supervise(context, {}, async (client, supervisor) => {
+      const { deregister } = await supervisor.unlessAbandoned(register(client, supervisor.interrupted));
       supervisor.interrupted.throwIfAborted();
-      return (await supervisor.runWithoutLock(ttlMs)).exitCode();
+      return (await supervisor.runWithoutLock(ttlMs, deregister)).exitCode();
     });
   }
   const stop = new AbortController();
@@ -39,5 +41,11 @@ export async function runService(context: Context, ttlMs: number): Promise<numbe
     await stopped;
     return EXIT.fine;
   };
-  return withClient(context, hold, { endless: true, handlesSignals: true, name: holderName(context) });
+  const options = { endless: true, handlesSignals: true, name: holderName(context) };
+  return withClient(context, hold, { ...options, startWait: { signal: stop.signal } }).catch(
+    (error: unknown) => {
+      if (error === stop.signal.reason) return EXIT.fine;
+      throw error;
+    },
+  );
 }

@@ -31,6 +31,7 @@ import type {
 } from '../options/types.ts';
 import { refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
+import type { Startup } from '../request/startup.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
@@ -62,10 +63,12 @@ const LIST_CONTEXT = { action: 'Cannot list the logs' };
 export class AppendLogs {
   readonly #sessions: Sessions;
   readonly #reader: Reader;
+  readonly #startup: Startup;
 
-  constructor(sessions: Sessions, reader: Reader) {
+  constructor(sessions: Sessions, reader: Reader, startup: Startup) {
     this.#sessions = sessions;
     this.#reader = reader;
+    this.#startup = startup;
   }
 
   async append(
@@ -131,19 +134,22 @@ export class AppendLogs {
     checkSignal(options.signal, action);
     checkFunction(onOutage, 'onOutage', action);
     checkLogName(log, action);
-    const pages = await this.#pages(log, options, { stale, signal });
+    const outlastsOutages = follow && onOutage !== undefined;
+    const start = <T>(read: () => Promise<T>): Promise<T> =>
+      outlastsOutages ? this.#startup.run(read, { signal, onOutage }) : read();
+    const pages = await start(() => this.#pages(log, options, { stale, signal }));
     let hasResponded = options.last !== undefined;
     let isInOutage = false;
     for (;;) {
-      // With `onOutage` the iteration survives outages. But the first request is not a long poll, so that a wrong
-      // address or encryption key fails quickly.
+      // With `onOutage` the first request is not a long poll, so that a wrong address or encryption key is reported
+      // quickly.
       const waitMs = follow && (hasResponded || onOutage === undefined) ? LONG_POLL_MS_DEFAULT : 0;
+      const read = () => pages.page({ limit: PAGE_RECORDS_MAX, stale, waitMs, signal });
       let records: LogRecord[];
       try {
-        records = await pages.page({ limit: PAGE_RECORDS_MAX, stale, waitMs, signal });
+        records = await (hasResponded ? read() : start(read));
       } catch (error) {
-        if (!follow || !hasResponded || onOutage === undefined || !(error instanceof UnreachableError))
-          throw error;
+        if (!outlastsOutages || !hasResponded || !(error instanceof UnreachableError)) throw error;
         if (!isInOutage) onOutage(error);
         isInOutage = true;
         continue;

@@ -14,6 +14,7 @@ import type { KvChange } from '../../state-machine/commands.ts';
 import type { WatchOptions } from '../options/types.ts';
 import type { RequestContext } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
+import type { Startup } from '../request/startup.ts';
 import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
 
 /**
@@ -44,12 +45,13 @@ export class KeyWatch {
     this.#knowsAllKeys = options.since === undefined ? options.initial === true : options.keys !== undefined;
   }
 
-  async *changes(options: WatchOptions): AsyncGenerator<KvChange, void, undefined> {
+  async *changes(options: WatchOptions, startup: Startup): AsyncGenerator<KvChange, void, undefined> {
     const { initial = false, onOutage, onGap } = options;
     let { clusterEpoch } = this.#reader;
     let canDetectDeletions = options.since === undefined || options.keys !== undefined;
     if (options.since === undefined) {
-      const first = await this.#list();
+      const list = () => this.#list();
+      const first = await (onOutage ? startup.run(list, { signal: this.#signal, onOutage }) : list());
       for (const { key, revision } of first.entries) this.#keyRevisions.set(key, revision);
       this.#since = first.revision;
       if (initial) yield* this.#untilAborted([...first.entries].sort((a, b) => a.revision - b.revision));

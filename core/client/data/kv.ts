@@ -15,10 +15,13 @@ import type {
 } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
+import type { Startup } from '../request/startup.ts';
+import { outlastOutage } from '../request/startup.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { KeyWatch } from './kv-watch.ts';
+import { latestChanges } from './latest-changes.ts';
 import {
   type KvPage,
   type KvSnapshot,
@@ -45,10 +48,12 @@ function checkListing(prefix: string, options: SnapshotOptions): void {
 export class KeyValues {
   readonly #sessions: Sessions;
   readonly #reader: Reader;
+  readonly #startup: Startup;
 
-  constructor(sessions: Sessions, reader: Reader) {
+  constructor(sessions: Sessions, reader: Reader, startup: Startup) {
     this.#sessions = sessions;
     this.#reader = reader;
+    this.#startup = startup;
   }
 
   /** Returns a key's entry, or null if the key is absent. With `stale`, any server may respond from its local state. */
@@ -212,10 +217,20 @@ export class KeyValues {
     checkSignal(options.signal, action);
     checkFunction(options.onOutage, 'onOutage', action);
     checkFunction(options.onGap, 'onGap', action);
-    const { since, keys } = options;
+    const { since, keys, onOutage } = options;
     if (since !== undefined) checkNonNegativeInteger(since, 'since', action);
     if (keys !== undefined && typeof keys?.[Symbol.iterator] !== 'function')
       throw new UsageError(`${action}: keys is not iterable`);
-    yield* new KeyWatch(this.#reader, prefix, { ...options, signal }).changes(options);
+    const changes = new KeyWatch(this.#reader, prefix, { ...options, signal }).changes(
+      options,
+      this.#startup,
+    );
+    const readCurrent = async (key: string): Promise<KvEntry | null> => {
+      const read = () =>
+        this.#reader.read({ action, key }, { type: 'kv-get', key, stale: false }, 'kv-value', signal);
+      return (await (onOutage ? outlastOutage(this.#startup.clock, read, { signal, onOutage }) : read()))
+        .entry;
+    };
+    yield* options.latest ? latestChanges(changes, readCurrent) : changes;
   }
 }

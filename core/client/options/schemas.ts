@@ -55,6 +55,7 @@ export const CHECK_OPTIONS = {
   }),
   watch: knownOptions<WatchOptions>('{ initial: true }', {
     initial: 'value',
+    latest: 'switch',
     since: 'value',
     keys: 'value',
     signal: 'value',

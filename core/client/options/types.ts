@@ -177,6 +177,11 @@ export interface WatchOptions {
   /** If true, first yields the existing entries, in revision order. */
   readonly initial?: boolean | undefined;
   /**
+   * If true, yields a changed key's current value, and skips the values that were replaced while the caller was busy.
+   * Each change costs a read. Revisions of different keys may be out of order, so resume with `initial`, not `since`.
+   */
+  readonly latest?: boolean | undefined;
+  /**
    * Starts after this revision. If the servers have compacted it, the watch yields the latest change of each key, and
    * reports compacted deletions only for the keys in `keys`.
    */
@@ -187,7 +192,8 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Called once per outage, when no server responds within the timeout. The watch resumes after the outage. Without
-   * this callback, it rejects with the UnreachableError.
+   * this callback, it rejects with the UnreachableError. It also does if its first listing exceeds a `timeoutMs` that
+   * was passed to `connect`.
    */
   readonly onOutage?: ((error: UnreachableError) => void) | undefined;
   /**
@@ -231,7 +237,8 @@ export interface TailOptions {
   readonly follow?: boolean | undefined;
   /**
    * With `follow`: called once per outage, when no server responds within the timeout. The iteration resumes after the
-   * outage. Without this callback, or if no server has ever responded, it rejects with the UnreachableError.
+   * outage. Without this callback, it rejects with the UnreachableError. It also does if its first read exceeds a
+   * `timeoutMs` that was passed to `connect`.
    */
   readonly onOutage?: ((error: UnreachableError) => void) | undefined;
 }

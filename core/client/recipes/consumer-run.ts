@@ -23,6 +23,7 @@ import {
 import { unexpectedValueError } from './layout.ts';
 import type { Primitives } from './primitives.ts';
 import { linkedController, RETRY_DELAY_MS, sleep, writeWithRetry } from './steps.ts';
+import { runWithLimit, TimeLimitError } from './time-limit.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
 export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | 'onQueued'> {
@@ -32,6 +33,8 @@ export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | '
   readonly follow?: boolean | undefined;
   /** Stops the consumer after the current record. The call rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+  /** Limits the handler's time for one record, as `JobOptions.timeLimitMs` does. The position then stays. */
+  readonly timeLimitMs?: number | undefined;
   /**
    * Called if unconsumed records were trimmed, or the log was recreated. The consumer then continues with the oldest
    * record. Without this callback, the call rejects with the error.
@@ -45,7 +48,7 @@ export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | '
 export interface ConsumerContext {
   /** The consumer's lock. */
   readonly lock: LockHandle;
-  /** Aborted when the lock is lost. Another instance may then receive the same record. */
+  /** Aborted when the lock is lost, and at the time limit. Another instance may then receive the same record. */
   readonly signal: AbortSignal;
   /**
    * Commits the position after this record in one transaction with up to 126 `writes`, which therefore take effect
@@ -133,14 +136,15 @@ export class ConsumerRun {
   }
 
   async #process(record: LogRecord): Promise<void> {
-    const { handler, action } = this.#consumer;
+    const { client, handler, action, options } = this.#consumer;
     const lock = this.#lock;
     // After this process was paused, the lock's deadline may have passed although its signal is not aborted yet.
     if (!lock.held) throw new LockLostError(`${action}: lock "${lock.name}" (token ${lock.token}) is lost`);
     let lastCommit: Promise<unknown> | null = null;
     let mayCommit = true;
     let isHandling = true;
-    const commit = async (writes: readonly Write[] = []): Promise<void> => {
+    const commit = async (signal: AbortSignal, writes: readonly Write[] = []): Promise<void> => {
+      if (signal.reason instanceof TimeLimitError) throw signal.reason;
       if (!mayCommit || !isHandling)
         throw new UsageError(
           `${action}: record ${record.offset} is already committed, or its handler has ended`,
@@ -155,8 +159,10 @@ export class ConsumerRun {
       });
     };
     try {
-      await handler(record, { lock, signal: lock.signal, commit });
-      await (lastCommit ?? commit());
+      await runWithLimit({ clock: client.clock, lock, action, timeLimitMs: options.timeLimitMs }, (signal) =>
+        handler(record, { lock, signal, commit: (writes) => commit(signal, writes) }),
+      );
+      await (lastCommit ?? commit(lock.signal));
     } finally {
       isHandling = false;
     }

@@ -13,6 +13,7 @@ import {
   formatValue,
 } from '../options/arguments.ts';
 import { knownOptions } from '../options/validate-names.ts';
+import type { Startup } from '../request/startup.ts';
 import {
   formatPosition,
   locatePosition,
@@ -25,6 +26,7 @@ import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer
 import { CONSUMERS_PREFIX, lockName } from './layout.ts';
 import type { Primitives } from './primitives.ts';
 import { isRetryable, RETRY_DELAY_MS, releaseQuietly, sleep, withTryLock, writeWithRetry } from './steps.ts';
+import { checkTimeLimit } from './time-limit.ts';
 
 /** A consumer and its progress. */
 export interface ConsumerInfo {
@@ -46,6 +48,7 @@ const checkOptions = knownOptions<ConsumeOptions>("{ from: 'end' }", {
   from: 'value',
   follow: 'switch',
   ttlMs: 'value',
+  timeLimitMs: 'value',
   holder: 'value',
   signal: 'value',
   onQueued: 'value',
@@ -57,6 +60,7 @@ function checkConsumeArguments(handler: RecordHandler, options: ConsumeOptions, 
   if (typeof handler !== 'function') throw new UsageError(`${action}: the handler is not a function`);
   checkOptions(options, action);
   checkSignal(options.signal, action);
+  checkTimeLimit(options.timeLimitMs, action);
   checkFunction(options.onGap, 'onGap', action);
   checkFunction(options.onOutage, 'onOutage', action);
   if (![undefined, 'start', 'end'].includes(options.from))
@@ -80,15 +84,18 @@ function lockAndKey(
 /** Log consumers that remember their position, available as `client.consumers`. */
 export class Consumers {
   readonly #client: Primitives;
+  readonly #startup: Startup;
 
-  constructor(client: Primitives) {
+  constructor(client: Primitives, startup: Startup) {
     this.#client = client;
+    this.#startup = startup;
   }
 
   /**
    * Calls `handler` for each record of a log, in order and at least once, starting at the position of the consumer
-   * `name`. One instance of a consumer runs at a time, and the others wait. After its first response from the cluster,
-   * the call continues through outages. The names of the log and the consumer may have 54 characters together.
+   * `name`. One instance of a consumer runs at a time, and the others wait. The call continues through outages, also
+   * at its start unless `timeoutMs` was passed to `connect`.
+   * The names of the log and the consumer may have 54 characters together.
    *
    * If the handler throws, the call rejects with that error, and the next instance receives the same record. If the
    * error is due to an outage or the loss of the lock, the call queues again instead.
@@ -106,8 +113,8 @@ export class Consumers {
     checkConsumeArguments(handler, options, action);
     const client = this.#client;
     const { ttlMs, holder, signal, onQueued, onOutage } = options;
-    // Report a wrong address or log name now, instead of retrying or waiting for the lock.
-    await positionAt(client, log, 'end');
+    // Report a wrong log name now, instead of waiting for the lock.
+    await this.#startup.run(() => positionAt(client, log, 'end'), { signal, onOutage });
     let isInOutage = false;
     const onProgress = (): void => {
       isInOutage = false;

@@ -8,20 +8,25 @@ import type { KvEntry } from '../../wire/client-messages.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { findLock } from '../lock/lock-list.ts';
-import { checkValue } from '../options/arguments.ts';
+import { checkFunction, checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
+import type { Startup } from '../request/startup.ts';
 import { ELECTIONS_PREFIX, lockName, parseValue } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer, POLL_MS } from './observer.ts';
 import type { Primitives } from './primitives.ts';
 import { releaseQuietly, sleep, writeWithRetry } from './steps.ts';
 
 /** The options of `elections.campaign`, as for `client.lock`. */
-export type CampaignOptions = Pick<
-  LockOptions,
-  'ttlMs' | 'waitMs' | 'try' | 'signal' | 'onQueued' | 'holder'
->;
+export interface CampaignOptions
+  extends Pick<LockOptions, 'ttlMs' | 'waitMs' | 'try' | 'signal' | 'onQueued' | 'holder'> {
+  /**
+   * Called once if the cluster is unreachable at the start; by default the client logs a warning. The call waits for
+   * the cluster, unless `timeoutMs` was passed to `connect`.
+   */
+  readonly onOutage?: ((error: Error) => void) | undefined;
+}
 
 /** The leader of an election. */
 export interface Leader {
@@ -61,6 +66,7 @@ const checkOptions = knownOptions<CampaignOptions>('{ ttlMs: 10_000 }', {
   try: 'switch',
   signal: 'value',
   onQueued: 'value',
+  onOutage: 'value',
   holder: 'value',
 });
 
@@ -75,10 +81,12 @@ function parseLeader(entry: KvEntry): Leader | null {
 export class Elections {
   readonly #client: Primitives;
   readonly #reader: Reader;
+  readonly #startup: Startup;
 
-  constructor(client: Primitives, reader: Reader) {
+  constructor(client: Primitives, reader: Reader, startup: Startup) {
     this.#client = client;
     this.#reader = reader;
+    this.#startup = startup;
   }
 
   /**
@@ -89,9 +97,18 @@ export class Elections {
     const action = `Cannot campaign in election "${name}"`;
     checkValue(value, action);
     checkOptions(options, action);
-    const { ttlMs, waitMs, signal, onQueued, holder } = options;
-    const lockOptions = { ttlMs, waitMs, signal, onQueued, holder, try: options.try };
-    const lock = await this.#client.lock(lockName(name, action), lockOptions);
+    checkFunction(options.onOutage, 'onOutage', action);
+    const { ttlMs, signal, onQueued, holder } = options;
+    const acquire = (waitMs: number | undefined): Promise<LockHandle> =>
+      this.#client.lock(lockName(name, action), {
+        ttlMs,
+        waitMs,
+        signal,
+        onQueued,
+        holder,
+        try: options.try,
+      });
+    const lock = await (options.try ? acquire(options.waitMs) : this.#startup.run(acquire, options));
     try {
       await this.proclaim(lock, value);
       signal?.throwIfAborted();

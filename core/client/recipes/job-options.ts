@@ -1,12 +1,14 @@
 /** The options of a periodic job, with their validation and defaults. */
 
 import { UsageError } from '../../base/errors.ts';
-import { checkSignal, checkValue, formatValue } from '../options/arguments.ts';
+import { checkFunction, checkSignal, checkValue, checkWait, formatValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
-import { checkWallClock, type Period, periodAt } from './periods.ts';
+import { checkWallClock, periodAt, type Schedule } from './periods.ts';
+import { checkTimeLimit } from './time-limit.ts';
 
 const PERIOD_MS_MAX = 366 * 86_400_000;
+const MONTH_MS = 30 * 86_400_000;
 
 /** The machine that a client runs on. Only periodic jobs use it. */
 export interface Host {
@@ -18,7 +20,9 @@ export interface Host {
 /** The options of `jobs.once`. Those of `client.lock` apply to the wait for another node's run. */
 export interface JobOptions extends Pick<LockOptions, 'ttlMs' | 'waitMs' | 'signal' | 'onQueued' | 'holder'> {
   /** The length of a period in milliseconds: whole seconds, up to 366 days. Days begin at midnight, weeks on Monday. */
-  readonly everyMs: number;
+  readonly everyMs?: number | undefined;
+  /** Instead of `everyMs`: the number of calendar months in a period, 1 to 12. With 3, the periods are quarters. */
+  readonly everyMonths?: number | undefined;
   /**
    * The IANA time zone of periods that exceed an hour; 'UTC' by default. Set it if daylight saving time moves the job's
    * local start time across a UTC period boundary, which would skip one run a year.
@@ -32,12 +36,26 @@ export interface JobOptions extends Pick<LockOptions, 'ttlMs' | 'waitMs' | 'sign
   readonly overdueAfterMs?: number | undefined;
   /** The machine's name in listings. Defaults to the host name. */
   readonly node?: string | undefined;
+  /**
+   * After this many milliseconds the job's signal is aborted, and the run fails with a TimeLimitError. If the job has not
+   * returned half a TTL later, its lock is released anyway.
+   */
+  readonly timeLimitMs?: number | undefined;
+  /**
+   * Abort it at shutdown. Unlike `signal`, it also aborts a running job's signal. The run then counts as failed even if
+   * the job returns, and the call rejects with the signal's reason.
+   */
+  readonly stop?: AbortSignal | undefined;
+  /**
+   * Called once if the cluster is unreachable at the start; by default the client logs a warning. The call waits for
+   * the cluster, unless `timeoutMs` was passed to `connect`.
+   */
+  readonly onOutage?: ((error: Error) => void) | undefined;
 }
 
-export interface JobPlan {
-  readonly period: Period;
-  readonly everyMs: number;
-  readonly timeZone: string;
+export interface JobPlan extends Schedule {
+  /** The wall-clock time of the call. */
+  readonly calledAt: number;
   readonly attempts: number;
   readonly overdueAfterMs: number;
   readonly node: string;
@@ -45,6 +63,10 @@ export interface JobPlan {
 
 const checkOptions = knownOptions<JobOptions>('{ everyMs: 86_400_000 }', {
   everyMs: 'value',
+  everyMonths: 'value',
+  timeLimitMs: 'value',
+  stop: 'value',
+  onOutage: 'value',
   timeZone: 'value',
   attempts: 'value',
   atMostOnce: 'switch',
@@ -57,14 +79,23 @@ const checkOptions = knownOptions<JobOptions>('{ everyMs: 86_400_000 }', {
   holder: 'value',
 });
 
-/** Validates the options, and determines the current period from the wall clock. */
+/** Validates the options, and reads the wall clock. */
 export function planJob(options: JobOptions, host: Host, action: string): JobPlan {
   checkOptions(options, action);
   checkSignal(options.signal, action);
-  const { everyMs, timeZone = 'UTC', atMostOnce, node = host.name } = options;
+  checkSignal(options.stop, action);
+  checkFunction(options.onOutage, 'onOutage', action);
+  checkTimeLimit(options.timeLimitMs, action);
+  if (options.waitMs !== undefined) checkWait(options.waitMs, action);
+  const { everyMonths, timeZone = 'UTC', atMostOnce, node = host.name } = options;
+  const everyMs = everyMonths === undefined ? (options.everyMs as number) : everyMonths * MONTH_MS;
   const { attempts = atMostOnce ? 1 : 3, overdueAfterMs = everyMs * 1.5 } = options;
   const invalidOptionError = (label: string, value: unknown, expected: string): UsageError =>
     new UsageError(`${action}: ${label} is ${formatValue(value)}, not ${expected}`);
+  if (everyMonths !== undefined && options.everyMs !== undefined)
+    throw new UsageError(`${action}: everyMs and everyMonths are mutually exclusive`);
+  if (everyMonths !== undefined && !(Number.isInteger(everyMonths) && everyMonths >= 1 && everyMonths <= 12))
+    throw invalidOptionError('everyMonths', everyMonths, 'an integer from 1 to 12');
   if (!Number.isInteger(everyMs) || everyMs < 1 || everyMs % 1_000 !== 0 || everyMs > PERIOD_MS_MAX)
     throw invalidOptionError('everyMs', everyMs, 'whole seconds from 1 second to 366 days');
   for (const [label, value] of Object.entries({ attempts, overdueAfterMs }))
@@ -75,8 +106,10 @@ export function planJob(options: JobOptions, host: Host, action: string): JobPla
   checkValue(node, `${action} on this node`);
   const nowMs = host.now();
   checkWallClock(nowMs, action);
+  const plan = { calledAt: nowMs, everyMs, everyMonths, timeZone, attempts, overdueAfterMs, node };
   try {
-    return { period: periodAt(nowMs, everyMs, timeZone), everyMs, timeZone, attempts, overdueAfterMs, node };
+    periodAt(nowMs, plan);
+    return plan;
   } catch {
     throw invalidOptionError('timeZone', timeZone, 'an IANA time zone such as "Europe/Berlin"');
   }

@@ -2,7 +2,7 @@
 
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { hasShape, JOBS_PREFIX, parseValue, type Shape } from './layout.ts';
-import type { AttemptedPeriod } from './periods.ts';
+import { type AttemptedPeriod, isSameSchedule, type Schedule } from './periods.ts';
 
 /** One attempt at a periodic job. Times are in milliseconds since 1970, by the clock of its node. */
 export interface JobRun {
@@ -28,9 +28,11 @@ export interface JobRun {
 export interface JobInfo {
   /** The name of the job. */
   readonly name: string;
-  /** The length of the period at the last run. */
+  /** The length of the period. A calendar month counts as 30 days. */
   readonly everyMs: number;
-  /** The time zone at the last run. */
+  /** The number of calendar months in a period, if the job has such periods. */
+  readonly everyMonths?: number;
+  /** The time zone of the periods. */
   readonly timeZone: string;
   /** The last attempt. */
   readonly lastRun: JobRun;
@@ -45,7 +47,7 @@ export interface JobInfo {
   readonly overdue: boolean;
 }
 
-export interface JobRecord extends Pick<JobInfo, 'everyMs' | 'timeZone' | 'lastRun' | 'lastSuccessAt'> {
+export interface JobRecord extends Schedule, Pick<JobInfo, 'lastRun' | 'lastSuccessAt'> {
   readonly overdueAfterMs: number;
   readonly firstRunAt: number;
   readonly periods: readonly AttemptedPeriod[];
@@ -78,17 +80,32 @@ export function parseJobRecord(entry: KvEntry): JobRecord | null {
   return record.periods.every((period) => hasShape(period, PERIOD_SHAPE)) ? record : null;
 }
 
+/** The stored periods. Those that 0.9.0 stored for another schedule get the best estimate of their time. */
+export function historyFor(record: JobRecord | null, schedule: Schedule): AttemptedPeriod[] {
+  if (record === null) return [];
+  const { periods, lastRun } = record;
+  return periods.map((each) => {
+    const fits = isSameSchedule(record, schedule) && each.end - each.start === schedule.everyMs;
+    if (fits || each.at !== undefined) return each;
+    return {
+      ...each,
+      at: each === periods.at(-1) ? lastRun.startedAt : Math.min(each.start, lastRun.startedAt),
+    };
+  });
+}
+
 export function listJobs(entries: readonly KvEntry[], nowMs: number): JobInfo[] {
   const keys = new Set(entries.map(({ key }) => key));
   return entries.flatMap((entry) => {
     const record = parseJobRecord(entry);
     if (record === null) return [];
-    const { everyMs, timeZone, lastRun, lastSuccessAt, overdueAfterMs } = record;
+    const { everyMs, everyMonths, timeZone, lastRun, lastSuccessAt, overdueAfterMs } = record;
     const isLost = lastRun.status === 'running' && !keys.has(runningKey(entry.key));
     const since = lastSuccessAt ?? record.firstRunAt;
     return {
       name: entry.key.slice(JOBS_PREFIX.length),
       everyMs,
+      ...(Number.isSafeInteger(everyMonths) ? { everyMonths: everyMonths as number } : {}),
       timeZone,
       lastRun: isLost ? { ...lastRun, status: 'lost' as const } : lastRun,
       lastSuccessAt,

@@ -10,18 +10,43 @@
 
 import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
+import type { Startup } from '../request/startup.ts';
 import { type Host, type JobOptions, type JobPlan, planJob } from './job-options.ts';
-import { type JobInfo, type JobRecord, listJobs, parseJobRecord, runningKey } from './job-record.ts';
+import {
+  historyFor,
+  type JobInfo,
+  type JobRecord,
+  listJobs,
+  parseJobRecord,
+  runningKey,
+} from './job-record.ts';
 import { JOBS_PREFIX, lockName, unexpectedValueError } from './layout.ts';
-import { ClockError, decideRun, formatPeriod, withPeriod } from './periods.ts';
+import {
+  ClockError,
+  decideRun,
+  formatPeriod,
+  intendedTime,
+  isSameSchedule,
+  type Period,
+  periodAt,
+  periodEndsAt,
+  withPeriod,
+} from './periods.ts';
 import type { Primitives } from './primitives.ts';
-import { releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
+import { linkedController, releaseQuietly, sleep, withTryLock, writeWithRetry } from './steps.ts';
+import { runWithLimit } from './time-limit.ts';
+
+/**
+ * A call at the very end of its period still waits for the length of a period, within these bounds. A slow cluster or a
+ * failover must not cost the run.
+ */
+const LEAST_WAIT_MS = { min: 5_000, max: 30_000 };
 
 /** What a periodic job receives. */
 export interface JobContext {
   /** The job's lock. Pass it to the job's writes. */
   readonly lock: LockHandle;
-  /** Aborted when the lock is lost. The job must then stop, because another node may start it. */
+  /** Aborted when the lock is lost, by `stop` and at the time limit. The job must then stop. */
   readonly signal: AbortSignal;
   /** The start of the period; see `JobRun.period`. It is the same in all attempts. */
   readonly period: string;
@@ -31,7 +56,8 @@ export interface JobContext {
 
 /**
  * The result of `jobs.once`. A call is skipped if the period has `succeeded`, its attempts are exhausted, it is
- * `superseded` by a later period, or another run is still `busy` after `waitMs`.
+ * `superseded` by a later period, or another run is still `busy` after `waitMs`. `warning` explains a skip that needs
+ * attention: the period ended behind another run, or the job's schedule has changed.
  */
 export type JobResult<T> =
   | { readonly type: 'ran'; readonly period: string; readonly attempt: number; readonly value: T }
@@ -39,23 +65,44 @@ export type JobResult<T> =
       readonly type: 'skipped';
       readonly period: string;
       readonly reason: 'succeeded' | 'attempts-exhausted' | 'superseded' | 'busy';
+      readonly warning?: string;
     };
 
 type Skipped = Extract<JobResult<never>, { type: 'skipped' }>;
 
 interface JobCall extends JobPlan {
+  readonly name: string;
   readonly key: string;
   readonly action: string;
-  /** When `once` was called, on the client's monotonic clock. */
-  readonly calledAt: number;
+  readonly options: JobOptions;
+  readonly period: Period;
+  /** The time that selected the period. */
+  readonly at: number;
 }
 
-/** A period that still needs a run, with the job's stored record and that record's revision. */
-interface DuePeriod {
-  readonly type: 'due';
-  readonly attempt: number;
+/** A job's record and that record's revision. */
+interface Stored {
   readonly record: JobRecord | null;
   readonly revision: number;
+}
+
+/** A period that still needs a run. */
+interface DuePeriod extends Stored {
+  readonly type: 'due';
+  readonly attempt: number;
+}
+
+const settingsOf = ({ everyMs, everyMonths, timeZone, overdueAfterMs }: JobPlan) => ({
+  everyMs,
+  everyMonths,
+  timeZone,
+  overdueAfterMs,
+});
+
+/** For how long after its start a call waits, if it is for the period of the time `at`. */
+function periodWaitMs(plan: JobPlan, at: number): number {
+  const leastMs = Math.max(LEAST_WAIT_MS.min, Math.min(plan.everyMs, LEAST_WAIT_MS.max));
+  return Math.max(periodEndsAt(at, plan) - plan.calledAt, leastMs);
 }
 
 const jobLock = (name: string, action: string): string => lockName(name, action, { suffix: '.once' });
@@ -72,18 +119,21 @@ function failureExitCode(error: unknown): number {
 export class Jobs {
   readonly #client: Primitives;
   readonly #host: Host;
+  readonly #startup: Startup;
 
-  constructor(client: Primitives, host: Host) {
+  constructor(client: Primitives, host: Host, startup: Startup) {
     this.#client = client;
     this.#host = host;
+    this.#startup = startup;
   }
 
   /**
    * Runs `job` unless it has succeeded in the current period. Call it on every node, from cron or a timer. The period is
    * fixed by this machine's clock at the time of the call, so a run may cross midnight.
    *
-   * While one node runs the job, the others wait. If the job throws, the call records the failure and rejects with that
-   * error. The next waiting node then runs the job, as it does if this one dies before recording its success.
+   * While one node runs the job, the others wait until their period is over. If the job throws, the call records the
+   * failure and rejects with that error. The next waiting node then runs the job, as it does if this one dies
+   * before recording its success.
    *
    * @throws ClockError if this machine's clock is outside the years 2026 to 2099, or before the last 16 periods run
    * @throws LockLostError if the lock was lost during the run, which then does not count as a success
@@ -94,50 +144,107 @@ export class Jobs {
     job: (context: JobContext) => T | Promise<T>,
   ): Promise<JobResult<T>> {
     const action = `Cannot run job "${name}"`;
-    const jobLockName = jobLock(name, action);
+    jobLock(name, action);
     if (typeof job !== 'function') throw new UsageError(`${action}: the job is not a function`);
-    const client = this.#client;
-    const call = {
-      ...planJob(options, this.#host, action),
-      key: JOBS_PREFIX + name,
-      action,
-      calledAt: client.clock.now(),
-    };
-    // Check before locking, so that a call for a finished period writes nothing.
-    const initialCheck = await this.#check(call);
-    if (initialCheck.type === 'skipped') return initialCheck;
-    const { ttlMs, waitMs, signal, onQueued, holder } = options;
-    const lock = await client
-      .lock(jobLockName, { ttlMs, waitMs, signal, onQueued, holder })
-      .catch((error: unknown) => {
-        if (isRefusal(error, 'wait-cancelled', 'lock-is-held')) return null;
-        throw error;
-      });
-    if (lock === null) return { type: 'skipped', period: formatPeriod(call.period), reason: 'busy' };
+    const plan = planJob(options, this.#host, action);
+    const key = JOBS_PREFIX + name;
+    const { clock } = this.#client;
+    const startedAt = clock.now();
+    const left = (durationMs: number): number => Math.max(0, startedAt + durationMs - clock.now());
+    const {
+      controller: { signal },
+      unlink,
+    } = linkedController(options.signal, options.stop);
+    const { onOutage, waitMs = Number.POSITIVE_INFINITY } = options;
+    let lock: LockHandle | null = null;
     try {
+      const startWaitMs = Math.min(waitMs, periodWaitMs(plan, intendedTime([], plan.calledAt, plan)));
+      const stored = await this.#startup.run(() => this.#read(key, action), {
+        signal,
+        onOutage,
+        waitMs: startWaitMs,
+      });
+      const at = Math.floor(intendedTime(historyFor(stored.record, plan), plan.calledAt, plan));
+      const call = { ...plan, name, key, action, options, at, period: periodAt(at, plan) };
+      // Check before locking, so that a call for a finished period does not queue.
+      const initialCheck = await this.#check(call, stored);
+      if (initialCheck.type === 'skipped') return initialCheck;
+      if (at > plan.calledAt) await sleep(clock, left(at - plan.calledAt));
+      const periodLeftMs = left(periodWaitMs(plan, at));
+      lock = await this.#acquire(call, Math.min(waitMs, periodLeftMs), signal);
+      if (lock === null && periodLeftMs < waitMs) return await this.#periodOver(call);
+      if (lock === null) return { type: 'skipped', period: formatPeriod(call.period), reason: 'busy' };
       for (;;) {
-        const due = await this.#check(call);
+        const due = await this.#check(call, await this.#read(key, action));
         if (due.type === 'skipped') return due;
         const started = await this.#start(call, due, lock);
         if (started !== null) return await this.#run(call, started, lock, job);
       }
     } finally {
-      await releaseQuietly(lock);
+      unlink();
+      if (lock !== null) await releaseQuietly(lock);
     }
   }
 
-  async #check({ key, action, period, attempts, calledAt }: JobCall): Promise<DuePeriod | Skipped> {
+  /** Returns null if the lock is still held after `limitMs`. */
+  async #acquire(
+    { name, action, options }: JobCall,
+    limitMs: number,
+    signal: AbortSignal,
+  ): Promise<LockHandle | null> {
+    const { ttlMs, onQueued, holder, onOutage } = options;
+    try {
+      return await this.#startup.run(
+        (waitMs) => this.#client.lock(jobLock(name, action), { ttlMs, waitMs, signal, onQueued, holder }),
+        { signal, onOutage, waitMs: limitMs },
+      );
+    } catch (error) {
+      if (isRefusal(error, 'wait-cancelled', 'lock-is-held')) return null;
+      throw error;
+    }
+  }
+
+  async #periodOver(call: JobCall): Promise<Skipped> {
+    const { name, key, action } = call;
+    const period = formatPeriod(call.period);
+    const run = (await this.#read(key, action)).record?.lastRun;
+    const cause =
+      run?.status === 'running'
+        ? `the run of period ${run.period} on ${JSON.stringify(run.node)} has not ended`
+        : `lock "${jobLock(name, action)}" is still held`;
+    const warning = `Skipped job "${name}": period ${period} is over, and ${cause}`;
+    return { type: 'skipped', period, reason: 'superseded', warning };
+  }
+
+  async #read(key: string, action: string): Promise<Stored> {
     const entry = await this.#client.kv.get(key);
     const record = entry && parseJobRecord(entry);
     if (entry !== null && record === null) throw unexpectedValueError(entry, action);
-    const decision = decideRun(record?.periods ?? [], period, {
-      attempts,
-      waitedMs: this.#client.clock.now() - calledAt,
-    });
-    if (decision.type === 'run')
-      return { type: 'due', attempt: decision.attempt, record, revision: entry?.revision ?? 0 };
-    if (decision.type === 'skip')
-      return { type: 'skipped', period: formatPeriod(period), reason: decision.reason };
+    return { record, revision: entry?.revision ?? 0 };
+  }
+
+  /** Stores changed settings although nothing runs. The old ones would make the job overdue at the wrong time. */
+  async #skip(call: JobCall, { record, revision }: Stored, reason: Skipped['reason']): Promise<Skipped> {
+    const skipped = { type: 'skipped', period: formatPeriod(call.period), reason } as const;
+    if (record === null || reason === 'superseded') return skipped;
+    const isSame = isSameSchedule(record, call);
+    // A running job needs the record's revision to store its result.
+    if ((!isSame || record.overdueAfterMs !== call.overdueAfterMs) && record.lastRun.status !== 'running') {
+      const value = JSON.stringify({ ...record, ...settingsOf(call), periods: historyFor(record, call) });
+      // If this write fails, the next call repeats it.
+      await this.#client.kv.put(call.key, value, { ifRevision: revision }).catch(() => {});
+    }
+    if (isSame) return skipped;
+    const warning = `Skipped job "${call.name}": its schedule has changed, and it already ran in the new period ${skipped.period}; delete the job to run it again now`;
+    return { ...skipped, warning };
+  }
+
+  async #check(call: JobCall, stored: Stored): Promise<DuePeriod | Skipped> {
+    const { action, period } = call;
+    const { record } = stored;
+    const decision = decideRun(historyFor(record, call), period, call);
+    if (decision.type === 'run') return { type: 'due', attempt: decision.attempt, ...stored };
+    if (decision.type === 'skip') return this.#skip(call, stored, decision.reason);
     throw new ClockError(
       `${action}: this machine's clock is in period ${formatPeriod(period)}, but the last run was in ${record?.lastRun.period}; set the clock, or delete the job if that run's clock was wrong`,
     );
@@ -149,18 +256,20 @@ export class Jobs {
     due: DuePeriod,
     lock: LockHandle,
   ): Promise<{ record: JobRecord; revision: number } | null> {
-    const { key, period, everyMs, timeZone, overdueAfterMs, node } = call;
+    const { key, period, at, node } = call;
     const { attempt } = due;
     const startedAt = Math.round(this.#host.now());
     const run = { period: formatPeriod(period), attempt, node, token: lock.token, startedAt };
     const record: JobRecord = {
-      everyMs,
-      timeZone,
-      overdueAfterMs,
+      ...settingsOf(call),
       firstRunAt: due.record?.firstRunAt ?? startedAt,
       lastSuccessAt: due.record?.lastSuccessAt ?? null,
       lastRun: { ...run, finishedAt: null, status: 'running', exitCode: null },
-      periods: withPeriod(due.record?.periods ?? [], { ...period, attempts: attempt, succeeded: false }),
+      periods: withPeriod(
+        historyFor(due.record, call),
+        { ...period, attempts: attempt, succeeded: false, at },
+        call,
+      ),
     };
     const put = { put: key, value: JSON.stringify(record), ifRevision: due.revision };
     const marker = { put: runningKey(key), value: String(lock.token), bound: true };
@@ -173,7 +282,7 @@ export class Jobs {
   }
 
   async #run<T>(
-    { key, action, period }: JobCall,
+    { key, action, period, at, options: { timeLimitMs, stop } }: JobCall,
     { record, revision }: { readonly record: JobRecord; readonly revision: number },
     lock: LockHandle,
     job: (context: JobContext) => T | Promise<T>,
@@ -191,7 +300,7 @@ export class Jobs {
         ...record,
         lastSuccessAt: succeeded ? finishedAt : record.lastSuccessAt,
         lastRun: { ...record.lastRun, finishedAt, status: succeeded ? 'succeeded' : 'failed', exitCode },
-        periods: withPeriod(record.periods, { ...period, attempts: attempt, succeeded }),
+        periods: withPeriod(record.periods, { ...period, attempts: attempt, succeeded, at }, record),
       };
       return writeWithRetry(this.#client, [
         { put: key, value: JSON.stringify(finished), ifRevision: revision },
@@ -200,7 +309,9 @@ export class Jobs {
     if (!lock.held) throw lockLostError();
     let value: T;
     try {
-      value = await job({ lock, signal: lock.signal, period: label, attempt });
+      value = await runWithLimit({ clock: this.#client.clock, lock, action, timeLimitMs, stop }, (signal) =>
+        job({ lock, signal, period: label, attempt }),
+      );
     } catch (error) {
       if (!lock.held) throw Object.assign(lockLostError(), { cause: error });
       // The attempt is already counted, so the job's error matters more than a failure to record it.

@@ -5,17 +5,24 @@ import type { Logger } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { checkValue } from '../options/arguments.ts';
+import { checkFunction, checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
+import type { Startup } from '../request/startup.ts';
 import { lockName, parseValue, SERVICES_PREFIX } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer } from './observer.ts';
 import type { Primitives } from './primitives.ts';
 import { RETRY_DELAY_MS, releaseQuietly, sleep, writeWithRetry } from './steps.ts';
 
 /** The options of `services.register`, as for `client.lock`. The signal has no effect once the call has returned. */
-export type RegisterOptions = Pick<LockOptions, 'ttlMs' | 'signal' | 'holder'>;
+export interface RegisterOptions extends Pick<LockOptions, 'ttlMs' | 'signal' | 'holder'> {
+  /**
+   * Called once if the cluster is unreachable at the start; by default the client logs a warning. The call waits for
+   * the cluster, unless `timeoutMs` was passed to `connect`.
+   */
+  readonly onOutage?: ((error: Error) => void) | undefined;
+}
 
 /** A registered instance of a service. */
 export interface ServiceInstance {
@@ -46,6 +53,7 @@ const checkOptions = knownOptions<RegisterOptions>('{ ttlMs: 10_000 }', {
   ttlMs: 'value',
   signal: 'value',
   holder: 'value',
+  onOutage: 'value',
 });
 
 const serviceLock = (name: string, action: string): string => lockName(name, action, { suffix: '.service' });
@@ -66,11 +74,13 @@ export class Services {
   readonly #client: Primitives;
   readonly #reader: Reader;
   readonly #logger: Logger;
+  readonly #startup: Startup;
 
-  constructor(client: Primitives, reader: Reader, logger: Logger) {
+  constructor(client: Primitives, reader: Reader, logger: Logger, startup: Startup) {
     this.#client = client;
     this.#reader = reader;
     this.#logger = logger;
+    this.#startup = startup;
   }
 
   /**
@@ -83,6 +93,7 @@ export class Services {
     checkValue(address, action);
     if (address === '') throw new UsageError(`${action}: the address is empty`, 'bad-value');
     checkOptions(options, action);
+    checkFunction(options.onOutage, 'onOutage', action);
     const client = this.#client;
     const { ttlMs, holder } = options;
     const publish = async (signal: AbortSignal | undefined): Promise<LockHandle> => {
@@ -102,7 +113,7 @@ export class Services {
       }
     };
     const stop = new AbortController();
-    let current = await publish(options.signal);
+    let current = await this.#startup.run(() => publish(options.signal), options);
     const keepRegistered = async (): Promise<void> => {
       while (!current.held && !stop.signal.aborted) {
         try {

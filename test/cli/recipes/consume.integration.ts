@@ -38,7 +38,7 @@ test('a failure leaves the position at its record, seek skips it, and delete sta
   t.regex(skipping.stderr, /earlier log of this name; continuing with the oldest record\n$/);
 });
 
-test('a lost lock stops CMD and redelivers its record; SIGTERM ends the consumer after that record', async (t) => {
+test('a lost lock stops CMD and redelivers its record; SIGTERM leaves the position at that record', async (t) => {
   await createLog('b', 'one\ntwo\n', '--lines');
   const script = 'trap "exit 0" TERM; echo $BRAMBLE_OFFSET $$; sleep 600 & wait';
   const consumer = consume('b', script, '--ttl', '4s');
@@ -49,7 +49,7 @@ test('a lost lock stops CMD and redelivers its record; SIGTERM ends the consumer
   consumer.kill('SIGTERM');
   t.is((await consumer.ended).code, 0);
   t.notRegex(consumer.stdout, /^1 /m);
-  t.regex(await positions('b'), /\nb +c +1 +1 +ok\n$/);
+  t.regex(await positions('b'), /\nb +c +0 +2 +ok\n$/);
 });
 
 test('a second instance waits, and takes over at the committed position', async (t) => {

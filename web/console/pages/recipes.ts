@@ -22,6 +22,7 @@ export interface Consumer {
 export interface Job {
   readonly name: string;
   readonly everyMs: number;
+  readonly everyMonths?: number;
   readonly lastSuccessAt: number | null;
   readonly overdue: boolean;
   readonly lastRun: {

@@ -31,7 +31,11 @@ const JOB_COLUMNS: Column<Job>[] = [
       </span>
     ),
   },
-  { title: 'Every', kind: 'small', cell: ({ everyMs }) => formatSpan(everyMs) },
+  {
+    title: 'Every',
+    kind: 'small',
+    cell: ({ everyMs, everyMonths }) => (everyMonths ? `${everyMonths} mo` : formatSpan(everyMs)),
+  },
   {
     title: 'Last run',
     kind: 'wide',
