@@ -16,8 +16,11 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import calendar
 import collections
+import concurrent.futures
 import contextlib
+import contextvars
 import datetime
 import errno
 import functools
@@ -36,9 +39,91 @@ import subprocess
 import sys
 import threading
 import time
+import traceback
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Generator, Iterable, Mapping, Sequence
 from typing import Any, Generic, Literal, NamedTuple, NoReturn, Protocol, TYPE_CHECKING, TypeVar, Union, cast
 from urllib.parse import quote, urlsplit
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The errors that the client raises, and the problem details (RFC 9457) inside them.
+
+class Error(Exception):
+    """A request failed.
+
+    `reason` names the cause for programs, `status` is the HTTP status or None, and `problem` is the whole response.
+    `may_have_happened` is False only if the request certainly had no effect.
+    """
+
+    def __init__(self, problem: Mapping[str, Any]) -> None:
+        super().__init__(problem.get("detail") or problem.get("title") or "refused")
+        self.problem: dict[str, Any] = dict(problem)
+        self.status: int | None = problem.get("status")
+        self.reason: str = problem.get("reason", "none")
+        self.may_have_happened: bool = problem.get("mayHaveHappened", True)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.problem,), self.__dict__
+
+
+class OutcomeUnknown(Error):
+    """A write was sent, and no response says whether it was executed. It may still be executed later."""
+
+
+class Unavailable(Error, ConnectionError):
+    """No gateway could serve the request within the timeout. The request had no effect."""
+
+
+class AccessDenied(Error):
+    """The API token is missing or unknown, or does not allow the request."""
+
+
+class NotFound(Error):
+    """The key, log or lock does not exist."""
+
+
+class ComparisonFailed(Error):
+    """The key does not have the expected revision or value."""
+
+
+class LockLost(Error):
+    """The lock has ended. Another client may hold it by now."""
+
+
+class LockTimeout(Error):
+    """A `with` statement or a campaign did not get its lock within `wait` seconds."""
+
+
+class ClockError(Error):
+    """A periodic job was not run: the clock is outside the years 2026 to 2099, or before the last 16 periods run."""
+
+
+class Stopped(Error):
+    """The call's `stop` event was set before the call had succeeded."""
+
+
+class TimeLimitExceeded(Error):
+    """A job or a record handler exceeded its `time_limit`, so its work does not count as done."""
+
+
+def own_problem(reason: str, detail: str, status: int | None = None, *, in_doubt: bool = False) -> dict[str, Any]:
+    """Problem details for a failure that no gateway reported."""
+    return {"status": status, "code": None, "reason": reason, "detail": detail, "mayHaveHappened": in_doubt}
+
+
+def refusal(problem: Mapping[str, Any]) -> Error:
+    """The error for a request that had no effect."""
+    status = problem.get("status")
+    kind: type[Error] = Error
+    if problem["reason"] == "proxy":
+        pass  # A proxy's status says nothing about keys or API tokens.
+    elif status in (401, 403):
+        kind = AccessDenied
+    elif status == 404 and problem["reason"] != "no-such-route":
+        kind = NotFound
+    elif status == 412:
+        kind = ComparisonFailed
+    return kind(dict(problem, mayHaveHappened=False))
 
 
 # ----------------------------------------------------------------------------------------------------------------------
@@ -73,6 +158,10 @@ class PerProcess(Generic[T]):
     def __init__(self, create: Callable[[], T]) -> None:
         self._create = create
         self._values = {os.getpid(): create()}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """multiprocessing pickles a client for a child that it does not fork."""
+        return PerProcess, (self._create,)
 
     def get(self) -> T:
         pid = os.getpid()
@@ -235,13 +324,60 @@ class AsyncioRuntime:
 
 
 # ----------------------------------------------------------------------------------------------------------------------
+# How a wait ends early: by a `stop` event that another thread sets, or by an exception from a signal handler.
+
+STOP_CHECK_S = 0.25
+
+
+class StopSignal(Protocol):
+    def is_set(self) -> bool: ...
+
+
+#: The event that ends the network waits of the current thread or task.
+CURRENT_STOP: contextvars.ContextVar[StopSignal | None] = contextvars.ContextVar("bramble stop", default=None)
+
+
+def check_stop(stop: StopSignal | None) -> None:
+    if stop is not None and stop.is_set():
+        raise Stopped(own_problem("wait-cancelled", "The call was stopped by its stop event"))
+
+
+async def unless_stopped(stop: StopSignal | None, wait: Callable[[], Awaitable[T]]) -> T:
+    """Raises Stopped soon after `stop` is set. `wait` must not start a background task, which would inherit `stop`."""
+    if stop is None:
+        return await wait()
+    check_stop(stop)
+    outer = CURRENT_STOP.get()
+    try:
+        CURRENT_STOP.set(stop)
+        return await wait()
+    finally:
+        CURRENT_STOP.set(outer)
+
+
+def is_from_signal_handler(error: BaseException) -> bool:
+    """Whether a signal handler raised the error, such as `sys.exit(0)` on SIGTERM or TimeoutError on SIGALRM.
+
+    Python calls a handler with the frame that it interrupts, which is the previous one in the traceback.
+    """
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    for interrupted, frame in zip(frames, frames[1:]):
+        for value in list(frame.f_locals.values()):
+            if value is interrupted or (type(value) is tuple and value and value[-1] is interrupted):
+                return True
+    return False
+
+
+# ----------------------------------------------------------------------------------------------------------------------
 # The asynchronous iterator of followers and watchers. Unlike an async generator, it survives a cancellation.
 
 class AsyncStream(Generic[T]):
     """A cancelled wait, such as a timeout of asyncio.wait_for, loses nothing: the next one gets the item."""
 
-    def __init__(self, read: Callable[[], Coroutine[Any, Any, T]], close: Callable[[], None]) -> None:
-        self._read = read
+    def __init__(
+        self, read: Callable[[], Coroutine[Any, Any, T]], close: Callable[[], None], stop: StopSignal | None = None
+    ) -> None:
+        self._read = functools.partial(unless_stopped, stop, read)
         self._close = close
         self._reading: asyncio.Task[T] | None = None
         self._is_closed = False
@@ -258,7 +394,10 @@ class AsyncStream(Generic[T]):
             await asyncio.wait([reading])
             if reading is self._reading:  # Otherwise another task has taken this item, or closed the stream.
                 self._reading = None
-                return reading.result()
+                try:
+                    return reading.result()
+                except Stopped:
+                    self._stop()
         raise StopAsyncIteration
 
     async def aclose(self) -> None:
@@ -278,79 +417,6 @@ class AsyncStream(Generic[T]):
             reading.get_loop().call_soon_threadsafe(reading.cancel)
 
     __del__ = _stop
-
-
-# ----------------------------------------------------------------------------------------------------------------------
-# The errors that the client raises, and the problem details (RFC 9457) inside them.
-
-class Error(Exception):
-    """A request failed.
-
-    `reason` names the cause for programs, `status` is the HTTP status or None, and `problem` is the whole response.
-    `may_have_happened` is False only if the request certainly had no effect.
-    """
-
-    def __init__(self, problem: Mapping[str, Any]) -> None:
-        super().__init__(problem.get("detail") or problem.get("title") or "refused")
-        self.problem: dict[str, Any] = dict(problem)
-        self.status: int | None = problem.get("status")
-        self.reason: str = problem.get("reason", "none")
-        self.may_have_happened: bool = problem.get("mayHaveHappened", True)
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return type(self), (self.problem,), self.__dict__
-
-
-class OutcomeUnknown(Error):
-    """A write was sent, and no response says whether it was executed. It may still be executed later."""
-
-
-class Unavailable(Error, ConnectionError):
-    """No gateway could serve the request within the timeout. The request had no effect."""
-
-
-class AccessDenied(Error):
-    """The API token is missing or unknown, or does not allow the request."""
-
-
-class NotFound(Error):
-    """The key, log or lock does not exist."""
-
-
-class ComparisonFailed(Error):
-    """The key does not have the expected revision or value."""
-
-
-class LockLost(Error):
-    """The lock has ended. Another client may hold it by now."""
-
-
-class LockTimeout(Error):
-    """A `with` statement or a campaign did not get its lock within `wait` seconds."""
-
-
-class ClockError(Error):
-    """A periodic job was not run: the clock is outside the years 2026 to 2099, or before the last 16 periods run."""
-
-
-def own_problem(reason: str, detail: str, status: int | None = None, *, in_doubt: bool = False) -> dict[str, Any]:
-    """Problem details for a failure that no gateway reported."""
-    return {"status": status, "code": None, "reason": reason, "detail": detail, "mayHaveHappened": in_doubt}
-
-
-def refusal(problem: Mapping[str, Any]) -> Error:
-    """The error for a request that had no effect."""
-    status = problem.get("status")
-    kind: type[Error] = Error
-    if problem["reason"] == "proxy":
-        pass  # A proxy's status says nothing about keys or API tokens.
-    elif status in (401, 403):
-        kind = AccessDenied
-    elif status == 404 and problem["reason"] != "no-such-route":
-        kind = NotFound
-    elif status == 412:
-        kind = ComparisonFailed
-    return kind(dict(problem, mayHaveHappened=False))
 
 
 # ----------------------------------------------------------------------------------------------------------------------
@@ -426,6 +492,7 @@ def header_lines(headers: Mapping[str, str]) -> bytes:
 # A client's configuration, checked once. No message here quotes a URL or the API token: either may hold a secret.
 
 DEFAULT_URL = "http://127.0.0.1:7780"
+_DEFAULT_TIMEOUT_S = 30.0
 
 
 class Address(NamedTuple):
@@ -446,24 +513,34 @@ class Settings:
         self,
         gateways: str | Iterable[str],
         token: str | None,
-        timeout: float,
+        timeout: float | None,
         cafile: str | os.PathLike[str] | None,
         name: str | None,
     ) -> None:
         urls = [gateways] if isinstance(gateways, str) else list(gateways)
         if not urls:
             raise ValueError("gateways must contain at least one URL")
-        if not 0 < timeout <= math.inf:
+        if timeout is not None and not 0 < timeout <= math.inf:
             raise ValueError(f"timeout must be a positive number of seconds, not {timeout}")
         self.addresses = [_address(url, f"gateway URL {at + 1}") for at, url in enumerate(urls)]
-        self.timeout = timeout
+        self.timeout = _DEFAULT_TIMEOUT_S if timeout is None else timeout
+        self.has_explicit_timeout = timeout is not None
         self.cafile = None if cafile is None else os.path.abspath(cafile)
-        uses_tls = any(address.is_tls for address in self.addresses)
-        self.tls = ssl.create_default_context(cafile=self.cafile) if uses_tls else None
+        self._tls: ssl.SSLContext | None = None
+        self.tls()  # Report an unusable cafile now.
         self._token = None if token is None else _api_token(token)
         self.headers = {"Bramble-Client": _holder_name(name)}
         if self._token:
             self.headers["Authorization"] = f"Bearer {self._token}"
+
+    def __getstate__(self) -> dict[str, object]:
+        return {**self.__dict__, "_tls": None}
+
+    def tls(self) -> ssl.SSLContext | None:
+        """gevent replaces the classes of `ssl`, and a context from before that no longer works."""
+        if not isinstance(self._tls, ssl.SSLContext) and any(address.is_tls for address in self.addresses):
+            self._tls = ssl.create_default_context(cafile=self.cafile)
+        return self._tls
 
     def redact(self, text: str) -> str:
         """Removes the API token and lease secrets from text that a peer may have echoed."""
@@ -562,8 +639,9 @@ class Connection:
             self._open_socket().recv(1)
         except _WOULD_BLOCK:
             return now() - self._used_at < _IDLE_MAX_S
-        except OSError:
-            pass
+        except OSError as error:
+            if is_from_signal_handler(error):
+                raise
         return False
 
     async def connect(self, address: Address, tls: ssl.SSLContext | None) -> None:
@@ -572,8 +650,10 @@ class Connection:
             try:
                 await self._connect_to(candidate, share=1 / (len(others) + 1))
                 break
-            except OSError:
+            except OSError as error:
                 self.close()
+                if is_from_signal_handler(error):
+                    raise
         else:
             await self._connect_to(last, share=1)
         if address.is_tls and tls is not None:
@@ -699,8 +779,15 @@ class Connection:
 
     async def _wait(self, writing: bool, share: float = 1) -> None:
         timeout = max(0, min(self.timeout, self.deadline - now())) * share
-        if not await self._runtime.ready(self._open_socket(), writing, timeout):
-            raise TimeoutError(f"no response within {timeout:.3g} s")
+        stop, left = CURRENT_STOP.get(), timeout
+        while True:
+            check_stop(stop)
+            step = left if stop is None else min(left, STOP_CHECK_S)
+            if await self._runtime.ready(self._open_socket(), writing, step):
+                return
+            if step == left:
+                raise TimeoutError(f"no response within {timeout:.3g} s")
+            left -= step
 
     def _open_socket(self) -> socket.socket:
         if self._socket is None:
@@ -775,6 +862,10 @@ class _AttemptFailed(Exception):
         self.timed_out = timed_out
 
 
+def _empty_pools(count: int) -> list[collections.deque[Connection]]:
+    return [collections.deque(maxlen=_IDLE_CONNECTIONS_MAX) for _ in range(count)]
+
+
 class Gateways:
     """All threads or tasks of a client use the same gateway until it fails."""
 
@@ -783,9 +874,7 @@ class Gateways:
         self.runtime = runtime
         self.current = 0
         self._header_lines = header_lines(settings.headers)
-        self._idle: PerProcess[list[collections.deque[Connection]]] = PerProcess(
-            lambda: [collections.deque(maxlen=_IDLE_CONNECTIONS_MAX) for _ in settings.addresses]
-        )
+        self._idle = PerProcess(functools.partial(_empty_pools, len(settings.addresses)))
 
     def close(self) -> None:
         for idle in self._idle.get():
@@ -796,6 +885,24 @@ class Gateways:
         self._idle.get()[gateway].clear()
         if self.current == gateway:
             self.current = (gateway + 1) % len(self.settings.addresses)
+
+    async def wait_for_cluster(self, attempt: Callable[[], Awaitable[T]], until: float = math.inf) -> T:
+        """Runs the first step of a long-running call. After a power cut, a client may boot before the cluster.
+
+        The step is repeated through an outage until `until`, unless the caller has chosen the client's timeout.
+        """
+        is_reported = False
+        while True:
+            try:
+                return await attempt()
+            except Unavailable as error:
+                is_refusal = error.problem.get("code") is not None
+                if self.settings.has_explicit_timeout or is_refusal or now() >= until:
+                    raise
+                if not is_reported:
+                    logger.warning("Waiting for the cluster: %s", error)
+                is_reported = True
+            await self.runtime.sleep(_PAUSE_FIRST_S)
 
     async def send(self, request: Request, parse: Callable[[Response], T], deadline: float | None = None) -> T:
         """Returns the parsed response. Retries until `deadline`, by default for the client's timeout."""
@@ -808,6 +915,7 @@ class Gateways:
         in_doubt = False
         timeouts = 0
         for attempt in itertools.count(1):
+            check_stop(CURRENT_STOP.get())
             gateway = self.current
             timeout = first_timeout * 2 ** min(timeouts, 4) + request.long_poll
             try:
@@ -837,7 +945,7 @@ class Gateways:
         connection.timeout, connection.deadline, connection.is_sent = timeout, deadline, False
         try:
             if not connection.is_open:
-                await connection.connect(address, self.settings.tls)
+                await connection.connect(address, self.settings.tls())
             await connection.request(message)
             connection.deadline = math.inf  # A long body may take its time, as long as it makes progress.
             status, headers = connection.status, connection.headers
@@ -848,6 +956,8 @@ class Gateways:
                 result = parse(Response(headers, body, sent_at, gateway, connection))
         except BaseException as error:
             connection.close()
+            if is_from_signal_handler(error):
+                raise
             if isinstance(error, OSError):
                 cause = error.verify_message if isinstance(error, ssl.SSLCertVerificationError) else str(error)
             elif isinstance(error, (ValueError, LookupError, TypeError, AttributeError)):
@@ -953,19 +1063,46 @@ for lease, where in leases.items():
 _DETACH = """trap '' TERM HUP; exec 3<&0; "$@" <&3 3<&- &"""
 
 
+class _Pipe(NamedTuple):
+    #: It stays open too, so that a write never raises SIGPIPE.
+    reader: int
+    writer: int
+    inode: int
+
+    def close(self) -> None:
+        for descriptor in (self.reader, self.writer):
+            with contextlib.suppress(OSError):
+                if os.fstat(descriptor).st_ino == self.inode:
+                    os.close(descriptor)
+
+
+def _can_start_watchdog() -> bool:
+    # In an embedded or frozen interpreter, sys.executable is another program.
+    is_python = os.path.basename(sys.executable or "").lower().startswith(("python", "pypy"))
+    # When process 1 of a container dies, the kernel kills all others.
+    return os.name == "posix" and is_python and not getattr(sys, "frozen", False) and os.getpid() != 1
+
+
+def _lacks_init() -> bool:
+    """Whether this process was started by a container's process 1 that is Python or Node. Neither reaps orphans."""
+    try:
+        program = os.path.basename(os.readlink("/proc/1/exe"))
+        return os.getsid(1) == os.getsid(0) and program.startswith(("python", "pypy", "node"))
+    except OSError:
+        return False
+
+
 class Watchdog:
+    """It has no mutex: one that is created before gevent patches `threading` would block all greenlets."""
+
     def __init__(self) -> None:
-        self._mutex = threading.Lock()
-        self._has_started = False
-        # The read end stays open too, so that a write never raises SIGPIPE.
-        self._pipe: tuple[int, int] | None = None
-        self._inode = 0
+        # By process id, because uWSGI forks without calling Python's hooks.
+        self._pipes: dict[int, _Pipe] = {}
 
     def register(self, lease: str, gateways: Gateways) -> None:
-        with self._mutex:
-            if not self._has_started:
-                self._has_started = True
-                self._start()
+        if os.getpid() not in self._pipes and _can_start_watchdog():
+            self.after_fork()
+            self._start()
         settings = gateways.settings
         addresses = settings.addresses[gateways.current :] + settings.addresses[: gateways.current]
         headers = {name: value for name, value in settings.headers.items() if name == "Authorization"}
@@ -976,17 +1113,11 @@ class Watchdog:
 
     def after_fork(self) -> None:
         """A child that kept the pipe open would hide its parent's death."""
-        for descriptor in self._pipe or ():
-            with contextlib.suppress(OSError):
-                if os.fstat(descriptor).st_ino == self._inode:
-                    os.close(descriptor)
-        self._mutex, self._has_started, self._pipe = threading.Lock(), False, None
+        for pid in set(self._pipes) - {os.getpid()}:
+            if pipe := self._pipes.pop(pid, None):
+                pipe.close()
 
     def _start(self) -> None:
-        # In an embedded or frozen interpreter, sys.executable is another program.
-        is_python = os.path.basename(sys.executable or "").lower().startswith(("python", "pypy"))
-        if os.name != "posix" or not is_python or getattr(sys, "frozen", False):
-            return
         command = [
             "/bin/sh",
             "-c",
@@ -1000,20 +1131,36 @@ class Watchdog:
             str(os.getpid()),
         ]
         try:
-            self._pipe = reader, writer = os.pipe()
-            self._inode = os.fstat(writer).st_ino
+            reader, writer = os.pipe()
             os.set_blocking(writer, False)
+            pipe = _Pipe(reader, writer, os.fstat(writer).st_ino)
+            if self._pipes.setdefault(os.getpid(), pipe) is not pipe:
+                return pipe.close()
+            if _lacks_init():
+                logger.warning(
+                    "This container has no init process, so the watchdog of an exited process may remain as a zombie. "
+                    "Add one, as with docker run --init, or pass watchdog=False"
+                )
             null = subprocess.DEVNULL
-            subprocess.run(command, stdin=reader, stdout=null, stderr=null, cwd="/", start_new_session=True, check=True)
-        except (OSError, subprocess.SubprocessError) as error:
+            # gevent's subprocess calls `after_fork` in the child, which closes `reader` there.
+            with open(os.dup(reader), "rb", buffering=0) as stdin:
+                subprocess.run(
+                    command, stdin=stdin, stdout=null, stderr=null, cwd="/", start_new_session=True, check=True
+                )
+        except (OSError, subprocess.SubprocessError, TypeError) as error:  # TypeError: gevent in a native thread.
+            if is_from_signal_handler(error):
+                raise
             logger.info("No watchdog, so the locks of a crashed process end with their TTL: %s", type(error).__name__)
 
     def _write(self, line: str) -> None:
-        if self._pipe is not None:
-            with contextlib.suppress(OSError):
-                # A program that closed all its descriptors may have reused the number.
-                if os.fstat(self._pipe[1]).st_ino == self._inode:
-                    os.write(self._pipe[1], line.encode())
+        pipe = self._pipes.get(os.getpid())
+        try:
+            # A program that closed all its descriptors may have reused the number.
+            if pipe is not None and os.fstat(pipe.writer).st_ino == pipe.inode:
+                os.write(pipe.writer, line.encode())
+        except OSError as error:
+            if is_from_signal_handler(error):
+                raise
 
 
 WATCHDOG = Watchdog()
@@ -1110,22 +1257,24 @@ class Lease:
         while (seconds := min(self.remaining, until - now())) > 0:
             await self._ended.wait(seconds)
 
-    async def acquire(self, until: float, is_stopped: Callable[[], bool]) -> bool:
-        """Waits for the lock, and checks `is_stopped` after each poll. Without success, it leaves the queue again."""
+    async def acquire(self, until: float, stop: StopSignal | None) -> bool:
+        """Waits for the lock, or raises Stopped. Without success, it leaves the queue again."""
+        check_stop(stop)
         if self._options.has_watchdog:
             WATCHDOG.register(self._name, self._gateways)
         try:
-            if await self._wait_in_queue(until, is_stopped):
+            if await unless_stopped(stop, lambda: self._wait_in_queue(until)):
                 return True
         except GeneratorExit:
             raise
         except BaseException as error:
-            await self._gateways.runtime.finish(self._abandon(was_interrupted=not isinstance(error, Error)))
+            was_interrupted = isinstance(error, Stopped) or not isinstance(error, Error)
+            await self._gateways.runtime.finish(self._abandon(was_interrupted))
             raise
         await self._gateways.runtime.finish(self._delete(now() + min(_FAILOVER_S, self._gateways.settings.timeout)))
         return False
 
-    async def _wait_in_queue(self, until: float, is_stopped: Callable[[], bool]) -> bool:
+    async def _wait_in_queue(self, until: float) -> bool:
         timeout = self._gateways.settings.timeout
         has_ended = is_queued = False
         while True:
@@ -1146,7 +1295,7 @@ class Lease:
                 continue
             is_queued = True
             if grant.token is None:
-                if now() >= until or is_stopped():
+                if now() >= until:
                     return False
             elif now() < grant.sent_at + grant.ttl / 2:
                 self._grant = grant
@@ -1184,7 +1333,8 @@ class Lease:
                 break
             is_renewed = await self._renew()
             renew_at = self._grant.sent_at + self._grant.ttl / 4 if is_renewed else now() + _RENEWAL_PAUSE_S
-        if loss := self.loss():
+        # Unlike a thread, a greenlet survives a fork.
+        if not self.is_inherited and (loss := self.loss()):
             logger.info("%s", loss.get("detail"))
             try:
                 on_lost()
@@ -1342,14 +1492,20 @@ def seconds_of(milliseconds: float | None) -> float | None:
 # ----------------------------------------------------------------------------------------------------------------------
 # Distributed locks with the interface of threading.Lock, a fencing token and a notice of loss.
 
+class _Hold(NamedTuple):
+    turn: Flag
+    lease: Lease
+    caller: object
+
+
 class _Turns:
     """The threads or tasks that use one lock object, in order. Only the first one has a lease."""
 
     def __init__(self) -> None:
         self._mutex = threading.Lock()
         self._queue: list[Flag] = []
-        #: The turn and the lease of the caller that has acquired the lock and not yet released it.
-        self.holder: tuple[Flag, Lease] | None = None
+        #: The hold of the caller that has acquired the lock and not yet released it.
+        self.holder: _Hold | None = None
 
     async def wait(self, turn: Flag, until: float) -> bool:
         with self._mutex:
@@ -1362,11 +1518,12 @@ class _Turns:
 
     def leave(self, turn: Flag) -> None:
         with self._mutex:
-            self._queue.remove(turn)
+            if turn in self._queue:
+                self._queue.remove(turn)
             if self._queue:
                 self._queue[0].set()
 
-    def take_holder(self) -> tuple[Flag, Lease] | None:
+    def take_holder(self) -> _Hold | None:
         with self._mutex:
             holder, self.holder = self.holder, None
         return holder
@@ -1394,7 +1551,8 @@ class BaseLock:
         self._wait = math.inf if wait is None else max(0.0, wait)
         self._on_lost = on_lost
         self._turns = PerProcess(_Turns)
-        self._lease: Lease | None = None
+        #: The current or last hold.
+        self._hold: _Hold | None = None
 
     def __repr__(self) -> str:
         state = "lost" if self.lost else "held" if self.locked() else "not held"
@@ -1439,18 +1597,20 @@ class BaseLock:
             raise ValueError(f'lock "{self.name}" is not held: acquire it first')
 
     @property
+    def _lease(self) -> Lease | None:
+        return None if self._hold is None else self._hold.lease
+
+    @property
     def _is_released(self) -> bool:
         return self._lease is None or self._lease.is_released
 
     def _refused(self, token: int, problem: Mapping[str, Any]) -> None:
-        """The servers have refused a write with this fencing token."""
+        """The servers have refused a write with this fencing token, or its work was abandoned."""
         lease = self._lease
         if lease is not None and lease.token == token:
             lease.lose(problem)
 
-    async def _acquire(
-        self, blocking: bool, timeout: float | None, is_stopped: Callable[[], bool] = lambda: False
-    ) -> bool:
+    async def _acquire(self, blocking: bool, timeout: float | None, stop: StopSignal | None = None) -> bool:
         if timeout is None or timeout == -1:
             timeout = self._wait if blocking else 0
         elif not blocking:
@@ -1461,24 +1621,56 @@ class BaseLock:
         runtime = self._gateways.runtime
         turns, turn = self._turns.get(), runtime.flag()
         lease = Lease(self._gateways, self._options)
-        is_acquired = False
+        hold = _Hold(turn, lease, runtime.caller())
         try:
-            if await turns.wait(turn, until) and await lease.acquire(until, is_stopped):
-                self._lease = lease
-                runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
-                turns.holder, is_acquired = (turn, lease), True
-        finally:
-            if not is_acquired:
+            if not (await turns.wait(turn, until) and await lease.acquire(until, stop)):
                 turns.leave(turn)
-        return is_acquired
+                return False
+            self._hold = turns.holder = hold
+            runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
+            return True
+        except BaseException:
+            await self._discard(hold)
+            raise
+
+    async def _discard(self, hold: _Hold) -> None:
+        """Ends a hold in whatever state an exception has left it. A signal handler can raise between any two steps."""
+        turns = self._turns.get()
+        if turns.holder is hold:
+            turns.holder = None
+        try:
+            if hold.lease.token is not None and not hold.lease.is_released:
+                await hold.lease.release()
+        finally:
+            turns.leave(hold.turn)
+
+    def _guard(self, acquire: Callable[[], T]) -> T:
+        """Calls a blocking function that acquires this lock. If it raises, the lock is released again."""
+        turns = self._turns.get()
+        earlier = turns.holder
+        try:
+            return acquire()
+        except BaseException:
+            hold = turns.holder
+            if hold is not None and hold is not earlier and hold.caller == self._gateways.runtime.caller():
+                run_blocking(self._discard(hold))
+            raise
+
+    async def _acquire_at_start(self, wait: float, stop: StopSignal | None) -> bool:
+        """Acquires the lock of a recipe, which also waits for the cluster."""
+        until = now() + wait
+        return await self._gateways.wait_for_cluster(lambda: self._acquire(True, max(0, until - now()), stop), until)
 
     def _notify(self) -> object:
         return self._on_lost and self._on_lost(self)
 
     async def _enter(self) -> None:
         if not await self._acquire(True, None):
-            detail = f'Cannot acquire lock "{self.name}": it is still held after {self._wait:g} s'
-            raise LockTimeout(dict(own_problem("wait-cancelled", detail, 409), code=2))
+            raise self._timeout_error()
+
+    def _timeout_error(self) -> LockTimeout:
+        detail = f'Cannot acquire lock "{self.name}": it is still held after {self._wait:g} s'
+        return LockTimeout(dict(own_problem("wait-cancelled", detail, 409), code=2))
 
     async def _release(self, raises_loss: bool) -> None:
         turns = self._turns.get()
@@ -1489,11 +1681,10 @@ class BaseLock:
                 raise RuntimeError(f'cannot release lock "{self.name}": it is not acquired')
             await inherited.release()
             return
-        turn, lease = holder
         try:
-            loss = await lease.release()
+            loss = await holder.lease.release()
         finally:
-            turns.leave(turn)
+            await self._discard(holder)
         if loss and raises_loss:
             raise LockLost(dict(loss, mayHaveHappened=False))
 
@@ -1510,7 +1701,7 @@ class Lock(BaseLock):
 
     def acquire(self, blocking: bool = True, timeout: float | None = -1) -> bool:
         """Returns whether the lock was acquired. Without `timeout`, the lock's own `wait` applies."""
-        return run_blocking(self._acquire(blocking, timeout))
+        return self._guard(lambda: run_blocking(self._acquire(blocking, timeout)))
 
     def release(self) -> None:
         """Raises LockLost if the lock was lost while it was held, and RuntimeError if it is not acquired."""
@@ -1521,11 +1712,17 @@ class Lock(BaseLock):
         return run_blocking(self._wait_lost(timeout))
 
     def __enter__(self) -> Lock:
-        run_blocking(self._enter())
+        self._guard(lambda: run_blocking(self._enter()))
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        run_blocking(self._release(raises_loss=kind is None))
+        hold = self._hold
+        try:
+            run_blocking(self._release(raises_loss=kind is None))
+        except BaseException:
+            if hold is not None:
+                run_blocking(self._discard(hold))
+            raise
 
 
 class AsyncLock(BaseLock):
@@ -1730,6 +1927,9 @@ def _is_outage(problem: Mapping[str, Any]) -> bool:
 # ----------------------------------------------------------------------------------------------------------------------
 # The requests of the API, written once for both clients.
 
+_PAGE_KEYS_MAX = 1000
+
+
 class Operations:
     """Writes take `lock`, to be refused once that lock is lost, and `idempotency_key`, to be repeated by the caller."""
 
@@ -1757,14 +1957,44 @@ class Operations:
         except NotFound:
             return Entry(None, 0)
 
-    async def keys(self, prefix: str = "", *, stale: bool = False) -> dict[str, str]:
-        """The values of all keys that start with `prefix`."""
-        return {one["key"]: one["value"] for one in await self._list("/v1/kv", prefix=prefix, stale=stale)}
+    async def keys(
+        self, prefix: str = "", *, stale: bool = False, after: str | None = None, limit: int | None = None
+    ) -> dict[str, str]:
+        """The values of the keys that start with `prefix`, sorted by key.
 
-    async def entries(self, prefix: str = "", *, stale: bool = False) -> dict[str, Entry]:
-        """The values and revisions of all keys that start with `prefix`."""
-        listed = await self._list("/v1/kv", prefix=prefix, stale=stale)
+        For a page, pass `limit`, and the last key of the previous page as `after`. A page with fewer than `limit` keys
+        is the last one. Unlike a whole listing, pages are not a snapshot, and each value over 200 characters costs a
+        request.
+        """
+        return {one["key"]: one["value"] for one in await self._list_keys(prefix, stale, after, limit)}
+
+    async def entries(
+        self, prefix: str = "", *, stale: bool = False, after: str | None = None, limit: int | None = None
+    ) -> dict[str, Entry]:
+        """Like `keys`, with the revision of each value."""
+        listed = await self._list_keys(prefix, stale, after, limit)
         return {one["key"]: Entry(one["value"], one["revision"]) for one in listed}
+
+    async def _list_keys(
+        self, prefix: str, stale: bool, after: str | None, limit: int | None
+    ) -> list[Mapping[str, Any]]:
+        if after is None and limit is None:
+            return await self._list("/v1/kv", prefix=prefix, stale=stale)
+        wanted = math.inf if limit is None else operator.index(limit)
+        if wanted < 1 or stale:
+            raise ValueError("a page cannot be stale" if stale else f"limit must be positive, not {limit}")
+        found: list[Mapping[str, Any]] = []
+        while len(found) < wanted:
+            query = {"prefix": prefix, "after": after or None, "limit": min(wanted - len(found), _PAGE_KEYS_MAX)}
+            page = await self._gateways.send(Request("GET", with_query("/v1/keys", query)), Response.json)
+            for one in page["keys"]:
+                is_whole = len(one["preview"].encode("utf-8")) == one["bytes"]
+                entry = Entry(one["preview"], one["revision"]) if is_whole else await self.entry(one["key"])
+                if entry.value is not None:
+                    found.append({"key": one["key"], **entry._asdict()})
+            if (after := page["next"]) is None:
+                break
+        return found
 
     async def put(
         self,
@@ -2114,7 +2344,7 @@ class EventParser:
 
 
 class EventStream:
-    """Until its first connection it fails like any request. Then it outlasts every outage, unless `check` is set."""
+    """It outlasts every outage, unless `check` is set. Before its first connection, an explicit timeout applies."""
 
     def __init__(self, gateways: Gateways, target: str, last_id: str | None) -> None:
         self._gateways = gateways
@@ -2161,29 +2391,38 @@ class EventStream:
                 self.check()
             try:
                 return await response.connection.read_piece()
-            except TimeoutError:
-                # Another request may have found the gateway unresponsive long before a keep-alive is due.
-                if self.check is None or now() >= give_up_at or response.gateway != self._gateways.current:
+            except OSError as error:
+                if is_from_signal_handler(error):
+                    raise
+                if self.check is None or not isinstance(error, TimeoutError):
                     return b""
-            except OSError:
-                return b""
+                # Another request may have found the gateway unresponsive long before a keep-alive is due.
+                if now() >= give_up_at or response.gateway != self._gateways.current:
+                    return b""
 
     async def _connect(self) -> Response:
         headers = {"Accept": "text/event-stream"}
         if self.last_id is not None:
             headers["Last-Event-ID"] = self.last_id
         target = self.first_target if self.last_id is None else self._target
-        while self._response is None:
-            try:
-                self._response = await self._gateways.send(Request("GET", target, headers, is_stream=True), _stream_of)
-            except Unavailable as error:
-                if not self.has_connected or self.check is not None:
-                    raise
-                logger.warning("Still reconnecting to %s: %s", self._target, error)
-                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        request = Request("GET", target, headers, is_stream=True)
+        self._response = await self.through_outages(lambda: self._gateways.send(request, _stream_of))
         self.has_connected = True
         self._parser = EventParser()
         return self._response
+
+    async def through_outages(self, read: Callable[[], Awaitable[T]]) -> T:
+        """Repeats a read that belongs to this stream, for as long as the stream itself would reconnect."""
+        if self.check is not None:
+            return await read()
+        if not self.has_connected:
+            return await self._gateways.wait_for_cluster(read)
+        while True:
+            try:
+                return await read()
+            except Unavailable as error:
+                logger.warning("Still reconnecting to %s: %s", self._target, error)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
 
 
 def _stream_of(response: Response) -> Response:
@@ -2211,7 +2450,7 @@ class LogFollower:
     async def next(self) -> Record:
         if self._last is not None and self._last >= 0:
             # The start becomes an offset. Otherwise a reconnect before the first record would skip what came between.
-            for info in await self._operations.logs():
+            for info in await self.stream.through_outages(self._operations.logs):
                 if info.name == self._log:
                     self.stream.first_target = with_query(self._path, {"from": max(info.start, info.end - self._last)})
             self._last = None
@@ -2238,6 +2477,8 @@ class KeyWatcher:
         self._knows_all = since is None
         self._unconfirmed: set[str] = set()
         self._deletions: collections.deque[Change] = collections.deque()
+        # The values that `next_latest` returned before the stream reached them.
+        self._ahead: dict[str, Change] = {}
         target = with_query("/v1/kv", {"prefix": prefix})
         self.stream = EventStream(operations._gateways, target, None if since is None else str(since))
 
@@ -2256,6 +2497,21 @@ class KeyWatcher:
                 with contextlib.suppress(Unavailable):
                     await self._find_deletions()
         return self._deletions.popleft()
+
+    async def next_latest(self) -> Change:
+        """Reads each changed key again. Dropping outdated changes would yield nothing for a key that keeps changing."""
+        while True:
+            change = await self.next()
+            entry = await self.stream.through_outages(functools.partial(self._operations.entry, change.key))
+            current, returned = Change(change.key, *entry), self._ahead.pop(change.key, None)
+            if current.value is None:
+                if change.value is None:
+                    return change
+                continue
+            if current != change:
+                self._ahead[change.key] = current
+            if current != returned:
+                return current
 
     def _remember(self, change: Change) -> bool:
         """Returns False if the caller has the change already."""
@@ -2351,14 +2607,64 @@ class RecipeSteps(Operations):
 
 
 # ----------------------------------------------------------------------------------------------------------------------
+# Runs a job or a record handler so that work which was cancelled, or ran out of time, never counts as done.
+
+def check_time_limit(time_limit: float | None) -> None:
+    if time_limit is not None and milliseconds_of(time_limit, "time_limit") < 1:
+        raise ValueError(f"time_limit must be positive, not {time_limit}")
+
+
+async def run_work(
+    work: Callable[[], Awaitable[object]], lock: BaseLock, time_limit: float | None, action: str
+) -> object:
+    """The work gets a task or thread of its own, so that it can neither hide a cancellation nor hold up the caller.
+
+    At the limit, the lock counts as lost and a task is cancelled. The work then has half a TTL to return.
+    """
+    runtime = lock._gateways.runtime
+    is_asyncio = isinstance(runtime, AsyncioRuntime)
+    if time_limit is None and not is_asyncio:
+        return await work()
+    outcome: concurrent.futures.Future[object] = concurrent.futures.Future()
+    ended, token = runtime.flag(), lock.fence.token
+    deadline = math.inf if time_limit is None else now() + time_limit
+
+    async def run() -> None:
+        try:
+            outcome.set_result(await work())
+        except BaseException as error:
+            outcome.set_exception(error)
+        ended.set()
+
+    task = asyncio.create_task(run()) if is_asyncio else None
+    try:
+        if task is None:
+            threading.Thread(target=contextvars.copy_context().run, args=(run_blocking, run()), daemon=True).start()
+        while not outcome.done():
+            if now() >= deadline:
+                detail = f"{action}: it exceeded its time limit of {time_limit:g} s"
+                raise TimeLimitExceeded(own_problem("none", detail, in_doubt=True))
+            await ended.wait(deadline - now())
+    except GeneratorExit:
+        raise
+    except BaseException as error:
+        # asyncio.run cancels all tasks, and a second cancellation would interrupt the work's cleanup.
+        if task is not None and not getattr(task, "cancelling", int)():
+            task.cancel()
+        if task is not None and isinstance(error, asyncio.CancelledError):
+            await asyncio.gather(task, return_exceptions=True)
+        else:
+            lock._refused(token, own_problem("lease-ended", f'Lock "{lock.name}" is lost: its work was abandoned', 409))
+            await ended.wait(lock._options.ttl / 2)
+        raise
+    return outcome.result()
+
+
+# ----------------------------------------------------------------------------------------------------------------------
 # One instance of a consumer, for as long as it holds the consumer's lock.
 #
 # Invariant: the position passes a record only in a transaction that is fenced, is conditional on the position's
 # revision, and contains the handler's writes. So these writes are applied exactly once for each record.
-
-class StopSignal(Protocol):
-    def is_set(self) -> bool: ...
-
 
 class ConsumerOptions(NamedTuple):
     log: str
@@ -2369,9 +2675,7 @@ class ConsumerOptions(NamedTuple):
     ttl: float
     stop: StopSignal | None
     on_gap: Callable[[Error], object] | None
-
-    def is_stopped(self) -> bool:
-        return self.stop is not None and self.stop.is_set()
+    time_limit: float | None
 
 
 class BaseConsumerContext:
@@ -2428,10 +2732,6 @@ class AsyncConsumerContext(BaseConsumerContext):
         await self._commit(writes)
 
 
-class _ConsumerStopped(Exception):
-    pass
-
-
 class ConsumerRun:
     def __init__(self, steps: RecipeSteps, options: ConsumerOptions, key: str, lock: Lock | AsyncLock) -> None:
         self._steps = steps
@@ -2442,11 +2742,8 @@ class ConsumerRun:
         self.lock = lock
 
     async def run(self) -> None:
-        try:
-            while not await self._consume_from(await self._resume()):
-                await self._steps._gateways.runtime.sleep(RETRY_PAUSE_S)
-        except _ConsumerStopped:
-            pass
+        while not await self._consume_from(await self._resume()):
+            await self._steps._gateways.runtime.sleep(RETRY_PAUSE_S)
 
     async def store(self, position: Position, writes: Sequence[Write] = ()) -> Position:
         put = Put(self._key, position.stored_by(self.lock.token), self._revision)
@@ -2454,8 +2751,7 @@ class ConsumerRun:
         return position
 
     def _check(self) -> None:
-        if self._options.is_stopped():
-            raise _ConsumerStopped
+        check_stop(self._options.stop)
         self.lock.check()
 
     async def _resume(self) -> Position:
@@ -2489,7 +2785,7 @@ class ConsumerRun:
         try:
             while position.offset < end:
                 try:
-                    record = await follower.next()
+                    record = await unless_stopped(options.stop, follower.next)
                 except Error as error:
                     if error.reason in ("trimmed-away", "no-such-log"):
                         return False
@@ -2498,7 +2794,8 @@ class ConsumerRun:
                 position = Position(record.offset + 1, position.identity, checksum_of(record.data))
                 context = (AsyncConsumerContext if steps._is_asyncio else ConsumerContext)(self, position)
                 try:
-                    await steps._call(options.handler, record, context)
+                    work = functools.partial(steps._call, options.handler, record, context)
+                    await run_work(work, self.lock, options.time_limit, self._action)
                     await context._complete()
                 finally:
                     context._is_open = False
@@ -2595,10 +2892,8 @@ class BaseLeadership(BaseLock):
         self._steps = steps
         self._value = text_of(value, "value")
 
-    async def _acquire(
-        self, blocking: bool, timeout: float | None, is_stopped: Callable[[], bool] = lambda: False
-    ) -> bool:
-        if not await super()._acquire(blocking, timeout, is_stopped):
+    async def _acquire(self, blocking: bool, timeout: float | None, stop: StopSignal | None = None) -> bool:
+        if not await super()._acquire(blocking, timeout, stop):
             return False
         try:
             await self._proclaim(self._value)
@@ -2606,6 +2901,10 @@ class BaseLeadership(BaseLock):
             await release_quietly(self)
             raise
         return True
+
+    async def _campaign(self, stop: StopSignal | None) -> None:
+        if not await self._acquire_at_start(self._wait, stop):
+            raise self._timeout_error()
 
     async def _proclaim(self, value: str) -> None:
         stored = to_json({"value": text_of(value, "value"), "token": self.token})
@@ -2629,7 +2928,11 @@ class Leadership(BaseLeadership, Lock):
         run_blocking(self._resign(raises_loss=True))
 
     def __enter__(self) -> Leadership:
-        self.check()
+        try:
+            self.check()
+        except BaseException:
+            run_blocking(self._resign(raises_loss=False))
+            raise
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
@@ -2741,16 +3044,27 @@ class Consumers(RecipeSteps):
             self._check_function(options.on_gap, "on_gap")
         if options.start not in ("start", "end"):
             raise ValueError(f'start must be "start" or "end", not {options.start!r}')
-        # Report a wrong URL or log name now, instead of retrying or waiting for the lock.
-        await position_at(self, options.log, "end")
-        while not options.is_stopped():
+        check_time_limit(options.time_limit)
+        try:
+            # Report a wrong log name now, instead of waiting for the lock.
+            read = functools.partial(position_at, self, options.log, "end")
+            await self._gateways.wait_for_cluster(lambda: unless_stopped(options.stop, read))
+            await self._consume_through_outages(options, own_lock, key)
+        except Stopped:
+            if options.stop is None or not options.stop.is_set():
+                raise  # It belongs to a call inside the handler.
+
+    async def _consume_through_outages(self, options: ConsumerOptions, own_lock: str, key: str) -> None:
+        while True:
             lock = self._lock_class(self, own_lock, ttl=options.ttl)
             try:
-                if await lock._acquire(True, None, options.is_stopped):
+                if await lock._acquire(True, None, options.stop):
                     await ConsumerRun(self, options, key, lock).run()
                 return
+            except (Stopped, TimeLimitExceeded):
+                raise
             except Exception as error:
-                if not isinstance(error, (Unavailable, OutcomeUnknown)) and not lock.lost:
+                if is_from_signal_handler(error) or not (isinstance(error, (Unavailable, OutcomeUnknown)) or lock.lost):
                     raise
                 logger.warning('Consumer "%s" of "%s" queues for its lock again: %s', options.name, options.log, error)
             finally:
@@ -2835,7 +3149,10 @@ class JobRun(NamedTuple):
 
 
 class JobInfo(NamedTuple):
-    """A periodic job that has run at least once. It is `overdue` after `overdue_at`, by this machine's clock."""
+    """A periodic job that has run at least once. It is `overdue` after `overdue_at`, by this machine's clock.
+
+    In `every`, a calendar month counts as 30 days.
+    """
 
     name: str
     every: float
@@ -2882,12 +3199,16 @@ _HOUR_MS = 3_600_000
 _WEEK_MS = 7 * 24 * _HOUR_MS
 _FIRST_MONDAY_MS = 4 * 24 * _HOUR_MS
 _PERIODS_KEPT = 16
-# A caller with a short period is not late merely because the cluster was slow.
-_LATE_MIN_MS = 60_000
+# How early a timer may fire: this long, but at most a tenth of the period.
+_EARLY_MAX_MS = 1000
+# A call at the very end of its period still waits for the length of a period, within these bounds. A slow cluster or a
+# failover must not cost the run.
+_LEAST_WAIT_MIN_MS = 5000
+_LEAST_WAIT_MAX_MS = 30_000
 
 
 class Period(NamedTuple):
-    """The range [start, end). A history is a list of stored periods, which also have `attempts` and `succeeded`."""
+    """The range [start, end)."""
 
     start: int
     end: int
@@ -2896,41 +3217,102 @@ class Period(NamedTuple):
     def label(self) -> str:
         return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(self.start // 1000))
 
-    def overlaps(self, stored: Mapping[str, Any]) -> bool:
-        return bool(stored["start"] < self.end and self.start < stored["end"])
 
-    def attempts_in(self, history: Sequence[Mapping[str, Any]]) -> int:
-        return max((int(each["attempts"]) for each in history if self.overlaps(each)), default=0)
+class Schedule(NamedTuple):
+    #: With `every_months`, 30 days for each month.
+    every_ms: int
+    every_months: int | None
+    time_zone: str
 
-    def skip_reason(self, history: Sequence[Mapping[str, Any]], attempts: int, waited_ms: float) -> str | None:
+    def is_stored_in(self, record: Mapping[str, Any]) -> bool:
+        return self == (record["everyMs"], record.get("everyMonths"), record["timeZone"])
+
+    def period_at(self, time_ms: int) -> Period:
+        local_ms = time_ms + self._offset_ms(time_ms)
+        if self.every_months is not None:
+            date = time.gmtime(local_ms // 1000)
+            month = (date.tm_year - 1970) * 12 + date.tm_mon - 1
+            first = month - month % self.every_months
+            return Period(_month_start_ms(first), _month_start_ms(first + self.every_months))
+        origin = _FIRST_MONDAY_MS if self.every_ms % _WEEK_MS == 0 else 0
+        start = local_ms - (local_ms - origin) % self.every_ms
+        return Period(start, start + self.every_ms)
+
+    def ends_at(self, time_ms: int) -> int:
+        """When the period of `time_ms` ends, in milliseconds since 1970. The UTC offset may change before then."""
+        end = self.period_at(time_ms).end
+        estimate = end - self._offset_ms(time_ms)
+        corrected = end - self._offset_ms(estimate)
+        return corrected if corrected + self._offset_ms(corrected) >= end else estimate
+
+    def wait_ms(self, called_at: int, at: int) -> int:
+        """For how long after its start a call waits, if it is for the period of the time `at`."""
+        return max(self.ends_at(at) - called_at, _LEAST_WAIT_MIN_MS, min(self.every_ms, _LEAST_WAIT_MAX_MS))
+
+    def _offset_ms(self, time_ms: int) -> int:
+        offset_ms = _utc_offset_ms(time_ms, self.time_zone)
+        # In local time, the hour that repeats in autumn would count as already run.
+        return offset_ms if self.every_ms > _HOUR_MS else 0
+
+
+class History:
+    """A job's stored attempts. Each counts for the period of `schedule` that contains its time `at`."""
+
+    def __init__(self, record: Mapping[str, Any], schedule: Schedule) -> None:
+        self._schedule = schedule
+        self.stored: list[dict[str, Any]] = [dict(each) for each in record.get("periods", ())]
+        for each in self.stored:
+            # Release 0.9.0 did not store `at`. For another schedule, this is the best estimate.
+            if not schedule.is_stored_in(record) or each["end"] - each["start"] != schedule.every_ms:
+                started_at = record["lastRun"]["startedAt"]
+                each.setdefault("at", started_at if each is self.stored[-1] else min(each["start"], started_at))
+        self._periods = [
+            schedule.period_at(each["at"]) if "at" in each else Period(each["start"], each["end"])
+            for each in self.stored
+        ]
+
+    def intended_time(self, time_ms: int) -> int:
+        """The time that a call stands for: just before a period ends, the next one's start, as timers fire early.
+
+        But a job that is regularly called that late must not lose the current period, nor run again when another node
+        has just run it.
+        """
+        ends_at, period = self._schedule.ends_at(time_ms), self._schedule.period_at(time_ms)
+        early_max_ms = min(_EARLY_MAX_MS, self._schedule.every_ms // 10)
+        if ends_at - time_ms > early_max_ms:
+            return time_ms
+        if current := self._within(period):
+            return time_ms if current[-1].get("at", 0) >= ends_at - 2 * early_max_ms else ends_at
+        return time_ms if any(each.end == period.start for each in self._periods) else ends_at
+
+    def attempts_in(self, period: Period) -> int:
+        return max((int(each["attempts"]) for each in self._within(period)), default=0)
+
+    def skip_reason(self, period: Period, attempts: int) -> str | None:
         """Decides by the recent periods. With only the highest, one clock in the future would block the job."""
-        every_ms = self.end - self.start
-        used = self.attempts_in(history)
-        if any(each["succeeded"] for each in history if self.overlaps(each)):
+        if any(each["succeeded"] for each in self._within(period)):
             return "succeeded"
-        if used >= attempts:
+        if self.attempts_in(period) >= attempts:
             return "attempts-exhausted"
-        has_successor = any(self.end <= each["start"] < self.end + 2 * every_ms for each in history)
-        # The callers that queued behind a hung run must not each run their period afterwards.
-        is_late = used == 0 and waited_ms > max(every_ms, _LATE_MIN_MS)
-        return "superseded" if has_successor or is_late else None
+        has_successor = any(0 <= each.start - period.end < 2 * self._schedule.every_ms for each in self._periods)
+        return "superseded" if has_successor else None
 
-    def precedes(self, history: Sequence[Mapping[str, Any]]) -> bool:
+    def is_after(self, period: Period) -> bool:
         """Whether the history is full of later periods, and so cannot show whether this one was run."""
-        return len(history) >= _PERIODS_KEPT and all(each["start"] >= self.end for each in history)
+        return len(self._periods) >= _PERIODS_KEPT and all(each.start >= period.end for each in self._periods)
 
-    def added_to(self, history: Sequence[Mapping[str, Any]], attempts: int, succeeded: bool) -> list[Mapping[str, Any]]:
-        own = {"start": self.start, "end": self.end, "attempts": attempts, "succeeded": succeeded}
-        return [*(each for each in history if not self.overlaps(each)), own][-_PERIODS_KEPT:]
+    def with_attempt(self, at: int, attempt: int) -> list[dict[str, Any]]:
+        period = self._schedule.period_at(at)
+        others = [each for each, its in zip(self.stored, self._periods) if its != period]
+        return [*others, {**period._asdict(), "attempts": attempt, "succeeded": False, "at": at}][-_PERIODS_KEPT:]
+
+    def _within(self, period: Period) -> list[dict[str, Any]]:
+        return [each for each, its in zip(self.stored, self._periods) if its == period]
 
 
-def period_at(time_ms: int, every_ms: int, time_zone: str) -> Period:
-    offset_ms = _utc_offset_ms(time_ms, time_zone)
-    # In local time, the hour that repeats in autumn would count as already run.
-    local_ms = time_ms + (offset_ms if every_ms > _HOUR_MS else 0)
-    origin = _FIRST_MONDAY_MS if every_ms % _WEEK_MS == 0 else 0
-    start = local_ms - (local_ms - origin) % every_ms
-    return Period(start, start + every_ms)
+def _month_start_ms(months_since_1970: int) -> int:
+    years, month = divmod(months_since_1970, 12)
+    return calendar.timegm((1970 + years, month + 1, 1, 0, 0, 0)) * 1000
 
 
 def _utc_offset_ms(time_ms: int, time_zone: str) -> int:
@@ -2956,6 +3338,9 @@ def _utc_offset_ms(time_ms: int, time_zone: str) -> int:
 #   a newer attempt, and no attempt starts after a success that it has not seen.
 
 _EVERY_MAX_MS = 366 * 86_400_000
+_MONTH_MS = 30 * 86_400_000
+# As of the command `timeout`.
+_TIME_LIMIT_EXIT_CODE = 124
 # The years 2026 to 2099. A machine without a real-time clock starts in 1970, or at the build date of its image.
 _PLAUSIBLE_MS = range(1_767_225_600_000, 4_102_444_800_000)
 
@@ -2990,35 +3375,109 @@ def _wall_clock_ms() -> int:
 
 def _exit_code_of(error: BaseException) -> int:
     if isinstance(error, SystemExit):
-        return 0 if error.code is None else int(error.code) if isinstance(error.code, int) else 1
+        code = 0 if error.code is None else int(error.code) if isinstance(error.code, int) else 1
+        # A handler that exits on SIGTERM has cut the job short.
+        return code or int(is_from_signal_handler(error))
     code = error.returncode if isinstance(error, subprocess.CalledProcessError) else 1
     return 128 - code if code < 0 else code or 1  # A shell reports signal N as 128 + N.
+
+
+def _schedule_of(every: float | None, every_months: int | None, time_zone: str) -> Schedule:
+    if every is None and every_months is not None:
+        if not 1 <= (months := int(operator.index(every_months))) <= 12:
+            raise ValueError(f"every_months must be 1 to 12, not {every_months}")
+        return Schedule(months * _MONTH_MS, months, time_zone)
+    if every is None or every_months is not None:
+        raise TypeError("give either every or every_months")
+    every_ms = milliseconds_of(every, "every")
+    if not 0 < every_ms <= _EVERY_MAX_MS or every_ms % 1000:
+        raise ValueError(f"every must be whole seconds from 1 second to 366 days, not {every}")
+    return Schedule(every_ms, None, time_zone)
 
 
 class _JobCall:
     """One call of `once`, with the job's record as it last read or wrote it."""
 
-    def __init__(self, steps: RecipeSteps, name: str, period: Period, attempts: int, schedule: dict[str, Any]) -> None:
+    def __init__(self, steps: RecipeSteps, name: str, schedule: Schedule, attempts: int, overdue_ms: int) -> None:
         self._steps = steps
+        self._name = name
         self._key = JOBS + name
         self._action = f'Cannot run job "{name}"'
-        self._period = period
         self._attempts = attempts
         self._schedule = schedule
-        self._called_at = now()
+        self._overdue_ms = overdue_ms
         self._record: dict[str, Any] = {}
+        self._history = History({}, schedule)
         self._revision = 0
+        self._began, self._called_at = now(), _wall_clock_ms()
+        if self._called_at not in _PLAUSIBLE_MS:
+            state = f"this machine's clock shows {time.ctime(self._called_at / 1000)}"
+            raise ClockError(own_problem("none", f"{self._action}: {state}; set the clock"))
+        #: The time that selects the period. The stored history may still correct it.
+        self._at = self._history.intended_time(self._called_at)
 
-    async def skipped(self) -> JobResult | None:
-        """Reads the record. Returns None if the period is still to be run."""
+    @property
+    def _period(self) -> Period:
+        return self._schedule.period_at(self._at)
+
+    def _period_left(self) -> float:
+        return max(0, self._began + self._schedule.wait_ms(self._called_at, self._at) / 1000 - now())
+
+    def _settings(self) -> dict[str, Any]:
+        every_ms, every_months, time_zone = self._schedule
+        months = {} if every_months is None else {"everyMonths": every_months}
+        return {"everyMs": every_ms, **months, "timeZone": time_zone, "overdueAfterMs": self._overdue_ms}
+
+    async def acquire(self, lock: Lock | AsyncLock, stop: StopSignal | None) -> JobResult | None:
+        """Fixes the period and acquires the lock. Returns a result if the call is skipped instead."""
+        gateways = self._steps._gateways
+        until = now() + min(lock._wait, self._period_left())
+        await gateways.wait_for_cluster(lambda: unless_stopped(stop, self.read), until)
+        self._at = self._history.intended_time(self._called_at)
+        # A call for a finished period does not queue.
+        if skipped := await self.skipped():
+            return skipped
+        await gateways.runtime.sleep(max(0, self._began + (self._at - self._called_at) / 1000 - now()))
+        left, label = self._period_left(), self._period.label
+        if await lock._acquire_at_start(min(lock._wait, left), stop):
+            return None
+        if lock._wait <= left:
+            return JobResult(False, label, "busy")
+        await self.read()
+        cause = f'lock "{lock.name}" is still held'
+        if (run := self._record.get("lastRun")) and run["status"] == "running":
+            cause = f"the run of period {run['period']} on {run['node']!r} has not ended"
+        logger.warning('Skipped job "%s": period %s is over, and %s', self._name, label, cause)
+        return JobResult(False, label, "superseded")
+
+    async def read(self) -> None:
         text, self._revision = await self._steps.entry(self._key)
-        record = {"periods": []} if text is None else parse_job_record(text)
+        record = {} if text is None else parse_job_record(text)
         if record is None:
             raise foreign_value_error(self._key, self._action)
-        self._record, period = record, self._period
-        if reason := period.skip_reason(record["periods"], self._attempts, (now() - self._called_at) * 1000):
+        self._record, self._history = record, History(record, self._schedule)
+
+    async def _adopt_settings(self) -> None:
+        """Stores changed settings although nothing runs. The old ones would make the job overdue at the wrong time."""
+        record, is_same = self._record, self._schedule.is_stored_in(self._record)
+        # A running job needs the record's revision to store its result.
+        if (not is_same or record["overdueAfterMs"] != self._overdue_ms) and record["lastRun"]["status"] != "running":
+            record.pop("everyMonths", None)
+            record.update(self._settings(), periods=self._history.stored)
+            with contextlib.suppress(Error):  # The next call repeats the write.
+                await self._steps.put(self._key, to_json(record), revision=self._revision)
+        if not is_same:
+            cause = f"its schedule has changed, and it already ran in the new period {self._period.label}"
+            logger.warning('Skipped job "%s": %s; delete the job to run it again now', self._name, cause)
+
+    async def skipped(self) -> JobResult | None:
+        """Returns None if the period is still to be run, as of the last read."""
+        period = self._period
+        if reason := self._history.skip_reason(period, self._attempts):
+            if reason != "superseded":
+                await self._adopt_settings()
             return JobResult(False, period.label, reason)
-        if period.precedes(record["periods"]):
+        if self._history.is_after(period):
             last = self._record["lastRun"]["period"]
             state = f"this machine's clock is in period {period.label}, but the last run was in {last}"
             remedy = "set the clock, or delete the job if that run's clock was wrong"
@@ -3027,15 +3486,15 @@ class _JobCall:
 
     async def start(self, lock: Lock | AsyncLock, node: str) -> JobContext | None:
         """Counts the attempt. Returns None if the previous holder has recorded its result since the last read."""
-        history, started_at = self._record["periods"], _wall_clock_ms()
-        context = JobContext(lock, self._period.label, self._period.attempts_in(history) + 1)
+        started_at = _wall_clock_ms()
+        context = JobContext(lock, self._period.label, self._history.attempts_in(self._period) + 1)
         run = {"period": context.period, "attempt": context.attempt, "node": node, "token": lock.token}
         self._record = {
-            **self._schedule,
+            **self._settings(),
             "firstRunAt": self._record.get("firstRunAt", started_at),
             "lastSuccessAt": self._record.get("lastSuccessAt"),
             "lastRun": {**run, "startedAt": started_at, "finishedAt": None, "status": "running", "exitCode": None},
-            "periods": self._period.added_to(history, context.attempt, succeeded=False),
+            "periods": self._history.with_attempt(self._at, context.attempt),
         }
         put = Put(self._key, to_json(self._record), self._revision)
         marker = Put(running_key(self._key), str(lock.token), bound=True)
@@ -3045,13 +3504,25 @@ class _JobCall:
             return None
         return context
 
-    async def run(self, job: Callable[[JobContext], object], context: JobContext) -> JobResult:
+    async def run(
+        self,
+        job: Callable[[JobContext], object],
+        context: JobContext,
+        time_limit: float | None,
+        stop: StopSignal | None,
+    ) -> JobResult:
         context.lock.check()
         try:
-            value = await self._steps._call(job, context)
+            value = await run_work(lambda: self._steps._call(job, context), context.lock, time_limit, self._action)
+            check_stop(stop)  # The job may have returned early because of it.
+        except TimeLimitExceeded:
+            with contextlib.suppress(Error):
+                await self._finish(context, _TIME_LIMIT_EXIT_CODE)
+            raise
         except (Exception, SystemExit) as error:
-            exit_code = _exit_code_of(error)
-            context.lock.check()
+            exit_code = _exit_code_of(error) or int(stop is not None and stop.is_set())
+            if not is_from_signal_handler(error):
+                context.lock.check()
             # A failed attempt is already counted, so the job's error matters more than a failure to record it.
             with contextlib.suppress(Error) if exit_code else contextlib.nullcontext():
                 await self._finish(context, exit_code)
@@ -3066,7 +3537,7 @@ class _JobCall:
         record["lastRun"].update(
             finishedAt=finished_at, status="succeeded" if succeeded else "failed", exitCode=exit_code
         )
-        record["periods"] = self._period.added_to(record["periods"], context.attempt, succeeded)
+        record["periods"][-1]["succeeded"] = succeeded
         if succeeded:
             record["lastSuccessAt"] = finished_at
         try:
@@ -3082,7 +3553,8 @@ class Jobs(RecipeSteps):
         name: str,
         job: Callable[[JobContext], object],
         *,
-        every: float,
+        every: float | None = None,
+        every_months: int | None = None,
         time_zone: str = "UTC",
         attempts: int = 3,
         overdue_after: float | None = None,
@@ -3090,46 +3562,46 @@ class Jobs(RecipeSteps):
         wait: float | None = None,
         ttl: float = 10,
         on_lost: Callable[[Any], object] | None = None,
+        time_limit: float | None = None,
+        stop: StopSignal | None = None,
     ) -> JobResult:
         """Calls `job` unless it has succeeded in the current period. Call it on every node, from cron or a timer.
 
         This machine's clock fixes the period at the time of the call, so a run may cross midnight. While one node runs
         the job, the others wait. If the job raises, the call records the failure and raises that error. The next node
         then runs the job, as it does if this one dies first. The call raises LockLost if the lock was lost during the
-        run, which then does not count, and ClockError if the clock is implausible. `sys.exit(0)` counts as a success.
-        With an AsyncClient, `job` may be a coroutine function.
+        run, which then does not count, and ClockError if the clock is implausible. `sys.exit(0)` counts as a success,
+        unless a signal handler calls it. With an AsyncClient, `job` may be a coroutine function.
 
         every: the length of a period: whole seconds, up to 366 days. Days begin at midnight, and weeks on Monday.
+        every_months: instead of `every`, the number of calendar months in a period, 1 to 12.
         time_zone: the IANA time zone of periods that exceed an hour. Any but UTC needs Python 3.9.
         attempts: how often the job may start in one period, on all nodes together. 1 means at most once.
         overdue_after: how long after its last success the job is overdue; 1.5 periods by default.
         node: this machine's name in listings; the host name by default.
-        wait: for how long to wait for another node's run. This, `ttl` and `on_lost` are as for `lock`.
+        wait: for how long to wait for another node's run, at most until the period is over.
+        ttl: this and `on_lost` are as for `lock`.
+        time_limit: after so many seconds the lock counts as lost, a coroutine is cancelled, and the call raises
+        TimeLimitExceeded within half a TTL. With a limit, a blocking client runs the job on a daemon thread.
+        stop: an event to set at shutdown. The call then raises Stopped, and a run fails even if the job returns.
         """
         lock = self._lock_class(self, lock_name(name, suffix=".once"), wait, ttl=ttl, on_lost=on_lost)
         self._check_function(job, "job")
         node = socket.gethostname() if node is None else text_of(node, "node")
-        every_ms = milliseconds_of(every, "every")
-        if not 0 < every_ms <= _EVERY_MAX_MS or every_ms % 1000:
-            raise ValueError(f"every must be whole seconds from 1 second to 366 days, not {every}")
-        overdue_ms = every_ms * 3 // 2 if overdue_after is None else milliseconds_of(overdue_after, "overdue_after")
+        check_time_limit(time_limit)
+        schedule = _schedule_of(every, every_months, time_zone)
+        overdue_ms = (
+            schedule.every_ms * 3 // 2 if overdue_after is None else milliseconds_of(overdue_after, "overdue_after")
+        )
         if operator.index(attempts) < 1 or overdue_ms < 1:
             raise ValueError(f"attempts and overdue_after must be positive, not {attempts} and {overdue_after}")
-        if (now_ms := _wall_clock_ms()) not in _PLAUSIBLE_MS:
-            detail = f'Cannot run job "{name}": this machine\'s clock shows {time.ctime(now_ms / 1000)}; set the clock'
-            raise ClockError(own_problem("none", detail))
-        period = period_at(now_ms, every_ms, time_zone)
-        schedule = {"everyMs": every_ms, "timeZone": time_zone, "overdueAfterMs": overdue_ms}
-        call = _JobCall(self, name, period, attempts, schedule)
-        # A call that comes too late needs no lock, and so writes nothing.
-        if skipped := await call.skipped():
-            return skipped
-        if not await lock._acquire(True, None):
-            return JobResult(False, period.label, "busy")
+        call = _JobCall(self, name, schedule, attempts, overdue_ms)
         try:
-            while not (skipped := await call.skipped()):
-                if context := await call.start(lock, node):
-                    return await call.run(job, context)
+            skipped = await call.acquire(lock, stop)
+            while not skipped:
+                await call.read()
+                if not (skipped := await call.skipped()) and (context := await call.start(lock, node)):
+                    return await call.run(job, context, time_limit, stop)
             return skipped
         finally:
             await release_quietly(lock)
@@ -3180,24 +3652,25 @@ class BaseRegistration:
             raise ValueError("address must not be empty")
         self._lock: BaseLock = steps._lock_class(steps, _service_lock(name), shared=True, ttl=ttl)
         self._is_published = False
-        self._is_stopped = False
+        self._stopped = threading.Event()
+        self._pid = os.getpid()
 
     @property
     def registered(self) -> bool:
         """False after `deregister`, and between the loss of the lease and the next registration."""
         return self._is_published and self._lock.locked()
 
-    async def _start(self) -> None:
-        await self._publish()
+    async def _start(self, stop: StopSignal | None) -> None:
+        await self._steps._gateways.wait_for_cluster(lambda: self._publish(stop))
         self._steps._gateways.runtime.spawn(self._keep(), f"bramble service {self._name}")
 
-    async def _publish(self) -> None:
+    async def _publish(self, stop: StopSignal | None) -> None:
         lock = self._lock
-        if not await lock._acquire(True, None, lambda: self._is_stopped):
+        if not await lock._acquire(True, None, stop):
             return
         try:
             # If `deregister` came during the acquire, it found nothing to release.
-            if not self._is_stopped:
+            if not self._stopped.is_set():
                 await self._steps._commit(
                     Put(f"{SERVICES}{self._name}@{lock.token}", self._value, bound=True), (), lock
                 )
@@ -3207,21 +3680,22 @@ class BaseRegistration:
                 await release_quietly(lock)
 
     async def _keep(self) -> None:
-        while not self._is_stopped:
+        # Unlike a thread, a greenlet survives a fork. The child must not register its parent's address.
+        while not self._stopped.is_set() and self._pid == os.getpid():
             if self._is_published:
                 await self._lock._wait_lost(None)
                 self._is_published = False
                 await release_quietly(self._lock)
                 continue
             try:
-                await self._publish()
+                await self._publish(self._stopped)
             except (Error, ValueError) as error:  # ValueError: `deregister` released the lock before the write.
-                if not self._is_stopped:
+                if not self._stopped.is_set():
                     logger.warning('Cannot register with service "%s"; retrying: %s', self._name, error)
                     await self._steps._gateways.runtime.sleep(_REGISTER_PAUSE_S)
 
     async def _deregister(self) -> None:
-        self._is_stopped = True
+        self._stopped.set()
         await release_quietly(self._lock)
 
 
@@ -3329,14 +3803,20 @@ class Semaphore(BaseSemaphore[Lock]):
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> Lock | None:
         """Returns the slot, or None if there was none in time."""
         slot = self._new_slot()
-        return self._add(self._acquired, slot) if slot.acquire(blocking, timeout) else None
+        return slot._guard(lambda: self._add(self._acquired, slot) if slot.acquire(blocking, timeout) else None)
 
     def release(self, slot: Lock | None = None) -> None:
         """Releases a slot from `acquire`: by default the calling thread's, or else the oldest."""
         self._take(self._acquired, slot).release()
 
     def __enter__(self) -> Lock:
-        return self._add(self._entered, self._new_slot().__enter__())
+        slot = self._new_slot()
+        try:
+            return slot._guard(lambda: self._add(self._entered, slot.__enter__()))
+        except BaseException:
+            with contextlib.suppress(RuntimeError):  # It was not added yet.
+                self._take(self._entered, slot)
+            raise
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         self._take(self._entered).__exit__(kind)
@@ -3371,7 +3851,7 @@ class AsyncClient(Recipes):
         self,
         gateways: str | Iterable[str] = DEFAULT_URL,
         token: str | None = None,
-        timeout: float = 30,
+        timeout: float | None = None,
         cafile: str | os.PathLike[str] | None = None,
         name: str | None = None,
         *,
@@ -3379,17 +3859,31 @@ class AsyncClient(Recipes):
     ) -> None:
         super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()), watchdog)
 
-    def watch(self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()) -> AsyncStream[Change]:
+    def watch(
+        self,
+        prefix: str = "",
+        *,
+        since: int | None = None,
+        known: Iterable[str] = (),
+        latest: bool = False,
+        stop: StopSignal | None = None,
+    ) -> AsyncStream[Change]:
         """Like `Client.watch`, for `async for`."""
         watcher = KeyWatcher(self, prefix, since, known)
-        return AsyncStream(watcher.next, watcher.stream.close)
+        return AsyncStream(watcher.next_latest if latest else watcher.next, watcher.stream.close, stop)
 
     def follow(
-        self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
+        self,
+        log: str,
+        after: str | int | None = None,
+        last: int | None = None,
+        *,
+        start: int | None = None,
+        stop: StopSignal | None = None,
     ) -> AsyncStream[Record]:
         """Like `Client.follow`, for `async for`."""
         follower = LogFollower(self, log, after, last, start)
-        return AsyncStream(follower.next, follower.stream.close)
+        return AsyncStream(follower.next, follower.stream.close, stop)
 
     def lock(
         self,
@@ -3424,25 +3918,30 @@ class AsyncClient(Recipes):
         ttl: float = 10,
         *,
         on_lost: Callable[[AsyncLeadership], object] | None = None,
+        stop: StopSignal | None = None,
     ) -> AsyncLeadership:
         """Like `Client.campaign`. Use it as `async with await client.campaign(...)`."""
         leadership = AsyncLeadership(self, name, value, wait, ttl, on_lost)
-        await leadership._enter()
+        await leadership._campaign(stop)
         return leadership
 
-    def observe(self, name: str, *, timeout: float = 2) -> AsyncStream[ElectionState]:
+    def observe(self, name: str, *, timeout: float = 2, stop: StopSignal | None = None) -> AsyncStream[ElectionState]:
         """Like `Client.observe`, for `async for`."""
-        return AsyncStream(self._election_observer(name, timeout).next, lambda: None)
+        return AsyncStream(self._election_observer(name, timeout).next, lambda: None, stop)
 
-    async def register(self, name: str, address: str, ttl: float = 10) -> AsyncRegistration:
+    async def register(
+        self, name: str, address: str, ttl: float = 10, *, stop: StopSignal | None = None
+    ) -> AsyncRegistration:
         """Like `Client.register`. Use it as `async with await client.register(...)`."""
         registration = AsyncRegistration(self, name, address, ttl)
-        await registration._start()
+        await registration._start(stop)
         return registration
 
-    def watch_service(self, name: str, *, timeout: float = 2) -> AsyncStream[ServiceState]:
+    def watch_service(
+        self, name: str, *, timeout: float = 2, stop: StopSignal | None = None
+    ) -> AsyncStream[ServiceState]:
         """Like `Client.watch_service`, for `async for`."""
-        return AsyncStream(self._service_observer(name, timeout).next, lambda: None)
+        return AsyncStream(self._service_observer(name, timeout).next, lambda: None, stop)
 
     async def consume(
         self,
@@ -3455,9 +3954,10 @@ class AsyncClient(Recipes):
         ttl: float = 10,
         stop: StopSignal | None = None,
         on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
     ) -> None:
         """Like `Client.consume`. `handler` and `on_gap` may be coroutine functions."""
-        await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap))
+        await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit))
 
     async def aclose(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""
@@ -3495,12 +3995,19 @@ def _blocking(
     return call
 
 
+def _iterate(read: Callable[[], Coroutine[Any, Any, T]], stop: StopSignal | None) -> Generator[T, None, None]:
+    with contextlib.suppress(Stopped):
+        while True:
+            yield run_blocking(unless_stopped(stop, read))
+
+
 class Client:
-    """A client of a bramble cluster. Threads may share it, and it keeps working in a forked child.
+    """A client of a bramble cluster. Threads may share it, and it keeps working after a fork or pickling.
 
     gateways: one URL or several; the client fails over between them.
     token: the API token.
-    timeout: for how many seconds a request is retried.
+    timeout: for how many seconds a request is retried; 30 by default. If it is given, it also limits how long a
+    recipe, `watch` or `follow` waits for the cluster at its start.
     cafile: the CA certificates for https URLs, in place of the system's.
     name: how lock lists show this client; by default the program's name.
     watchdog: whether a helper process releases this process's locks when it dies.
@@ -3510,7 +4017,7 @@ class Client:
         self,
         gateways: str | Iterable[str] = DEFAULT_URL,
         token: str | None = None,
-        timeout: float = 30,
+        timeout: float | None = None,
         cafile: str | os.PathLike[str] | None = None,
         name: str | None = None,
         *,
@@ -3550,32 +4057,46 @@ class Client:
     delete_consumer = _blocking(Recipes.delete_consumer)
 
     def watch(
-        self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
+        self,
+        prefix: str = "",
+        *,
+        since: int | None = None,
+        known: Iterable[str] = (),
+        latest: bool = False,
+        stop: StopSignal | None = None,
     ) -> Generator[Change, None, None]:
         """Yields the keys that start with `prefix`, and then each change.
 
         With `since`, it yields only the changes after that revision. Pass the keys that you have as `known`, to learn
         of their deletion even if the servers have compacted it.
+
+        latest: yield a changed key's current value, and skip those that were replaced while the caller was busy.
+        Revisions of different keys may then be out of order, so do not resume with `since`.
+        stop: a threading.Event or asyncio.Event. Once it is set, the iteration ends.
         """
         watcher = KeyWatcher(self._operations, prefix, since, known)
         try:
-            while True:
-                yield run_blocking(watcher.next())
+            yield from _iterate(watcher.next_latest if latest else watcher.next, stop)
         finally:
             watcher.stream.close()
 
     def follow(
-        self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
+        self,
+        log: str,
+        after: str | int | None = None,
+        last: int | None = None,
+        *,
+        start: int | None = None,
+        stop: StopSignal | None = None,
     ) -> Generator[Record, None, None]:
         """Yields the records of a log, and then each new one.
 
         It begins after the record whose `id` or offset is `after`. Without that, it begins `last` records before the
-        end, at the offset `start`, or with the oldest record.
+        end, at the offset `start`, or with the oldest record. `stop` is as for `watch`.
         """
         follower = LogFollower(self._operations, log, after, last, start)
         try:
-            while True:
-                yield run_blocking(follower.next())
+            yield from _iterate(follower.next, stop)
         finally:
             follower.stream.close()
 
@@ -3618,40 +4139,48 @@ class Client:
         ttl: float = 10,
         *,
         on_lost: Callable[[Leadership], object] | None = None,
+        stop: StopSignal | None = None,
     ) -> Leadership:
         """Waits in FIFO order to become the leader of an election, and publishes `value` to its observers.
 
-        Raises LockTimeout after `wait` seconds. `ttl` and `on_lost` are as for `lock`.
+        Raises LockTimeout after `wait` seconds, and Stopped if the event `stop` is set during the wait. A leader must
+        `resign` instead, which any thread may do. `ttl` and `on_lost` are as for `lock`.
         """
         leadership = Leadership(self._operations, name, value, wait, ttl, on_lost)
-        run_blocking(leadership._enter())
+        leadership._guard(lambda: run_blocking(leadership._campaign(stop)))
         return leadership
 
-    def observe(self, name: str, *, timeout: float = 2) -> Generator[ElectionState, None, None]:
+    def observe(
+        self, name: str, *, timeout: float = 2, stop: StopSignal | None = None
+    ) -> Generator[ElectionState, None, None]:
         """Yields the state of an election, and then each change. It polls four times per second.
 
         After `timeout` seconds without confirmation by the cluster, the state is not `known`. The iteration continues
-        through outages, and may skip a leader that lasts only briefly.
+        through outages, and may skip a leader that lasts only briefly. `stop` is as for `watch`.
         """
         observer = self._operations._election_observer(name, timeout)
-        while True:
-            yield run_blocking(observer.next())
+        yield from _iterate(observer.next, stop)
 
-    def register(self, name: str, address: str, ttl: float = 10) -> Registration:
+    def register(self, name: str, address: str, ttl: float = 10, *, stop: StopSignal | None = None) -> Registration:
         """Registers an address with a service, until `deregister` or the end of the process.
 
         If the machine dies, the address disappears within `ttl`, or twice that across a failover. After a pause or an
-        outage, the client registers it again.
+        outage, the client registers it again. `stop` is as for `campaign`.
         """
         registration = Registration(self._operations, name, address, ttl)
-        run_blocking(registration._start())
+        try:
+            run_blocking(registration._start(stop))
+        except BaseException:
+            registration.deregister()
+            raise
         return registration
 
-    def watch_service(self, name: str, *, timeout: float = 2) -> Generator[ServiceState, None, None]:
+    def watch_service(
+        self, name: str, *, timeout: float = 2, stop: StopSignal | None = None
+    ) -> Generator[ServiceState, None, None]:
         """Yields all instances of a service, at first and after each change. It works like `observe`."""
         observer = self._operations._service_observer(name, timeout)
-        while True:
-            yield run_blocking(observer.next())
+        yield from _iterate(observer.next, stop)
 
     def consume(
         self,
@@ -3664,6 +4193,7 @@ class Client:
         ttl: float = 10,
         stop: StopSignal | None = None,
         on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
     ) -> None:
         """Calls `handler` for each record of a log, in order and at least once, from the position of consumer `name`.
 
@@ -3677,8 +4207,11 @@ class Client:
         stop: a threading.Event or asyncio.Event. Once it is set, the call returns after the current record.
         on_gap: called with the error if unread records were trimmed or the log was recreated. The consumer then
         continues with the oldest record. Without it, the call raises the error.
+        time_limit: limits the handler's time for one record, as for `once`. The position then stays.
         """
-        run_blocking(self._operations._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap)))
+        run_blocking(
+            self._operations._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit))
+        )
 
     def close(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""
@@ -3740,6 +4273,8 @@ __all__ = [
     "Registration",
     "Semaphore",
     "ServiceState",
+    "Stopped",
+    "TimeLimitExceeded",
     "Unavailable",
     "Waiter",
     "Write",

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import test from 'ava';
-import { formatPeriod, periodAt } from '#core/client/recipes/periods.ts';
+import { formatPeriod, periodAt, periodEndsAt } from '#core/client/recipes/periods.ts';
 import { connect } from '#core/index.ts';
 import { startGateway } from '../support/gateways.ts';
 import { bramble, startProgram, startServer, temporaryFolder } from '../support/processes.ts';
@@ -76,17 +76,37 @@ leadership.wait_lost()
 });
 
 test('Python and TypeScript compute the same periods, also while daylight saving time changes', async (t) => {
-  const changes = [Date.UTC(2027, 2, 28, 1), Date.UTC(2027, 9, 31, 1), Date.UTC(2027, 10, 7, 6)];
-  const cases = ['UTC', 'Europe/Berlin', 'America/New_York', 'Asia/Kathmandu'].flatMap((zone) =>
-    [7_000, 3_600_000, 7_200_000, DAY_MS, 14 * DAY_MS].flatMap((everyMs) =>
-      changes.flatMap((at) => [-1, 0, 22 * 3_600_000].map((shift) => [at + shift, everyMs, zone] as const)),
-    ),
+  // In Havana, the clocks change at midnight.
+  const changes = [
+    Date.UTC(2027, 2, 14, 5),
+    Date.UTC(2027, 2, 28, 1),
+    Date.UTC(2027, 9, 31, 1),
+    Date.UTC(2027, 10, 7, 6),
+  ];
+  const lengths = [
+    ...[7_000, 3_600_000, 7_200_000, DAY_MS, 14 * DAY_MS].map((everyMs) => ({ everyMs })),
+    ...[1, 3].map((everyMonths) => ({ everyMs: everyMonths * 30 * DAY_MS, everyMonths })),
+  ];
+  const cases = ['UTC', 'Europe/Berlin', 'America/New_York', 'America/Havana', 'Asia/Kathmandu'].flatMap(
+    (timeZone) =>
+      lengths.flatMap((length) =>
+        changes.flatMap((at) =>
+          [-1, 0, 22 * 3_600_000].map((shift) => [at + shift, { ...length, timeZone }] as const),
+        ),
+      ),
   );
+  for (const [at, schedule] of cases) {
+    const endsAt = periodEndsAt(at, schedule);
+    t.deepEqual(periodAt(endsAt - 1, schedule), periodAt(at, schedule));
+    t.is(periodAt(endsAt, schedule).start, periodAt(at, schedule).end);
+  }
   const program = `
-from bramble._periods import period_at
-for case in ${JSON.stringify(cases)}: print(period_at(*case).label)`;
+from bramble._periods import Schedule
+for at, case in ${JSON.stringify(cases)}:
+    schedule = Schedule(case["everyMs"], case.get("everyMonths"), case["timeZone"])
+    print(schedule.period_at(at).label, schedule.ends_at(at))`;
   const folder = join(PYTHON_PACKAGE, 'src');
   const { stdout, stderr } = await startProgram(t, 'python3', ['-B', '-c', program], { folder }).ended;
-  const expected = cases.map((each) => formatPeriod(periodAt(...each)));
+  const expected = cases.map((each) => `${formatPeriod(periodAt(...each))} ${periodEndsAt(...each)}`);
   t.deepEqual(stdout.toString().trim().split('\n'), expected, stderr);
 });

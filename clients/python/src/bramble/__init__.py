@@ -26,6 +26,8 @@ from ._errors import (
     LockTimeout,
     NotFound,
     OutcomeUnknown,
+    Stopped,
+    TimeLimitExceeded,
     Unavailable,
 )
 from ._job_record import JobInfo, JobRun
@@ -80,6 +82,8 @@ __all__ = [
     "Registration",
     "Semaphore",
     "ServiceState",
+    "Stopped",
+    "TimeLimitExceeded",
     "Unavailable",
     "Waiter",
     "Write",

@@ -7,11 +7,12 @@ from collections.abc import Callable, Iterable
 from typing import Literal
 
 from ._async_stream import AsyncStream
-from ._consumer_run import AsyncConsumerContext, ConsumerOptions, StopSignal
+from ._consumer_run import AsyncConsumerContext, ConsumerOptions
 from ._elections import AsyncLeadership, ElectionState
 from ._errors import Error
 from ._followers import KeyWatcher, LogFollower
 from ._gateways import Gateways
+from ._interrupts import StopSignal
 from ._lock import AsyncLock
 from ._recipes import Recipes
 from ._results import Change, Record
@@ -28,7 +29,7 @@ class AsyncClient(Recipes):
         self,
         gateways: str | Iterable[str] = DEFAULT_URL,
         token: str | None = None,
-        timeout: float = 30,
+        timeout: float | None = None,
         cafile: str | os.PathLike[str] | None = None,
         name: str | None = None,
         *,
@@ -36,17 +37,31 @@ class AsyncClient(Recipes):
     ) -> None:
         super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()), watchdog)
 
-    def watch(self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()) -> AsyncStream[Change]:
+    def watch(
+        self,
+        prefix: str = "",
+        *,
+        since: int | None = None,
+        known: Iterable[str] = (),
+        latest: bool = False,
+        stop: StopSignal | None = None,
+    ) -> AsyncStream[Change]:
         """Like `Client.watch`, for `async for`."""
         watcher = KeyWatcher(self, prefix, since, known)
-        return AsyncStream(watcher.next, watcher.stream.close)
+        return AsyncStream(watcher.next_latest if latest else watcher.next, watcher.stream.close, stop)
 
     def follow(
-        self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
+        self,
+        log: str,
+        after: str | int | None = None,
+        last: int | None = None,
+        *,
+        start: int | None = None,
+        stop: StopSignal | None = None,
     ) -> AsyncStream[Record]:
         """Like `Client.follow`, for `async for`."""
         follower = LogFollower(self, log, after, last, start)
-        return AsyncStream(follower.next, follower.stream.close)
+        return AsyncStream(follower.next, follower.stream.close, stop)
 
     def lock(
         self,
@@ -81,25 +96,30 @@ class AsyncClient(Recipes):
         ttl: float = 10,
         *,
         on_lost: Callable[[AsyncLeadership], object] | None = None,
+        stop: StopSignal | None = None,
     ) -> AsyncLeadership:
         """Like `Client.campaign`. Use it as `async with await client.campaign(...)`."""
         leadership = AsyncLeadership(self, name, value, wait, ttl, on_lost)
-        await leadership._enter()
+        await leadership._campaign(stop)
         return leadership
 
-    def observe(self, name: str, *, timeout: float = 2) -> AsyncStream[ElectionState]:
+    def observe(self, name: str, *, timeout: float = 2, stop: StopSignal | None = None) -> AsyncStream[ElectionState]:
         """Like `Client.observe`, for `async for`."""
-        return AsyncStream(self._election_observer(name, timeout).next, lambda: None)
+        return AsyncStream(self._election_observer(name, timeout).next, lambda: None, stop)
 
-    async def register(self, name: str, address: str, ttl: float = 10) -> AsyncRegistration:
+    async def register(
+        self, name: str, address: str, ttl: float = 10, *, stop: StopSignal | None = None
+    ) -> AsyncRegistration:
         """Like `Client.register`. Use it as `async with await client.register(...)`."""
         registration = AsyncRegistration(self, name, address, ttl)
-        await registration._start()
+        await registration._start(stop)
         return registration
 
-    def watch_service(self, name: str, *, timeout: float = 2) -> AsyncStream[ServiceState]:
+    def watch_service(
+        self, name: str, *, timeout: float = 2, stop: StopSignal | None = None
+    ) -> AsyncStream[ServiceState]:
         """Like `Client.watch_service`, for `async for`."""
-        return AsyncStream(self._service_observer(name, timeout).next, lambda: None)
+        return AsyncStream(self._service_observer(name, timeout).next, lambda: None, stop)
 
     async def consume(
         self,
@@ -112,9 +132,10 @@ class AsyncClient(Recipes):
         ttl: float = 10,
         stop: StopSignal | None = None,
         on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
     ) -> None:
         """Like `Client.consume`. `handler` and `on_gap` may be coroutine functions."""
-        await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap))
+        await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit))
 
     async def aclose(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""

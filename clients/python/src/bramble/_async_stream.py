@@ -4,17 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic
 
+from ._errors import Stopped
+from ._interrupts import StopSignal, unless_stopped
 from ._runtime import T, ignore_outcome
 
 
 class AsyncStream(Generic[T]):
     """A cancelled wait, such as a timeout of asyncio.wait_for, loses nothing: the next one gets the item."""
 
-    def __init__(self, read: Callable[[], Coroutine[Any, Any, T]], close: Callable[[], None]) -> None:
-        self._read = read
+    def __init__(
+        self, read: Callable[[], Coroutine[Any, Any, T]], close: Callable[[], None], stop: StopSignal | None = None
+    ) -> None:
+        self._read = functools.partial(unless_stopped, stop, read)
         self._close = close
         self._reading: asyncio.Task[T] | None = None
         self._is_closed = False
@@ -31,7 +36,10 @@ class AsyncStream(Generic[T]):
             await asyncio.wait([reading])
             if reading is self._reading:  # Otherwise another task has taken this item, or closed the stream.
                 self._reading = None
-                return reading.result()
+                try:
+                    return reading.result()
+                except Stopped:
+                    self._stop()
         raise StopAsyncIteration
 
     async def aclose(self) -> None:

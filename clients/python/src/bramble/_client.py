@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import os
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Literal
 
-from ._consumer_run import ConsumerContext, ConsumerOptions, StopSignal
+from ._consumer_run import ConsumerContext, ConsumerOptions
 from ._elections import ElectionState, Leadership
-from ._errors import Error
+from ._errors import Error, Stopped
 from ._followers import KeyWatcher, LogFollower
 from ._gateways import Gateways
+from ._interrupts import StopSignal, unless_stopped
 from ._lock import Lock
 from ._recipes import Recipes
 from ._results import Change, Record
@@ -39,12 +41,19 @@ def _blocking(
     return call
 
 
+def _iterate(read: Callable[[], Coroutine[Any, Any, T]], stop: StopSignal | None) -> Generator[T, None, None]:
+    with contextlib.suppress(Stopped):
+        while True:
+            yield run_blocking(unless_stopped(stop, read))
+
+
 class Client:
-    """A client of a bramble cluster. Threads may share it, and it keeps working in a forked child.
+    """A client of a bramble cluster. Threads may share it, and it keeps working after a fork or pickling.
 
     gateways: one URL or several; the client fails over between them.
     token: the API token.
-    timeout: for how many seconds a request is retried.
+    timeout: for how many seconds a request is retried; 30 by default. If it is given, it also limits how long a
+    recipe, `watch` or `follow` waits for the cluster at its start.
     cafile: the CA certificates for https URLs, in place of the system's.
     name: how lock lists show this client; by default the program's name.
     watchdog: whether a helper process releases this process's locks when it dies.
@@ -54,7 +63,7 @@ class Client:
         self,
         gateways: str | Iterable[str] = DEFAULT_URL,
         token: str | None = None,
-        timeout: float = 30,
+        timeout: float | None = None,
         cafile: str | os.PathLike[str] | None = None,
         name: str | None = None,
         *,
@@ -94,32 +103,46 @@ class Client:
     delete_consumer = _blocking(Recipes.delete_consumer)
 
     def watch(
-        self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
+        self,
+        prefix: str = "",
+        *,
+        since: int | None = None,
+        known: Iterable[str] = (),
+        latest: bool = False,
+        stop: StopSignal | None = None,
     ) -> Generator[Change, None, None]:
         """Yields the keys that start with `prefix`, and then each change.
 
         With `since`, it yields only the changes after that revision. Pass the keys that you have as `known`, to learn
         of their deletion even if the servers have compacted it.
+
+        latest: yield a changed key's current value, and skip those that were replaced while the caller was busy.
+        Revisions of different keys may then be out of order, so do not resume with `since`.
+        stop: a threading.Event or asyncio.Event. Once it is set, the iteration ends.
         """
         watcher = KeyWatcher(self._operations, prefix, since, known)
         try:
-            while True:
-                yield run_blocking(watcher.next())
+            yield from _iterate(watcher.next_latest if latest else watcher.next, stop)
         finally:
             watcher.stream.close()
 
     def follow(
-        self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
+        self,
+        log: str,
+        after: str | int | None = None,
+        last: int | None = None,
+        *,
+        start: int | None = None,
+        stop: StopSignal | None = None,
     ) -> Generator[Record, None, None]:
         """Yields the records of a log, and then each new one.
 
         It begins after the record whose `id` or offset is `after`. Without that, it begins `last` records before the
-        end, at the offset `start`, or with the oldest record.
+        end, at the offset `start`, or with the oldest record. `stop` is as for `watch`.
         """
         follower = LogFollower(self._operations, log, after, last, start)
         try:
-            while True:
-                yield run_blocking(follower.next())
+            yield from _iterate(follower.next, stop)
         finally:
             follower.stream.close()
 
@@ -162,40 +185,48 @@ class Client:
         ttl: float = 10,
         *,
         on_lost: Callable[[Leadership], object] | None = None,
+        stop: StopSignal | None = None,
     ) -> Leadership:
         """Waits in FIFO order to become the leader of an election, and publishes `value` to its observers.
 
-        Raises LockTimeout after `wait` seconds. `ttl` and `on_lost` are as for `lock`.
+        Raises LockTimeout after `wait` seconds, and Stopped if the event `stop` is set during the wait. A leader must
+        `resign` instead, which any thread may do. `ttl` and `on_lost` are as for `lock`.
         """
         leadership = Leadership(self._operations, name, value, wait, ttl, on_lost)
-        run_blocking(leadership._enter())
+        leadership._guard(lambda: run_blocking(leadership._campaign(stop)))
         return leadership
 
-    def observe(self, name: str, *, timeout: float = 2) -> Generator[ElectionState, None, None]:
+    def observe(
+        self, name: str, *, timeout: float = 2, stop: StopSignal | None = None
+    ) -> Generator[ElectionState, None, None]:
         """Yields the state of an election, and then each change. It polls four times per second.
 
         After `timeout` seconds without confirmation by the cluster, the state is not `known`. The iteration continues
-        through outages, and may skip a leader that lasts only briefly.
+        through outages, and may skip a leader that lasts only briefly. `stop` is as for `watch`.
         """
         observer = self._operations._election_observer(name, timeout)
-        while True:
-            yield run_blocking(observer.next())
+        yield from _iterate(observer.next, stop)
 
-    def register(self, name: str, address: str, ttl: float = 10) -> Registration:
+    def register(self, name: str, address: str, ttl: float = 10, *, stop: StopSignal | None = None) -> Registration:
         """Registers an address with a service, until `deregister` or the end of the process.
 
         If the machine dies, the address disappears within `ttl`, or twice that across a failover. After a pause or an
-        outage, the client registers it again.
+        outage, the client registers it again. `stop` is as for `campaign`.
         """
         registration = Registration(self._operations, name, address, ttl)
-        run_blocking(registration._start())
+        try:
+            run_blocking(registration._start(stop))
+        except BaseException:
+            registration.deregister()
+            raise
         return registration
 
-    def watch_service(self, name: str, *, timeout: float = 2) -> Generator[ServiceState, None, None]:
+    def watch_service(
+        self, name: str, *, timeout: float = 2, stop: StopSignal | None = None
+    ) -> Generator[ServiceState, None, None]:
         """Yields all instances of a service, at first and after each change. It works like `observe`."""
         observer = self._operations._service_observer(name, timeout)
-        while True:
-            yield run_blocking(observer.next())
+        yield from _iterate(observer.next, stop)
 
     def consume(
         self,
@@ -208,6 +239,7 @@ class Client:
         ttl: float = 10,
         stop: StopSignal | None = None,
         on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
     ) -> None:
         """Calls `handler` for each record of a log, in order and at least once, from the position of consumer `name`.
 
@@ -221,8 +253,11 @@ class Client:
         stop: a threading.Event or asyncio.Event. Once it is set, the call returns after the current record.
         on_gap: called with the error if unread records were trimmed or the log was recreated. The consumer then
         continues with the oldest record. Without it, the call raises the error.
+        time_limit: limits the handler's time for one record, as for `once`. The position then stays.
         """
-        run_blocking(self._operations._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap)))
+        run_blocking(
+            self._operations._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit))
+        )
 
     def close(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""

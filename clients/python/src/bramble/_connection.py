@@ -14,6 +14,7 @@ import socket
 import ssl
 from typing import Any
 
+from ._interrupts import CURRENT_STOP, STOP_CHECK_S, check_stop, is_from_signal_handler
 from ._runtime import Runtime, now
 from ._settings import Address
 
@@ -65,8 +66,9 @@ class Connection:
             self._open_socket().recv(1)
         except _WOULD_BLOCK:
             return now() - self._used_at < _IDLE_MAX_S
-        except OSError:
-            pass
+        except OSError as error:
+            if is_from_signal_handler(error):
+                raise
         return False
 
     async def connect(self, address: Address, tls: ssl.SSLContext | None) -> None:
@@ -75,8 +77,10 @@ class Connection:
             try:
                 await self._connect_to(candidate, share=1 / (len(others) + 1))
                 break
-            except OSError:
+            except OSError as error:
                 self.close()
+                if is_from_signal_handler(error):
+                    raise
         else:
             await self._connect_to(last, share=1)
         if address.is_tls and tls is not None:
@@ -202,8 +206,15 @@ class Connection:
 
     async def _wait(self, writing: bool, share: float = 1) -> None:
         timeout = max(0, min(self.timeout, self.deadline - now())) * share
-        if not await self._runtime.ready(self._open_socket(), writing, timeout):
-            raise TimeoutError(f"no response within {timeout:.3g} s")
+        stop, left = CURRENT_STOP.get(), timeout
+        while True:
+            check_stop(stop)
+            step = left if stop is None else min(left, STOP_CHECK_S)
+            if await self._runtime.ready(self._open_socket(), writing, step):
+                return
+            if step == left:
+                raise TimeoutError(f"no response within {timeout:.3g} s")
+            left -= step
 
     def _open_socket(self) -> socket.socket:
         if self._socket is None:

@@ -6,23 +6,22 @@ revision, and contains the handler's writes. So these writes are applied exactly
 
 from __future__ import annotations
 
+import functools
 import math
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 
 from ._consumer_position import Position, checksum_of, locate, parse_position, position_at
 from ._errors import Error, own_problem, refusal
 from ._followers import LogFollower
+from ._interrupts import StopSignal, check_stop, unless_stopped
 from ._lock import AsyncLock, Lock
 from ._recipe_layout import foreign_value_error
 from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps
 from ._results import Record
 from ._runtime import run_blocking
 from ._transaction import Put, Write
-
-
-class StopSignal(Protocol):
-    def is_set(self) -> bool: ...
+from ._work import run_work
 
 
 class ConsumerOptions(NamedTuple):
@@ -34,9 +33,7 @@ class ConsumerOptions(NamedTuple):
     ttl: float
     stop: StopSignal | None
     on_gap: Callable[[Error], object] | None
-
-    def is_stopped(self) -> bool:
-        return self.stop is not None and self.stop.is_set()
+    time_limit: float | None
 
 
 class BaseConsumerContext:
@@ -93,10 +90,6 @@ class AsyncConsumerContext(BaseConsumerContext):
         await self._commit(writes)
 
 
-class _ConsumerStopped(Exception):
-    pass
-
-
 class ConsumerRun:
     def __init__(self, steps: RecipeSteps, options: ConsumerOptions, key: str, lock: Lock | AsyncLock) -> None:
         self._steps = steps
@@ -107,11 +100,8 @@ class ConsumerRun:
         self.lock = lock
 
     async def run(self) -> None:
-        try:
-            while not await self._consume_from(await self._resume()):
-                await self._steps._gateways.runtime.sleep(RETRY_PAUSE_S)
-        except _ConsumerStopped:
-            pass
+        while not await self._consume_from(await self._resume()):
+            await self._steps._gateways.runtime.sleep(RETRY_PAUSE_S)
 
     async def store(self, position: Position, writes: Sequence[Write] = ()) -> Position:
         put = Put(self._key, position.stored_by(self.lock.token), self._revision)
@@ -119,8 +109,7 @@ class ConsumerRun:
         return position
 
     def _check(self) -> None:
-        if self._options.is_stopped():
-            raise _ConsumerStopped
+        check_stop(self._options.stop)
         self.lock.check()
 
     async def _resume(self) -> Position:
@@ -154,7 +143,7 @@ class ConsumerRun:
         try:
             while position.offset < end:
                 try:
-                    record = await follower.next()
+                    record = await unless_stopped(options.stop, follower.next)
                 except Error as error:
                     if error.reason in ("trimmed-away", "no-such-log"):
                         return False
@@ -163,7 +152,8 @@ class ConsumerRun:
                 position = Position(record.offset + 1, position.identity, checksum_of(record.data))
                 context = (AsyncConsumerContext if steps._is_asyncio else ConsumerContext)(self, position)
                 try:
-                    await steps._call(options.handler, record, context)
+                    work = functools.partial(steps._call, options.handler, record, context)
+                    await run_work(work, self.lock, options.time_limit, self._action)
                     await context._complete()
                 finally:
                     context._is_open = False

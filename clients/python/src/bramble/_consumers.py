@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import functools
 import operator
 from typing import Literal, NamedTuple
 
 from ._consumer_position import locate, parse_position, position_at
 from ._consumer_run import ConsumerOptions, ConsumerRun
-from ._errors import Error, NotFound, OutcomeUnknown, Unavailable, own_problem
+from ._errors import Error, NotFound, OutcomeUnknown, Stopped, TimeLimitExceeded, Unavailable, own_problem
 from ._gateways import logger
+from ._interrupts import is_from_signal_handler, unless_stopped
 from ._recipe_layout import CONSUMERS, lock_name
 from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps, release_quietly
 from ._transaction import Put
+from ._work import check_time_limit
 
 
 class ConsumerInfo(NamedTuple):
@@ -40,16 +43,27 @@ class Consumers(RecipeSteps):
             self._check_function(options.on_gap, "on_gap")
         if options.start not in ("start", "end"):
             raise ValueError(f'start must be "start" or "end", not {options.start!r}')
-        # Report a wrong URL or log name now, instead of retrying or waiting for the lock.
-        await position_at(self, options.log, "end")
-        while not options.is_stopped():
+        check_time_limit(options.time_limit)
+        try:
+            # Report a wrong log name now, instead of waiting for the lock.
+            read = functools.partial(position_at, self, options.log, "end")
+            await self._gateways.wait_for_cluster(lambda: unless_stopped(options.stop, read))
+            await self._consume_through_outages(options, own_lock, key)
+        except Stopped:
+            if options.stop is None or not options.stop.is_set():
+                raise  # It belongs to a call inside the handler.
+
+    async def _consume_through_outages(self, options: ConsumerOptions, own_lock: str, key: str) -> None:
+        while True:
             lock = self._lock_class(self, own_lock, ttl=options.ttl)
             try:
-                if await lock._acquire(True, None, options.is_stopped):
+                if await lock._acquire(True, None, options.stop):
                     await ConsumerRun(self, options, key, lock).run()
                 return
+            except (Stopped, TimeLimitExceeded):
+                raise
             except Exception as error:
-                if not isinstance(error, (Unavailable, OutcomeUnknown)) and not lock.lost:
+                if is_from_signal_handler(error) or not (isinstance(error, (Unavailable, OutcomeUnknown)) or lock.lost):
                     raise
                 logger.warning('Consumer "%s" of "%s" queues for its lock again: %s', options.name, options.log, error)
             finally:

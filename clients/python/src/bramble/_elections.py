@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from ._arguments import text_of
 from ._errors import Error
+from ._interrupts import StopSignal
 from ._lock import AsyncLock, BaseLock, Lock
 from ._observer import Observer
 from ._recipe_layout import ELECTIONS, NUMBER, lock_name, parse_value, to_json
@@ -51,10 +52,8 @@ class BaseLeadership(BaseLock):
         self._steps = steps
         self._value = text_of(value, "value")
 
-    async def _acquire(
-        self, blocking: bool, timeout: float | None, is_stopped: Callable[[], bool] = lambda: False
-    ) -> bool:
-        if not await super()._acquire(blocking, timeout, is_stopped):
+    async def _acquire(self, blocking: bool, timeout: float | None, stop: StopSignal | None = None) -> bool:
+        if not await super()._acquire(blocking, timeout, stop):
             return False
         try:
             await self._proclaim(self._value)
@@ -62,6 +61,10 @@ class BaseLeadership(BaseLock):
             await release_quietly(self)
             raise
         return True
+
+    async def _campaign(self, stop: StopSignal | None) -> None:
+        if not await self._acquire_at_start(self._wait, stop):
+            raise self._timeout_error()
 
     async def _proclaim(self, value: str) -> None:
         stored = to_json({"value": text_of(value, "value"), "token": self.token})
@@ -85,7 +88,11 @@ class Leadership(BaseLeadership, Lock):
         run_blocking(self._resign(raises_loss=True))
 
     def __enter__(self) -> Leadership:
-        self.check()
+        try:
+            self.check()
+        except BaseException:
+            run_blocking(self._resign(raises_loss=False))
+            raise
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:

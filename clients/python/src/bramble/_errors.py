@@ -56,6 +56,14 @@ class ClockError(Error):
     """A periodic job was not run: the clock is outside the years 2026 to 2099, or before the last 16 periods run."""
 
 
+class Stopped(Error):
+    """The call's `stop` event was set before the call had succeeded."""
+
+
+class TimeLimitExceeded(Error):
+    """A job or a record handler exceeded its `time_limit`, so its work does not count as done."""
+
+
 def own_problem(reason: str, detail: str, status: int | None = None, *, in_doubt: bool = False) -> dict[str, Any]:
     """Problem details for a failure that no gateway reported."""
     return {"status": status, "code": None, "reason": reason, "detail": detail, "mayHaveHappened": in_doubt}

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import collections
 import os
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import NamedTuple
 
 from ._errors import Unavailable
 from ._gateways import Gateways, Request, Response, logger
-from ._runtime import now
+from ._interrupts import is_from_signal_handler
+from ._runtime import T, now
 
 # A gateway sends a comment every ten seconds.
 _SILENCE_MAX_S = 15.0
@@ -58,7 +59,7 @@ class EventParser:
 
 
 class EventStream:
-    """Until its first connection it fails like any request. Then it outlasts every outage, unless `check` is set."""
+    """It outlasts every outage, unless `check` is set. Before its first connection, an explicit timeout applies."""
 
     def __init__(self, gateways: Gateways, target: str, last_id: str | None) -> None:
         self._gateways = gateways
@@ -105,29 +106,38 @@ class EventStream:
                 self.check()
             try:
                 return await response.connection.read_piece()
-            except TimeoutError:
-                # Another request may have found the gateway unresponsive long before a keep-alive is due.
-                if self.check is None or now() >= give_up_at or response.gateway != self._gateways.current:
+            except OSError as error:
+                if is_from_signal_handler(error):
+                    raise
+                if self.check is None or not isinstance(error, TimeoutError):
                     return b""
-            except OSError:
-                return b""
+                # Another request may have found the gateway unresponsive long before a keep-alive is due.
+                if now() >= give_up_at or response.gateway != self._gateways.current:
+                    return b""
 
     async def _connect(self) -> Response:
         headers = {"Accept": "text/event-stream"}
         if self.last_id is not None:
             headers["Last-Event-ID"] = self.last_id
         target = self.first_target if self.last_id is None else self._target
-        while self._response is None:
-            try:
-                self._response = await self._gateways.send(Request("GET", target, headers, is_stream=True), _stream_of)
-            except Unavailable as error:
-                if not self.has_connected or self.check is not None:
-                    raise
-                logger.warning("Still reconnecting to %s: %s", self._target, error)
-                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        request = Request("GET", target, headers, is_stream=True)
+        self._response = await self.through_outages(lambda: self._gateways.send(request, _stream_of))
         self.has_connected = True
         self._parser = EventParser()
         return self._response
+
+    async def through_outages(self, read: Callable[[], Awaitable[T]]) -> T:
+        """Repeats a read that belongs to this stream, for as long as the stream itself would reconnect."""
+        if self.check is not None:
+            return await read()
+        if not self.has_connected:
+            return await self._gateways.wait_for_cluster(read)
+        while True:
+            try:
+                return await read()
+            except Unavailable as error:
+                logger.warning("Still reconnecting to %s: %s", self._target, error)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
 
 
 def _stream_of(response: Response) -> Response:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import json
 from collections.abc import Iterable
 
@@ -30,7 +31,7 @@ class LogFollower:
     async def next(self) -> Record:
         if self._last is not None and self._last >= 0:
             # The start becomes an offset. Otherwise a reconnect before the first record would skip what came between.
-            for info in await self._operations.logs():
+            for info in await self.stream.through_outages(self._operations.logs):
                 if info.name == self._log:
                     self.stream.first_target = with_query(self._path, {"from": max(info.start, info.end - self._last)})
             self._last = None
@@ -57,6 +58,8 @@ class KeyWatcher:
         self._knows_all = since is None
         self._unconfirmed: set[str] = set()
         self._deletions: collections.deque[Change] = collections.deque()
+        # The values that `next_latest` returned before the stream reached them.
+        self._ahead: dict[str, Change] = {}
         target = with_query("/v1/kv", {"prefix": prefix})
         self.stream = EventStream(operations._gateways, target, None if since is None else str(since))
 
@@ -75,6 +78,21 @@ class KeyWatcher:
                 with contextlib.suppress(Unavailable):
                     await self._find_deletions()
         return self._deletions.popleft()
+
+    async def next_latest(self) -> Change:
+        """Reads each changed key again. Dropping outdated changes would yield nothing for a key that keeps changing."""
+        while True:
+            change = await self.next()
+            entry = await self.stream.through_outages(functools.partial(self._operations.entry, change.key))
+            current, returned = Change(change.key, *entry), self._ahead.pop(change.key, None)
+            if current.value is None:
+                if change.value is None:
+                    return change
+                continue
+            if current != change:
+                self._ahead[change.key] = current
+            if current != returned:
+                return current
 
     def _remember(self, change: Change) -> bool:
         """Returns False if the caller has the change already."""

@@ -7,17 +7,19 @@ OutcomeUnknown. A later refusal by a gateway or a proxy never removes that doubt
 from __future__ import annotations
 
 import collections
+import functools
 import itertools
 import json
 import logging
 import math
 import ssl
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple
 
 from ._arguments import header_lines
 from ._connection import Connection
 from ._errors import Error, OutcomeUnknown, Unavailable, own_problem, refusal
+from ._interrupts import CURRENT_STOP, check_stop, is_from_signal_handler
 from ._runtime import PerProcess, Runtime, T, now
 from ._settings import Settings
 
@@ -82,6 +84,10 @@ class _AttemptFailed(Exception):
         self.timed_out = timed_out
 
 
+def _empty_pools(count: int) -> list[collections.deque[Connection]]:
+    return [collections.deque(maxlen=_IDLE_CONNECTIONS_MAX) for _ in range(count)]
+
+
 class Gateways:
     """All threads or tasks of a client use the same gateway until it fails."""
 
@@ -90,9 +96,7 @@ class Gateways:
         self.runtime = runtime
         self.current = 0
         self._header_lines = header_lines(settings.headers)
-        self._idle: PerProcess[list[collections.deque[Connection]]] = PerProcess(
-            lambda: [collections.deque(maxlen=_IDLE_CONNECTIONS_MAX) for _ in settings.addresses]
-        )
+        self._idle = PerProcess(functools.partial(_empty_pools, len(settings.addresses)))
 
     def close(self) -> None:
         for idle in self._idle.get():
@@ -103,6 +107,24 @@ class Gateways:
         self._idle.get()[gateway].clear()
         if self.current == gateway:
             self.current = (gateway + 1) % len(self.settings.addresses)
+
+    async def wait_for_cluster(self, attempt: Callable[[], Awaitable[T]], until: float = math.inf) -> T:
+        """Runs the first step of a long-running call. After a power cut, a client may boot before the cluster.
+
+        The step is repeated through an outage until `until`, unless the caller has chosen the client's timeout.
+        """
+        is_reported = False
+        while True:
+            try:
+                return await attempt()
+            except Unavailable as error:
+                is_refusal = error.problem.get("code") is not None
+                if self.settings.has_explicit_timeout or is_refusal or now() >= until:
+                    raise
+                if not is_reported:
+                    logger.warning("Waiting for the cluster: %s", error)
+                is_reported = True
+            await self.runtime.sleep(_PAUSE_FIRST_S)
 
     async def send(self, request: Request, parse: Callable[[Response], T], deadline: float | None = None) -> T:
         """Returns the parsed response. Retries until `deadline`, by default for the client's timeout."""
@@ -115,6 +137,7 @@ class Gateways:
         in_doubt = False
         timeouts = 0
         for attempt in itertools.count(1):
+            check_stop(CURRENT_STOP.get())
             gateway = self.current
             timeout = first_timeout * 2 ** min(timeouts, 4) + request.long_poll
             try:
@@ -144,7 +167,7 @@ class Gateways:
         connection.timeout, connection.deadline, connection.is_sent = timeout, deadline, False
         try:
             if not connection.is_open:
-                await connection.connect(address, self.settings.tls)
+                await connection.connect(address, self.settings.tls())
             await connection.request(message)
             connection.deadline = math.inf  # A long body may take its time, as long as it makes progress.
             status, headers = connection.status, connection.headers
@@ -155,6 +178,8 @@ class Gateways:
                 result = parse(Response(headers, body, sent_at, gateway, connection))
         except BaseException as error:
             connection.close()
+            if is_from_signal_handler(error):
+                raise
             if isinstance(error, OSError):
                 cause = error.verify_message if isinstance(error, ssl.SSLCertVerificationError) else str(error)
             elif isinstance(error, (ValueError, LookupError, TypeError, AttributeError)):

@@ -45,7 +45,10 @@ class JobRun(NamedTuple):
 
 
 class JobInfo(NamedTuple):
-    """A periodic job that has run at least once. It is `overdue` after `overdue_at`, by this machine's clock."""
+    """A periodic job that has run at least once. It is `overdue` after `overdue_at`, by this machine's clock.
+
+    In `every`, a calendar month counts as 30 days.
+    """
 
     name: str
     every: float

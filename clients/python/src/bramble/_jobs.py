@@ -17,16 +17,22 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from ._arguments import milliseconds_of, text_of
-from ._errors import ClockError, ComparisonFailed, Error, LockLost, own_problem
+from ._errors import ClockError, ComparisonFailed, Error, LockLost, TimeLimitExceeded, own_problem
+from ._gateways import logger
+from ._interrupts import StopSignal, check_stop, is_from_signal_handler, unless_stopped
 from ._job_record import JobInfo, list_jobs, parse_job_record, running_key
 from ._lock import AsyncLock, Lock
-from ._periods import Period, period_at
+from ._periods import History, Period, Schedule
 from ._recipe_layout import JOBS, foreign_value_error, lock_name, to_json
 from ._recipe_steps import RecipeSteps, release_quietly
 from ._runtime import now
 from ._transaction import Put
+from ._work import check_time_limit, run_work
 
 _EVERY_MAX_MS = 366 * 86_400_000
+_MONTH_MS = 30 * 86_400_000
+# As of the command `timeout`.
+_TIME_LIMIT_EXIT_CODE = 124
 # The years 2026 to 2099. A machine without a real-time clock starts in 1970, or at the build date of its image.
 _PLAUSIBLE_MS = range(1_767_225_600_000, 4_102_444_800_000)
 
@@ -61,35 +67,109 @@ def _wall_clock_ms() -> int:
 
 def _exit_code_of(error: BaseException) -> int:
     if isinstance(error, SystemExit):
-        return 0 if error.code is None else int(error.code) if isinstance(error.code, int) else 1
+        code = 0 if error.code is None else int(error.code) if isinstance(error.code, int) else 1
+        # A handler that exits on SIGTERM has cut the job short.
+        return code or int(is_from_signal_handler(error))
     code = error.returncode if isinstance(error, subprocess.CalledProcessError) else 1
     return 128 - code if code < 0 else code or 1  # A shell reports signal N as 128 + N.
+
+
+def _schedule_of(every: float | None, every_months: int | None, time_zone: str) -> Schedule:
+    if every is None and every_months is not None:
+        if not 1 <= (months := int(operator.index(every_months))) <= 12:
+            raise ValueError(f"every_months must be 1 to 12, not {every_months}")
+        return Schedule(months * _MONTH_MS, months, time_zone)
+    if every is None or every_months is not None:
+        raise TypeError("give either every or every_months")
+    every_ms = milliseconds_of(every, "every")
+    if not 0 < every_ms <= _EVERY_MAX_MS or every_ms % 1000:
+        raise ValueError(f"every must be whole seconds from 1 second to 366 days, not {every}")
+    return Schedule(every_ms, None, time_zone)
 
 
 class _JobCall:
     """One call of `once`, with the job's record as it last read or wrote it."""
 
-    def __init__(self, steps: RecipeSteps, name: str, period: Period, attempts: int, schedule: dict[str, Any]) -> None:
+    def __init__(self, steps: RecipeSteps, name: str, schedule: Schedule, attempts: int, overdue_ms: int) -> None:
         self._steps = steps
+        self._name = name
         self._key = JOBS + name
         self._action = f'Cannot run job "{name}"'
-        self._period = period
         self._attempts = attempts
         self._schedule = schedule
-        self._called_at = now()
+        self._overdue_ms = overdue_ms
         self._record: dict[str, Any] = {}
+        self._history = History({}, schedule)
         self._revision = 0
+        self._began, self._called_at = now(), _wall_clock_ms()
+        if self._called_at not in _PLAUSIBLE_MS:
+            state = f"this machine's clock shows {time.ctime(self._called_at / 1000)}"
+            raise ClockError(own_problem("none", f"{self._action}: {state}; set the clock"))
+        #: The time that selects the period. The stored history may still correct it.
+        self._at = self._history.intended_time(self._called_at)
 
-    async def skipped(self) -> JobResult | None:
-        """Reads the record. Returns None if the period is still to be run."""
+    @property
+    def _period(self) -> Period:
+        return self._schedule.period_at(self._at)
+
+    def _period_left(self) -> float:
+        return max(0, self._began + self._schedule.wait_ms(self._called_at, self._at) / 1000 - now())
+
+    def _settings(self) -> dict[str, Any]:
+        every_ms, every_months, time_zone = self._schedule
+        months = {} if every_months is None else {"everyMonths": every_months}
+        return {"everyMs": every_ms, **months, "timeZone": time_zone, "overdueAfterMs": self._overdue_ms}
+
+    async def acquire(self, lock: Lock | AsyncLock, stop: StopSignal | None) -> JobResult | None:
+        """Fixes the period and acquires the lock. Returns a result if the call is skipped instead."""
+        gateways = self._steps._gateways
+        until = now() + min(lock._wait, self._period_left())
+        await gateways.wait_for_cluster(lambda: unless_stopped(stop, self.read), until)
+        self._at = self._history.intended_time(self._called_at)
+        # A call for a finished period does not queue.
+        if skipped := await self.skipped():
+            return skipped
+        await gateways.runtime.sleep(max(0, self._began + (self._at - self._called_at) / 1000 - now()))
+        left, label = self._period_left(), self._period.label
+        if await lock._acquire_at_start(min(lock._wait, left), stop):
+            return None
+        if lock._wait <= left:
+            return JobResult(False, label, "busy")
+        await self.read()
+        cause = f'lock "{lock.name}" is still held'
+        if (run := self._record.get("lastRun")) and run["status"] == "running":
+            cause = f"the run of period {run['period']} on {run['node']!r} has not ended"
+        logger.warning('Skipped job "%s": period %s is over, and %s', self._name, label, cause)
+        return JobResult(False, label, "superseded")
+
+    async def read(self) -> None:
         text, self._revision = await self._steps.entry(self._key)
-        record = {"periods": []} if text is None else parse_job_record(text)
+        record = {} if text is None else parse_job_record(text)
         if record is None:
             raise foreign_value_error(self._key, self._action)
-        self._record, period = record, self._period
-        if reason := period.skip_reason(record["periods"], self._attempts, (now() - self._called_at) * 1000):
+        self._record, self._history = record, History(record, self._schedule)
+
+    async def _adopt_settings(self) -> None:
+        """Stores changed settings although nothing runs. The old ones would make the job overdue at the wrong time."""
+        record, is_same = self._record, self._schedule.is_stored_in(self._record)
+        # A running job needs the record's revision to store its result.
+        if (not is_same or record["overdueAfterMs"] != self._overdue_ms) and record["lastRun"]["status"] != "running":
+            record.pop("everyMonths", None)
+            record.update(self._settings(), periods=self._history.stored)
+            with contextlib.suppress(Error):  # The next call repeats the write.
+                await self._steps.put(self._key, to_json(record), revision=self._revision)
+        if not is_same:
+            cause = f"its schedule has changed, and it already ran in the new period {self._period.label}"
+            logger.warning('Skipped job "%s": %s; delete the job to run it again now', self._name, cause)
+
+    async def skipped(self) -> JobResult | None:
+        """Returns None if the period is still to be run, as of the last read."""
+        period = self._period
+        if reason := self._history.skip_reason(period, self._attempts):
+            if reason != "superseded":
+                await self._adopt_settings()
             return JobResult(False, period.label, reason)
-        if period.precedes(record["periods"]):
+        if self._history.is_after(period):
             last = self._record["lastRun"]["period"]
             state = f"this machine's clock is in period {period.label}, but the last run was in {last}"
             remedy = "set the clock, or delete the job if that run's clock was wrong"
@@ -98,15 +178,15 @@ class _JobCall:
 
     async def start(self, lock: Lock | AsyncLock, node: str) -> JobContext | None:
         """Counts the attempt. Returns None if the previous holder has recorded its result since the last read."""
-        history, started_at = self._record["periods"], _wall_clock_ms()
-        context = JobContext(lock, self._period.label, self._period.attempts_in(history) + 1)
+        started_at = _wall_clock_ms()
+        context = JobContext(lock, self._period.label, self._history.attempts_in(self._period) + 1)
         run = {"period": context.period, "attempt": context.attempt, "node": node, "token": lock.token}
         self._record = {
-            **self._schedule,
+            **self._settings(),
             "firstRunAt": self._record.get("firstRunAt", started_at),
             "lastSuccessAt": self._record.get("lastSuccessAt"),
             "lastRun": {**run, "startedAt": started_at, "finishedAt": None, "status": "running", "exitCode": None},
-            "periods": self._period.added_to(history, context.attempt, succeeded=False),
+            "periods": self._history.with_attempt(self._at, context.attempt),
         }
         put = Put(self._key, to_json(self._record), self._revision)
         marker = Put(running_key(self._key), str(lock.token), bound=True)
@@ -116,13 +196,25 @@ class _JobCall:
             return None
         return context
 
-    async def run(self, job: Callable[[JobContext], object], context: JobContext) -> JobResult:
+    async def run(
+        self,
+        job: Callable[[JobContext], object],
+        context: JobContext,
+        time_limit: float | None,
+        stop: StopSignal | None,
+    ) -> JobResult:
         context.lock.check()
         try:
-            value = await self._steps._call(job, context)
+            value = await run_work(lambda: self._steps._call(job, context), context.lock, time_limit, self._action)
+            check_stop(stop)  # The job may have returned early because of it.
+        except TimeLimitExceeded:
+            with contextlib.suppress(Error):
+                await self._finish(context, _TIME_LIMIT_EXIT_CODE)
+            raise
         except (Exception, SystemExit) as error:
-            exit_code = _exit_code_of(error)
-            context.lock.check()
+            exit_code = _exit_code_of(error) or int(stop is not None and stop.is_set())
+            if not is_from_signal_handler(error):
+                context.lock.check()
             # A failed attempt is already counted, so the job's error matters more than a failure to record it.
             with contextlib.suppress(Error) if exit_code else contextlib.nullcontext():
                 await self._finish(context, exit_code)
@@ -137,7 +229,7 @@ class _JobCall:
         record["lastRun"].update(
             finishedAt=finished_at, status="succeeded" if succeeded else "failed", exitCode=exit_code
         )
-        record["periods"] = self._period.added_to(record["periods"], context.attempt, succeeded)
+        record["periods"][-1]["succeeded"] = succeeded
         if succeeded:
             record["lastSuccessAt"] = finished_at
         try:
@@ -153,7 +245,8 @@ class Jobs(RecipeSteps):
         name: str,
         job: Callable[[JobContext], object],
         *,
-        every: float,
+        every: float | None = None,
+        every_months: int | None = None,
         time_zone: str = "UTC",
         attempts: int = 3,
         overdue_after: float | None = None,
@@ -161,46 +254,46 @@ class Jobs(RecipeSteps):
         wait: float | None = None,
         ttl: float = 10,
         on_lost: Callable[[Any], object] | None = None,
+        time_limit: float | None = None,
+        stop: StopSignal | None = None,
     ) -> JobResult:
         """Calls `job` unless it has succeeded in the current period. Call it on every node, from cron or a timer.
 
         This machine's clock fixes the period at the time of the call, so a run may cross midnight. While one node runs
         the job, the others wait. If the job raises, the call records the failure and raises that error. The next node
         then runs the job, as it does if this one dies first. The call raises LockLost if the lock was lost during the
-        run, which then does not count, and ClockError if the clock is implausible. `sys.exit(0)` counts as a success.
-        With an AsyncClient, `job` may be a coroutine function.
+        run, which then does not count, and ClockError if the clock is implausible. `sys.exit(0)` counts as a success,
+        unless a signal handler calls it. With an AsyncClient, `job` may be a coroutine function.
 
         every: the length of a period: whole seconds, up to 366 days. Days begin at midnight, and weeks on Monday.
+        every_months: instead of `every`, the number of calendar months in a period, 1 to 12.
         time_zone: the IANA time zone of periods that exceed an hour. Any but UTC needs Python 3.9.
         attempts: how often the job may start in one period, on all nodes together. 1 means at most once.
         overdue_after: how long after its last success the job is overdue; 1.5 periods by default.
         node: this machine's name in listings; the host name by default.
-        wait: for how long to wait for another node's run. This, `ttl` and `on_lost` are as for `lock`.
+        wait: for how long to wait for another node's run, at most until the period is over.
+        ttl: this and `on_lost` are as for `lock`.
+        time_limit: after so many seconds the lock counts as lost, a coroutine is cancelled, and the call raises
+        TimeLimitExceeded within half a TTL. With a limit, a blocking client runs the job on a daemon thread.
+        stop: an event to set at shutdown. The call then raises Stopped, and a run fails even if the job returns.
         """
         lock = self._lock_class(self, lock_name(name, suffix=".once"), wait, ttl=ttl, on_lost=on_lost)
         self._check_function(job, "job")
         node = socket.gethostname() if node is None else text_of(node, "node")
-        every_ms = milliseconds_of(every, "every")
-        if not 0 < every_ms <= _EVERY_MAX_MS or every_ms % 1000:
-            raise ValueError(f"every must be whole seconds from 1 second to 366 days, not {every}")
-        overdue_ms = every_ms * 3 // 2 if overdue_after is None else milliseconds_of(overdue_after, "overdue_after")
+        check_time_limit(time_limit)
+        schedule = _schedule_of(every, every_months, time_zone)
+        overdue_ms = (
+            schedule.every_ms * 3 // 2 if overdue_after is None else milliseconds_of(overdue_after, "overdue_after")
+        )
         if operator.index(attempts) < 1 or overdue_ms < 1:
             raise ValueError(f"attempts and overdue_after must be positive, not {attempts} and {overdue_after}")
-        if (now_ms := _wall_clock_ms()) not in _PLAUSIBLE_MS:
-            detail = f'Cannot run job "{name}": this machine\'s clock shows {time.ctime(now_ms / 1000)}; set the clock'
-            raise ClockError(own_problem("none", detail))
-        period = period_at(now_ms, every_ms, time_zone)
-        schedule = {"everyMs": every_ms, "timeZone": time_zone, "overdueAfterMs": overdue_ms}
-        call = _JobCall(self, name, period, attempts, schedule)
-        # A call that comes too late needs no lock, and so writes nothing.
-        if skipped := await call.skipped():
-            return skipped
-        if not await lock._acquire(True, None):
-            return JobResult(False, period.label, "busy")
+        call = _JobCall(self, name, schedule, attempts, overdue_ms)
         try:
-            while not (skipped := await call.skipped()):
-                if context := await call.start(lock, node):
-                    return await call.run(job, context)
+            skipped = await call.acquire(lock, stop)
+            while not skipped:
+                await call.read()
+                if not (skipped := await call.skipped()) and (context := await call.start(lock, node)):
+                    return await call.run(job, context, time_limit, stop)
             return skipped
         finally:
             await release_quietly(lock)

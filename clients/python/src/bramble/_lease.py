@@ -17,8 +17,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from ._arguments import duration_of, with_query
-from ._errors import Error, own_problem
+from ._errors import Error, Stopped, own_problem
 from ._gateways import ATTEMPT_TIMEOUT_S, Gateways, Request, Response, logger
+from ._interrupts import StopSignal, check_stop, unless_stopped
 from ._runtime import now
 from ._watchdog import WATCHDOG
 
@@ -101,22 +102,24 @@ class Lease:
         while (seconds := min(self.remaining, until - now())) > 0:
             await self._ended.wait(seconds)
 
-    async def acquire(self, until: float, is_stopped: Callable[[], bool]) -> bool:
-        """Waits for the lock, and checks `is_stopped` after each poll. Without success, it leaves the queue again."""
+    async def acquire(self, until: float, stop: StopSignal | None) -> bool:
+        """Waits for the lock, or raises Stopped. Without success, it leaves the queue again."""
+        check_stop(stop)
         if self._options.has_watchdog:
             WATCHDOG.register(self._name, self._gateways)
         try:
-            if await self._wait_in_queue(until, is_stopped):
+            if await unless_stopped(stop, lambda: self._wait_in_queue(until)):
                 return True
         except GeneratorExit:
             raise
         except BaseException as error:
-            await self._gateways.runtime.finish(self._abandon(was_interrupted=not isinstance(error, Error)))
+            was_interrupted = isinstance(error, Stopped) or not isinstance(error, Error)
+            await self._gateways.runtime.finish(self._abandon(was_interrupted))
             raise
         await self._gateways.runtime.finish(self._delete(now() + min(_FAILOVER_S, self._gateways.settings.timeout)))
         return False
 
-    async def _wait_in_queue(self, until: float, is_stopped: Callable[[], bool]) -> bool:
+    async def _wait_in_queue(self, until: float) -> bool:
         timeout = self._gateways.settings.timeout
         has_ended = is_queued = False
         while True:
@@ -137,7 +140,7 @@ class Lease:
                 continue
             is_queued = True
             if grant.token is None:
-                if now() >= until or is_stopped():
+                if now() >= until:
                     return False
             elif now() < grant.sent_at + grant.ttl / 2:
                 self._grant = grant
@@ -175,7 +178,8 @@ class Lease:
                 break
             is_renewed = await self._renew()
             renew_at = self._grant.sent_at + self._grant.ttl / 4 if is_renewed else now() + _RENEWAL_PAUSE_S
-        if loss := self.loss():
+        # Unlike a thread, a greenlet survives a fork.
+        if not self.is_inherited and (loss := self.loss()):
             logger.info("%s", loss.get("detail"))
             try:
                 on_lost()

@@ -6,17 +6,24 @@ import inspect
 import math
 import threading
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._arguments import milliseconds_of, path_of
 from ._errors import LockLost, LockTimeout, own_problem
+from ._interrupts import StopSignal
 from ._lease import Lease, LockOptions
 from ._results import Fence
-from ._runtime import Flag, PerProcess, now, run_blocking
+from ._runtime import Flag, PerProcess, T, now, run_blocking
 
 if TYPE_CHECKING:
     from ._client import Client
     from ._recipe_steps import RecipeSteps
+
+
+class _Hold(NamedTuple):
+    turn: Flag
+    lease: Lease
+    caller: object
 
 
 class _Turns:
@@ -25,8 +32,8 @@ class _Turns:
     def __init__(self) -> None:
         self._mutex = threading.Lock()
         self._queue: list[Flag] = []
-        #: The turn and the lease of the caller that has acquired the lock and not yet released it.
-        self.holder: tuple[Flag, Lease] | None = None
+        #: The hold of the caller that has acquired the lock and not yet released it.
+        self.holder: _Hold | None = None
 
     async def wait(self, turn: Flag, until: float) -> bool:
         with self._mutex:
@@ -39,11 +46,12 @@ class _Turns:
 
     def leave(self, turn: Flag) -> None:
         with self._mutex:
-            self._queue.remove(turn)
+            if turn in self._queue:
+                self._queue.remove(turn)
             if self._queue:
                 self._queue[0].set()
 
-    def take_holder(self) -> tuple[Flag, Lease] | None:
+    def take_holder(self) -> _Hold | None:
         with self._mutex:
             holder, self.holder = self.holder, None
         return holder
@@ -71,7 +79,8 @@ class BaseLock:
         self._wait = math.inf if wait is None else max(0.0, wait)
         self._on_lost = on_lost
         self._turns = PerProcess(_Turns)
-        self._lease: Lease | None = None
+        #: The current or last hold.
+        self._hold: _Hold | None = None
 
     def __repr__(self) -> str:
         state = "lost" if self.lost else "held" if self.locked() else "not held"
@@ -116,18 +125,20 @@ class BaseLock:
             raise ValueError(f'lock "{self.name}" is not held: acquire it first')
 
     @property
+    def _lease(self) -> Lease | None:
+        return None if self._hold is None else self._hold.lease
+
+    @property
     def _is_released(self) -> bool:
         return self._lease is None or self._lease.is_released
 
     def _refused(self, token: int, problem: Mapping[str, Any]) -> None:
-        """The servers have refused a write with this fencing token."""
+        """The servers have refused a write with this fencing token, or its work was abandoned."""
         lease = self._lease
         if lease is not None and lease.token == token:
             lease.lose(problem)
 
-    async def _acquire(
-        self, blocking: bool, timeout: float | None, is_stopped: Callable[[], bool] = lambda: False
-    ) -> bool:
+    async def _acquire(self, blocking: bool, timeout: float | None, stop: StopSignal | None = None) -> bool:
         if timeout is None or timeout == -1:
             timeout = self._wait if blocking else 0
         elif not blocking:
@@ -138,24 +149,56 @@ class BaseLock:
         runtime = self._gateways.runtime
         turns, turn = self._turns.get(), runtime.flag()
         lease = Lease(self._gateways, self._options)
-        is_acquired = False
+        hold = _Hold(turn, lease, runtime.caller())
         try:
-            if await turns.wait(turn, until) and await lease.acquire(until, is_stopped):
-                self._lease = lease
-                runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
-                turns.holder, is_acquired = (turn, lease), True
-        finally:
-            if not is_acquired:
+            if not (await turns.wait(turn, until) and await lease.acquire(until, stop)):
                 turns.leave(turn)
-        return is_acquired
+                return False
+            self._hold = turns.holder = hold
+            runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
+            return True
+        except BaseException:
+            await self._discard(hold)
+            raise
+
+    async def _discard(self, hold: _Hold) -> None:
+        """Ends a hold in whatever state an exception has left it. A signal handler can raise between any two steps."""
+        turns = self._turns.get()
+        if turns.holder is hold:
+            turns.holder = None
+        try:
+            if hold.lease.token is not None and not hold.lease.is_released:
+                await hold.lease.release()
+        finally:
+            turns.leave(hold.turn)
+
+    def _guard(self, acquire: Callable[[], T]) -> T:
+        """Calls a blocking function that acquires this lock. If it raises, the lock is released again."""
+        turns = self._turns.get()
+        earlier = turns.holder
+        try:
+            return acquire()
+        except BaseException:
+            hold = turns.holder
+            if hold is not None and hold is not earlier and hold.caller == self._gateways.runtime.caller():
+                run_blocking(self._discard(hold))
+            raise
+
+    async def _acquire_at_start(self, wait: float, stop: StopSignal | None) -> bool:
+        """Acquires the lock of a recipe, which also waits for the cluster."""
+        until = now() + wait
+        return await self._gateways.wait_for_cluster(lambda: self._acquire(True, max(0, until - now()), stop), until)
 
     def _notify(self) -> object:
         return self._on_lost and self._on_lost(self)
 
     async def _enter(self) -> None:
         if not await self._acquire(True, None):
-            detail = f'Cannot acquire lock "{self.name}": it is still held after {self._wait:g} s'
-            raise LockTimeout(dict(own_problem("wait-cancelled", detail, 409), code=2))
+            raise self._timeout_error()
+
+    def _timeout_error(self) -> LockTimeout:
+        detail = f'Cannot acquire lock "{self.name}": it is still held after {self._wait:g} s'
+        return LockTimeout(dict(own_problem("wait-cancelled", detail, 409), code=2))
 
     async def _release(self, raises_loss: bool) -> None:
         turns = self._turns.get()
@@ -166,11 +209,10 @@ class BaseLock:
                 raise RuntimeError(f'cannot release lock "{self.name}": it is not acquired')
             await inherited.release()
             return
-        turn, lease = holder
         try:
-            loss = await lease.release()
+            loss = await holder.lease.release()
         finally:
-            turns.leave(turn)
+            await self._discard(holder)
         if loss and raises_loss:
             raise LockLost(dict(loss, mayHaveHappened=False))
 
@@ -187,7 +229,7 @@ class Lock(BaseLock):
 
     def acquire(self, blocking: bool = True, timeout: float | None = -1) -> bool:
         """Returns whether the lock was acquired. Without `timeout`, the lock's own `wait` applies."""
-        return run_blocking(self._acquire(blocking, timeout))
+        return self._guard(lambda: run_blocking(self._acquire(blocking, timeout)))
 
     def release(self) -> None:
         """Raises LockLost if the lock was lost while it was held, and RuntimeError if it is not acquired."""
@@ -198,11 +240,17 @@ class Lock(BaseLock):
         return run_blocking(self._wait_lost(timeout))
 
     def __enter__(self) -> Lock:
-        run_blocking(self._enter())
+        self._guard(lambda: run_blocking(self._enter()))
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        run_blocking(self._release(raises_loss=kind is None))
+        hold = self._hold
+        try:
+            run_blocking(self._release(raises_loss=kind is None))
+        except BaseException:
+            if hold is not None:
+                run_blocking(self._discard(hold))
+            raise
 
 
 class AsyncLock(BaseLock):

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import math
+import operator
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -13,6 +15,8 @@ from ._lock import BaseLock
 from ._results import Entry, Fence, LockInfo, LogInfo, Record, lock_info_from, log_info_from, record_from
 from ._transaction import Add, CompareAndSwap, Delete, Put, Write, transaction_body
 from ._writer import Writer
+
+_PAGE_KEYS_MAX = 1000
 
 
 class Operations:
@@ -42,14 +46,44 @@ class Operations:
         except NotFound:
             return Entry(None, 0)
 
-    async def keys(self, prefix: str = "", *, stale: bool = False) -> dict[str, str]:
-        """The values of all keys that start with `prefix`."""
-        return {one["key"]: one["value"] for one in await self._list("/v1/kv", prefix=prefix, stale=stale)}
+    async def keys(
+        self, prefix: str = "", *, stale: bool = False, after: str | None = None, limit: int | None = None
+    ) -> dict[str, str]:
+        """The values of the keys that start with `prefix`, sorted by key.
 
-    async def entries(self, prefix: str = "", *, stale: bool = False) -> dict[str, Entry]:
-        """The values and revisions of all keys that start with `prefix`."""
-        listed = await self._list("/v1/kv", prefix=prefix, stale=stale)
+        For a page, pass `limit`, and the last key of the previous page as `after`. A page with fewer than `limit` keys
+        is the last one. Unlike a whole listing, pages are not a snapshot, and each value over 200 characters costs a
+        request.
+        """
+        return {one["key"]: one["value"] for one in await self._list_keys(prefix, stale, after, limit)}
+
+    async def entries(
+        self, prefix: str = "", *, stale: bool = False, after: str | None = None, limit: int | None = None
+    ) -> dict[str, Entry]:
+        """Like `keys`, with the revision of each value."""
+        listed = await self._list_keys(prefix, stale, after, limit)
         return {one["key"]: Entry(one["value"], one["revision"]) for one in listed}
+
+    async def _list_keys(
+        self, prefix: str, stale: bool, after: str | None, limit: int | None
+    ) -> list[Mapping[str, Any]]:
+        if after is None and limit is None:
+            return await self._list("/v1/kv", prefix=prefix, stale=stale)
+        wanted = math.inf if limit is None else operator.index(limit)
+        if wanted < 1 or stale:
+            raise ValueError("a page cannot be stale" if stale else f"limit must be positive, not {limit}")
+        found: list[Mapping[str, Any]] = []
+        while len(found) < wanted:
+            query = {"prefix": prefix, "after": after or None, "limit": min(wanted - len(found), _PAGE_KEYS_MAX)}
+            page = await self._gateways.send(Request("GET", with_query("/v1/keys", query)), Response.json)
+            for one in page["keys"]:
+                is_whole = len(one["preview"].encode("utf-8")) == one["bytes"]
+                entry = Entry(one["preview"], one["revision"]) if is_whole else await self.entry(one["key"])
+                if entry.value is not None:
+                    found.append({"key": one["key"], **entry._asdict()})
+            if (after := page["next"]) is None:
+                break
+        return found
 
     async def put(
         self,

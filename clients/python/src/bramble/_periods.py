@@ -5,21 +5,26 @@ A period's bounds are local times in milliseconds, read as if they were UTC. A l
 
 from __future__ import annotations
 
+import calendar
 import datetime
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 _HOUR_MS = 3_600_000
 _WEEK_MS = 7 * 24 * _HOUR_MS
 _FIRST_MONDAY_MS = 4 * 24 * _HOUR_MS
 _PERIODS_KEPT = 16
-# A caller with a short period is not late merely because the cluster was slow.
-_LATE_MIN_MS = 60_000
+# How early a timer may fire: this long, but at most a tenth of the period.
+_EARLY_MAX_MS = 1000
+# A call at the very end of its period still waits for the length of a period, within these bounds. A slow cluster or a
+# failover must not cost the run.
+_LEAST_WAIT_MIN_MS = 5000
+_LEAST_WAIT_MAX_MS = 30_000
 
 
 class Period(NamedTuple):
-    """The range [start, end). A history is a list of stored periods, which also have `attempts` and `succeeded`."""
+    """The range [start, end)."""
 
     start: int
     end: int
@@ -28,41 +33,102 @@ class Period(NamedTuple):
     def label(self) -> str:
         return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(self.start // 1000))
 
-    def overlaps(self, stored: Mapping[str, Any]) -> bool:
-        return bool(stored["start"] < self.end and self.start < stored["end"])
 
-    def attempts_in(self, history: Sequence[Mapping[str, Any]]) -> int:
-        return max((int(each["attempts"]) for each in history if self.overlaps(each)), default=0)
+class Schedule(NamedTuple):
+    #: With `every_months`, 30 days for each month.
+    every_ms: int
+    every_months: int | None
+    time_zone: str
 
-    def skip_reason(self, history: Sequence[Mapping[str, Any]], attempts: int, waited_ms: float) -> str | None:
+    def is_stored_in(self, record: Mapping[str, Any]) -> bool:
+        return self == (record["everyMs"], record.get("everyMonths"), record["timeZone"])
+
+    def period_at(self, time_ms: int) -> Period:
+        local_ms = time_ms + self._offset_ms(time_ms)
+        if self.every_months is not None:
+            date = time.gmtime(local_ms // 1000)
+            month = (date.tm_year - 1970) * 12 + date.tm_mon - 1
+            first = month - month % self.every_months
+            return Period(_month_start_ms(first), _month_start_ms(first + self.every_months))
+        origin = _FIRST_MONDAY_MS if self.every_ms % _WEEK_MS == 0 else 0
+        start = local_ms - (local_ms - origin) % self.every_ms
+        return Period(start, start + self.every_ms)
+
+    def ends_at(self, time_ms: int) -> int:
+        """When the period of `time_ms` ends, in milliseconds since 1970. The UTC offset may change before then."""
+        end = self.period_at(time_ms).end
+        estimate = end - self._offset_ms(time_ms)
+        corrected = end - self._offset_ms(estimate)
+        return corrected if corrected + self._offset_ms(corrected) >= end else estimate
+
+    def wait_ms(self, called_at: int, at: int) -> int:
+        """For how long after its start a call waits, if it is for the period of the time `at`."""
+        return max(self.ends_at(at) - called_at, _LEAST_WAIT_MIN_MS, min(self.every_ms, _LEAST_WAIT_MAX_MS))
+
+    def _offset_ms(self, time_ms: int) -> int:
+        offset_ms = _utc_offset_ms(time_ms, self.time_zone)
+        # In local time, the hour that repeats in autumn would count as already run.
+        return offset_ms if self.every_ms > _HOUR_MS else 0
+
+
+class History:
+    """A job's stored attempts. Each counts for the period of `schedule` that contains its time `at`."""
+
+    def __init__(self, record: Mapping[str, Any], schedule: Schedule) -> None:
+        self._schedule = schedule
+        self.stored: list[dict[str, Any]] = [dict(each) for each in record.get("periods", ())]
+        for each in self.stored:
+            # Release 0.9.0 did not store `at`. For another schedule, this is the best estimate.
+            if not schedule.is_stored_in(record) or each["end"] - each["start"] != schedule.every_ms:
+                started_at = record["lastRun"]["startedAt"]
+                each.setdefault("at", started_at if each is self.stored[-1] else min(each["start"], started_at))
+        self._periods = [
+            schedule.period_at(each["at"]) if "at" in each else Period(each["start"], each["end"])
+            for each in self.stored
+        ]
+
+    def intended_time(self, time_ms: int) -> int:
+        """The time that a call stands for: just before a period ends, the next one's start, as timers fire early.
+
+        But a job that is regularly called that late must not lose the current period, nor run again when another node
+        has just run it.
+        """
+        ends_at, period = self._schedule.ends_at(time_ms), self._schedule.period_at(time_ms)
+        early_max_ms = min(_EARLY_MAX_MS, self._schedule.every_ms // 10)
+        if ends_at - time_ms > early_max_ms:
+            return time_ms
+        if current := self._within(period):
+            return time_ms if current[-1].get("at", 0) >= ends_at - 2 * early_max_ms else ends_at
+        return time_ms if any(each.end == period.start for each in self._periods) else ends_at
+
+    def attempts_in(self, period: Period) -> int:
+        return max((int(each["attempts"]) for each in self._within(period)), default=0)
+
+    def skip_reason(self, period: Period, attempts: int) -> str | None:
         """Decides by the recent periods. With only the highest, one clock in the future would block the job."""
-        every_ms = self.end - self.start
-        used = self.attempts_in(history)
-        if any(each["succeeded"] for each in history if self.overlaps(each)):
+        if any(each["succeeded"] for each in self._within(period)):
             return "succeeded"
-        if used >= attempts:
+        if self.attempts_in(period) >= attempts:
             return "attempts-exhausted"
-        has_successor = any(self.end <= each["start"] < self.end + 2 * every_ms for each in history)
-        # The callers that queued behind a hung run must not each run their period afterwards.
-        is_late = used == 0 and waited_ms > max(every_ms, _LATE_MIN_MS)
-        return "superseded" if has_successor or is_late else None
+        has_successor = any(0 <= each.start - period.end < 2 * self._schedule.every_ms for each in self._periods)
+        return "superseded" if has_successor else None
 
-    def precedes(self, history: Sequence[Mapping[str, Any]]) -> bool:
+    def is_after(self, period: Period) -> bool:
         """Whether the history is full of later periods, and so cannot show whether this one was run."""
-        return len(history) >= _PERIODS_KEPT and all(each["start"] >= self.end for each in history)
+        return len(self._periods) >= _PERIODS_KEPT and all(each.start >= period.end for each in self._periods)
 
-    def added_to(self, history: Sequence[Mapping[str, Any]], attempts: int, succeeded: bool) -> list[Mapping[str, Any]]:
-        own = {"start": self.start, "end": self.end, "attempts": attempts, "succeeded": succeeded}
-        return [*(each for each in history if not self.overlaps(each)), own][-_PERIODS_KEPT:]
+    def with_attempt(self, at: int, attempt: int) -> list[dict[str, Any]]:
+        period = self._schedule.period_at(at)
+        others = [each for each, its in zip(self.stored, self._periods) if its != period]
+        return [*others, {**period._asdict(), "attempts": attempt, "succeeded": False, "at": at}][-_PERIODS_KEPT:]
+
+    def _within(self, period: Period) -> list[dict[str, Any]]:
+        return [each for each, its in zip(self.stored, self._periods) if its == period]
 
 
-def period_at(time_ms: int, every_ms: int, time_zone: str) -> Period:
-    offset_ms = _utc_offset_ms(time_ms, time_zone)
-    # In local time, the hour that repeats in autumn would count as already run.
-    local_ms = time_ms + (offset_ms if every_ms > _HOUR_MS else 0)
-    origin = _FIRST_MONDAY_MS if every_ms % _WEEK_MS == 0 else 0
-    start = local_ms - (local_ms - origin) % every_ms
-    return Period(start, start + every_ms)
+def _month_start_ms(months_since_1970: int) -> int:
+    years, month = divmod(months_since_1970, 12)
+    return calendar.timegm((1970 + years, month + 1, 1, 0, 0, 0)) * 1000
 
 
 def _utc_offset_ms(time_ms: int, time_zone: str) -> int:

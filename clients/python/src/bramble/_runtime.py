@@ -43,6 +43,10 @@ class PerProcess(Generic[T]):
         self._create = create
         self._values = {os.getpid(): create()}
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """multiprocessing pickles a client for a child that it does not fork."""
+        return PerProcess, (self._create,)
+
     def get(self) -> T:
         pid = os.getpid()
         if pid not in self._values:

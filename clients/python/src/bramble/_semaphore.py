@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from collections.abc import Callable
 from typing import Generic, TypeVar
@@ -51,14 +52,20 @@ class Semaphore(BaseSemaphore[Lock]):
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> Lock | None:
         """Returns the slot, or None if there was none in time."""
         slot = self._new_slot()
-        return self._add(self._acquired, slot) if slot.acquire(blocking, timeout) else None
+        return slot._guard(lambda: self._add(self._acquired, slot) if slot.acquire(blocking, timeout) else None)
 
     def release(self, slot: Lock | None = None) -> None:
         """Releases a slot from `acquire`: by default the calling thread's, or else the oldest."""
         self._take(self._acquired, slot).release()
 
     def __enter__(self) -> Lock:
-        return self._add(self._entered, self._new_slot().__enter__())
+        slot = self._new_slot()
+        try:
+            return slot._guard(lambda: self._add(self._entered, slot.__enter__()))
+        except BaseException:
+            with contextlib.suppress(RuntimeError):  # It was not added yet.
+                self._take(self._entered, slot)
+            raise
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         self._take(self._entered).__exit__(kind)

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import os
+import threading
 from typing import NamedTuple
 
 from ._arguments import text_of
 from ._errors import Error
 from ._gateways import logger
+from ._interrupts import StopSignal
 from ._lock import BaseLock
 from ._observer import Observer
 from ._recipe_layout import SERVICES, lock_name, parse_value, to_json
@@ -47,24 +50,25 @@ class BaseRegistration:
             raise ValueError("address must not be empty")
         self._lock: BaseLock = steps._lock_class(steps, _service_lock(name), shared=True, ttl=ttl)
         self._is_published = False
-        self._is_stopped = False
+        self._stopped = threading.Event()
+        self._pid = os.getpid()
 
     @property
     def registered(self) -> bool:
         """False after `deregister`, and between the loss of the lease and the next registration."""
         return self._is_published and self._lock.locked()
 
-    async def _start(self) -> None:
-        await self._publish()
+    async def _start(self, stop: StopSignal | None) -> None:
+        await self._steps._gateways.wait_for_cluster(lambda: self._publish(stop))
         self._steps._gateways.runtime.spawn(self._keep(), f"bramble service {self._name}")
 
-    async def _publish(self) -> None:
+    async def _publish(self, stop: StopSignal | None) -> None:
         lock = self._lock
-        if not await lock._acquire(True, None, lambda: self._is_stopped):
+        if not await lock._acquire(True, None, stop):
             return
         try:
             # If `deregister` came during the acquire, it found nothing to release.
-            if not self._is_stopped:
+            if not self._stopped.is_set():
                 await self._steps._commit(
                     Put(f"{SERVICES}{self._name}@{lock.token}", self._value, bound=True), (), lock
                 )
@@ -74,21 +78,22 @@ class BaseRegistration:
                 await release_quietly(lock)
 
     async def _keep(self) -> None:
-        while not self._is_stopped:
+        # Unlike a thread, a greenlet survives a fork. The child must not register its parent's address.
+        while not self._stopped.is_set() and self._pid == os.getpid():
             if self._is_published:
                 await self._lock._wait_lost(None)
                 self._is_published = False
                 await release_quietly(self._lock)
                 continue
             try:
-                await self._publish()
+                await self._publish(self._stopped)
             except (Error, ValueError) as error:  # ValueError: `deregister` released the lock before the write.
-                if not self._is_stopped:
+                if not self._stopped.is_set():
                     logger.warning('Cannot register with service "%s"; retrying: %s', self._name, error)
                     await self._steps._gateways.runtime.sleep(_REGISTER_PAUSE_S)
 
     async def _deregister(self) -> None:
-        self._is_stopped = True
+        self._stopped.set()
         await release_quietly(self._lock)
 
 

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from urllib.parse import quote, urlsplit
 
 DEFAULT_URL = "http://127.0.0.1:7780"
+_DEFAULT_TIMEOUT_S = 30.0
 
 
 class Address(NamedTuple):
@@ -32,24 +33,34 @@ class Settings:
         self,
         gateways: str | Iterable[str],
         token: str | None,
-        timeout: float,
+        timeout: float | None,
         cafile: str | os.PathLike[str] | None,
         name: str | None,
     ) -> None:
         urls = [gateways] if isinstance(gateways, str) else list(gateways)
         if not urls:
             raise ValueError("gateways must contain at least one URL")
-        if not 0 < timeout <= math.inf:
+        if timeout is not None and not 0 < timeout <= math.inf:
             raise ValueError(f"timeout must be a positive number of seconds, not {timeout}")
         self.addresses = [_address(url, f"gateway URL {at + 1}") for at, url in enumerate(urls)]
-        self.timeout = timeout
+        self.timeout = _DEFAULT_TIMEOUT_S if timeout is None else timeout
+        self.has_explicit_timeout = timeout is not None
         self.cafile = None if cafile is None else os.path.abspath(cafile)
-        uses_tls = any(address.is_tls for address in self.addresses)
-        self.tls = ssl.create_default_context(cafile=self.cafile) if uses_tls else None
+        self._tls: ssl.SSLContext | None = None
+        self.tls()  # Report an unusable cafile now.
         self._token = None if token is None else _api_token(token)
         self.headers = {"Bramble-Client": _holder_name(name)}
         if self._token:
             self.headers["Authorization"] = f"Bearer {self._token}"
+
+    def __getstate__(self) -> dict[str, object]:
+        return {**self.__dict__, "_tls": None}
+
+    def tls(self) -> ssl.SSLContext | None:
+        """gevent replaces the classes of `ssl`, and a context from before that no longer works."""
+        if not isinstance(self._tls, ssl.SSLContext) and any(address.is_tls for address in self.addresses):
+            self._tls = ssl.create_default_context(cafile=self.cafile)
+        return self._tls
 
     def redact(self, text: str) -> str:
         """Removes the API token and lease secrets from text that a peer may have echoed."""

@@ -14,9 +14,10 @@ import json
 import os
 import subprocess
 import sys
-import threading
+from typing import NamedTuple
 
 from ._gateways import Gateways, logger
+from ._interrupts import is_from_signal_handler
 
 # A line is "LEASE JSON" to register a lease, or "LEASE" to forget it. Imports come last, to keep the process small.
 _WATCHDOG_PROGRAM = """# bramble: releases the locks of its parent process when that dies
@@ -61,19 +62,46 @@ for lease, where in leases.items():
 _DETACH = """trap '' TERM HUP; exec 3<&0; "$@" <&3 3<&- &"""
 
 
+class _Pipe(NamedTuple):
+    #: It stays open too, so that a write never raises SIGPIPE.
+    reader: int
+    writer: int
+    inode: int
+
+    def close(self) -> None:
+        for descriptor in (self.reader, self.writer):
+            with contextlib.suppress(OSError):
+                if os.fstat(descriptor).st_ino == self.inode:
+                    os.close(descriptor)
+
+
+def _can_start_watchdog() -> bool:
+    # In an embedded or frozen interpreter, sys.executable is another program.
+    is_python = os.path.basename(sys.executable or "").lower().startswith(("python", "pypy"))
+    # When process 1 of a container dies, the kernel kills all others.
+    return os.name == "posix" and is_python and not getattr(sys, "frozen", False) and os.getpid() != 1
+
+
+def _lacks_init() -> bool:
+    """Whether this process was started by a container's process 1 that is Python or Node. Neither reaps orphans."""
+    try:
+        program = os.path.basename(os.readlink("/proc/1/exe"))
+        return os.getsid(1) == os.getsid(0) and program.startswith(("python", "pypy", "node"))
+    except OSError:
+        return False
+
+
 class Watchdog:
+    """It has no mutex: one that is created before gevent patches `threading` would block all greenlets."""
+
     def __init__(self) -> None:
-        self._mutex = threading.Lock()
-        self._has_started = False
-        # The read end stays open too, so that a write never raises SIGPIPE.
-        self._pipe: tuple[int, int] | None = None
-        self._inode = 0
+        # By process id, because uWSGI forks without calling Python's hooks.
+        self._pipes: dict[int, _Pipe] = {}
 
     def register(self, lease: str, gateways: Gateways) -> None:
-        with self._mutex:
-            if not self._has_started:
-                self._has_started = True
-                self._start()
+        if os.getpid() not in self._pipes and _can_start_watchdog():
+            self.after_fork()
+            self._start()
         settings = gateways.settings
         addresses = settings.addresses[gateways.current :] + settings.addresses[: gateways.current]
         headers = {name: value for name, value in settings.headers.items() if name == "Authorization"}
@@ -84,17 +112,11 @@ class Watchdog:
 
     def after_fork(self) -> None:
         """A child that kept the pipe open would hide its parent's death."""
-        for descriptor in self._pipe or ():
-            with contextlib.suppress(OSError):
-                if os.fstat(descriptor).st_ino == self._inode:
-                    os.close(descriptor)
-        self._mutex, self._has_started, self._pipe = threading.Lock(), False, None
+        for pid in set(self._pipes) - {os.getpid()}:
+            if pipe := self._pipes.pop(pid, None):
+                pipe.close()
 
     def _start(self) -> None:
-        # In an embedded or frozen interpreter, sys.executable is another program.
-        is_python = os.path.basename(sys.executable or "").lower().startswith(("python", "pypy"))
-        if os.name != "posix" or not is_python or getattr(sys, "frozen", False):
-            return
         command = [
             "/bin/sh",
             "-c",
@@ -108,20 +130,36 @@ class Watchdog:
             str(os.getpid()),
         ]
         try:
-            self._pipe = reader, writer = os.pipe()
-            self._inode = os.fstat(writer).st_ino
+            reader, writer = os.pipe()
             os.set_blocking(writer, False)
+            pipe = _Pipe(reader, writer, os.fstat(writer).st_ino)
+            if self._pipes.setdefault(os.getpid(), pipe) is not pipe:
+                return pipe.close()
+            if _lacks_init():
+                logger.warning(
+                    "This container has no init process, so the watchdog of an exited process may remain as a zombie. "
+                    "Add one, as with docker run --init, or pass watchdog=False"
+                )
             null = subprocess.DEVNULL
-            subprocess.run(command, stdin=reader, stdout=null, stderr=null, cwd="/", start_new_session=True, check=True)
-        except (OSError, subprocess.SubprocessError) as error:
+            # gevent's subprocess calls `after_fork` in the child, which closes `reader` there.
+            with open(os.dup(reader), "rb", buffering=0) as stdin:
+                subprocess.run(
+                    command, stdin=stdin, stdout=null, stderr=null, cwd="/", start_new_session=True, check=True
+                )
+        except (OSError, subprocess.SubprocessError, TypeError) as error:  # TypeError: gevent in a native thread.
+            if is_from_signal_handler(error):
+                raise
             logger.info("No watchdog, so the locks of a crashed process end with their TTL: %s", type(error).__name__)
 
     def _write(self, line: str) -> None:
-        if self._pipe is not None:
-            with contextlib.suppress(OSError):
-                # A program that closed all its descriptors may have reused the number.
-                if os.fstat(self._pipe[1]).st_ino == self._inode:
-                    os.write(self._pipe[1], line.encode())
+        pipe = self._pipes.get(os.getpid())
+        try:
+            # A program that closed all its descriptors may have reused the number.
+            if pipe is not None and os.fstat(pipe.writer).st_ino == pipe.inode:
+                os.write(pipe.writer, line.encode())
+        except OSError as error:
+            if is_from_signal_handler(error):
+                raise
 
 
 WATCHDOG = Watchdog()
