@@ -8,7 +8,7 @@ import { AGENT, AGENT_GUARD, AGENT_HOLD } from '../agent/commands/agent.ts';
 import { FAULT_ADD, FAULT_CLEAR, FAULT_LIST } from '../agent/commands/fault.ts';
 import manifest from '../agent/package.json' with { type: 'json' };
 import { CHECK } from '../checker/command.ts';
-import { COMMANDS, type Command, runProgram } from '../core/cli/index.ts';
+import { COMMANDS, type Command, runProgram, useResolverForConnections } from '../core/cli/index.ts';
 import { GATEWAY_COMMANDS } from '../gateway/command.ts';
 import { CHAOS } from '../lab/chaos/chaos.ts';
 import { LAB } from '../lab/interactive/lab.ts';
@@ -50,6 +50,7 @@ export const ALL_COMMANDS: readonly Command[] = allCommands(COMMANDS);
 
 /** `build` identifies the sources of a single binary or a package. It is null in a checkout. */
 export function start(build: Build | null = null): Promise<never> {
+  useResolverForConnections();
   return runProgram({
     argv: impliedCommand === undefined ? args : [impliedCommand, ...args],
     commands: ALL_COMMANDS,

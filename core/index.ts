@@ -16,8 +16,9 @@ import { openClientEndpoint } from './node/client-endpoint.ts';
 import { nodeHost, withEnvironment } from './node/client-environment.ts';
 import { nodeClock } from './node/clock.ts';
 import { nodeEntropy } from './node/crypto.ts';
+import { keepAlive } from './node/host-lookup.ts';
 import { ownProgramName } from './node/program-name.ts';
-import { resolveServers } from './node/resolve.ts';
+import { ServerList } from './node/resolve.ts';
 
 export { CODE_TABLE, CODES, type Code, type CodeRow, codeRow, REASONS, type Reason } from './base/codes.ts';
 export {
@@ -186,8 +187,9 @@ async function openClient(
     throw new UsageError('Cannot connect: logger has no method log(level, message, fields)');
   }
   const warn = (problem: string): void => logger.log('warn', problem);
-  const servers = await resolveServers(options.servers, warn);
-  const lookUp = () => resolveServers(options.servers, () => {});
+  const list = new ServerList(options.servers);
+  const servers = await keepAlive(list.resolve(warn));
+  const lookUp = list.lookUp((all) => all);
   const endpoint = await openClientEndpoint({ ...options, logger, towards: servers.flat() });
   try {
     const { timeoutMs, name = ownProgramName() } = options;

@@ -21,8 +21,9 @@ import { checkClientName } from './client/session/name-announcer.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
 import { nodeClock } from './node/clock.ts';
 import { nodeEntropy } from './node/crypto.ts';
+import { keepAlive } from './node/host-lookup.ts';
 import { ownProgramName } from './node/program-name.ts';
-import { resolveHosts } from './node/resolve.ts';
+import { ServerList, withPorts } from './node/resolve.ts';
 
 export { CODE_TABLE, CODES, type Code, type CodeRow } from './base/codes.ts';
 export {
@@ -90,14 +91,15 @@ export class RpcConnection {
         logger,
         open: async (sourcePort, serverPort, serverHost) => {
           const warn = (problem: string): void => logger.log('warn', problem);
-          const servers = await resolveHosts(serverHost, serverPort, warn);
+          const list = new ServerList(withPorts(serverHost, serverPort));
+          const servers = await keepAlive(list.resolve(warn));
           // The socket uses the address family of the first server. Servers without an address of that family are
           // skipped.
-          const isIPv6 = servers[0]?.startsWith('[') === true;
-          const sameFamily = (all: readonly string[]) =>
-            all.filter((server) => server.startsWith('[') === isIPv6);
+          const isIPv6 = servers[0]?.[0]?.startsWith('[') === true;
+          const sameFamily = (all: typeof servers) =>
+            all.map(([first]) => first as string).filter((server) => server.startsWith('[') === isIPv6);
           const towards = sameFamily(servers);
-          const lookUp = async () => sameFamily(await resolveHosts(serverHost, serverPort, () => {}));
+          const lookUp = list.lookUp(sameFamily);
           const localAddress = `${isIPv6 ? '[::]' : '0.0.0.0'}:${sourcePort}`;
           const endpoint = await openClientEndpoint({ ...options, logger, localAddress, towards });
           return { endpoint, servers: towards, lookUp };

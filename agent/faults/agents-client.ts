@@ -32,33 +32,45 @@ export class AgentsClient {
   }
 
   /** Returns the agents that respond. Throws a CommandError if none does. */
-  async find(): Promise<readonly Agent[]> {
-    const results = await Promise.all(
-      this.#addresses.map(async (address): Promise<Agent | null> => {
-        let url = `http://${address}`;
-        let report = await this.#fetch(`${url}/api/node`, 'GET').catch(() => null);
-        const numericUrl = report?.status === MISDIRECTED ? await byAddress(url) : null;
-        if (numericUrl !== null) {
-          url = numericUrl;
-          report = await this.#fetch(`${url}/api/node`, 'GET').catch(() => null);
-        }
-        const node = ((await report?.json().catch(() => null)) as NodeReport | null)?.node?.id;
-        return node === undefined ? null : { url, node };
-      }),
-    );
-    const agents = results.filter((agent) => agent !== null);
+  find(): Promise<readonly Agent[]> {
+    return this.#responsive(this.#addresses.map((address) => this.#identify(address)));
+  }
+
+  /**
+   * Returns the node's agent as soon as it responds, or else any other agent, which forwards the request. Without a
+   * node, it returns the first agent of the list that responds.
+   */
+  async agentFor(node: string | null): Promise<Agent> {
+    const results = this.#addresses.map((address) => this.#identify(address));
+    return new Promise((resolve, reject) => {
+      for (const result of node === null ? results.slice(0, 1) : results)
+        void result.then(
+          (agent) => agent !== null && (node === null || agent.node === node) && resolve(agent),
+        );
+      this.#responsive(results).then(([first]) => resolve(first as Agent), reject);
+    });
+  }
+
+  async #identify(address: string): Promise<Agent | null> {
+    let url = `http://${address}`;
+    let report = await this.#fetch(`${url}/api/node`, 'GET').catch(() => null);
+    const numericUrl = report?.status === MISDIRECTED ? await byAddress(url) : null;
+    if (numericUrl !== null) {
+      url = numericUrl;
+      report = await this.#fetch(`${url}/api/node`, 'GET').catch(() => null);
+    }
+    const node = ((await report?.json().catch(() => null)) as NodeReport | null)?.node?.id;
+    return node === undefined ? null : { url, node };
+  }
+
+  async #responsive(results: readonly Promise<Agent | null>[]): Promise<readonly Agent[]> {
+    const agents = (await Promise.all(results)).filter((agent) => agent !== null);
     if (agents.length > 0) return agents;
     const addresses = this.#addresses.join(', ');
     throw new CommandError(
       `None of the agents (${addresses}) responded; set their addresses with --agents`,
       EXIT.unreachable,
     );
-  }
-
-  /** Returns the node's agent, or else any other agent, which forwards the request. */
-  async agentFor(node: string | null): Promise<Agent> {
-    const agents = await this.find();
-    return agents.find((agent) => agent.node === node) ?? (agents[0] as Agent);
   }
 
   /** Resolves to the response body. If the agent refuses, throws a CommandError with its message. */

@@ -3,8 +3,8 @@
  * address.
  */
 
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { keepAlive, systemResolver } from '../../core/cli/index.ts';
 
 /** The HTTP status with which an agent rejects an unknown host name. */
 export const MISDIRECTED = 421;
@@ -13,7 +13,7 @@ export const MISDIRECTED = 421;
 export async function byAddress(url: string): Promise<string | null> {
   const { hostname, port } = new URL(url);
   if (isIP(hostname.replace(/^\[|\]$/g, '')) !== 0) return null;
-  const found = await lookup(hostname).catch(() => null);
-  if (found === null) return null;
-  return `http://${found.family === 6 ? `[${found.address}]` : found.address}:${port || 80}`;
+  const [found] = await keepAlive(systemResolver(hostname)).catch(() => []);
+  if (found === undefined) return null;
+  return `http://${isIP(found.address) === 6 ? `[${found.address}]` : found.address}:${port || 80}`;
 }

@@ -16,6 +16,7 @@ export {
 } from '../base/limits.ts';
 export { escapeControls } from '../base/printable.ts';
 export { nodeClock } from '../node/clock.ts';
+export { keepAlive, systemResolver, useResolverForConnections } from '../node/host-lookup.ts';
 export { openToOthers } from '../node/keys-file.ts';
 export { createLogger } from '../node/logger.ts';
 export { findProgram } from '../node/programs.ts';

@@ -8,7 +8,7 @@
 import type { Clock, Logger } from '../base/ports.ts';
 import { formatAddress, isNumeric, parseAddress } from '../transport/address.ts';
 import type { Address, DatagramSocket } from '../transport/interface.ts';
-import { type Resolver, systemResolver } from './resolve.ts';
+import { type Resolver, systemResolver } from './host-lookup.ts';
 
 const LOOKUP_INTERVAL_MS = 2_000;
 
@@ -45,11 +45,22 @@ export class AddressBook {
   }
 
   /** Returns the last IP address and port found for `host:port`, or null if there is none yet. */
+  cached(name: string): Address | null {
+    return isNumeric(name) ? name : this.#entry(name).address;
+  }
+
+  /** Like `cached`, but also starts a lookup if one is due. */
   at(name: string): Address | null {
     if (isNumeric(name)) return name;
-    const entry = this.#entry(name);
-    if (this.#options.clock.now() - entry.lookedUpAt >= LOOKUP_INTERVAL_MS) void this.lookUp(name);
-    return entry.address;
+    void this.refresh(name, LOOKUP_INTERVAL_MS);
+    return this.cached(name);
+  }
+
+  /** Looks a name up if its address is older than `ageMsMax`. A name without an address is retried sooner. */
+  async refresh(name: string, ageMsMax: number): Promise<void> {
+    const { address, lookedUpAt } = this.#entry(name);
+    const ageMs = this.#options.clock.now() - lookedUpAt;
+    if (ageMs >= (address === null ? LOOKUP_INTERVAL_MS : ageMsMax)) await this.lookUp(name);
   }
 
   /** Looks a name up now. The promise resolves when `at` returns the new result. */

@@ -1,10 +1,13 @@
 /** Resolves host names to IP addresses. The rest of the program sends only to IP addresses. */
 
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { UnreachableError, UsageError } from '../base/errors.ts';
 import { formatAddress, type HostPort, parseAddress } from '../transport/address.ts';
 import type { Address } from '../transport/interface.ts';
+import { keepAlive, type Resolver, systemResolver } from './host-lookup.ts';
+
+/** Once one server has an address, the other names get this long, so that the servers normally keep their order. */
+const LOOKUP_GRACE_MS = 250;
 
 /**
  * Resolves `host:port`, or a host alone, which gets the default port. If a name has both kinds of addresses, IPv4 is
@@ -14,21 +17,20 @@ import type { Address } from '../transport/interface.ts';
  * may succeed: a name such as `pi3.local` is known only while that machine is up.
  */
 export async function resolveAddress(text: string): Promise<HostPort> {
-  return (await resolveAll(text, systemResolver))[0] as HostPort;
+  return (await keepAlive(resolveAll(parse(text), systemResolver)))[0] as HostPort;
 }
 
-/** Returns the IP addresses of a host name, at least one. */
-export type Resolver = (host: string) => Promise<readonly { readonly address: string }[]>;
-
-export const systemResolver: Resolver = (host) => lookup(host, { all: true, order: 'ipv4first' });
-
-async function resolveAll(text: string, resolver: Resolver): Promise<HostPort[]> {
+function parse(text: string): HostPort {
   const parsed = typeof text === 'string' ? parseAddress(text) : null;
   if (parsed === null) {
     throw new UsageError(
       `Cannot use address "${text}": it is not host:port, or [IPv6]:port, with a port of at most 65535`,
     );
   }
+  return parsed;
+}
+
+async function resolveAll(parsed: HostPort, resolver: Resolver): Promise<HostPort[]> {
   if (isIP(parsed.host) !== 0) return [parsed];
   try {
     return (await resolver(parsed.host)).map(({ address }) => ({ host: address, port: parsed.port }));
@@ -40,59 +42,86 @@ async function resolveAll(text: string, resolver: Resolver): Promise<HostPort[]>
   }
 }
 
-/** Resolves the address of a server to all its IP addresses, as strings. Refuses port 0, where no server listens. */
-async function resolveToAddresses(text: string, resolver: Resolver): Promise<Address[]> {
-  const addresses = await resolveAll(text, resolver);
-  if (addresses[0]?.port === 0) {
-    throw new UsageError(`Cannot use address "${text}": no program can be reached at port 0`);
-  }
-  return addresses.map(formatAddress);
-}
-
 /**
- * Returns the IP addresses of each server of a cluster. A name may have several, and a name such as `localhost` does
- * not say on which of them the server listens. Each address is returned only once.
- *
- * A server whose name cannot be resolved is skipped, and `warn` gets the reason. So a machine whose name disappears
- * while it is down does not keep the client from the other servers. If no server is left, the function throws.
+ * The IP addresses of each server of a cluster. A name may have several, and a name such as `localhost` does not say on
+ * which of them the server listens. Each address is listed only once.
  */
-export async function resolveServers(
-  servers: readonly string[],
-  warn: (problem: string) => void,
-  resolver: Resolver = systemResolver,
-): Promise<(readonly Address[])[]> {
-  const results = await Promise.allSettled(servers.map((server) => resolveToAddresses(server, resolver)));
-  const resolved = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-  for (const result of results) {
-    if (result.status === 'fulfilled') continue;
-    if (resolved.length === 0 || !(result.reason instanceof UnreachableError)) throw result.reason;
-    warn(result.reason.message);
+type Servers = (readonly Address[])[];
+
+/** The servers that a client was given, and the addresses that their names had last. */
+export class ServerList {
+  readonly #servers: readonly { readonly name: HostPort; addresses: readonly Address[] }[];
+  readonly #resolver: Resolver;
+  #onLateResult: () => void = () => {};
+
+  constructor(servers: readonly string[], resolver: Resolver = systemResolver) {
+    this.#resolver = resolver;
+    this.#servers = servers.map((text) => {
+      const name = parse(text);
+      if (name.port === 0)
+        throw new UsageError(`Cannot use address "${text}": no program can be reached at port 0`);
+      return { name, addresses: [] };
+    });
   }
-  const seen = new Set<Address>();
-  return resolved
-    .map((addresses) => {
-      const unseen = [...new Set(addresses)].filter((address) => !seen.has(address));
-      for (const address of unseen) seen.add(address);
-      return unseen;
-    })
-    .filter((addresses) => addresses.length > 0);
+
+  /**
+   * Looks up all names. One that fails or is slow is skipped, and `warn` gets the reason, so a machine whose name
+   * disappears while it is down does not keep the client from the other servers. Rejects if all names fail.
+   */
+  async resolve(warn: (problem: string) => void = () => {}): Promise<Servers> {
+    let isLate = false;
+    const problems = new Map<HostPort, string>();
+    const lookups = this.#servers.map(async (server) => {
+      const { name } = server;
+      problems.set(name, `Cannot resolve "${name.host}" yet: continuing with the other servers`);
+      const found = await resolveAll(name, this.#resolver).catch((error: Error) => {
+        problems.set(name, error.message);
+        throw error;
+      });
+      problems.delete(name);
+      server.addresses = found.map(formatAddress);
+      if (isLate) this.#onLateResult();
+    });
+    await Promise.any(lookups).catch(({ errors }: AggregateError) => Promise.reject(errors[0]));
+    await new Promise((resolve) => {
+      const timer = setTimeout(resolve, LOOKUP_GRACE_MS);
+      void Promise.allSettled(lookups).then(() => resolve(clearTimeout(timer)));
+    });
+    isLate = true;
+    for (const problem of problems.values()) warn(problem);
+    return this.#current();
+  }
+
+  /** Returns a client's `lookUp` option. `select` chooses the addresses that the client can use. */
+  lookUp<Selected>(select: (servers: Servers) => Selected) {
+    const subscribe = (listener: (servers: Selected) => void): void => {
+      this.#onLateResult = () => listener(select(this.#current()));
+      this.#onLateResult();
+    };
+    return Object.assign(() => this.resolve().then(select), { subscribe });
+  }
+
+  #current(): Servers {
+    const seen = new Set<Address>();
+    return this.#servers
+      .map(({ addresses }) => {
+        const unseen = [...new Set(addresses)].filter((address) => !seen.has(address));
+        for (const address of unseen) seen.add(address);
+        return unseen;
+      })
+      .filter((addresses) => addresses.length > 0);
+  }
 }
 
-/** Returns one address for each given host, IPv4 if it has both kinds. Each host in a list may name its own port. */
-export async function resolveHosts(
-  hostOrHosts: string | readonly string[],
-  port: number,
-  warn: (problem: string) => void,
-): Promise<Address[]> {
+/** Returns `host:port` for each given host. Each host in a list may name its own port. */
+export function withPorts(hostOrHosts: string | readonly string[], port: number): string[] {
   const hosts = typeof hostOrHosts === 'string' ? [hostOrHosts] : hostOrHosts;
   if (!Array.isArray(hosts) || hosts.length === 0 || hosts.some((host) => typeof host !== 'string')) {
     throw new UsageError(`Cannot connect: the server's host is ${hostOrHosts}, not a name or an address`);
   }
-  const addresses = hosts.map((host) => {
+  return hosts.map((host) => {
     const parsed =
       typeof hostOrHosts === 'string' || isIP(host) !== 0 ? { host, port } : parseAddress(host, port);
     return parsed === null ? host : formatAddress(parsed);
   });
-  const servers = await resolveServers(addresses, warn);
-  return servers.map(([first]) => first as Address);
 }

@@ -1,7 +1,13 @@
 // How host names are resolved to IP addresses.
 
 import test from 'ava';
-import { resolveAddress, resolveHosts, resolveServers } from '#core/node/resolve.ts';
+import type { HostAddress, Resolver } from '#core/node/host-lookup.ts';
+import { resolveAddress, ServerList, withPorts } from '#core/node/resolve.ts';
+
+const resolveServers = async (servers: string[], warn: (problem: string) => void, resolver?: Resolver) =>
+  new ServerList(servers, resolver).resolve(warn);
+const resolveHosts = async (hosts: string | string[], port: number, warn: () => void) =>
+  (await resolveServers(withPorts(hosts, port), warn)).flat();
 
 test('resolveAddress: leaves an IP address unchanged', async (t) => {
   t.deepEqual(await resolveAddress('10.0.0.1:80'), { host: '10.0.0.1', port: 80 });
@@ -22,19 +28,19 @@ test('resolveAddress: refuses text that is not host:port', async (t) => {
   }
 });
 
-test('resolveServers: skips an unknown name as long as another server remains', async (t) => {
-  // This is too long for a host name, so the test needs no resolver.
-  const unknown = `${'x'.repeat(64)}:80`;
+test('ServerList: skips an unknown name as long as another server remains', async (t) => {
+  const unknown = 'x:80';
+  const find = () => Promise.reject(new Error('ENOTFOUND'));
   const told: string[] = [];
   const tell = (problem: string) => told.push(problem);
-  t.deepEqual(await resolveServers([unknown, '10.0.0.1:80', '10.0.0.1:80'], tell), [['10.0.0.1:80']]);
+  t.deepEqual(await resolveServers([unknown, '10.0.0.1:80', '10.0.0.1:80'], tell, find), [['10.0.0.1:80']]);
   t.is(told.length, 1);
   t.regex(told[0] as string, /^Cannot resolve "x+"/);
-  await t.throwsAsync(resolveServers([unknown], tell), { name: 'UnreachableError' });
+  await t.throwsAsync(resolveServers([unknown], tell, find), { name: 'UnreachableError' });
   await t.throwsAsync(resolveServers(['10.0.0.1:80', 'a:b'], tell), { name: 'UsageError' });
 });
 
-test('resolveServers: a name stands for all its addresses, each once', async (t) => {
+test('ServerList: a name stands for all its addresses, each once', async (t) => {
   const addresses: Record<string, string[]> = {
     localhost: ['127.0.0.1', '::1', '127.0.0.1'],
     pi1: ['::1', 'fd00::1'],
@@ -47,7 +53,7 @@ test('resolveServers: a name stands for all its addresses, each once', async (t)
   ]);
 });
 
-test('resolveHosts: one host is a name or an address, and each of several may have a port of its own', async (t) => {
+test('withPorts: one host is a name or an address, and each of several may have a port of its own', async (t) => {
   const tell = () => {};
   t.deepEqual(await resolveHosts('::1', 80, tell), ['[::1]:80']);
   const several = ['10.0.0.1', '10.0.0.2:90', '::1', '[::1]:90'];
@@ -55,4 +61,17 @@ test('resolveHosts: one host is a name or an address, and each of several may ha
   for (const wrong of ['', [], [undefined as never], ['a b']]) {
     await t.throwsAsync(resolveHosts(wrong, 80, tell), { name: 'UsageError' }, String(wrong));
   }
+});
+
+test('ServerList: continues without a slow name, and reports it in its place once it resolves', async (t) => {
+  const slow = Promise.withResolvers<HostAddress[]>();
+  const list = new ServerList(['pi1', '10.0.0.2'], () => slow.promise);
+  const warnings: string[] = [];
+  t.deepEqual(await list.resolve((problem) => warnings.push(problem)), [['10.0.0.2:7700']]);
+  t.deepEqual(warnings, ['Cannot resolve "pi1" yet: continuing with the other servers']);
+  const reported = new Promise((resolve) =>
+    list.lookUp((all) => all.flat()).subscribe((all) => all.length === 2 && resolve(all)),
+  );
+  slow.resolve([{ address: '10.0.0.1' }]);
+  t.deepEqual(await reported, ['10.0.0.1:7700', '10.0.0.2:7700']);
 });

@@ -164,6 +164,14 @@ async function queryAll(channel: Channel, query: Query): Promise<readonly QueryR
   const results = await queryEach(channel, query);
   if (results.every((answer) => answer.body === null)) {
     if (channel.closed) throw new UsageError(`${query.errorContext.action}: the client was closed`);
+    // A slow host name may have resolved meanwhile.
+    const { seeds } = channel.tracker;
+    if (seeds.length > query.servers.length)
+      return queryAll(channel, {
+        ...query,
+        servers: seeds,
+        timeoutMs: Math.min(query.timeoutMs, STATUS_GRACE_MS),
+      });
     throw new UnreachableError(`${query.errorContext.action}: ${explainFailures(channel, query, results)}`);
   }
   return results;

@@ -6,14 +6,19 @@
 import type { Clock } from '../../base/ports.ts';
 import type { LeaderTracker, ServerAddresses } from './leader-tracker.ts';
 
-/** Resolves to the current IP addresses of the seed servers. Rejects if no name can be resolved. */
-export type LookUp = () => Promise<readonly ServerAddresses[]>;
+export interface LookUp {
+  /** Resolves to the current IP addresses of the seed servers. Rejects if no name can be resolved. */
+  (): Promise<readonly ServerAddresses[]>;
+  /** Reports the addresses again whenever a name resolves that the last call did not wait for. */
+  readonly subscribe?: (listener: (servers: readonly ServerAddresses[]) => void) => void;
+}
 
 /** The minimum interval between lookups. The DNS server itself may be down. */
 const LOOKUP_INTERVAL_MS = 1_000;
 
 /** Resolves the names again whenever all servers have timed out, and updates the tracker. */
 export function refreshAddresses(tracker: LeaderTracker, clock: Clock, lookUp: LookUp): void {
+  lookUp.subscribe?.((servers) => tracker.replace(servers));
   let dueAt = Number.NEGATIVE_INFINITY;
   tracker.onAllTimedOut = () => {
     if (clock.now() < dueAt) return;
