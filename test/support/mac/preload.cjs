@@ -7,6 +7,8 @@ const fs = require('node:fs');
 const { syncBuiltinESMExports } = require('node:module');
 const net = require('node:net');
 
+require('./descriptors.cjs');
+
 Object.defineProperty(process, 'platform', { value: 'darwin', enumerable: true, configurable: true });
 
 const isHidden = (path) => /^\/proc(\/|$)/.test(String(path));
@@ -67,6 +69,13 @@ dgram.Socket.prototype.bind = function bindOnMac(...args) {
   process.nextTick(() => this.emit('error', notHere(address)));
   return this;
 };
+// Linux reports twice the size that it granted, and XNU the size itself (sbreserve).
+for (const call of ['getRecvBufferSize', 'getSendBufferSize']) {
+  const { [call]: doubled } = dgram.Socket.prototype;
+  dgram.Socket.prototype[call] = function sizeOnMac() {
+    return doubled.call(this) / 2;
+  };
+}
 const { listen } = net.Server.prototype;
 net.Server.prototype.listen = function listenOnMac(...args) {
   const address = typeof args[0] === 'object' && args[0] !== null ? args[0].host : args[1];
