@@ -42,9 +42,24 @@ if (fs.existsSync(pinned)) {
 
 // With node_modules/.bin in PATH, a checkout has the `bramble` command. npm links only the commands of dependencies.
 const command = path.join(bin, 'bramble');
-const isLinked = fs.lstatSync(command, { throwIfNoEntry: false }) !== undefined;
-if (process.platform !== 'win32' && fs.existsSync(bin) && !isLinked) {
-  fs.symlinkSync(path.join('..', '..', 'bin', 'bramble.cjs'), command);
+if (process.platform !== 'win32' && fs.existsSync(bin)) {
+  const temporary = `${command}.${process.pid}`;
+  fs.rmSync(temporary, { force: true });
+  // env would take a path with "=" for a variable.
+  if (fs.existsSync(pinned) && fs.existsSync('/bin/bash') && !root.includes('='))
+    fs.writeFileSync(temporary, launcher(), { mode: 0o755 });
+  else fs.symlinkSync(path.join('..', '..', 'bin', 'bramble.cjs'), temporary);
+  fs.renameSync(temporary, command);
+}
+
+// Under cron or sudo, the PATH has another Node or none. So bash replaces itself with the pinned Node, which runs the
+// same file as JavaScript. Unlike dash, bash keeps variables whose names are not identifiers. It would drop `_`, by
+// which bramble detects nohup.
+function launcher() {
+  return `#!/bin/bash -p
+':' // "$_"; exec /usr/bin/env _="$_" "$(file=$(command -p readlink -f "$0"); echo "\${file%/*}")/node" "$0" "$@"
+require('../../bin/bramble.cjs');
+`;
 }
 
 // The npm scripts begin with `exec`, so that signals reach the program and not a shell. The Windows shell has no such
