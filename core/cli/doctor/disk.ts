@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { nodeClock } from '../../node/clock.ts';
 import { assertNoForeignFiles, ForeignFilesError } from '../../storage/directory/ownership.ts';
+import { diskSpace } from '../../storage/fs/disk-space.ts';
 import { rootedFileSystem } from '../../storage/fs/file-system.ts';
 import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
@@ -31,10 +32,10 @@ export async function checkDisk(dataDir: string): Promise<readonly Finding[]> {
           ),
         ];
   }
-  const { bavail, bsize, blocks } = await statfs(dataDir);
+  const { freeBytes, totalBytes } = diskSpace(await statfs(dataDir));
   return [
     ...(await checkForeignFiles(dataDir)),
-    assessSpace(dataDir, bavail * bsize, blocks * bsize),
+    assessSpace(dataDir, freeBytes, totalBytes),
     assessMedium(await detectMedium(dataDir)),
     await probeSyncLatency(dataDir),
     ...(await checkLocking(dataDir)),
