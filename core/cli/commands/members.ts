@@ -40,9 +40,9 @@ export const MEMBERS_ADD: Command = {
   summary: 'Add a server to the cluster',
   details: [
     'First start the new server with --join and an empty data directory, then run this command to admit it. The server joins as a learner, and becomes a voter once it has caught up.',
-    'If the server is already a member, this updates its address.',
+    'Without an address, the cluster uses the one that the new server reports. If the server is already a member, a given address replaces its old one.',
   ],
-  positionals: [{ name: 'ID=IP-ADDRESS:PORT' }],
+  positionals: [{ name: 'ID[=IP-ADDRESS:PORT]' }],
   flags: CLIENT_FLAGS,
   exits: CONNECTION_EXITS,
   examples: ['bramble members add n4=10.0.0.14:7700'],
@@ -52,7 +52,7 @@ export const MEMBERS_ADD: Command = {
       const existingMember = await findMember(client, node);
       await client.members.add(node, address);
       const addressNote =
-        existingMember === undefined || existingMember.address === address
+        existingMember === undefined || address === '' || existingMember.address === address
           ? ''
           : `; its address changed from ${existingMember.address} to ${address}`;
       const notice =
@@ -129,6 +129,7 @@ function readNode(text: string): string {
 }
 
 function readMember(text: string): { readonly node: string; readonly address: string } {
+  if (NODE_ID_PATTERN.test(text)) return { node: text, address: '' };
   const separator = text.indexOf('=');
   const address = separator < 0 ? null : parseServerAddress(text.slice(separator + 1));
   if (address === null) {
