@@ -100,6 +100,7 @@ class MountedDisk implements FileSystem {
 
   makeDirectory(path: string): Promise<void> {
     return this.#runIfAlive(() => {
+      if (this.#disk.find(path)?.type === 'file') throw fileSystemError('EEXIST', 'mkdir', path);
       const missing: string[] = [];
       for (let at = path; this.#disk.find(at) === null; at = parentOf(at)) missing.push(at);
       for (const at of missing.reverse()) this.#disk.add(at, 'directory');
@@ -107,7 +108,8 @@ class MountedDisk implements FileSystem {
     });
   }
 
-  syncDirectory(): Promise<void> {
+  syncDirectory(path: string): Promise<void> {
+    if (this.#disk.find(path) === null) return this.#runIfAlive(() => void this.#disk.node(path, 'sync'));
     const upTo = this.#disk.namings;
     return this.#sync(() => this.#disk.syncNames(upTo));
   }
@@ -115,6 +117,7 @@ class MountedDisk implements FileSystem {
   link(from: string, to: string): Promise<void> {
     return this.#runIfAlive(() => {
       if (this.#disk.find(to) !== null) throw fileSystemError('EEXIST', 'link', to);
+      this.#disk.node(parentOf(to), 'link');
       this.#disk.name(to, this.#disk.node(from, 'link'));
     });
   }
@@ -137,6 +140,7 @@ class MountedDisk implements FileSystem {
   rename(from: string, to: string): Promise<void> {
     return this.#runIfAlive(() => {
       const node = this.#disk.node(from, 'rename');
+      this.#disk.node(parentOf(to), 'rename');
       // POSIX: a rename does nothing if both names are links to the same file.
       if (this.#disk.find(to) === node) return;
       this.#disk.name(to, node);

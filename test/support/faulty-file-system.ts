@@ -249,6 +249,7 @@ export class FaultyFileSystem implements FileSystem {
 
   async makeDirectory(path: string): Promise<void> {
     await this.#alive();
+    if (this.#names.get(path)?.type === 'file') throw fileError('EEXIST', 'mkdir', path);
     for (let at = path; !this.#names.has(at); at = parentOf(at)) {
       this.#names.set(at, this.#node('directory'));
     }
@@ -256,6 +257,7 @@ export class FaultyFileSystem implements FileSystem {
 
   syncDirectory(path: string): Promise<void> {
     return this.#change({ operation: 'syncDirectory', path, bytes: 0 }, () => {
+      this.#need(path, 'sync');
       for (const name of this.#durableNames.keys()) {
         if (parentOf(name) === path) this.#durableNames.delete(name);
       }
@@ -290,6 +292,7 @@ export class FaultyFileSystem implements FileSystem {
   rename(from: string, to: string): Promise<void> {
     return this.#change({ operation: 'rename', path: to, bytes: 0 }, () => {
       const node = this.#need(from, 'rename');
+      this.#need(parentOf(to), 'rename');
       // POSIX: nothing happens if both are names of one file.
       if (this.#names.get(to) === node) return;
       this.#names.delete(from);

@@ -31,7 +31,7 @@ class RealFile implements OpenFile {
   readonly #path: string;
   readonly #descriptor: number;
   /** The same file, opened so that a write returns only when it is durable (O_DSYNC, open(2)). */
-  #dsyncDescriptor: number | null = null;
+  #dsyncDescriptor: Promise<number> | null = null;
   /** Undefined: not opened yet. Null: the disk or its file system does not support direct I/O. */
   #sectorWriter: SectorWriter | null | undefined;
 
@@ -65,8 +65,11 @@ class RealFile implements OpenFile {
       return this.sync();
     }
     const { O_RDWR, O_DSYNC } = fs.constants;
-    this.#dsyncDescriptor ??= await openDescriptor(this.#path, O_RDWR | O_DSYNC);
-    await writeAll(this.#dsyncDescriptor, bytes, position);
+    this.#dsyncDescriptor ??= openDescriptor(this.#path, O_RDWR | O_DSYNC).catch((error) => {
+      this.#dsyncDescriptor = null;
+      throw error;
+    });
+    await writeAll(await this.#dsyncDescriptor, bytes, position);
   }
 
   async #writeSectors(
@@ -88,7 +91,7 @@ class RealFile implements OpenFile {
 
   async close(): Promise<void> {
     const durable = this.#dsyncDescriptor;
-    if (durable !== null) await closeDescriptor(durable);
+    if (durable !== null) await closeDescriptor(await durable);
     await this.#sectorWriter?.close();
     await closeDescriptor(this.#descriptor);
   }
@@ -109,21 +112,33 @@ async function syncDirectory(path: string): Promise<void> {
  */
 const DIRECTORY_MODE = 0o750;
 
+/** Calls run in turn. Otherwise one could find another's directory, and return before that is durable. */
+let lastMakeDirectory: Promise<void> = Promise.resolve();
+
 /**
  * Creates a directory and its parents, durably. An existing directory keeps its permissions. Node's recursive mkdir is
  * avoided because it loops forever where nothing can be created, such as under /proc.
  *
  * @throws the system's error if a directory cannot be created, or if the path exists and is not a directory
  */
-export async function makeDirectory(path: string): Promise<void> {
+export function makeDirectory(path: string): Promise<void> {
+  const made = lastMakeDirectory.then(() => makeWithParents(path));
+  lastMakeDirectory = made.catch(() => {});
+  return made;
+}
+
+async function makeWithParents(path: string): Promise<void> {
   const parent = dirname(resolve(path));
   try {
-    await fs.promises.mkdir(path, DIRECTORY_MODE);
+    await fs.promises.mkdir(path, DIRECTORY_MODE).catch(async (error) => {
+      if (!isMissing(error) || parent === resolve(path)) throw error;
+      // Another process may create the parent at any moment, so only the second attempt decides.
+      await makeWithParents(parent);
+      await fs.promises.mkdir(path, DIRECTORY_MODE);
+    });
   } catch (error) {
     if (errorCode(error) === 'EEXIST' && (await fs.promises.stat(path)).isDirectory()) return;
-    if (!isMissing(error) || fs.existsSync(parent)) throw error;
-    await makeDirectory(parent);
-    return makeDirectory(path);
+    throw error;
   }
   await syncDirectory(parent);
 }

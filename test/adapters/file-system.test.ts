@@ -1,12 +1,24 @@
+// One contract for the real file system, the simulator's, and the one that the storage tests crash.
+
 import { stat } from 'node:fs/promises';
 import test, { type ExecutionContext } from 'ava';
-import { type FileSystem, rootedFileSystem } from '#core/storage/fs/file-system.ts';
+import { Prng } from '#core/base/prng.ts';
+import { type FileSystem, readWhole, rootedFileSystem } from '#core/storage/fs/file-system.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
+import { Disk } from '#sim/world/disk.ts';
+import { mount } from '#sim/world/mounted.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { temporaryDirectory } from '../support/storage-kit.ts';
+import { runningWorld } from './world.ts';
 
 const MAKERS: Record<string, (t: ExecutionContext) => Promise<{ fileSystem: FileSystem; root: string }>> = {
   realFileSystem: async (t) => ({ fileSystem: realFileSystem, root: await temporaryDirectory(t) }),
+  MountedDisk: async (t) => {
+    const { events, life } = runningWorld(t);
+    const fileSystem = mount(new Disk(events, new Prng(1)), life);
+    await fileSystem.makeDirectory('/root');
+    return { fileSystem, root: '/root' };
+  },
   FaultyFileSystem: async () => {
     const fileSystem = new FaultyFileSystem();
     await fileSystem.makeDirectory('/root');
@@ -59,6 +71,57 @@ for (const [name, make] of Object.entries(MAKERS)) {
     await t.throwsAsync(fileSystem.link(`${root}/a`, `${root}/a`), { code: 'EEXIST' });
     await t.throwsAsync(fileSystem.symbolicLink('x', `${root}/a`), { code: 'EEXIST' });
     await t.throwsAsync(fileSystem.readLink(`${root}/a`), { code: 'EINVAL' });
+    await t.throwsAsync(fileSystem.makeDirectory(`${root}/a`), { code: 'EEXIST' });
+    await t.throwsAsync(fileSystem.open(`${root}/none/a`, 'create'), { code: 'ENOENT' });
+    await t.throwsAsync(fileSystem.link(`${root}/a`, `${root}/none/a`), { code: 'ENOENT' });
+    await t.throwsAsync(fileSystem.rename(`${root}/a`, `${root}/none/a`), { code: 'ENOENT' });
+    await t.throwsAsync(fileSystem.syncDirectory(`${root}/none`), { code: 'ENOENT' });
+  });
+
+  test(`${name}: concurrent calls create directories with the same missing parents`, async (t) => {
+    const { fileSystem, root } = await make(t);
+    for (let round = 0; round < 20; round++) {
+      const paths = ['a/b', 'a/b', 'a/c', 'a', 'a/b', 'a/c'].map((path) => `${root}/${round}/${path}`);
+      await Promise.all(paths.map((path) => fileSystem.makeDirectory(path)));
+      t.deepEqual(await fileSystem.list(`${root}/${round}/a`), ['b', 'c']);
+    }
+  });
+
+  test(`${name}: exactly one of several concurrent calls creates, links, renames or removes a name`, async (t) => {
+    const { fileSystem, root } = await make(t);
+    const races: [string, () => Promise<void>][] = [
+      ['EEXIST', async () => (await fileSystem.open(`${root}/a`, 'create')).close()],
+      ['EEXIST', () => fileSystem.link(`${root}/a`, `${root}/b`)],
+      ['EEXIST', () => fileSystem.symbolicLink('a', `${root}/s`)],
+      ['ENOENT', () => fileSystem.rename(`${root}/b`, `${root}/c`)],
+      ['ENOENT', () => fileSystem.remove(`${root}/a`)],
+    ];
+    for (const [code, call] of races) {
+      const outcomes = await Promise.all(
+        [1, 2, 3].map(() =>
+          call().then(
+            () => 'ok',
+            (error) => error.code,
+          ),
+        ),
+      );
+      t.deepEqual(outcomes.sort(), [code, code, 'ok']);
+    }
+    t.deepEqual(await fileSystem.list(root), ['c', 's']);
+  });
+
+  test(`${name}: concurrent writes and syncs of one file all take effect, and it outlives its name`, async (t) => {
+    const { fileSystem, root } = await make(t);
+    const file = await fileSystem.open(`${root}/a`, 'create');
+    const parts = Array.from({ length: 12 }, (_, at) => Buffer.alloc(700, at + 1));
+    const writes = parts.map((part, at) => file[at % 2 === 0 ? 'write' : 'writeDurably'](part, at * 700));
+    await Promise.all([...writes, file.sync(), file.sync(), fileSystem.syncDirectory(root)]);
+    t.true(Buffer.concat(parts).equals(await readWhole(fileSystem, `${root}/a`)));
+    await fileSystem.remove(`${root}/a`);
+    const found = parts.map(() => Buffer.alloc(700));
+    await Promise.all(found.map((target, at) => file.read(target, at * 700)));
+    t.deepEqual(found, parts);
+    await file.close();
   });
 
   test(`${name}: symbolic links, directories, space and processes`, async (t) => {
