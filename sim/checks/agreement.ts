@@ -38,7 +38,7 @@ export function findDivergence(servers: readonly ServerProcess[]): string | null
     for (const { id, name, start } of logs) {
       const path = `${DATA}/files/${name}`;
       const [expected, actual] = [first.disk.read(path), other.disk.read(path)];
-      // Segment boundaries differ between servers and files/ has only the last segment, so compare suffixes.
+      // A file may still begin with trimmed records, or be partial after a full disk, so compare suffixes.
       const comparesWholeFile = start === 0 && !hasSegments(first, id) && !hasSegments(other, id);
       const size = comparesWholeFile ? undefined : Math.min(expected?.length ?? 0, actual?.length ?? 0);
       if (expected === null || actual === null || !equalBytes(suffix(expected, size), suffix(actual, size)))

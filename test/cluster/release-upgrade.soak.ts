@@ -10,6 +10,7 @@ for (const commit of Object.keys(RELEASES) as (keyof typeof RELEASES)[]) {
     async (t) => {
       t.timeout(900_000);
       const old = await release(commit);
+      const hasOlderFormat = old.version < CURRENT.version;
       const upgrade = await Upgrade.start(t, old);
       const byOld = await upgrade.backUp(old);
 
@@ -21,7 +22,7 @@ for (const commit of Object.keys(RELEASES) as (keyof typeof RELEASES)[]) {
       await upgrade.lead('n1');
       if (old.version < 4) await upgrade.expectKeyedWriteRefused();
       await upgrade.replace('n3', old, 'miss-a-snapshot');
-      await upgrade.expectRaiseRefused();
+      if (hasOlderFormat) await upgrade.expectRaiseRefused();
 
       // The old program opens what the new one wrote, after a crash and after a clean stop, and serves it.
       await upgrade.replace('n1', old, 'kill');
@@ -33,12 +34,12 @@ for (const commit of Object.keys(RELEASES) as (keyof typeof RELEASES)[]) {
       await upgrade.useCommandLines();
       const beforeRaise = await upgrade.backUp(CURRENT);
 
-      await upgrade.raise();
+      if (hasOlderFormat) await upgrade.raise();
       await upgrade.useCommandLines();
       await upgrade.replace('n1', CURRENT, 'kill');
-      await upgrade.expectRollbackRefused('n2');
+      if (hasOlderFormat) await upgrade.expectRollbackRefused('n2');
       await upgrade.replace('n3', CURRENT, 'miss-a-snapshot');
-      await upgrade.expectRollbackRefused('n3');
+      if (hasOlderFormat) await upgrade.expectRollbackRefused('n3');
       await upgrade.lead('n3');
       const afterRaise = [await upgrade.backUp(old), await upgrade.backUp(CURRENT)];
       await upgrade.finish();

@@ -1,4 +1,4 @@
-// Logs in segments on three simulated servers.
+// A log with retention on three simulated servers.
 
 import test from 'ava';
 import { DATA } from '#sim/world/server-process.ts';
@@ -7,7 +7,7 @@ import { Cluster, simulated } from './cluster.ts';
 const RECORD_BYTES = 20_000;
 const KEPT_BYTES = 400_000;
 
-test('a follower that was down receives a segmented log in a snapshot, while retention keeps trimming it', async (t) => {
+test('a follower that was down receives a log in a snapshot, while retention keeps trimming it', async (t) => {
   const found = await simulated(() => {
     const logged: string[] = [];
     const log = (_who: string, message: string) => void logged.push(message);
@@ -40,7 +40,14 @@ test('a follower that was down receives a segmented log in a snapshot, while ret
       (sum, name) => sum + (away.disk.read(`${DATA}/store/${name}`)?.length ?? 0),
       0,
     );
-    return { logged, start, records, storedBytes: storedBytes - (away.storage?.replacedBytes ?? 0) };
+    const plainFiles = cluster.servers.map(({ disk }) => disk.read(`${DATA}/files/l`) as Uint8Array);
+    return {
+      plainFiles,
+      logged,
+      start,
+      records,
+      storedBytes: storedBytes - (away.storage?.replacedBytes ?? 0),
+    };
   });
   t.true(found.logged.some((message) => message.startsWith('installed a snapshot')));
   t.true(found.start >= 50);
@@ -49,5 +56,6 @@ test('a follower that was down receives a segmented log in a snapshot, while ret
     (await found.records)?.map((record) => record[0]),
     wanted,
   );
+  for (const file of found.plainFiles) t.true(Buffer.concat((await found.records) ?? []).equals(file));
   t.true(found.storedBytes <= 1.25 * KEPT_BYTES, `${found.storedBytes} bytes`);
 });

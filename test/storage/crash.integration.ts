@@ -73,6 +73,8 @@ async function check(
     const all = Buffer.concat(records);
     const isWhole = setting.cluster === undefined && info.start === 0;
     t.deepEqual(plain, all.subarray(isWhole ? 0 : all.length - plain.length), `${about}: file ${info.name}`);
+    if (setting.isShort !== true)
+      t.true(plain.length >= expected.plain(info.id).length, `${about}: partial file`);
   }
 }
 

@@ -194,7 +194,7 @@ test('openStorage: restores the hard links in a directory that was copied withou
   await storage.close();
 });
 
-test('applyFiles: a file is not split at a damaged record, and the server continues', async (t) => {
+test('applyFiles: a file is not rewritten from a damaged record, and the server continues', async (t) => {
   const { disk, model } = await makeLog(['one'.repeat(20), 'two', 'three']);
   const logger = new TestLogger();
   const storage = await openAt(disk, {}, { ...TINY, logger });
@@ -213,10 +213,13 @@ test('applyFiles: a file is not split at a damaged record, and the server contin
 
 test('openStorage: a segment that is missing, truncated or modified is corruption', async (t) => {
   const disk = new FaultyFileSystem();
-  const storage = await openAt(disk, { keep: { ageMs: 1_000 } }, TINY);
+  disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
+  const storage = await openAt(disk, {}, TINY);
   const model = new LogModel();
   storage.applyFiles([model.create(1, 'a'), ...[...'abcdefghijkl'].map((text) => model.append(1, text))]);
-  storage.applyFiles([model.trim(1, 3)]);
+  await storage.filesWritten();
+  storage.applyFiles([model.trim(1, 6)]);
+  await storage.filesWritten();
   await save(storage, model, 1);
   await storage.close();
   const files = [...disk.contents()].filter(([path]) => path.includes('/store/'));

@@ -53,7 +53,7 @@ class Run {
     }
     this.#disk.capacityBytes = Number.POSITIVE_INFINITY;
     for (const release of this.#holds) release();
-    await this.#pass(6);
+    await this.#pass(12);
     assert(!this.#isSaving && (await this.#save()));
     await this.#pass(6);
     this.#checkFiles();
@@ -138,14 +138,13 @@ class Run {
     else storage.applyFiles([model.append(id, prng.bytes(prng.between(1, prng.pick([20, 400]))))]);
   }
 
-  /** files/ has the end of each log and nothing else, and deleted logs have left no file. */
+  /** files/ has the retained records of each log and nothing else, and deleted logs have left no file. */
   #checkFiles(): void {
     const logs = [...this.#model.logs.values()];
     const paths = [...this.#disk.contents().keys()].filter((path) => path.includes('/files/'));
     assert.equal(paths.length, logs.length);
-    for (const { info, records } of logs) {
-      const [file, all] = [this.#disk.get(`${DIRECTORY}/files/${info.name}`), Buffer.concat(records)];
-      assert.deepEqual(file, all.subarray(all.length - file.length));
+    for (const { info } of logs) {
+      assert.deepEqual(this.#disk.get(`${DIRECTORY}/files/${info.name}`), this.#model.plain(info.id));
     }
     for (const name of Object.keys(dataFiles(this.#disk)))
       assert(this.#model.logs.has(Number.parseInt(name, 10)));

@@ -6,7 +6,7 @@ import type { FileEffect } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import { LogModel } from '../support/storage-kit.ts';
+import { LogModel, TestLogger } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, dataFiles, openAt, save } from './record-kit.ts';
 
 const RECORD_BYTES = 10_000;
@@ -23,7 +23,8 @@ function storedBytes(disk: FaultyFileSystem): number {
 /** A storage with a log of 1 MB that a snapshot covers. */
 async function withLog(cluster: Parameters<typeof openAt>[1]) {
   const [disk, clock, model] = [new FaultyFileSystem(), new ManualClock(), new LogModel()];
-  const storage = await openAt(disk, cluster, { clock, reserveBytes: RESERVE_BYTES_MIN });
+  const logger = new TestLogger();
+  const storage = await openAt(disk, cluster, { clock, logger, reserveBytes: RESERVE_BYTES_MIN });
   storage.applyFiles([model.create(1, 'a'), ...appends(model, 100)]);
   await save(storage, model, 1);
   /** Lets the storage sample the free space and react to it. */
@@ -39,7 +40,8 @@ async function withLog(cluster: Parameters<typeof openAt>[1]) {
     disk.capacityBytes = 2 ** 40 - (await disk.space()).freeBytes;
     await pass();
   };
-  return { disk, book: model, storage, pass, fill };
+  const isExact = (): boolean => disk.get(`${DIRECTORY}/files/a`).equals(model.plain(1));
+  return { disk, book: model, storage, clock, logger, pass, fill, isExact };
 }
 
 async function writtenBy(storage: Storage, effects: readonly FileEffect[]): Promise<number> {
@@ -56,33 +58,72 @@ test('a log without retention that was never trimmed is one plain file', async (
   await storage.close();
 });
 
-test('segments have a sixteenth of the retention limit, and files/ has the last one', async (t) => {
-  const { disk, book: model, storage } = await withLog({ keep: { bytes: 4_800_000 } });
-  const sizes = {
-    '1-1.data': 300_000,
-    '1-1-30.data': 300_000,
-    '1-1-60.data': 300_000,
-    '1-1-90.data': 100_000,
-  };
-  t.deepEqual(dataFiles(disk), sizes);
-  t.true(disk.get(`${DIRECTORY}/files/a`).equals(model.plain(1).subarray(900_000)));
-  const read = await storage.readRecords(1, { from: 28, to: 100, bytesMax: 35 * RECORD_BYTES - 1 });
-  t.true(Buffer.concat(read).equals(model.plain(1).subarray(280_000, 620_000)), 'a read across segments');
+for (const version of [4, 5]) {
+  test(`at cluster version ${version}, retention keeps the file whole and bounded, and copies a record once`, async (t) => {
+    const { disk, book: model, storage, isExact } = await withLog({ version, keep: { bytes: 1_000_000 } });
+    for (let round = 1; round <= 5; round++) {
+      t.true(isExact());
+      t.true((await writtenBy(storage, [model.trim(1, 50 * round)])) < 510_000);
+      t.is(storedBytes(disk), 1_000_000 + 500_000, 'the snapshot still needs the first file');
+      await writtenBy(storage, appends(model, 50));
+    }
+    await save(storage, model, 2);
+    t.is(storedBytes(disk), 1_000_000);
+    await assertRecords(storage, model);
+    await storage.close();
+  });
+}
+
+test('small trims share one rewrite when they pause, and a budget limits such rewrites', async (t) => {
+  const { book: model, storage, clock, pass, isExact } = await withLog({});
+  for (let before = 1; before < 10; before++) t.is(await writtenBy(storage, [model.trim(1, before)]), 0);
+  await pass();
+  t.true(isExact());
+  for (let before = 10; before < 50; before++) {
+    storage.applyFiles([model.trim(1, before), ...appends(model, 1)]);
+    await pass();
+  }
+  t.true(storage.counters.bytesWritten < 20_000_000);
+  t.false(isExact());
+  clock.advance(300_000);
+  await pass();
+  t.true(isExact());
   await storage.close();
 });
 
-test('a trim writes nothing, and frees segments at once unless the snapshot needs them', async (t) => {
-  const { disk, book: model, storage } = await withLog({ keep: { bytes: 1_600_000 } });
-  await writtenBy(storage, appends(model, 100));
-  t.is(await writtenBy(storage, [model.trim(1, 155)]), 0);
-  t.is(storedBytes(disk), 1_000_000 + 500_000);
-  t.true(storage.replacedBytes >= 1_000_000);
-  await save(storage, model, 2);
-  t.true(storedBytes(disk) < 450_000 + 130_000);
-  t.is(storage.replacedBytes, 0);
-  await assertRecords(storage, model);
+test('a trim that frees little is rewritten at once while a copy still fits', async (t) => {
+  const { disk, book: model, storage, pass, fill, isExact } = await withLog({ version: 4 });
+  await fill();
+  disk.capacityBytes += 1_200_000;
+  await pass();
+  await writtenBy(storage, [model.trim(1, 20)]);
+  t.true(isExact());
   await storage.close();
 });
+
+for (const event of ['append', 'trim', 'snapshot', 'deletion', 'full disk'] as const) {
+  test(`a rewrite of several steps tolerates a concurrent ${event}`, async (t) => {
+    const { disk, book: model, storage, clock, pass, isExact } = await withLog({});
+    await writtenBy(storage, appends(model, 900));
+    const writtenBefore = storage.counters.bytesWritten;
+    storage.applyFiles([model.trim(1, 450)]);
+    while (storage.counters.bytesWritten === writtenBefore) await null;
+    if (event === 'append') storage.applyFiles(appends(model, 200));
+    if (event === 'trim') storage.applyFiles([...appends(model, 10), model.trim(1, 1_005)]);
+    if (event === 'deletion') storage.applyFiles([model.delete(1)]);
+    if (event === 'full disk') disk.capacityBytes = 12_000_000;
+    if (event === 'snapshot') await save(storage, model, 2);
+    await pass();
+    disk.capacityBytes = Number.POSITIVE_INFINITY;
+    clock.advance(10_000);
+    await pass();
+    await save(storage, model, event === 'snapshot' ? 3 : 2);
+    if (event === 'deletion') t.is(storedBytes(disk), 0);
+    else t.true(isExact() && storedBytes(disk) === model.plain(1).length);
+    await assertRecords(storage, model);
+    await storage.close();
+  });
+}
 
 test('a replay of the write-ahead log does not write the records that it trims', async (t) => {
   const storage = await openAt(new FaultyFileSystem(), { keep: { ageMs: 1_000 } });
@@ -94,41 +135,16 @@ test('a replay of the write-ahead log does not write the records that it trims',
   await storage.close();
 });
 
-test('below cluster version 5 a trim only moves the start; after the upgrade the file is the first segment', async (t) => {
-  const cluster = { version: 4, keep: { bytes: 1_000_000 } };
-  const { disk, book: model, storage, pass } = await withLog(cluster);
-  t.is(await writtenBy(storage, [model.trim(1, 50)]), 0);
-  await writtenBy(storage, appends(model, 1));
-  await save(storage, model, 2);
-  t.deepEqual(dataFiles(disk), { '1-1.data': 1_010_000 });
-  cluster.version = 5;
-  await writtenBy(storage, appends(model, 1));
+test('a full disk makes the file partial, with a warning, until there is room again', async (t) => {
+  const { disk, book: model, storage, logger, pass, fill, isExact } = await withLog({});
+  await fill();
+  storage.applyFiles([model.trim(1, 20)]);
   await pass();
-  t.deepEqual(dataFiles(disk), { '1-1.data': 1_010_000, '1-1-101.data': 10_000 });
+  t.true(!isExact() && logger.has('is partial'));
   await assertRecords(storage, model);
-  await storage.close();
-});
-
-test('the upgrade to cluster version 5 frees earlier trims without a further write', async (t) => {
-  const cluster = { version: 4 };
-  const { disk, book: model, storage, pass } = await withLog(cluster);
-  await writtenBy(storage, [model.trim(1, 90)]);
-  await save(storage, model, 2);
-  cluster.version = 5;
+  disk.capacityBytes = Number.POSITIVE_INFINITY;
   await pass();
-  t.is(storedBytes(disk), 100_000);
-  await assertRecords(storage, model);
-  await storage.close();
-});
-
-test('a plain file is split only once a trim frees as much as is copied, and is never copied again', async (t) => {
-  const { disk, book: model, storage } = await withLog({});
-  t.is(await writtenBy(storage, [model.trim(1, 40)]), 0);
-  t.true((await writtenBy(storage, [model.trim(1, 50)])) < 510_000);
-  for (let before = 51; before < 90; before++) t.is(await writtenBy(storage, [model.trim(1, before)]), 0);
-  await save(storage, model, 2);
-  t.true(storedBytes(disk) <= 110_000 + 65_536);
-  await assertRecords(storage, model);
+  t.true(isExact() && logger.has('is whole again'));
   await storage.close();
 });
 

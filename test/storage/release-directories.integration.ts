@@ -1,4 +1,4 @@
-// The storage of release f2b6ee89, from git history, and the current one open each other's directories.
+// The storages of earlier releases, from git history, and the current one open each other's directories.
 
 import { readdir } from 'node:fs/promises';
 import { pathToFileURL } from 'node:url';
@@ -12,21 +12,26 @@ import { release } from '../support/releases.ts';
 import { scale } from '../support/scale.ts';
 import {
   abandonedClock,
+  LogModel,
   openTest,
   TEST_RESERVE_BYTES,
   TestLogger,
   temporaryDirectory,
 } from '../support/storage-kit.ts';
-import { assertRecords, DIRECTORY, openAt, TINY } from './record-kit.ts';
+import { assertRecords, DIRECTORY, dataFiles, openAt, save, TINY } from './record-kit.ts';
 import { modelAfter, recover, run, TRIMS } from './steps.ts';
 
-const source = new URL('../core/storage/disk-storage.ts', pathToFileURL((await release('f2b6ee89')).entry));
-const old = (await import(source.href)) as { openStorage(options: StorageOptions): Promise<Storage> };
+async function storageOf(commit: Parameters<typeof release>[0]) {
+  const source = new URL('../core/storage/disk-storage.ts', pathToFileURL((await release(commit)).entry));
+  return (await import(source.href)) as { openStorage(options: StorageOptions): Promise<Storage> };
+}
+
+const [f2b6ee89, c07638f2] = [await storageOf('f2b6ee89'), await storageOf('c07638f2')];
 const PLAN = { steps: TRIMS, snapshotsAfter: [7, 10] };
 
 type Open = (disk: FaultyFileSystem, logsCheckedMax: number) => Promise<Storage>;
 
-function openOld(options: Partial<StorageOptions>): Promise<Storage> {
+function openOld(options: Partial<StorageOptions>, old = f2b6ee89): Promise<Storage> {
   const ports = {
     fileSystem: realFileSystem,
     clock: abandonedClock,
@@ -36,6 +41,14 @@ function openOld(options: Partial<StorageOptions>): Promise<Storage> {
   return old.openStorage({ directory: DIRECTORY, reserveBytes: TEST_RESERVE_BYTES, ...ports, ...options });
 }
 
+/** Release 0.9.0 stores every log with retention in segments. */
+async function openSegmenting(options: Partial<StorageOptions>): Promise<Storage> {
+  const storage = await openOld({ ...TINY, ...options }, c07638f2);
+  storage.setRetentionSource({ version: () => 5, keep: () => ({ bytes: 100 }) });
+  return storage;
+}
+
+const segmenting: Open = (fileSystem, logsCheckedMax) => openSegmenting({ fileSystem, logsCheckedMax });
 const released: Open = (fileSystem, logsCheckedMax) => openOld({ fileSystem, logsCheckedMax });
 const atVersion4: Open = (disk, logsCheckedMax) =>
   openAt(disk, { version: 4, keep: { bytes: 100 } }, { ...TINY, logsCheckedMax });
@@ -61,6 +74,7 @@ for (const [title, first, second, third] of [
   ['f2b6ee89, then the current storage at cluster version 5', released, atVersion5, atVersion5],
   ['the current storage, then f2b6ee89', atVersion4, released, atVersion4],
   ['the current storage on a full disk, then f2b6ee89', atVersion4LowSpace, released, atVersion4],
+  ['0.9.0, then the current storage, then 0.9.0', segmenting, atVersion5, segmenting],
 ] as const) {
   test(`a directory survives a power cut at every call of its trims: ${title}`, async (t) => {
     const whole = new FaultyFileSystem();
@@ -84,11 +98,38 @@ for (const [title, first, second, third] of [
   });
 }
 
+test('the segments of 0.9.0 become one whole file, even after a power cut at any call', async (t) => {
+  const [original, model] = [new FaultyFileSystem(), new LogModel()];
+  const first = await segmenting(original, 100);
+  first.applyFiles([
+    model.create(1, 'a'),
+    ...Array.from({ length: 9 }, (_, at) => model.append(1, `record ${at}`)),
+  ]);
+  await save(first, model, 1);
+  await first.close();
+  t.notDeepEqual(original.get(`${DIRECTORY}/files/a`), model.plain(1));
+  const merge = async (disk: FaultyFileSystem): Promise<true> => {
+    const storage = await atVersion5(disk, 100);
+    await storage.filesWritten();
+    await storage.saveSnapshot(model.snapshot(1));
+    await assertRecords(storage, model);
+    t.deepEqual(await disk.list(`${DIRECTORY}/files`), ['a']);
+    t.deepEqual(disk.get(`${DIRECTORY}/files/a`), model.plain(1));
+    t.is(Object.keys(dataFiles(disk)).length, 1);
+    await storage.close();
+    return true;
+  };
+  for (let crashAt = 1, isComplete = false; !isComplete; crashAt++) {
+    const disk = original.reboot();
+    disk.crashAt = crashAt;
+    isComplete = (await Promise.race([disk.crashed, merge(disk)])) === true;
+    for (const left of CRASH_STATES) await merge(disk.powerCut(left));
+  }
+});
+
 test('f2b6ee89 refuses a directory with segments, and does not quarantine it', async (t) => {
   const directory = await temporaryDirectory(t);
-  const storage = await openTest(directory, TINY);
-  storage.setRetentionSource({ version: () => 5, keep: () => ({ bytes: 100 }) });
-  await run(storage, PLAN, { durable: 0 });
+  await run(await openSegmenting({ directory }), PLAN, { durable: 0 });
   const before = await readdir(directory, { recursive: true });
   await t.throwsAsync(openOld({ directory, setsDamageAside: true }));
   t.deepEqual(await readdir(directory, { recursive: true }), before);

@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(ROOT, '.artifacts', 'releases');
 
 /** The cluster version that each release writes, by commit. */
-export const RELEASES = { a7961ef: 2, f2b6ee89: 4 } as const;
+export const RELEASES = { a7961ef: 2, f2b6ee89: 4, c07638f2: 5 } as const;
 
 export interface Program {
   readonly name: string;
@@ -43,7 +43,7 @@ function extract(commit: string, folder: string): void {
   const temporary = mkdtempSync(`${folder}-`);
   try {
     const archive = join(temporary, 'sources.tar');
-    execFileSync('git', ['archive', '-o', archive, commit, 'package.json', 'core', 'agent'], { cwd: ROOT });
+    execFileSync('git', ['archive', '-o', archive, commit, '.', ':!test', ':!docs'], { cwd: ROOT });
     execFileSync('tar', ['-xf', archive, '-C', temporary]);
     rmSync(archive);
     // Its agent must import its own core. Other packages resolve to this checkout's.

@@ -15,7 +15,7 @@ export const LOG_LIST: Command = {
   family: 'client',
   summary: 'List the logs with their guards, retention and consumers',
   details: [
-    'BYTES counts all records ever appended, including trimmed ones. On a server, DIR/files/NAME holds the whole log until the log has retention or is trimmed, and its newest segment after that.',
+    'BYTES counts all records ever appended, including trimmed ones. On a server, DIR/files/NAME holds all retained records, unless the server warns that a full disk has made it partial. It may still begin with trimmed records.',
     'With --json, each line is {"log","guard","start","count","bytes","keep"}. count is the next offset. keep is the retention policy, and is absent if retention is unlimited.',
     'If a log has consumers, the table gets a column with their lag: the number of records that each has not consumed. With --json, the log gets "consumers":[{"name","offset","lag","state"}]. An observer key cannot see consumers.',
   ],
@@ -207,8 +207,8 @@ export const LOG_TRIM: Command = {
   summary: 'Delete the oldest records of a log',
   details: [
     'The remaining records keep their offsets. Reading a trimmed record is refused with code 8.',
-    'Each server reclaims the space by deleting segments, no later than its next snapshot. A log without retention starts as one file. A server splits it into segments once half of it is trimmed or disk space is low; this also works on a full disk.',
-    'Below cluster version 5, space is reclaimed only when disk space is low, and only if the rest of the log is at most 64 MiB and there is room to copy it.',
+    'Each server reclaims the space by copying the remaining records into a new file; the old one goes no later than the next snapshot. A small trim of a large log is copied later, together with further trims.',
+    'On a disk without room for the copy, the server splits the log into segments instead. That needs cluster version 5.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [

@@ -13,11 +13,11 @@
  *   files/<name>                               a hard link to the data file of the last segment
  *
  * `chain` is the CRC-32C over all records since the log was created. `generation` changes when all of a log's files are
- * replaced, as by a snapshot from the leader, so that the old files stay valid until the next manifest is durable.
+ * replaced, by a rewrite or a received snapshot, so that the old files stay valid until the next manifest is durable.
  *
  * Records are appended to the last segment. A trim moves the log's start, and segments below the start are deleted. A
- * log has one segment until it has retention or is trimmed, and always below cluster version 5, because older releases
- * know only the first segment. layout.ts has the sizes, splitter.ts the treatment of oversized segments.
+ * log has one segment unless a full disk or release 0.9.0 has split it, and always below cluster version 5, because
+ * older releases know only the first segment. reclaimer.ts decides when a log is rewritten or split.
  *
  * The files are written after the write-ahead log (WAL) and are synced in full only for a snapshot. The snapshot's
  * manifest gives each log's generation, start, count, bytes and chain. Recovery finds the segments by their names: a
@@ -61,10 +61,13 @@ export interface Position {
   readonly chain: number;
 }
 
+/** How far a log's index entries and its bytes reach. During a copy, the two need not end at the same record. */
+export type Offsets = Omit<Position, 'chain'>;
+
 export const ORIGIN: Position = { ordinal: 0, bytes: 0, chain: 0 };
 
 /** The disk space that the records between two positions take, including their index entries. */
-export function diskBytes(from: Position, to: Position): number {
+export function diskBytes(from: Offsets, to: Offsets): number {
   return to.bytes - from.bytes + (to.ordinal - from.ordinal) * INDEX_ENTRY_BYTES;
 }
 
@@ -326,7 +329,7 @@ async function compare(
 async function fileSizesAt(
   handles: HandleCache,
   segment: Segment,
-  end: Position,
+  end: Offsets,
 ): Promise<[string, number][]> {
   const base = await loadBase(handles, segment);
   return [
@@ -391,6 +394,28 @@ export async function copySegment(
     },
   );
   piece.exists = true;
+}
+
+/** Copies at most one chunk each of the data and the index between `from` and `end`. Returns how far it got. */
+export async function copyRecords(
+  handles: HandleCache,
+  copy: { readonly source: Segment; readonly target: Segment; readonly from: Offsets; readonly end: Offsets },
+): Promise<Offsets> {
+  const { source, target, from, end } = copy;
+  const bytes = Math.min(end.bytes - from.bytes, FILE_CHUNK_BYTES);
+  const count = Math.min(end.ordinal - from.ordinal, Math.floor(FILE_CHUNK_BYTES / INDEX_ENTRY_BYTES));
+  const [sources, targets] = [
+    await fileSizesAt(handles, source, from),
+    await fileSizesAt(handles, target, from),
+  ];
+  for (const [at, size] of [bytes, count * INDEX_ENTRY_BYTES].entries()) {
+    if (size <= 0) continue;
+    const chunk = await readExactly(handles, ...(sources[at] as [string, number]), size);
+    const [path, offset] = targets[at] as [string, number];
+    await handles.use(path, (file) => file.write(chunk, offset));
+  }
+  target.unsyncedBytes += bytes;
+  return { ordinal: from.ordinal + count, bytes: from.bytes + bytes };
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Decides which logs are stored in segments, and how large these are. Each server decides for itself: the layout is not
+ * Decides whether a log may be split into segments, and how large these are. Each server decides for itself: the layout is not
  * part of the replicated state.
  */
 
@@ -21,25 +21,13 @@ export class Layout {
     this.segmentBytesMin = walSegmentBytes / 256;
   }
 
-  isSegmented(log: Log): boolean {
-    if (lastSegment(log).first > 0) return true;
-    if ((this.source?.version() ?? 0) < SEGMENTS_VERSION) return false;
-    if (log.start > 0) return true;
-    // While the files are ahead of the state machine, it may still use this name for another log, with another
-    // retention.
-    if (log.written.ordinal < (log.staged ?? 0)) return false;
-    const keep = this.source?.keep(log.name);
-    return keep?.bytes !== undefined || keep?.ageMs !== undefined;
+  maySplit(log: Log): boolean {
+    return lastSegment(log).first > 0 || (this.source?.version() ?? 0) >= SEGMENTS_VERSION;
   }
 
-  /** The expected size of a log that now has `bytes`: its retention limit, or its current size if that is larger. */
-  logBytes(log: Log, bytes: number): number {
-    return Math.max(this.source?.keep(log.name).bytes ?? 0, bytes);
-  }
-
-  /** The size at which a log of `bytes` begins a new segment. */
+  /** The size at which a split log of `bytes` begins a new segment. */
   segmentBytes(log: Log, bytes: number): number {
-    const share = this.logBytes(log, bytes) / SEGMENTS_PER_LOG;
+    const share = Math.max(this.source?.keep(log.name).bytes ?? 0, bytes) / SEGMENTS_PER_LOG;
     return Math.min(LOG_SEGMENT_BYTES_MAX, Math.max(this.segmentBytesMin, share));
   }
 }

@@ -12,6 +12,7 @@
 import { CONCURRENT_FILE_OPERATIONS_MAX, CONCURRENT_LOG_WRITES_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
+import { isNoSpace } from '../fs/file-system.ts';
 import type { StorageCounters } from '../interface.ts';
 import { DOWNGRADE_GUARD } from '../snapshot-file.ts';
 import type { Space } from '../space.ts';
@@ -118,11 +119,19 @@ export class LogFiles {
     return this.#generation;
   }
 
-  /** A new segment of the log. Below cluster version 5 it is the only one of a new generation, and replaces the log. */
-  segmentFrom(log: Log, base: Position): Segment {
-    const last = lastSegment(log);
-    if (this.#parts.layout.isSegmented(log)) return newSegment({ ...last, first: base.ordinal }, base);
-    return newSegment({ ...last, generation: this.nextGeneration() }, base);
+  /** The first segment of a new generation. As the log's last segment, it replaces all the others. */
+  replacementFrom({ id }: Log, base: Position): Segment {
+    return newSegment({ id, generation: this.nextGeneration(), first: 0 }, base);
+  }
+
+  /** Adds a segment whose files are complete to the log. */
+  async insert(log: Log, at: number, segment: Segment): Promise<void> {
+    log.segments = log.segments.toSpliced(at, 0, segment);
+    this.changed.add(log);
+    await this.link(log).catch((error) => {
+      // On a full disk, RecordWriter creates the link later.
+      if (!isNoSpace(error)) throw error;
+    });
   }
 
   /** Prepares the creation of a segment's files. Leftover files with the same names are adopted instead of removed. */

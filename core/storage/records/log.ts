@@ -12,6 +12,7 @@ import type { FileEffect } from '../../state-machine/commands.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
 import {
   diskBytes,
+  newSegment,
   type PendingRecord,
   type Position,
   readIndex,
@@ -73,6 +74,16 @@ export function segmentAt({ segments }: Pick<Log, 'segments'>, ordinal: number):
 
 export function lastSegment(log: Log): Segment {
   return log.segments.at(-1) as Segment;
+}
+
+/** A further segment of the log's current generation. */
+export function segmentFrom(log: Log, base: Position): Segment {
+  return newSegment({ ...lastSegment(log), first: base.ordinal }, base);
+}
+
+/** True if the last segment, which files/ shows, lacks some retained records. */
+export function isPartial(log: Log): boolean {
+  return (log.segments.at(-1)?.first ?? 0) > log.start;
 }
 
 /** Adds a record in memory. */

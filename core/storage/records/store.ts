@@ -16,6 +16,7 @@ import { newSegment, ORIGIN, type Position, STORE_DIRECTORY } from './format.ts'
 import { Layout } from './layout.ts';
 import {
   appendRecord,
+  isPartial,
   type Log,
   lastSegment,
   newLog,
@@ -84,7 +85,8 @@ export class RecordStore {
     const worker = this.#worker;
     worker.onFatal = onFatal;
     for (const log of logs) {
-      if (!lastSegment(log).exists || (log.start > 0 && !isRepairDeferred)) worker.files.changed.add(log);
+      const mayNeedRewrite = log.start > 0 || isPartial(log);
+      if (!lastSegment(log).exists || (mayNeedRewrite && !isRepairDeferred)) worker.files.changed.add(log);
     }
     worker.startSoon();
     this.#scrubber = new Scrubber(this.#parts, unverified, {

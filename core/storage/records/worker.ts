@@ -1,6 +1,6 @@
 /**
  * The record store's worker. It reconciles the files with the in-memory logs, in rounds. A round frees space, writes
- * records, syncs for a snapshot, and splits an oversized segment, in that order. It works from the current state
+ * records, syncs for a snapshot, and reclaims trimmed records, in that order. It works from the current state
  * instead of a queue of operations, so a WAL replay skips changes that later entries undo.
  *
  * Invariants:
@@ -19,10 +19,10 @@ import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import { DamageError } from '../interface.ts';
 import { ClosingError } from '../space.ts';
-import { type Log, lastSegment } from './log.ts';
+import { isPartial, type Log, lastSegment } from './log.ts';
 import { LogFiles, type RecordParts } from './log-files.ts';
+import { Reclaimer } from './reclaimer.ts';
 import { type RecoveredRecords, truncateInherited } from './recovery.ts';
-import { RecordSplitter } from './splitter.ts';
 import { markForVerification } from './verify-marker.ts';
 import { RecordWriter } from './writer.ts';
 
@@ -49,7 +49,7 @@ export class RecordWorker {
   readonly held = new Map<number, Log>();
   onFatal: (error: unknown) => void = () => {};
   readonly #parts: RecordParts;
-  readonly #splitter: RecordSplitter;
+  readonly #reclaimer: Reclaimer;
   /** Recovered logs whose files are still to be repaired. */
   readonly #unrepaired = new Set<Log>();
   #syncRequest: SyncRequest | null = null;
@@ -68,7 +68,7 @@ export class RecordWorker {
     this.#parts = parts;
     this.files = new LogFiles(parts, recovered);
     this.writer = new RecordWriter(parts, this.files);
-    this.#splitter = new RecordSplitter(parts, this.files);
+    this.#reclaimer = new Reclaimer(parts, this.files);
   }
 
   start(): void {
@@ -149,8 +149,8 @@ export class RecordWorker {
   }
 
   #hasWork(): boolean {
-    const isSplitDue = this.#splitter.due.size > 0 && !this.#isClosing;
-    return this.#isWriteDue || this.files.changed.size > 0 || isSplitDue;
+    const isReclaimDue = this.#reclaimer.due.size > 0 && !this.#isClosing;
+    return this.#isWriteDue || this.files.changed.size > 0 || isReclaimDue;
   }
 
   async #round(): Promise<void> {
@@ -166,7 +166,7 @@ export class RecordWorker {
     }
     if (sync !== null && !this.#isStopped) await this.#continueSync(sync);
     if (writer.blockedBytes !== null) this.#waitingForRoom ??= this.#waitForRoom();
-    if (!this.#isClosing && !this.#isStopped) await this.#splitter.step();
+    if (!this.#isClosing && !this.#isStopped) await this.#reclaimer.step();
   }
 
   /** Removes what is no longer needed. Returns true if a write that failed on a full disk is worth retrying. */
@@ -212,7 +212,7 @@ export class RecordWorker {
         if (successor !== null) writer.dirty.add(successor);
       }
       files.retire(log);
-      if (log.start > 0) this.#splitter.due.add(log);
+      if (log.start > 0 || isPartial(log)) this.#reclaimer.due.add(log);
     }
     return hasChanges;
   }
@@ -264,11 +264,11 @@ export class RecordWorker {
     const { clock, space } = this.#parts;
     if (this.writer.blockedBytes === null) this.startSoon();
     if (this.#reviewTimer !== null || this.#isClosing) return;
-    if (this.held.size === 0 && this.#splitter.waiting.size === 0) return;
+    if (this.held.size === 0 && this.#reclaimer.waiting.size === 0) return;
     this.#reviewTimer = clock.after(SPACE_CHECK_MS, () => {
       this.#reviewTimer = null;
-      this.#splitter.review();
-      if (this.#splitter.due.size > 0 || space.isShort) this.start();
+      this.#reclaimer.review();
+      if (this.#reclaimer.due.size > 0 || space.isShort) this.start();
       else this.#schedule();
     });
   }

@@ -22,7 +22,7 @@ import {
   truncateSegment,
   writeRecords,
 } from './format.ts';
-import { type Log, lastSegment, neededFrom, positionAt } from './log.ts';
+import { isPartial, type Log, lastSegment, neededFrom, positionAt, segmentFrom } from './log.ts';
 import type { LogFiles, RecordParts } from './log-files.ts';
 
 export class RecordWriter {
@@ -94,8 +94,8 @@ export class RecordWriter {
   }
 
   /**
-   * Rolls over to a new segment if the last one is full, and skips pending records that are already trimmed. Returns
-   * the remaining capacity of the last segment in bytes.
+   * Starts a new file if all written records are trimmed, skipping pending ones that are trimmed too, or if the last
+   * segment of a split log is full. Returns the remaining capacity of the last segment in bytes.
    */
   async #roll(log: Log): Promise<number> {
     const { handles, layout, space } = this.#parts;
@@ -103,12 +103,15 @@ export class RecordWriter {
     const last = lastSegment(log);
     const base = await loadBase(handles, last);
     const logBytes = diskBytes(log.segments[0]?.base ?? base, log.written);
-    const size = layout.isSegmented(log) ? layout.segmentBytes(log, logBytes) : Number.POSITIVE_INFINITY;
-    const next = await positionAt(handles, log, Math.max(neededFrom(log), log.written.ordinal));
-    const mustSkip = next !== log.written && space.isShort;
-    if (diskBytes(base, next) < size && !mustSkip) return size - diskBytes(base, log.written);
+    const size = isPartial(log) ? layout.segmentBytes(log, logBytes) : Number.POSITIVE_INFINITY;
+    const from = neededFrom(log);
+    const next = await positionAt(handles, log, Math.max(from, log.written.ordinal));
+    const isAllTrimmed = next.ordinal === from && diskBytes(base, next) >= layout.segmentBytesMin;
+    const skips = isAllTrimmed || (next !== log.written && space.isShort);
+    const remainingBytes = size - diskBytes(base, log.written);
+    if (remainingBytes > 0 && !skips) return remainingBytes;
     if (last.isInherited) await truncateSegment(this.#parts, last, log.written);
-    log.segments = [...log.segments, this.#files.segmentFrom(log, next)];
+    log.segments = [...log.segments, skips ? this.#files.replacementFrom(log, next) : segmentFrom(log, next)];
     this.#advance(log, next);
     this.#files.changed.add(log);
     return size;
