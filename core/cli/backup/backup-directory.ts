@@ -7,14 +7,17 @@
  * Invariant: the directory is not modified. The server can still start on it, and the disk may be read-only.
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
-import { discard } from '../../base/bytes.ts';
+import type { ByteSource } from '../../base/byte-streams.ts';
 import { FILE_CHUNK_BYTES, LOGS_MAX } from '../../base/limits.ts';
 import type { Logger } from '../../base/ports.ts';
+import { atOnce } from '../../base/steps.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
-import { snapshotMachine, storedConfiguration } from '../../server/replica/initial-state.ts';
-import type { FileEffect } from '../../state-machine/commands.ts';
-import type { Machine } from '../../state-machine/machine.ts';
+import type { LogEntry } from '../../raft/types.ts';
+import { backlogMachine, storedConfiguration } from '../../server/replica/initial-state.ts';
+import type { LogInfo } from '../../state-machine/commands.ts';
+import { Machine } from '../../state-machine/machine.ts';
 import { type Contents, readContents } from '../../storage/directory/contents.ts';
 import { DirectoryInUseError, lockDirectory } from '../../storage/directory/directory-lock.ts';
 import { IDENTITY_NAME, readIdentity } from '../../storage/directory/identity.ts';
@@ -24,34 +27,41 @@ import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import { DamageError } from '../../storage/interface.ts';
 import { readLog } from '../../storage/records/log.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
-import type { SnapshotPayload } from '../../wire/peer-codec.ts';
-import { encodeMachine } from '../../wire/snapshot-codec.ts';
+import type { SnapshotHead } from '../../wire/peer-codec.ts';
+import { captureMachine } from '../../wire/snapshot-codec.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
+import { WalRecords } from './wal-records.ts';
 
 /** Discards crash-recovery messages, which are irrelevant to a backup. */
 const NULL_LOGGER: Logger = { log: () => {} };
 
+/** A tiny record takes far more memory than its bytes. */
+const PAGE_RECORDS_MAX = 16_384;
+
 export interface StoppedServer {
   /** The state after the last entry of the server's log. */
-  readonly payload: SnapshotPayload;
+  readonly payload: SnapshotHead & { readonly machine: ByteSource };
   /** The records of the payload's logs, in log order. */
   records(): AsyncGenerator<Uint8Array>;
   close(): Promise<void>;
 }
 
 /** Throws a CommandError if the directory is in use, contains no cluster data, or is corrupt. */
-export async function openStoppedServer(directory: string): Promise<StoppedServer> {
+export async function openStoppedServer(directory: string, backupPath: string): Promise<StoppedServer> {
   const release = await lockDataDirectory(directory);
   try {
     const contents = await readDataDirectory(directory);
+    const walRecords = new WalRecords(backupPath);
     const close = async (): Promise<void> => {
+      await walRecords.close();
       await contents.handles.close();
       await release();
     };
     try {
-      return { ...replayLog(contents), close };
+      return { ...(await replayLog(contents, walRecords)), close };
     } catch (error) {
+      await walRecords.close();
       await contents.handles.close();
       throw error;
     }
@@ -86,84 +96,70 @@ function noClusterDataError(directory: string): CommandError {
   return badConfiguration(`${directory} contains no cluster data; set --data to a server’s data directory`);
 }
 
-async function readDataDirectory(directory: string): Promise<Contents & { readonly storageId: string }> {
+async function readDataDirectory(directory: string): Promise<Contents> {
   const fileSystem = rootedFileSystem(readOnlyFileSystem(realFileSystem), directory, () => {});
   const storageId = await readIdentity(fileSystem);
   if (storageId === null) throw noClusterDataError(directory);
-  const contents = await readContents(fileSystem, { storageId, logger: NULL_LOGGER });
-  if (contents.snapshot !== null || contents.log.entries.length > 0) return { ...contents, storageId };
+  const contents = await readContents(fileSystem, { storageId, logger: NULL_LOGGER, streams: true });
+  if (contents.snapshot !== null || contents.log.entries.length > 0 || contents.log.skipped !== null)
+    return contents;
   await contents.handles.close();
   throw noClusterDataError(directory);
 }
 
-function replayLog(contents: Contents & { readonly storageId: string }): Omit<StoppedServer, 'close'> {
-  const { storageId, snapshot, log } = contents;
-  const { hardState, entries, sealed, cutBytes } = log;
-  const recovered = { storageId, fresh: false, hardState, snapshot, entries, sealed, cutBytes };
-  const configuration = storedConfiguration(recovered);
+async function replayLog(contents: Contents, walRecords: WalRecords): Promise<Omit<StoppedServer, 'close'>> {
+  const { snapshot, backlog, log } = contents;
+  assert(backlog !== null, 'the directory was not opened for streaming');
+  const configuration = storedConfiguration({ snapshot, backlog, entries: log.entries });
   if (configuration === null) throw new CommandError('The Raft log contains no membership', EXIT.refused);
   if (configuration.version > SUPPORTED_VERSION_MAX) {
     const problem = `cluster version ${configuration.version}, but this release supports up to ${SUPPORTED_VERSION_MAX}`;
     throw badConfiguration(`The directory has ${problem}; use the release that wrote it`);
   }
-  const machine = snapshotMachine(recovered);
-  if (snapshot !== null) discard(snapshot.machine);
-  const unsnapshotted = new UnsnapshottedRecords();
-  for (const { index, term, type, data } of entries) {
-    if (type !== 'command') continue;
-    const decoded = decodeCommand(data);
-    assert(decoded.ok, () => `the command in Raft log entry ${index} cannot be decoded`);
-    for (const effect of machine.apply({ index, term, command: decoded.value }).files)
-      unsnapshotted.apply(effect);
-  }
-  const last = entries.at(-1) ?? snapshot;
+  const machine = snapshot === null ? new Machine() : await backlogMachine(backlog);
+  const apply = async (entries: readonly LogEntry[]): Promise<void> => {
+    for (const { index, term, type, data } of entries) {
+      if (type !== 'command') continue;
+      const decoded = decodeCommand(data);
+      assert(decoded.ok, () => `the command in Raft log entry ${index} cannot be decoded`);
+      for (const effect of machine.apply({ index, term, command: decoded.value }).files)
+        walRecords.apply(effect);
+    }
+    await walRecords.spillIfDue();
+    // Timers and the garbage collector need the event loop.
+    await nextTurn();
+  };
+  await backlog.readEntries(apply);
+  await apply(log.entries);
+  const last = log.entries.at(-1) ?? log.skipped?.last ?? snapshot;
   assert(last !== null, 'the directory has a membership, but neither a snapshot nor a Raft log entry');
   const payload = {
     index: last.index,
     term: last.term,
     configuration: encodeConfiguration(configuration),
-    machine: encodeMachine(machine.image()),
+    machine: atOnce(atOnce(captureMachine(machine.view()))),
     logs: machine.logsAfter('', LOGS_MAX).logs,
   };
-  return { payload, records: () => readAllRecords(machine, contents, unsnapshotted) };
+  return { payload, records: () => readAllRecords(payload.logs, contents, walRecords) };
 }
 
-/**
- * The records appended after the snapshot, taken from the Raft log. The record files may also contain some of them, but
- * those are not read.
- */
-class UnsnapshottedRecords {
-  readonly #logs = new Map<number, Uint8Array[]>();
-
-  apply(effect: FileEffect): void {
-    if (effect.type === 'append') {
-      const records = this.#logs.get(effect.id);
-      if (records === undefined) this.#logs.set(effect.id, [effect.data]);
-      else records.push(effect.data);
-    } else if (effect.type === 'delete') this.#logs.delete(effect.id);
-  }
-
-  forLog(id: number): readonly Uint8Array[] {
-    return this.#logs.get(id) ?? [];
-  }
-}
-
+/** The record files may also hold some records beyond the snapshot, but only the write-ahead log's are certain. */
 async function* readAllRecords(
-  machine: Machine,
+  logs: readonly LogInfo[],
   contents: Contents,
-  unsnapshotted: UnsnapshottedRecords,
+  walRecords: WalRecords,
 ): AsyncGenerator<Uint8Array> {
   const storedLogs = new Map(contents.records.logs.map((log) => [log.id, log]));
-  for (const { id, start, count } of machine.logsAfter('', LOGS_MAX).logs) {
-    const tail = unsnapshotted.forLog(id);
-    const storedCount = count - tail.length;
+  for (const { id, start, count } of logs) {
+    const storedCount = count - walRecords.count(id);
     const log = storedLogs.get(id);
     for (let from = start; log !== undefined && from < storedCount; ) {
-      const range = { from, to: storedCount, bytesMax: FILE_CHUNK_BYTES };
+      const range = { from, to: Math.min(storedCount, from + PAGE_RECORDS_MAX), bytesMax: FILE_CHUNK_BYTES };
       const records = await readLog(contents.handles, log, range);
       yield* records;
       from += records.length;
     }
-    yield* tail.slice(Math.max(0, start - storedCount));
+    let ordinal = storedCount;
+    for await (const record of walRecords.read(id)) if (ordinal++ >= start) yield record;
   }
 }

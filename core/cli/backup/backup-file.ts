@@ -18,8 +18,10 @@ import { createReadStream, fstatSync, lstatSync, rmSync, statSync } from 'node:f
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import process from 'node:process';
 import { buffer as readAll } from 'node:stream/consumers';
+import { StreamReader } from '../../base/byte-streams.ts';
 import { Reader, utf8, Writer } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import type { Steps } from '../../base/steps.ts';
 import type { SnapshotBytes } from '../../wire/peer-codec.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
@@ -151,7 +153,6 @@ export class BackupReader {
     return new CommandError(`Cannot restore from ${this.#path}: ${problem}`, EXIT.refused);
   }
 
-  /** A large block is read straight into its own buffer, since the state may fill much of the memory. */
   async #readExactly(size: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(size);
     for (let filled = 0; filled < size; ) {
@@ -179,13 +180,45 @@ export class BackupReader {
 
   /** Returns the next block. An empty block marks the end of the file. */
   async block(): Promise<Uint8Array> {
+    const bytes = await this.#readExactly(await this.#readLength());
+    await this.#verify(crc32c(bytes));
+    return bytes;
+  }
+
+  /** Decodes the next block while it is read, since the state does not fit in memory beside its encoding. */
+  async decodeBlock<T>(decode: (input: StreamReader) => Steps<T>): Promise<T> {
+    const size = await this.#readLength();
+    const input = new StreamReader(size);
+    const steps = decode(input);
+    let step: IteratorResult<void, T> | undefined;
+    let problem: string | undefined;
+    let checksum = 0;
+    for (let offset = 0; offset < size; offset += CHUNK_BYTES) {
+      const chunk = await this.#readExactly(Math.min(CHUNK_BYTES, size - offset));
+      checksum = crc32c(chunk, checksum);
+      // Read on after a problem, because a wrong checksum explains it better.
+      if (problem !== undefined) continue;
+      input.push(chunk);
+      try {
+        while (step?.done !== true && !input.isStarved) step = steps.next();
+      } catch (error) {
+        problem = (error as Error).message;
+      }
+    }
+    await this.#verify(checksum);
+    if (step?.done === true) return step.value;
+    throw new CommandError(`Cannot decode the state: ${problem ?? 'it is empty'}`, EXIT.refused);
+  }
+
+  async #readLength(): Promise<number> {
     const size = new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32();
     if (size > BLOCK_BYTES_MAX) throw this.#corruptionError('a block length is corrupt');
-    const bytes = await this.#readExactly(size);
-    if (new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32() !== crc32c(bytes)) {
+    return size;
+  }
+
+  async #verify(checksum: number): Promise<void> {
+    if (new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32() !== checksum)
       throw this.#corruptionError('it does not match its checksum');
-    }
-    return bytes;
   }
 
   close(): Promise<void> {

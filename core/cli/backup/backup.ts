@@ -11,6 +11,7 @@ import type { Output } from '../io/output.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import { limitHeapGrowth } from '../server/heap-growth.ts';
 import { openStoppedServer } from './backup-directory.ts';
 import { writeBackup } from './backup-file.ts';
 
@@ -71,7 +72,8 @@ export async function backUp(context: Context): Promise<number> {
 }
 
 async function backUpStopped({ folder, settings, output }: Context, path: string): Promise<number> {
-  const server = await openStoppedServer(fromFolder(folder, settings.text('data') as string));
+  limitHeapGrowth();
+  const server = await openStoppedServer(fromFolder(folder, settings.text('data') as string), path);
   const { index, term, logs } = server.payload;
   let records = 0;
   try {

@@ -2,16 +2,18 @@
 
 import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { discard, hex } from '../../base/bytes.ts';
+import type { StreamReader } from '../../base/byte-streams.ts';
+import { hex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { DamageError } from '../../base/errors.ts';
-import { SPACE_CHECK_MS, UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
-import { atOnce } from '../../base/steps.ts';
+import { SPACE_CHECK_MS } from '../../base/limits.ts';
+import { atOnce, type Steps } from '../../base/steps.ts';
 import { nodeClock } from '../../node/clock.ts';
 import { nodeEntropy } from '../../node/crypto.ts';
 import { createLogger } from '../../node/logger.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
+import type { MachineImage } from '../../state-machine/image.ts';
 import { highestIssued, restoredImage } from '../../state-machine/restore.ts';
 import { isName } from '../../state-machine/validate.ts';
 import { DirectoryInUseError } from '../../storage/directory/directory-lock.ts';
@@ -19,17 +21,22 @@ import { ForeignFilesError } from '../../storage/directory/ownership.ts';
 import { openStorage } from '../../storage/disk-storage.ts';
 import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import type { NewSnapshot, Storage } from '../../storage/interface.ts';
-import type { SnapshotPayload } from '../../wire/peer-codec.ts';
-import { captureMachine, decodeMachine } from '../../wire/snapshot-codec.ts';
+import { readSnapshotHead, type SnapshotHead } from '../../wire/peer-codec.ts';
+import { captureMachine, readMachine } from '../../wire/snapshot-codec.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { RESTORE_MARKER } from '../server/data-directory.ts';
+import { limitHeapGrowth } from '../server/heap-growth.ts';
 import { readIdentity } from '../server/server-config.ts';
-import { progressCounter, readPayload } from './backup.ts';
+import { progressCounter } from './backup.ts';
 import { BackupReader } from './backup-file.ts';
 import { chooseFloor, type FloorInput, isoTime } from './restore-floor.ts';
 import { startCommand } from './start-command.ts';
+
+/** The memory for records that wait to be written, and what a record takes besides its bytes. */
+const STAGED_BYTES_MAX = 8 * 1_048_576;
+const RECORD_OVERHEAD_BYTES = 300;
 
 interface RestoreSummary {
   readonly data: string;
@@ -43,12 +50,13 @@ export async function restore(context: Context): Promise<number> {
   const { node, cluster, address } = readIdentity(settings);
   const requestedFloor = readFloorFlag(context);
   const path = fromFolder(folder, positionals[0] as string);
+  limitHeapGrowth();
   const file = await BackupReader.open(path);
   const { mtimeMs: modifiedMs } = await stat(path);
   const logger = createLogger({ node });
   const ports = { fileSystem: realFileSystem, clock: nodeClock, entropy: nodeEntropy, logger };
   const existingNames = await listDirectory(directory);
-  const storage = await openForRestore({ directory, ...ports });
+  const storage = await openForRestore({ directory, ...ports, streams: true });
   let isComplete = false;
   const restoreAll = async (): Promise<number> => {
     if (!storage.recovered.fresh) {
@@ -58,16 +66,13 @@ export async function restore(context: Context): Promise<number> {
     await writeFile(join(directory, RESTORE_MARKER), '');
     await realFileSystem.syncDirectory(directory);
     const self = { node, storageId: storage.recovered.storageId, address, voter: true };
-    const payload = readPayload(await file.block());
-    checkLogNames(payload);
-    const { image, floor } = restoredState(payload, { requestedFloor, nowMs: Date.now(), modifiedMs });
+    const { payload, image, floor } = await restoredState(file, {
+      requestedFloor,
+      nowMs: Date.now(),
+      modifiedMs,
+    });
     const oldConfiguration = decodeConfiguration(payload.configuration);
     const version = oldConfiguration.ok ? oldConfiguration.value.version : 1;
-    // With the retention policies, storage can restore a trimmed log as segments, so that the next trim frees space.
-    const retentionByLog = new Map(image.keeps.map(({ log, keep }) => [log, keep]));
-    storage.setRetentionSource({ version: () => version, keep: (log) => retentionByLog.get(log) ?? {} });
-    // The encoded state can take hundreds of megabytes, and only its decoded form is needed from here on.
-    discard(payload.machine);
     const configuration = encodeConfiguration({
       clusterId: hex(nodeEntropy.bytes(16)),
       clusterName: cluster,
@@ -76,8 +81,14 @@ export async function restore(context: Context): Promise<number> {
     });
     const logs: LogInfo[] = [];
     const countBytes = progressCounter(output, 'Restored');
+    let stagedBytes = 0;
     const readRecord = async (): Promise<Uint8Array> => {
+      if (stagedBytes > STAGED_BYTES_MAX) {
+        await storage.filesWritten();
+        stagedBytes = 0;
+      }
       const data = await file.block();
+      stagedBytes += data.length + RECORD_OVERHEAD_BYTES;
       countBytes(data);
       return data;
     };
@@ -144,7 +155,7 @@ async function openForRestore(options: Parameters<typeof openStorage>[0]): Promi
 }
 
 /** Log names become file names, so a forged backup could otherwise write to any path. */
-function checkLogNames({ logs }: SnapshotPayload): void {
+function checkLogNames({ logs }: SnapshotHead): void {
   const invalidLog = logs.find(({ name }) => !isName(name));
   if (invalidLog === undefined) return;
   const problem = `${JSON.stringify(invalidLog.name)} is not a valid log name`;
@@ -174,7 +185,6 @@ async function restoreLog(
     chain = crc32c(data, chain);
     bytes += data.length;
     storage.stage([{ type: 'record', id, data }]);
-    if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4) await storage.filesWritten();
   }
   if (start === 0 && (chain !== log.chain || bytes !== log.bytes)) {
     throw new CommandError(`The backup's records of log ${name} do not match its manifest`, EXIT.refused);
@@ -183,12 +193,19 @@ async function restoreLog(
 }
 
 /** Returns the state of the new cluster, and the floor above which it issues fencing tokens, revisions and ids. */
-function restoredState(payload: SnapshotPayload, input: Omit<FloorInput, 'highest'>) {
-  const image = decodeMachine(payload.machine);
-  if (!image.ok) throw new CommandError(`Cannot decode the state: ${image.problem}`, EXIT.refused);
-  const floor = chooseFloor({ ...input, highest: highestIssued(image.value) });
+async function restoredState(file: BackupReader, input: Omit<FloorInput, 'highest'>) {
+  const { payload, image } = await file.decodeBlock(readState);
+  checkLogNames(payload);
+  const floor = chooseFloor({ ...input, highest: highestIssued(image) });
   // The manifest lists the records that follow in the file.
-  return { image: restoredImage({ ...image.value, logs: payload.logs }, floor), floor };
+  return { payload, image: restoredImage({ ...image, logs: payload.logs }, floor), floor };
+}
+
+function* readState(input: StreamReader): Steps<{ payload: SnapshotHead; image: MachineImage }> {
+  const payload = yield* input.read(readSnapshotHead);
+  const stateBytes = yield* input.read((reader) => reader.varint());
+  if (stateBytes !== input.remaining) input.fail(`it has ${input.remaining} bytes instead of ${stateBytes}`);
+  return { payload, image: yield* readMachine(input) };
 }
 
 /**

@@ -20,7 +20,11 @@ import { nextTurn } from './snapshots/capture.ts';
 import { timingFor } from './timing.ts';
 
 /** The newest configuration in a data directory, or null if the directory is new. */
-export function storedConfiguration({ snapshot, backlog, entries }: Recovered): Configuration | null {
+export function storedConfiguration({
+  snapshot,
+  backlog,
+  entries,
+}: Pick<Recovered, 'snapshot' | 'backlog' | 'entries'>): Configuration | null {
   const entry = entries.findLast(({ type }) => type === 'configuration') ?? backlog?.configuration;
   const newest = entry?.data ?? snapshot?.configuration;
   return newest === undefined ? null : readConfiguration(newest);
@@ -70,7 +74,8 @@ function takeOnce<T>(value: T): () => T | undefined {
   return remaining.pop.bind(remaining);
 }
 
-async function backlogMachine(backlog: Backlog): Promise<Machine> {
+/** Loads the snapshot's state, streaming it from the disk. */
+export async function backlogMachine(backlog: Backlog): Promise<Machine> {
   const input = new StreamReader(backlog.stateBytes);
   const steps = readMachine(input);
   let step = steps.next();
