@@ -36,6 +36,7 @@ import { groupByLock, type UnresponsiveByLock } from './lock-records.ts';
 import { type LockState, Locks } from './locks.ts';
 import { Logs } from './logs.ts';
 import { page } from './page.ts';
+import { replayCostOf } from './replay-cost.ts';
 import { done, refused } from './results.ts';
 import type { RetentionTable } from './retention.ts';
 import { Sessions } from './sessions.ts';
@@ -59,6 +60,8 @@ export interface MachineCounts {
 
 export class Machine {
   #index = 0;
+  /** The work of the commands that this instance has applied (replay-cost.ts). It is not part of the state. */
+  replayCost = 0;
   readonly #sessions = new Sessions();
   readonly #locks = new Locks();
   readonly #logs = new Logs();
@@ -178,6 +181,7 @@ export class Machine {
     this.#expiries.clearChanged(draft.kvChanges);
     for (const { session, sequence, answer } of draft.answers)
       this.#sessions.settle(session, sequence, answer);
+    this.replayCost += replayCostOf(command, draft);
     return draft;
   }
 

@@ -1,6 +1,7 @@
 // Three real servers at each stated limit: their memory, the longest turn of their event loops, what snapshots write,
 // and how long a restart takes. The figures are printed. Times depend on the machine, so only sizes are asserted.
 
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { RECORD_BYTES_MAX, VALUE_BYTES_MAX } from '#core/base/limits.ts';
@@ -8,7 +9,7 @@ import type { Client } from '#core/index.ts';
 import { Cluster, type Member } from '../support/cluster.ts';
 import { eventually, startBramble, temporaryFolder } from '../support/processes.ts';
 import type { Probed } from './limits/probe.ts';
-import { LARGE_VALUES, nameOf, STATES, writeLongestLog, writeState } from './limits/states.ts';
+import { LARGE_VALUES, LOADS, nameOf, STATES, writeLog, writeState } from './limits/states.ts';
 
 const PEAK_MB_MAX = 600;
 const run = {
@@ -67,7 +68,7 @@ class Bench {
       cluster.members.map(({ dataDir }) => dataDir),
       STATES[name](),
     );
-    for (const member of cluster.members) cluster.begin(member);
+    await Promise.all(cluster.members.map((member) => cluster.launch(member)));
     const client = await cluster.connect(60_000);
     await client.logs.create('bulk');
     return new Bench(t, cluster, client);
@@ -162,35 +163,73 @@ test.serial('values: tiny writes cause no snapshot, and a restart replays them',
   t.true(bench.peakMb < PEAK_MB_MAX, `${bench.peakMb} MB`);
 });
 
-test.serial('values: a restart replays a log that is as large as the state', async (t) => {
+/** A single stopped server with this state. `restart` prints what its start takes. */
+async function stoppedServer(t: ExecutionContext, name: keyof typeof STATES) {
   t.timeout(900_000);
   const cluster = await Cluster.start(t, 1, { run });
   const [server] = cluster.members as [Member];
   await cluster.stop(server);
-  await writeState([server.dataDir], STATES.values());
-  const entries = await writeLongestLog(server.dataDir);
-  const startedAt = performance.now();
-  await cluster.launch(server);
-  const { peakMb } = await probe(server);
-  t.log(
-    `restart with ${entries} entries: ${((performance.now() - startedAt) / 1_000).toFixed(1)} s, ${peakMb} MB`,
-  );
-  const client = await cluster.connect();
-  t.is((await client.kv.get('tiny'))?.value, `${1_000_000 + entries}`);
-  t.true(peakMb < PEAK_MB_MAX, `${peakMb} MB`);
-});
+  await writeState([server.dataDir], STATES[name]());
+  const restart = async (entries: number): Promise<number> => {
+    const startedAt = performance.now();
+    await cluster.launch(server);
+    const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1);
+    const { peakMb, cpuS } = await probe(server);
+    t.log(`restart with ${entries} entries: ${seconds} s, ${cpuS} s of CPU, ${peakMb} MB`);
+    return peakMb;
+  };
+  return { cluster, dataDir: server.dataDir, restart };
+}
 
-test.serial('all limits together: one server starts and is backed up', async (t) => {
+for (const name of ['values', 'all limits'] as const) {
+  test.serial(`${name}: a restart without a log`, async (t) => {
+    const { cluster, restart } = await stoppedServer(t, name);
+    await restart(0);
+    t.not(await (await cluster.connect(60_000)).kv.get(nameOf(0)), null);
+  });
+
+  for (const [load, operationAt] of Object.entries(LOADS)) {
+    test.serial(
+      `${name}: with the longest log of ${load}, offline tools fit where the server does`,
+      async (t) => {
+        const { dataDir, restart } = await stoppedServer(t, name);
+        const entries = await writeLog(dataDir, operationAt);
+        const file = join(temporaryFolder(t), 'backup');
+        const peakOf = async (command: string, directory: string): Promise<number> => {
+          const { code, stderr } = await startBramble(t, [command, file, '--data', directory], run).ended;
+          t.is(code, 0, stderr);
+          const { peakMb, cpuS } = JSON.parse(/^probed (.*)/m.exec(stderr)?.[1] ?? '') as Probed;
+          t.log(`${command}: ${cpuS} s of CPU, ${peakMb} MB`);
+          return peakMb;
+        };
+        const toolsMb = Math.max(
+          await peakOf('backup', dataDir),
+          await peakOf('restore', `${file}.restored`),
+        );
+        // The moments of garbage collections move each peak by several percent.
+        t.true(toolsMb <= 1.1 * (await restart(entries)));
+      },
+    );
+  }
+}
+
+test.serial(
+  'values: a log as large as the state, as release 0.9.0 left it, is replayed and then compacted',
+  async (t) => {
+    const { cluster, dataDir, restart } = await stoppedServer(t, 'values');
+    const entries = await writeLog(dataDir, LOADS['tiny puts'], { costMax: Number.POSITIVE_INFINITY });
+    t.true((await restart(entries)) < PEAK_MB_MAX);
+    t.is((await (await cluster.connect()).kv.get('tiny'))?.value, `${entries - 1}`);
+    await eventually(() => readdirSync(join(dataDir, 'wal')).length <= 2, 'a snapshot replaces the log');
+  },
+);
+
+test.serial('all limits: three servers answer, are backed up, and take a follower back', async (t) => {
   t.timeout(900_000);
-  const cluster = await Cluster.start(t, 1, { run });
-  const [server] = cluster.members as [Member];
-  await cluster.stop(server);
-  await writeState([server.dataDir], STATES['all limits']());
-  const startedAt = performance.now();
-  await cluster.launch(server);
-  t.log(`restart: ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
-  const bench = new Bench(t, cluster, await cluster.connect(60_000));
+  const bench = await Bench.start(t, 'all limits');
   await bench.report('start');
   await bench.backUp(1);
   await bench.report('backup');
+  await bench.restartFollower(async () => void (await bench.client.kv.put('tiny', 'x')));
+  t.is((await bench.client.kv.get('tiny'))?.value, 'x');
 });

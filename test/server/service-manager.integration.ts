@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { serviceManager } from '#core/cli/process/service-manager.ts';
 import { startAgent } from '../support/agents.ts';
+import { Cluster, type Member } from '../support/cluster.ts';
 import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
+import { LOADS, sessions, writeLog, writeState } from './limits/states.ts';
 
 /** Returns the environment that a service manager gives, and the messages that it has received. */
 function listener(t: ExecutionContext, watchdogMs: number) {
@@ -34,6 +36,24 @@ test('server: notifies systemd that it is ready, responsive, and stopping', asyn
   t.is((await server.running.ended).code, 0);
   await eventually(() => messages().includes('STOPPING=1'), 'the server reports that it is stopping');
   t.notRegex(server.running.stderr, /Health check failed/);
+});
+
+test('server: with peers, it is ready once it has replayed its log, and needs no quorum for that', async (t) => {
+  const cluster = await Cluster.start(t, 2);
+  const [server] = cluster.members as [Member];
+  const client = await cluster.connect();
+  await client.kv.put('founded', 'yes');
+  await client.close();
+  await Promise.all(cluster.members.map((member) => cluster.kill(member)));
+  await writeState([server.dataDir], sessions(1, 0));
+  await writeLog(server.dataDir, LOADS['tiny puts'], { costMax: 150_000 });
+  const { environment, messages } = listener(t, 0);
+  cluster.run = { environment };
+  const running = cluster.begin(server);
+  await eventually(() => messages().includes('READY=1'), 'the server is ready');
+  // A stopped server cannot log anything that it had not logged by now.
+  running.kill('SIGSTOP');
+  t.regex(await running.errorLine(/"recovered"/), /"recovered".*"index":105\d{4}/);
 });
 
 test('server, agent: both stop cleanly when their terminal is closed', async (t) => {

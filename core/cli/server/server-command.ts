@@ -2,8 +2,9 @@
  * Assembles a server from its keys, disk, socket, endpoint and clock, runs it, and shuts it down.
  *
  * The order matters. The server reads and verifies its disk before it sends anything. A single server reports
- * "listening" once it serves requests; a server with peers does so once it can participate. A graceful shutdown
- * (SIGTERM, SIGINT, SIGHUP, or the parent's pipe closing) seals the WAL. A fatal disk error does not.
+ * "listening" once it serves requests; a server with peers does so once it has recovered its state and can
+ * participate. systemd gets READY=1 at the same moment. A graceful shutdown (SIGTERM, SIGINT, SIGHUP, or the parent's
+ * pipe closing) seals the WAL. A fatal disk error does not.
  */
 
 import process from 'node:process';
@@ -84,8 +85,8 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const stored = storedConfiguration(storage.recovered);
   const isSingle = stored === null ? isSingleServer(config) : votersOf(stored).length === 1;
   // With peers, "listening" means only that this server can participate. A script that starts servers one at a time
-  // must not wait for a quorum, which the first server cannot have.
-  if (!isSingle) await announceListening();
+  // must not wait for a quorum, which the first server cannot have. A new server has nothing to recover.
+  if (!isSingle && stored === null) await announceListening();
   const cluster = await joinOrBootstrap(dependencies, socket, shutdownRequested);
   if (cluster === null) {
     await storage.close();
@@ -107,6 +108,12 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   onStateLoaded();
   const serving = server.start().then(() => null);
   isServing = true;
+  if (!isSingle && stored !== null) {
+    // The first turn applies the newest committed entries, which the replay leaves to Raft.
+    server.turn();
+    logger.log('info', 'recovered', { index: server.inside.appliedIndex });
+    await announceListening();
+  }
   if (isSingle && (await Promise.race([serving, failure, shutdownRequested])) === null) {
     // Write the logs' record files first, so that a program can open them as soon as it reads "listening". Skip this if
     // so many records are unwritten that it would delay the startup.

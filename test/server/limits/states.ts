@@ -15,7 +15,10 @@ import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import { encodeConfiguration } from '#core/raft/configuration.ts';
+import type { LogEntry } from '#core/raft/types.ts';
 import { storedConfiguration } from '#core/server/replica/initial-state.ts';
+import { REPLAY_COST_MAX } from '#core/server/replica/snapshots/snapshot-schedule.ts';
+import type { Operation } from '#core/state-machine/commands.ts';
 import type { MachineImage } from '#core/state-machine/image.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { done } from '#core/state-machine/results.ts';
@@ -37,7 +40,7 @@ const times = <T>(length: number, make: (at: number) => T): T[] =>
 export const nameOf = (at: number): string => `name-${String(at).padStart(7, '0')}`;
 const idOf = (at: number, digits: number): string => at.toString(16).padStart(digits, '0');
 
-function sessions(count: number, answers: number): Pick<MachineImage, 'sessions'> {
+export function sessions(count: number, answers: number): Pick<MachineImage, 'sessions'> {
   const requests = times(answers, (slot) => ({ slot, sequence: slot + 1, answer: done(slot) }));
   const profile = 'default';
   return {
@@ -107,25 +110,69 @@ function open(directory: string): Promise<Storage> {
   });
 }
 
-/** Adds tiny puts of session 1 to the log of a written state, until the log is as large as the state. Returns their number. */
-export async function writeLongestLog(directory: string): Promise<number> {
+const puts = (count: number, key: (at: number) => string) =>
+  times(count, (at) => ({ type: 'kv-put', key: key(at), value: 'v' }) as const);
+const append = { type: 'append', log: 'tiny', data: Uint8Array.of(1) } as const;
+
+/** The operation with each number, for kinds of load whose entries cost a replay different amounts of time. */
+export const LOADS = {
+  'tiny puts': (at) => ({ type: 'kv-put', key: 'tiny', value: `${at}` }),
+  'puts of 400 bytes': (at) => ({ type: 'kv-put', key: 'tiny', value: `${at}`.padEnd(400) }),
+  'puts of 60 kB': (at) => ({ type: 'kv-put', key: 'tiny', value: `${at}`.padEnd(60_000) }),
+  'transactions of puts': () => ({ type: 'batch', fence: null, writes: puts(128, (at) => `k${at % 50}`) }),
+  'transactions of appends': (at) =>
+    at === 0
+      ? { type: 'create-log', log: 'tiny', guard: null }
+      : { type: 'batch', fence: null, writes: times(128, () => append) },
+  locks: (at) =>
+    at % 2 === 0
+      ? {
+          type: 'acquire',
+          lock: 'tiny',
+          owner: 1,
+          mode: 'exclusive',
+          wait: false,
+          ttlMs: 2_000,
+          resendMs: 100,
+        }
+      : { type: 'release', lock: 'tiny', owner: 1, token: INDEX + (at - 1) / 2 },
+} as const satisfies Record<string, (at: number) => Operation>;
+
+/**
+ * Adds requests of session 1 to the log of a written state, until they cost `costMax` to replay or the log has
+ * `bytesMax`. Returns their number.
+ */
+export async function writeLog(
+  directory: string,
+  operationAt: (at: number) => Operation,
+  { costMax = REPLAY_COST_MAX, bytesMax = LARGE_VALUES * VALUE_BYTES_MAX } = {},
+): Promise<number> {
   const storage = await open(directory);
+  const machine = Machine.fromImage(imageOf(sessions(1, 0)));
   let index = INDEX;
-  while (storage.logBytes < storage.counters.snapshotBytes) {
-    const hardState = { term: TERM, votedFor: null, commitIndex: index };
-    const batch = times(10_000, () => {
-      const operation = { type: 'kv-put', key: 'tiny', value: `${++index}` } as const;
+  while (machine.replayCost < costMax && storage.logBytes < bytesMax) {
+    const entries: LogEntry[] = [];
+    for (let bytes = 0; bytes < 200_000; ) {
+      const operation = operationAt(index++ - INDEX);
       const numbers = { session: 1, sequence: index, slot: 0, answeredBelow: 0 };
-      const data = encodeCommand({ type: 'request', ...numbers, operation, silent: [] });
-      return { index, term: TERM, type: 'command', data } as const;
-    });
+      const command = { type: 'request', ...numbers, operation, silent: [] } as const;
+      machine.apply({ index, term: TERM, command });
+      const data = encodeCommand(command);
+      entries.push({ index, term: TERM, type: 'command', data });
+      bytes += data.length;
+    }
     await new Promise((resolve) => {
       storage.onDurable(resolve);
-      storage.write({ hardState, entries: batch });
+      storage.write({ hardState: { term: TERM, votedFor: null, commitIndex: index }, entries });
     });
   }
   await storage.close();
   return index - INDEX;
+}
+
+function imageOf(tables: Partial<MachineImage>): MachineImage {
+  const counters = { index: INDEX, nextSession: INDEX, nextToken: INDEX, nextLog: INDEX, revision: INDEX };
+  return { ...new Machine().image(), ...counters, timeMs: 1, ...tables };
 }
 
 /** Replaces the state in the directories of a stopped cluster that has never saved a snapshot. */
@@ -133,15 +180,7 @@ export async function writeState(
   directories: readonly string[],
   tables: Partial<MachineImage>,
 ): Promise<void> {
-  const counters = {
-    index: INDEX,
-    nextSession: INDEX,
-    nextToken: INDEX,
-    nextLog: INDEX,
-    revision: INDEX,
-    timeMs: 1,
-  };
-  const image = { ...new Machine().image(), ...counters, ...tables };
+  const image = imageOf(tables);
   const machine = encodeMachine(image);
   for (const directory of directories) {
     const storage = await open(directory);

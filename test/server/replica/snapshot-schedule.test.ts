@@ -1,5 +1,5 @@
 import test from 'ava';
-import { SnapshotSchedule } from '#core/server/replica/snapshots/snapshot-schedule.ts';
+import { REPLAY_COST_MAX, SnapshotSchedule } from '#core/server/replica/snapshots/snapshot-schedule.ts';
 import type { StorageCounters } from '#core/storage/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
@@ -31,6 +31,11 @@ test('SnapshotSchedule: a large state waits until the log has outgrown it, also 
   t.false(schedule.isDue(4_000_000));
   storage.logBytes = 215 * MB;
   t.true(schedule.isDue(4_000_000));
+});
+
+test('SnapshotSchedule: a log that is slow to replay is due, however few entries and bytes it has', (t) => {
+  const { schedule } = scheduleFor(200 * MB);
+  t.deepEqual([schedule.isDue(10, REPLAY_COST_MAX - 1), schedule.isDue(10, REPLAY_COST_MAX)], [false, true]);
 });
 
 test('SnapshotSchedule: a nearly full disk reclaims deleted records, whatever the size of the state', (t) => {

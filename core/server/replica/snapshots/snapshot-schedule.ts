@@ -1,6 +1,7 @@
 /**
  * Decides when a snapshot is due. A snapshot rewrites the whole state, so it waits until the log has grown by the size
- * of that state. The exceptions are a small state, and a full disk on which the snapshot frees space.
+ * of that state. The exceptions are a small state, a log that would take too long to replay, and a full disk on which
+ * the snapshot frees space.
  */
 
 import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } from '../../../base/limits.ts';
@@ -9,6 +10,8 @@ import type { Machine } from '../../../state-machine/machine.ts';
 import type { DiskSpace, Storage } from '../../../storage/interface.ts';
 import { diskCostBytes } from '../disk-admission.ts';
 
+/** The limit on the work of a replay (state-machine/replay-cost.ts). docs/internals/benchmarks.md has its duration. */
+export const REPLAY_COST_MAX = 1_500_000;
 /** Writing a state up to this size costs less than a few fsyncs. */
 const SMALL_STATE_BYTES = 262_144;
 /** The estimated size of a session, grant, key or similar item. The largest take ITEM_BYTES_MAX. */
@@ -107,13 +110,15 @@ export class SnapshotSchedule {
     return storage.logBytes >= SNAPSHOT_AFTER_BYTES || entries >= afterEntries;
   }
 
-  isDue(entries: number): boolean {
+  /** `entries` and `replayCost` describe the Raft log after the last snapshot. */
+  isDue(entries: number, replayCost = 0): boolean {
     const { storage, clock } = this.#options;
     const { logBytes, replacedBytes, room } = storage;
     const now = clock.now();
     const isFull = isNearlyFull(room);
     const hasMuchGarbage = replacedBytes >= SNAPSHOT_AFTER_BYTES;
-    const isOverThreshold = hasMuchGarbage || this.#isLong(entries);
+    const isSlowToReplay = replayCost >= REPLAY_COST_MAX;
+    const isOverThreshold = hasMuchGarbage || isSlowToReplay || this.#isLong(entries);
     if ((!isFull && !isOverThreshold) || (entries <= 0 && replacedBytes === 0)) return false;
     const lastAttempt = this.#lastAttempt;
     const isLikelyToFail = !lastAttempt.isSaved && replacedBytes <= lastAttempt.replacedBytes;
@@ -121,7 +126,7 @@ export class SnapshotSchedule {
     const { stateBytes } = this;
     if (isOverThreshold && (stateBytes <= SMALL_STATE_BYTES || logBytes >= stateBytes * ESTIMATE_MARGIN))
       return true;
-    if (hasMuchGarbage && room.isScarce) return true;
+    if (isSlowToReplay || (hasMuchGarbage && room.isScarce)) return true;
     // A full disk accepts no appends, so the Raft log would never reach its threshold. Take a snapshot if it frees
     // space.
     const freedBytes = replacedBytes + room.walBytes + storage.counters.snapshotBytes - stateBytes;

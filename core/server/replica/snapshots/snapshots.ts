@@ -68,6 +68,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   readonly #receiver: SnapshotReceiver<IncomingState>;
   /** The commit index at startup. Until it is applied, the state is incomplete, so it is neither measured nor saved. */
   readonly #recoveredIndex: number;
+  /** The state machine's `replayCost` at the last snapshot. A machine that is loaded from one starts at 0. */
+  #savedReplayCost = 0;
   #saving = false;
   #measuring = false;
   #trimmedAt = Number.NEGATIVE_INFINITY;
@@ -230,7 +232,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     const { raft, storage, replica, onFatal } = this.#options;
     if (this.installing || replica.hasEnded || replica.appliedIndex < this.#recoveredIndex) return;
     storage.expectSnapshot(this.#schedule.stateBytes);
-    if (this.#saving || !this.#schedule.isDue(replica.appliedIndex - raft.snapshotIndex)) return;
+    const replayCost = replica.machine.replayCost - this.#savedReplayCost;
+    if (this.#saving || !this.#schedule.isDue(replica.appliedIndex - raft.snapshotIndex, replayCost)) return;
     const head = this.#head();
     const logs = manifestOf(storage, head.logs);
     if (logs === null) return;
@@ -249,7 +252,9 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    */
   async #save(head: SnapshotHead): Promise<void> {
     const { raft, storage, clock, logger, replica } = this.#options;
+    const { replayCost } = replica.machine;
     const saved = await storage.saveSnapshot({ ...head, machine: this.#encode() });
+    if (saved) this.#savedReplayCost = replayCost;
     this.#schedule.recordAttempt(saved);
     if (replica.hasEnded) return;
     if (saved) return raft.compact(head.index, clock.now());
@@ -354,6 +359,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
       this.#schedule.measured(stateSizeOf(machine), (await source).length);
       if (replica.hasEnded) return false;
       storage.requestSpace(0);
+      this.#savedReplayCost = 0;
       replica.replace({ index, term, configuration: configuration.value, machine });
       return true;
     } catch (error) {
