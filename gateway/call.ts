@@ -17,6 +17,7 @@ import { negotiate } from './negotiation.ts';
 import { badRequest, problem } from './problem.ts';
 import type { Form, Parameter, RouteSpec } from './route-spec.ts';
 import type { Principal, Right } from './tokens.ts';
+import { mayIgnoreBody } from './unused-body.ts';
 import { quoteInput, validate } from './validation.ts';
 
 /** The gateway components that handlers use. */
@@ -27,6 +28,8 @@ export interface Components {
   readonly listings: Listings;
   readonly leaseAcquires: LeaseAcquires;
   readonly leaseStreams: LeaseStreams;
+  /** Whether ambiguous requests mean what they did before release 0.9.0 (`--legacy-requests`). */
+  readonly isLegacy: boolean;
   /** Aborts when the gateway shuts down. */
   readonly stopping: AbortSignal;
 }
@@ -64,7 +67,7 @@ export class Call {
     this.client = components.client;
     this.principal = principal;
     this.#query = parseQuery(route, request.query);
-    checkHeaders(route, request);
+    checkHeaders(route, request, components.isLegacy);
     for (const parameter of route.parameters) {
       const { name, in: location, schema } = parameter;
       const text =
@@ -97,14 +100,15 @@ export class Call {
   async readBody(): Promise<void> {
     const { body, bodyHint, bodyIgnoredWith, method, path } = this.#route;
     const isIgnored = bodyIgnoredWith !== undefined && this.get(bodyIgnoredWith) !== undefined;
-    const bytesMax = body?.bytesMax ?? (isIgnored ? IGNORED_BODY_BYTES_MAX : 0);
-    const receivedBody = await this.request.body(bytesMax);
-    if (receivedBody !== null) {
-      checkDigests(this.request.headers, receivedBody);
-      this.#body = receivedBody;
-    } else if (bytesMax > 0) throw problem('too-large', `The body has more than ${bytesMax} bytes`);
-    else
+    const bytesMax = body?.bytesMax ?? IGNORED_BODY_BYTES_MAX;
+    const takesBody = body !== undefined || isIgnored;
+    const received = await this.request.body(bytesMax);
+    if (received === null && takesBody)
+      throw problem('too-large', `The body has more than ${bytesMax} bytes`);
+    if (received === null || !(takesBody || mayIgnoreBody(this.#route, received, this.parts.isLegacy)))
       throw badRequest(`${method} ${path.replace('+', '')} takes no body${bodyHint ? `; ${bodyHint}` : ''}`);
+    checkDigests(this.request.headers, received);
+    this.#body = received;
   }
 
   may(right: Right): boolean {
@@ -129,10 +133,11 @@ export class Call {
   form(): Form {
     const { forms = [], hasFallbackForm } = this.#route;
     const formName = this.#query.get('as');
+    const choose = (offered: readonly Form[]): Form | undefined =>
+      negotiate(offered, this.request.headers.accept) ?? (hasFallbackForm ? offered[0] : undefined);
+    const legacyForm = this.parts.isLegacy ? choose(forms.filter((form) => !form.losesTies)) : undefined;
     const found =
-      formName === undefined
-        ? (negotiate(forms, this.request.headers.accept) ?? (hasFallbackForm ? forms[0] : undefined))
-        : forms.find((form) => form.name === formName);
+      formName === undefined ? (legacyForm ?? choose(forms)) : forms.find((form) => form.name === formName);
     if (found !== undefined) return found;
     const declared = forms.map((form) => `${form.name} (${form.type})`).join(', ');
     const wanted = formName === undefined ? 'Accept matches no form' : `as is ${quoteInput(formName)}`;
@@ -163,8 +168,11 @@ function parseQuery({ parameters, forms }: RouteSpec, query: string): ReadonlyMa
       const hint = declared.length === 0 ? 'it takes none' : `known are ${declared.join(', ')}`;
       throw badRequest(`The parameter ${quoteInput(name)} is unknown here; ${hint}`);
     }
-    if (values.has(name)) throw badRequest(`The parameter ${name} is given more than once`);
-    values.set(name, percentDecode(rest.join('=')));
+    // A percent sign that begins no escape stands for itself, as in the URL standard.
+    const value = percentDecode(rest.join('=').replace(/%(?![0-9a-f]{2})/gi, '%25'));
+    if ((values.get(name) ?? value) !== value)
+      throw badRequest(`The parameter ${name} is given more than once`);
+    values.set(name, value);
   }
   return values;
 }

@@ -78,6 +78,11 @@ const GATEWAY: Command = {
       variable: 'BRAMBLE_GATEWAY_ALLOW_ORIGIN',
     },
     {
+      name: 'legacy-requests',
+      type: 'switch',
+      help: 'for programs written before release 0.9.0: return a key’s bare value despite Accept: application/json, and ignore unknown fields, headers and bodies unless they resemble a condition',
+    },
+    {
       name: 'timeout',
       type: 'duration',
       placeholder: 'TIME',

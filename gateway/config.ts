@@ -28,6 +28,7 @@ export interface GatewayConfig {
   readonly hostNames: readonly string[];
   /** Allowed CORS origins, in the form that browsers send. `*` allows all. */
   readonly allowedOrigins: readonly string[];
+  readonly isLegacy: boolean;
 }
 
 export interface CertificateFiles {
@@ -88,6 +89,7 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
     isOpen: tokensFile === null,
     tokensFile: tokensFile ?? optionalTokensFile,
     certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
+    isLegacy: settings.switch('legacy-requests'),
     hostNames: settings.list('host-names') ?? [],
     allowedOrigins: (settings.list('allow-origin') ?? []).map((item) =>
       parseOrigin(item, tokensFile !== null),

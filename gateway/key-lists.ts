@@ -26,7 +26,9 @@ async function list(call: Call): Promise<Outcome> {
   const id = call.get(LAST_EVENT_ID);
   const since = id ? validate(SINCE.schema, id, LAST_EVENT_ID.name) : call.get(SINCE);
   if (form === EVENTS) return eventStream(call.parts.clock, (writer) => watch(call, prefix, since, writer));
-  if (since !== undefined) throw badRequest(`${id ? LAST_EVENT_ID.name : SINCE.name} needs as=events`);
+  // A listing has all changes since revision 0.
+  if (since && !call.parts.isLegacy)
+    throw badRequest(`${id ? LAST_EVENT_ID.name : SINCE.name} needs as=events`);
   const { signal } = call.request;
   const { revision, entries } = await call.client.kv.snapshot(prefix, {
     stale: call.get(STALE),

@@ -88,8 +88,8 @@ async function get(call: Call): Promise<Reply> {
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-function decodeValue({ request, body }: Call): string {
-  checkCharset(request.headers, body);
+function decodeValue({ request, body, parts }: Call): string {
+  checkCharset(request.headers, body, parts.isLegacy);
   try {
     return UTF8.decode(body);
   } catch {

@@ -154,7 +154,7 @@ async function release(call: Call): Promise<Reply> {
   return json(ReleasedLease, { lease });
 }
 
-const ROUTE_DEFAULTS = { path: '/v1/leases/{lease}', right: 'write', isRepeatable: true } as const;
+const ROUTE_DEFAULTS = { path: '/v1/leases/{lease}', right: 'write', isIdempotent: true } as const;
 const HELD_OR_WAITING = {
   200: { help: 'The lease holds the lock', schema: Lease },
   202: { help: 'The lease waits for the lock, and `token` is null', schema: Lease },
@@ -180,6 +180,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     details:
       'Renew it every quarter of `ttlMs`. After 200, the lock is held for `ttlMs` from the moment when the client sent the request. 409: the lease has ended.',
     parameters: [LEASE, TOKEN, CLIENT],
+    toleratesBody: true,
     responses: HELD_OR_WAITING,
     run: renew,
   },
@@ -190,6 +191,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     summary: 'Release a lease, or end its wait',
     details: 'The next waiter gets the lock immediately. 409: the lease had already ended.',
     parameters: [LEASE],
+    toleratesBody: true,
     responses: { 200: { help: 'The lease has ended', schema: ReleasedLease } },
     run: release,
   },

@@ -14,7 +14,7 @@ export interface Request {
   /** Percent-encoded, without the question mark. */
   readonly query: string;
   readonly headers: IncomingMessage['headers'];
-  /** The names of headers that occur more than once. */
+  /** The names of headers that occur with different values. */
   readonly repeatedHeaders: readonly string[];
   /** The host by which the client reached this gateway, or null if the request names none. */
   readonly host: string | null;

@@ -69,7 +69,7 @@ export class IncomingRequest implements Request {
   get repeatedHeaders(): readonly string[] {
     if (this.#message.rawHeaders.length === 2 * Object.keys(this.headers).length) return [];
     const { headersDistinct } = this.#message;
-    return Object.keys(headersDistinct).filter((name) => headersDistinct[name]?.length !== 1);
+    return Object.keys(headersDistinct).filter((name) => new Set(headersDistinct[name]).size > 1);
   }
 
   get signal(): AbortSignal {

@@ -24,7 +24,10 @@ export interface Form {
   readonly help: string;
   /** The schema of the response body. The default is a string. */
   readonly schema?: z.ZodType;
-  /** If the `Accept` header gives this form and another one the same quality, the other one is chosen. */
+  /**
+   * If the `Accept` header gives this form and another one the same quality, the other one is chosen. With
+   * `--legacy-requests`, any other acceptable form is.
+   */
   readonly losesTies?: true;
 }
 
@@ -53,7 +56,8 @@ export interface RouteSpec {
   readonly right: Right | null;
   readonly parameters: readonly Parameter[];
   /**
-   * The request body that the route accepts. If absent, a request with a body is refused, with `bodyHint` as advice.
+   * The request body that the route accepts. If absent, a body is ignored, or refused with `bodyHint` as advice
+   * (unused-body.ts).
    */
   readonly body?: {
     readonly help: string;
@@ -62,6 +66,8 @@ export interface RouteSpec {
     readonly content: Readonly<Record<string, z.ZodType>>;
   };
   readonly bodyHint?: string;
+  /** The route cannot be mistaken for one that stores its body or reads conditions from it. */
+  readonly toleratesBody?: true;
   /** The body is ignored if the request has this parameter. */
   readonly bodyIgnoredWith?: Parameter;
   /** A retry has no further effect, so an `Idempotency-Key` is honoured without being stored. */

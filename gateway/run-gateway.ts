@@ -74,6 +74,7 @@ export async function runGateway(context: Context): Promise<number> {
     listings: new Listings(),
     leaseAcquires: new LeaseAcquires(),
     leaseStreams,
+    isLegacy: config.isLegacy,
     stopping: stopping.signal,
   });
   const server = new GatewayServer({ dispatcher, clock: nodeClock, logger, metrics, certificate });

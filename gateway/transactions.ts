@@ -2,7 +2,7 @@
 
 import { CODES, type Write } from 'bramble';
 import type * as z from 'zod';
-import { BATCH_WRITES_MAX, parseJson } from '../core/cli/index.ts';
+import { BATCH_WRITES_MAX, parseJson, withoutUnsetFields } from '../core/cli/index.ts';
 import { checkRight } from './access.ts';
 import type { Call } from './call.ts';
 import { checkCharset } from './headers.ts';
@@ -18,22 +18,33 @@ import { validate } from './validation.ts';
 const BODY_BYTES_MAX = 4 * 1_048_576;
 
 const KINDS = Object.keys(WRITES) as (keyof typeof WRITES)[];
+/** These pass unknown fields to the client library, which refuses only those that resemble an option. */
+const LEGACY_WRITES = Object.fromEntries(
+  KINDS.map((kind) => [kind, WRITES[kind].loose()]),
+) as unknown as typeof WRITES;
 
 /** Selects the schema by the operation's kind, so that an error names a field and not five alternatives. */
 function parseWrite(call: Call, input: unknown, index: number): Write {
   const label = `Write ${index + 1}`;
-  const fields = typeof input === 'object' && input !== null ? input : {};
+  const { isLegacy } = call.parts;
+  const fields = typeof input === 'object' && input !== null ? withoutUnsetFields(input, isLegacy) : {};
   const kind = KINDS.find((item) => item in fields);
   if (kind === undefined) throw badRequest(`${label} must be an object with one of ${KINDS.join(', ')}`);
-  const write = validate<z.output<typeof WriteSchema>>(WRITES[kind], input, label);
+  // The scope is checked for one name only, and a key's value is never decoded.
+  const misplaced = [...KINDS, ...(kind === 'append' ? [] : ['encoding'])].find(
+    (name) => name !== kind && name in fields,
+  );
+  if (misplaced !== undefined) throw badRequest(`${label} has the unknown field "${misplaced}"`);
+  const schema = (isLegacy ? LEGACY_WRITES : WRITES)[kind];
+  const write = validate<z.output<typeof WriteSchema>>(schema, fields, label);
   call.checkScope(Reflect.get(write, kind), kind === 'append' ? 'name' : 'key');
   if ('add' in write) checkIncrement(call, write.by ?? 1);
   if ('cas' in write && write.expect !== null)
     checkRight(call.principal, 'read', ', so it cannot compare values');
   if (!('append' in write)) return write;
-  const { append, data, encoding } = write;
+  const { data, encoding, ...rest } = write;
   if (data === '') throw sizeRefusal(`${label}: a record has at least 1 byte`);
-  return { append, data: encoding === undefined ? data : fromBase64(data, label) };
+  return { ...rest, data: encoding === undefined ? data : fromBase64(data, label) };
 }
 
 /**
@@ -55,10 +66,10 @@ function fromBase64(text: string, label: string): Buffer {
   throw badRequest(`${label}: data is not valid base64`);
 }
 
-function parseJsonBody({ request, body }: Call): unknown {
-  checkCharset(request.headers, body);
+function parseJsonBody({ request, body, parts }: Call): unknown {
+  checkCharset(request.headers, body, parts.isLegacy);
   try {
-    return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body));
+    return (parts.isLegacy ? JSON.parse : parseJson)(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch (error) {
     throw badRequest(`The body is not valid JSON in UTF-8: ${(error as Error).message}`);
   }

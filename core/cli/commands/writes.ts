@@ -47,7 +47,14 @@ export const WRITE: Command = {
     FENCE_HELP,
   ],
   positionals: [],
-  flags: WRITE_FLAGS,
+  flags: [
+    {
+      name: 'legacy-requests',
+      type: 'switch',
+      help: 'for scripts written before release 0.9.0: ignore unknown fields unless they resemble a condition',
+    },
+    ...WRITE_FLAGS,
+  ],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: [
     'bramble write --lock painter < changes.jsonl',
@@ -55,7 +62,8 @@ export const WRITE: Command = {
   ],
   async run(context) {
     const fence = readFence(context);
-    const writes = parseWrites(await readInput(context, WRITE_LINES_BYTES_MAX));
+    const input = await readInput(context, WRITE_LINES_BYTES_MAX);
+    const writes = parseWrites(input, context.settings.switch('legacy-requests'));
     return withClient(context, async (client) => {
       const { results } = await withFence(context, client, fence, (options) => client.write(writes, options));
       if (context.settings.switch('json')) await context.output.json({ results });

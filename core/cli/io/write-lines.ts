@@ -6,12 +6,13 @@ import type { Write } from '../../index.ts';
 import { wrongUsage } from '../process/exit.ts';
 import { parseObjectLine } from './json-lines.ts';
 import { decodeText } from './text.ts';
+import { withoutUnsetFields } from './unset-fields.ts';
 
 /** Allows for JSON escapes, which take up to six bytes per character. */
 export const WRITE_LINES_BYTES_MAX = 8 * RECORD_BYTES_MAX;
 
 /** @throws CommandError (usage error) that names the line and the field */
-export function parseWrites(bytes: Uint8Array): Write[] {
+export function parseWrites(bytes: Uint8Array, isLegacy = false): Write[] {
   if (bytes.length > WRITE_LINES_BYTES_MAX)
     throw wrongUsage(`bramble write: stdin has more than ${WRITE_LINES_BYTES_MAX} bytes`);
   const writes: Write[] = [];
@@ -21,7 +22,7 @@ export function parseWrites(bytes: Uint8Array): Write[] {
       .split(/\r\n?|\n/)
       .entries()) {
       location = `line ${index + 1}: `;
-      if (line.trim() !== '') writes.push(parseWrite(line.trim()));
+      if (line.trim() !== '') writes.push(parseWrite(line.trim(), isLegacy));
     }
   } catch (error) {
     throw wrongUsage(`bramble write: stdin, ${location}${(error as Error).message}`);
@@ -29,8 +30,8 @@ export function parseWrites(bytes: Uint8Array): Write[] {
   return writes;
 }
 
-function parseWrite(line: string): Write {
-  const write = parseObjectLine(line);
+function parseWrite(line: string, isLegacy: boolean): Write {
+  const write = withoutUnsetFields(parseObjectLine(line), isLegacy);
   const names = Object.keys(write);
   const verbs = VERBS.filter((verb) => names.includes(verb));
   const [verb] = verbs;
@@ -40,7 +41,7 @@ function parseWrite(line: string): Write {
     );
   const validFields = Object.keys(WRITE_FIELDS[verb]).filter((name) => name !== verb);
   const unknownField = names.find((name) => name !== verb && !validFields.includes(name));
-  if (unknownField !== undefined)
+  if (unknownField !== undefined && !isLegacy)
     throw new Error(
       `unknown field ${JSON.stringify(unknownField)}; "${verb}" takes ${validFields.join(', ')}`,
     );

@@ -1,0 +1,95 @@
+// Every expected difference between a release's tests and today's build, with its reason. An entry edits only the
+// expectation that differs, so the rest of that test still runs. Add one only if the compatibility promise allows the
+// difference (docs/operations/upgrade.md).
+
+import type { Release } from './suites.ts';
+
+/** Replaces all matches in the release's test files. An edit that matches nothing is an error. */
+type Edit = readonly [before: string | RegExp, after: string];
+
+interface Difference {
+  readonly reason: string;
+  readonly releases: readonly Release[];
+  readonly edits: readonly Edit[];
+}
+
+const BEFORE_0_9 = ['a7961ef', 'f2b6ee89'] as const;
+const REWORDED = 'A message for people was reworded. Its exit code, status and reason are unchanged.';
+const REGEX_LITERAL = /\/(?:\\.|\[[^\]]*\]|[^/\n])+\/[a-z]*/.source;
+
+export const DIFFERENCES: readonly Difference[] = [
+  {
+    reason:
+      'Release 0.9.0 reworded most error messages, so any message passes here. Its own tests check the wording.',
+    releases: BEFORE_0_9,
+    edits: [
+      [
+        new RegExp(
+          `(t\\.regex\\([^;\\n]*?\\s*[^;\\n]*?(?:stderr|message|detail)[^,;]*,\\s*)${REGEX_LITERAL}`,
+          'g',
+        ),
+        '$1/./',
+      ],
+      [new RegExp(`message: ${REGEX_LITERAL}`, 'g'), 'message: /./'],
+    ],
+  },
+  {
+    reason: REWORDED,
+    releases: BEFORE_0_9,
+    edits: [
+      [/\(token (\$\{second\.token\}) is/g, '(the current token is $1'],
+      ['No fault is in force.', 'No active faults.'],
+      [/(\$\{id\}) is over\./g, 'Cleared $1.'],
+      ['/ends too early/', '/is truncated/'],
+      ['/no backup of bramble/', '/not a bramble backup/'],
+      ['/no key "absent"/', '/Key "absent" not found/'],
+      ['/There is no key', '/No encryption key'],
+      ['have happened.*still trying$/', '.*retrying$/i'],
+      [/nothing was begun\\\. \.\*.*till trying\$\/i?/g, 'the request was not executed.*retrying/i'],
+      ['is no lab’s; name another', 'does not belong to a lab; choose another'],
+      ['/and waits for it/', '/which an enclosing bramble lock holds/'],
+    ],
+  },
+  {
+    reason: REWORDED,
+    releases: ['a7961ef'],
+    edits: [
+      ['nobody is reached at port 0', 'no program can be reached at port 0'],
+      ['start bramble server --node', 'bramble server --node'],
+      ['/printable ASCII/', '/1 to 128 characters/'],
+    ],
+  },
+  {
+    reason: REWORDED,
+    releases: ['f2b6ee89'],
+    edits: [
+      ['writes stood still for', 'writes stalled for'],
+      ['sh ended with 3, for the', 'sh exited with 3 while handling the'],
+      ['Lock "suspended" would be lost if this stood still', 'suspending would lose lock "suspended"'],
+      ['number 2 fails: it has another revision', 'operation 2 failed: the key has a different revision'],
+      [/\/number (\d): [^/]*\//g, '/operation $1: /'],
+      ['the writes are no list', 'writes is not an array'],
+    ],
+  },
+  {
+    reason: 'connect() without options used to be refused, and now reads the environment.',
+    releases: BEFORE_0_9,
+    edits: [['[undefined as never, /the options are undefined', '[null as never, /the options are null']],
+  },
+  {
+    reason: 'Keys in UTF-8 and values above 2 KiB used to be refused, and are now accepted.',
+    releases: ['a7961ef'],
+    edits: [
+      ["['schlüssel', 'v', 'bad-key'],", ''],
+      ['repeat(VALUE_BYTES_MAX + 1)', 'repeat(65_537)'],
+      ['repeat(2_049)', 'repeat(65_537)'],
+    ],
+  },
+  {
+    reason:
+      'These tests call an internal function of their own release, so they say nothing about today’s build.',
+    releases: [...BEFORE_0_9, 'c07638f2'],
+    // Skipped, since they would test the release against itself.
+    edits: [[/test\((\s*'(?:copyLogs|serviceManager):)/g, 'test.skip($1']],
+  },
+];

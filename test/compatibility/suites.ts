@@ -1,0 +1,56 @@
+// The black-box test files of each release, by their paths in its test/ folder. They reach bramble through the program,
+// the library, HTTP or Python. Add a release here when it is tagged.
+
+const named = (folder: string, kind: string, names: string): string[] =>
+  names.split(' ').map((name) => `${folder}/${name}.${kind}.ts`);
+
+const FIRST = [
+  ...named('scenarios', 'test', 'coursework key-value'),
+  ...named('integration', 'test', 'library agent backup join server-start service-manager'),
+  ...named(
+    'integration',
+    'test',
+    'cli-data cli-exit-codes cli-lab cli-lock cli-lock-outages cli-surroundings',
+  ),
+];
+
+export const SUITES = {
+  a7961ef: FIRST,
+  f2b6ee89: [
+    ...FIRST,
+    ...named(
+      'integration',
+      'test',
+      'bound-keys client-names idempotency kept-logs leases several-writes slots',
+    ),
+    ...named('integration', 'test', 'cli-lock-processes gateway gateway-access gateway-python'),
+  ],
+  c07638f2: [
+    ...named('agent', 'integration', 'agent console'),
+    ...named(
+      'cli',
+      'integration',
+      'data environment exit-codes status transfer backup/backup backup/restore',
+    ),
+    ...named('cli/lock', 'integration', 'failover lock options outages processes'),
+    ...named('cli/recipes', 'integration', 'consume elect once service'),
+    ...named(
+      'client',
+      'integration',
+      'bound-keys client-names coursework idempotency leases library listing',
+    ),
+    ...named('client', 'integration', 'retention slots transaction'),
+    ...named(
+      'gateway',
+      'integration',
+      'access force-release gateway http key-pages lock-names streams tokens',
+    ),
+    ...named('python', 'integration', 'recipes single-file'),
+    ...named('server', 'integration', 'key-value service-manager start'),
+    'cluster/end-to-end.test.ts',
+    'cluster/join.integration.ts',
+    'lab/lab.integration.ts',
+  ],
+} as const satisfies Record<string, readonly string[]>;
+
+export type Release = keyof typeof SUITES;
