@@ -99,7 +99,7 @@ function scraper({ config, server, faultValues, watch, pi }: AgentParts) {
       status: server.status,
       numbers: server.recent.latest,
       socketDrops: await socketDrops(config.sysRoot, Number(config.server.split(':').at(-1))),
-      faults: faultValues.scrape(),
+      faults: faultValues.scrape(nodeClock.now()),
       scenario: watch.scenario,
       pi: pi.health,
       recipes: await recipes,

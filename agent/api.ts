@@ -72,6 +72,10 @@ export interface FaultView extends FaultRequest {
   readonly packets: number | null;
   /** Why the fault currently has no effect. Absent while it is effective. */
   readonly idle?: string;
+  /** Set with `idle` if the fault is still in effect towards these peers. */
+  readonly affects?: readonly string[];
+  /** For a tc fault that spans several nodes: the id of its first part, which clears all parts. Absent in that part. */
+  readonly partOf?: string;
   /** Set if this fault is one link of a two-sided partition. */
   readonly split?: Split;
 }

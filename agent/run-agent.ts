@@ -27,7 +27,7 @@ import { OtherAgents } from './collectors/other-agents.ts';
 import { Pi } from './collectors/pi.ts';
 import { Recorder } from './collectors/recorder.ts';
 import { GuardedInjector } from './faults/guarded-injector.ts';
-import { kernelTarget } from './faults/kernel-route.ts';
+import { kernelTarget, peerAddresses } from './faults/kernel-route.ts';
 import { hostOf } from './faults/local-address.ts';
 import { NodeFaults } from './faults/node-faults.ts';
 import type { Secret } from './http/proof.ts';
@@ -51,6 +51,7 @@ export async function runAgent(context: Context): Promise<number> {
     directory: config.directory,
     clock: nodeClock,
     logger,
+    addresses: () => peerAddresses(server.status),
   });
   await guardedInjector.clearLeftovers();
   const secret: Secret | null =

@@ -30,6 +30,8 @@ export const fault = z.object({
   expiresInMs: number,
   packets: z.nullable(number),
   idle: z.optional(text),
+  affects: z.optional(list(text)),
+  partOf: z.optional(text),
   split: z.optional(split),
   ttlSeconds: z.optional(number),
   delayMs: z.optional(number),

@@ -74,7 +74,7 @@ async function print({ output, settings }: Context, faults: readonly FaultView[]
       remaining,
       fault.hand,
       String(fault.packets ?? '–'),
-      `${describeFault(fault)}${describeIdle(fault)}`,
+      `${describeFault(fault)}${fault.partOf === undefined ? '' : ` · part of ${fault.partOf}`}${describeIdle(fault)}`,
     ];
   });
   for (const line of columns([['ID', 'LEFT', 'BY', 'DATAGRAMS', 'FAULT'], ...rows])) await output.line(line);
@@ -203,6 +203,8 @@ export const FAULT_ADD: Command = {
     await print(context, [fault]);
     const substitution = describeSubstitution(request.kind, fault.kind);
     if (substitution !== null) context.output.message(substitution);
+    if (fault.hand === 'tc' && fault.jitterMs !== request.jitterMs)
+      context.output.message(`The kernel limits jitter to ${fault.jitterMs} ms.`);
     return EXIT.fine;
   },
 };

@@ -18,8 +18,9 @@ export function describeSubstitution(requested: FaultKind, injected: FaultKind):
 }
 
 /** Returns a suffix that explains why a fault currently has no effect, or '' if it is effective. */
-export function describeIdle({ idle }: FaultView): string {
-  return idle === undefined ? '' : ` · without effect: ${idle}`;
+export function describeIdle({ idle, affects }: FaultView): string {
+  if (idle === undefined) return '';
+  return ` · ${affects === undefined ? 'without effect' : `only towards ${affects.join(', ')}`}: ${idle}`;
 }
 
 const ARROWS = { in: '←', out: '→', both: '↔' } as const;

@@ -16,15 +16,27 @@ export interface ProcessTarget {
   readonly startTicks?: number;
 }
 
+export interface PeerAddresses {
+  /** Each peer's `host:port`, by node. */
+  readonly peers: Readonly<Record<string, string>>;
+  /** Other addresses that a peer sends from, by node. The server's replies go there too. */
+  readonly sources?: Readonly<Record<string, readonly string[]>>;
+}
+
 /** The traffic between this server's socket and its peers' sockets. It matches nothing else on the machine. */
-export interface NetworkTarget {
+export interface NetworkTarget extends PeerAddresses {
   readonly type: 'network';
   /** This server's own UDP port. */
   readonly port: number;
-  /** Each peer's `host:port`, by node. */
-  readonly peers: Readonly<Record<string, string>>;
+  /**
+   * This server's `host:port`, which tells its table and qdiscs from those of another cluster on the machine. Absent in
+   * the state files of releases up to 0.9.0.
+   */
+  readonly owner?: string;
   /** The network device of the route to each peer, by node. Peers without a route are omitted. */
   readonly devices: Readonly<Record<string, string>>;
+  /** The devices of earlier routes, which may still have the fault's qdiscs. */
+  readonly formerDevices?: readonly string[];
   /** This server's `host:port`, for route lookups. Absent if the operator set the device, which is then fixed. */
   readonly own?: string;
 }
@@ -35,15 +47,21 @@ export interface GuardedFault extends Omit<FaultView, 'expiresInMs' | 'packets'>
   readonly target: ProcessTarget | NetworkTarget;
 }
 
-export type GuardRequest =
-  | { readonly number: number; readonly type: 'add'; readonly fault: GuardedFault }
-  | { readonly number: number; readonly type: 'end'; readonly id: string }
-  | { readonly number: number; readonly type: 'list' };
+export type NetworkFault = GuardedFault & { readonly target: NetworkTarget };
+export type ProcessFault = GuardedFault & { readonly target: ProcessTarget };
+
+export type RequestBody =
+  | { readonly type: 'add'; readonly fault: GuardedFault }
+  | { readonly type: 'end'; readonly id: string }
+  /** Active network faults follow `addresses`, the peers as the server knows them now. */
+  | { readonly type: 'list'; readonly addresses?: PeerAddresses | undefined };
+
+export type GuardRequest = RequestBody & { readonly number: number };
 
 export interface GuardResponse {
   readonly number: number;
   /** The faults that are active after the request. */
   readonly faults: readonly (GuardedFault & { readonly packets: number | null })[];
-  /** Why the guard rejected the fault. */
+  /** Why the guard could not add or end the fault. */
   readonly refused?: string;
 }

@@ -3,7 +3,10 @@
  * and signals. It reverts each fault at its deadline, and all faults when the agent's pipe closes. At startup it
  * reverts any faults that a previous guard left behind.
  *
- * Invariants: a fault and its deadline are written to the state file before the fault is applied, and removed only
+ * Every request, deadline and periodic check only changes the list of wanted faults, and then runs one step,
+ * `#reconcile`, in which each backend reads the kernel and repairs or reports the difference.
+ *
+ * Invariants: a fault and its devices are written to the state file before the fault is applied, and removed only
  * after it is reverted. Requests are handled one at a time.
  */
 
@@ -14,21 +17,21 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger, Timer } from 'bramble';
 import { type Context, createLogger, EXIT, fromFolder, makeUsable, nodeClock } from '../../core/cli/index.ts';
-import type { GuardedFault, GuardRequest, GuardResponse } from './guard-protocol.ts';
+import type { FaultBackend } from '../api.ts';
+import type { Backend, Effect } from './backend.ts';
+import type {
+  GuardedFault,
+  GuardRequest,
+  GuardResponse,
+  NetworkFault,
+  PeerAddresses,
+} from './guard-protocol.ts';
 import { NftInjector } from './nft.ts';
-import {
-  bootId,
-  hasExited,
-  hold,
-  isStopped,
-  releaseHold,
-  signal,
-  whenStopped,
-  writeJsonFile,
-} from './process.ts';
-import { RoutingInjector } from './routing-injector.ts';
-import { isSameProcess } from './server-process.ts';
-import type { NetworkFault } from './tc-device.ts';
+import { conflict } from './plan/combine.ts';
+import { bootId, writeJsonFile } from './process.ts';
+import { withAddresses, withRoutes } from './retarget.ts';
+import { SignalInjector } from './signals.ts';
+import { TcInjector } from './tc.ts';
 
 const STATE_FILE = 'guard.json';
 /** Retry interval for a fault that could not be reverted. Until then the fault is reported as overdue. */
@@ -40,14 +43,14 @@ const ROUTE_CHECK_INTERVAL_MS = 1_000;
  * from the state file.
  */
 const EXIT_ATTEMPTS_MAX = 10;
-const KERNEL_BACKENDS = ['tc', 'nft'] as const;
-type KernelBackend = (typeof KERNEL_BACKENDS)[number];
+/** The longest time between two reconciliations during a fault. The agent's polls normally cause one every second. */
+const CHECK_INTERVAL_MS = 2_000;
 
-interface PacketCount {
-  /** The total before the kernel last reset its counter. */
-  readonly before: number;
-  readonly last: number;
-}
+type Observation = Omit<Effect, 'newPackets'> & { readonly packets: number | null };
+/** Why a backend could not be reconciled. */
+type Failures = ReadonlyMap<FaultBackend, string>;
+
+const isNetwork = (fault: GuardedFault): fault is NetworkFault => fault.target.type === 'network';
 
 export async function runGuard(context: Context): Promise<number> {
   const directory = fromFolder(context.folder, context.settings.text('data') as string);
@@ -76,15 +79,23 @@ export async function clearLeftovers(directory: string): Promise<void> {
 class Guard {
   readonly #directory: string;
   readonly #logger: Logger = createLogger({ node: 'guard' });
+  readonly #backends: ReadonlyMap<FaultBackend, Backend<GuardedFault>>;
+  /** A fault is wanted until its deadline. Afterwards it stays here until it is reverted. */
   #faults: readonly GuardedFault[] = [];
+  /** The faults in the state file, as JSON; null if the file is another guard's. */
+  #saved: string | null = '[]';
+  readonly #observed = new Map<string, Observation>();
   #timer: Timer | null = null;
   #queue: Promise<unknown> = Promise.resolve();
-  readonly #kernel = { tc: new RoutingInjector(), nft: new NftInjector() };
-  readonly #packets = new Map<string, PacketCount>();
   #routesCheckedAt = 0;
 
   constructor(directory: string) {
     this.#directory = directory;
+    this.#backends = new Map<FaultBackend, Backend<GuardedFault>>([
+      ['process', new SignalInjector(directory)],
+      ['nft', new NftInjector(this.#logger)],
+      ['tc', new TcInjector(this.#logger)],
+    ]);
   }
 
   /** Serializes operations, so that each sees the effects of the previous one. */
@@ -96,174 +107,130 @@ class Guard {
 
   handle(request: GuardRequest): Promise<GuardResponse> {
     return this.#serialize(async () => {
-      const { number } = request;
-      let refused: string | null = null;
+      let refused: string | undefined;
       if (request.type === 'add') refused = await this.#add(request.fault);
-      if (request.type === 'list') await this.#followRoutes();
-      if (request.type === 'end') await this.#end(({ id }) => id === request.id);
-      const faults = await this.#listActive();
-      return { number, faults, ...(refused === null ? {} : { refused }) };
+      if (request.type === 'end') refused = await this.#end(({ id }) => id === request.id);
+      if (request.type === 'list') await this.#check(request.addresses);
+      const faults = this.#faults.map((fault) => ({
+        ...fault,
+        packets: null,
+        ...this.#observed.get(fault.id),
+      }));
+      return { number: request.number, faults, ...(refused === undefined ? {} : { refused }) };
     });
   }
 
-  async #add(fault: GuardedFault): Promise<string | null> {
-    this.#faults = [...this.#faults, fault];
-    await this.#save();
-    this.#scheduleExpiry();
-    try {
-      await this.#apply(fault);
-      return null;
-    } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      // A failed nft script changes nothing. After a failed tc command the device has been cleared, so the other tc
-      // faults must be applied again, which ending this fault does.
-      if (fault.hand === 'tc') {
-        await this.#end(({ id }) => id === fault.id);
-        return reason;
-      }
-      this.#faults = this.#faults.filter(({ id }) => id !== fault.id);
-      if (fault.kind === 'kill') await releaseHold(this.#directory);
-      await this.#save();
-      this.#scheduleExpiry();
-      return reason;
-    }
+  /** Returns why the fault cannot take full effect, in which case it is rolled back. */
+  async #add(fault: GuardedFault): Promise<string | undefined> {
+    // The agent has checked this too, but not against concurrent requests.
+    const conflictMessage = isNetwork(fault) ? conflict(fault, this.#faults) : null;
+    if (conflictMessage !== null) return conflictMessage;
+    const unwritable = await this.#save([...this.#faults, fault]);
+    if (unwritable !== undefined) return unwritable;
+    const refused = (await this.#reconcile()).get(fault.hand) ?? this.#observed.get(fault.id)?.idle;
+    if (refused === undefined) return undefined;
+    await this.#end(({ id }) => id === fault.id);
+    // Only tc can fail halfway. A missing nft or a forbidden signal has changed nothing, and would fail forever.
+    if (fault.hand !== 'tc') await this.#forget([fault]);
+    return refused;
   }
 
-  async #followRoutes(): Promise<void> {
+  /** Moves the faults' deadlines to now. Returns why one of them could not be reverted yet. */
+  async #end(matches: (fault: GuardedFault) => boolean): Promise<string | undefined> {
     const now = nodeClock.now();
-    if (now < this.#routesCheckedAt + ROUTE_CHECK_INTERVAL_MS) return;
-    this.#routesCheckedAt = now;
-    const persist = async (moved: readonly NetworkFault[]): Promise<void> => {
-      this.#faults = this.#faults.map((fault) => moved.find(({ id }) => id === fault.id) ?? fault);
-      await this.#save();
-    };
-    await this.#kernel.tc.followRoutes(this.#faultsFor('tc'), persist).catch((error: Error) => {
-      const next = { do: 'retrying' };
-      this.#logger.log(
-        'error',
-        `Cannot move faults to the devices of their new routes: ${error.message}`,
-        next,
-      );
-    });
+    this.#faults = this.#faults.map((fault) =>
+      matches(fault) ? { ...fault, endsAt: Math.min(fault.endsAt, now) } : fault,
+    );
+    const failures = await this.#reconcile();
+    const unreverted = this.#faults.find(matches);
+    return unreverted && failures.get(unreverted.hand);
   }
 
-  async #end(matches: (fault: GuardedFault) => boolean): Promise<void> {
-    const ended = this.#faults.filter(matches);
-    if (ended.length === 0) return;
-    this.#faults = this.#faults.filter((fault) => !matches(fault));
-    const unreverted = await this.#undo(ended);
-    // Mark a fault that could not be reverted as overdue, even if it was cleared early, so that it is retried.
+  /** Aims the network faults at the current addresses and routes, and reconciles. */
+  async #check(addresses?: PeerAddresses): Promise<void> {
+    const areRoutesDue = nodeClock.now() >= this.#routesCheckedAt + ROUTE_CHECK_INTERVAL_MS;
+    if (areRoutesDue) this.#routesCheckedAt = nodeClock.now();
+    await this.#save(
+      this.#faults.map((fault) => {
+        if (!isNetwork(fault)) return fault;
+        const addressed = addresses === undefined ? fault : withAddresses(fault, addresses);
+        return areRoutesDue && fault.hand === 'tc' ? withRoutes(addressed) : addressed;
+      }),
+    );
+    await this.#reconcile();
+  }
+
+  /** Makes the kernel match the wanted faults, and records their effects. Without faults it runs no program. */
+  async #reconcile(): Promise<Failures> {
+    const failures = new Map<FaultBackend, string>();
+    const over: GuardedFault[] = [];
     const now = nodeClock.now();
-    const overdue = unreverted.map((fault) => ({ ...fault, endsAt: Math.min(fault.endsAt, now) }));
-    this.#faults = [...this.#faults, ...overdue];
-    for (const { id } of ended) this.#packets.delete(id);
-    await this.#save();
-    this.#scheduleExpiry(unreverted.length === 0 ? 0 : RETRY_MS);
-  }
-
-  /** Reverts the faults, and returns those for which that failed. */
-  async #undo(ended: readonly GuardedFault[]): Promise<GuardedFault[]> {
-    const unreverted: GuardedFault[] = [];
-    const attempt = async (faults: readonly GuardedFault[], work: () => Promise<void>): Promise<void> => {
+    for (const [hand, backend] of this.#backends) {
+      const faults = this.#faults.filter((fault) => fault.hand === hand);
+      const wanted = faults.filter(({ endsAt }) => endsAt > now);
+      const ended = faults.filter((fault) => !wanted.includes(fault));
       try {
-        if (faults.length > 0) await work();
+        const effects = await backend.reconcile(wanted, ended);
+        for (const [id, effect] of effects) this.#observe(id, effect);
+        const vanished = wanted.filter(({ id }) => !effects.has(id));
+        // Revert these too: a process that is blocked on its disk stops only later.
+        if (vanished.length > 0)
+          await backend.reconcile(
+            wanted.filter(({ id }) => effects.has(id)),
+            vanished,
+          );
+        over.push(...ended, ...vanished);
       } catch (error) {
-        unreverted.push(...faults);
-        const ids = faults.map(({ id }) => id).join(', ');
-        this.#logger.log('error', `Cannot end ${ids}: ${(error as Error).message}`, {
-          do: 'retrying',
-        });
+        const { message } = error as Error;
+        failures.set(hand, message);
+        for (const { id } of wanted)
+          this.#observe(id, { newPackets: null, idle: `unconfirmed (${message})` });
+        this.#logger.log('error', `Cannot reconcile ${faults.map(({ id }) => id).join(', ')}: ${message}`);
       }
-    };
-    for (const backend of KERNEL_BACKENDS) {
-      await attempt(
-        ended.filter((fault) => fault.hand === backend),
-        () => this.#kernel[backend].apply(this.#faultsFor(backend)),
-      );
     }
-    for (const fault of ended) {
-      const { target, kind } = fault;
-      if (target.type !== 'process') continue;
-      await attempt([fault], async () => {
-        if (kind === 'kill') await releaseHold(this.#directory);
-        else if (isSameProcess(target)) signal(target.pid, 'SIGCONT');
-      });
-    }
-    return unreverted;
+    await this.#forget(over);
+    this.#scheduleCheck(now);
+    return failures;
   }
 
-  #scheduleExpiry(notBeforeMs = 0): void {
+  #observe(id: string, { newPackets, ...effect }: Effect): void {
+    const before = this.#observed.get(id)?.packets ?? null;
+    this.#observed.set(id, { ...effect, packets: newPackets === null ? before : (before ?? 0) + newPackets });
+  }
+
+  async #forget(faults: readonly GuardedFault[]): Promise<void> {
+    for (const { id } of faults) this.#observed.delete(id);
+    this.#faults = this.#faults.filter((fault) => !faults.some(({ id }) => id === fault.id));
+    // If the file cannot be written, it lists too many faults, which does no harm.
+    await this.#save(this.#faults);
+  }
+
+  #scheduleCheck(reconciledAt: number): void {
     this.#timer?.cancel();
     this.#timer = null;
     if (this.#faults.length === 0) return;
-    const next = Math.min(...this.#faults.map(({ endsAt }) => endsAt));
-    this.#timer = nodeClock.after(Math.max(notBeforeMs, next - nodeClock.now()), () => {
-      const now = nodeClock.now();
-      void this.#serialize(() => this.#end(({ endsAt }) => endsAt <= now));
-    });
+    const delays = this.#faults.map(({ endsAt }) =>
+      endsAt <= reconciledAt ? RETRY_MS : endsAt - nodeClock.now(),
+    );
+    const delayMs = Math.max(0, Math.min(CHECK_INTERVAL_MS, ...delays));
+    this.#timer = nodeClock.after(delayMs, () => void this.#serialize(() => this.#check()));
   }
 
-  #faultsFor(backend: KernelBackend): NetworkFault[] {
-    return this.#faults.filter((fault): fault is NetworkFault => fault.hand === backend);
-  }
-
-  async #apply(fault: GuardedFault): Promise<void> {
-    const { kind, target, endsAt } = fault;
-    if (target.type === 'network') {
-      const backend = fault.hand === 'nft' ? 'nft' : 'tc';
-      const idle = fault.hand === 'tc' ? this.#kernel.tc.idleReason(fault as NetworkFault) : null;
-      if (idle !== null) throw new Error(idle);
-      return this.#kernel[backend].apply(this.#faultsFor(backend));
-    }
-    const { pid } = target;
-    if (kind === 'kill') await hold(this.#directory, endsAt);
-    if (!isSameProcess(target) || !signal(pid, kind === 'kill' ? 'SIGKILL' : 'SIGSTOP')) {
-      throw new Error(`the server's process ${pid} no longer exists`);
-    }
-    if (kind === 'pause') await whenStopped(pid);
-  }
-
-  async #listActive(): Promise<GuardResponse['faults']> {
-    const activeFaults: (GuardedFault & { packets: number | null })[] = [];
-    for (const backend of KERNEL_BACKENDS) {
-      const faults = this.#faultsFor(backend);
-      // A failed query, for example on an overloaded machine, must not end the faults.
-      const counts = await this.#kernel[backend].packets(faults).catch(() => new Map<string, null>());
-      // A partition that the kernel has expired has ended, regardless of the local deadline.
-      const active = faults.filter(({ id }) => backend === 'tc' || counts.get(id) !== null);
-      activeFaults.push(
-        ...active.map((fault) => {
-          const idle = backend === 'tc' ? this.#kernel.tc.idleReason(fault) : null;
-          const packets = this.#count(fault.id, counts.get(fault.id));
-          return { ...fault, packets, ...(idle === null ? {} : { idle }) };
-        }),
-      );
-    }
-    for (const fault of this.#faults) {
-      if (fault.target.type === 'network') continue;
-      const { pid } = fault.target;
-      // A pause has ended if another program resumed the process or a watchdog killed it.
-      const hasEnded =
-        fault.kind === 'pause' &&
-        (hasExited(pid) || !isSameProcess(fault.target) || (await isStopped(pid)) === false);
-      if (!hasEnded) activeFaults.push({ ...fault, packets: null });
-    }
-    return activeFaults;
-  }
-
-  /** Returns a monotonic packet count. The kernel resets its counters whenever a related fault starts or ends. */
-  #count(id: string, packets: number | null | undefined): number | null {
-    if (packets === null || packets === undefined) return null;
-    const previous = this.#packets.get(id) ?? { before: 0, last: 0 };
-    const before = packets < previous.last ? previous.before + previous.last : previous.before;
-    this.#packets.set(id, { before, last: packets });
-    return before + packets;
-  }
-
-  async #save(): Promise<void> {
+  /** Adopts these faults once they are in the state file. Returns why it cannot be written, such as a full disk. */
+  async #save(faults: readonly GuardedFault[]): Promise<string | undefined> {
     const path = join(this.#directory, STATE_FILE);
-    if (this.#faults.length === 0) return rm(path, { force: true });
-    await writeJsonFile(path, { boot: await bootId(), faults: this.#faults });
+    const json = JSON.stringify(faults);
+    try {
+      if (json !== this.#saved)
+        await (faults.length === 0
+          ? rm(path, { force: true })
+          : writeJsonFile(path, { boot: await bootId(), faults }));
+    } catch (error) {
+      return `cannot write ${path}: ${(error as Error).message}`;
+    }
+    this.#saved = json;
+    this.#faults = faults;
+    return undefined;
   }
 
   async undoLeftovers(): Promise<void> {
@@ -273,14 +240,11 @@ class Guard {
       const state = parseState(text);
       // After a reboot no fault is left, and the old process ids belong to other processes.
       if (state?.boot === (await bootId())) this.#faults = state.faults;
-      for (const { target } of this.#faultsFor('tc')) {
-        for (const device of Object.values(target.devices)) this.#kernel.tc.inherit(device);
-      }
+      this.#saved = null;
       await this.#end(() => true);
       this.#timer?.cancel();
       if (this.#faults.length > 0)
         throw new Error(`${this.#faults.map(({ id }) => id).join(', ')} could not be reverted`);
-      await this.#save();
     });
   }
 

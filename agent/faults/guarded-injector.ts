@@ -10,12 +10,13 @@ import type { Clock, Logger, Timer } from 'bramble';
 import { spawnSelf } from '../../core/cli/index.ts';
 import type { FaultView } from '../api.ts';
 import { clearLeftovers } from './guard.ts';
-import type { GuardedFault, GuardRequest, GuardResponse } from './guard-protocol.ts';
-
-type RequestBody =
-  | { readonly type: 'add'; readonly fault: GuardedFault }
-  | { readonly type: 'end'; readonly id: string }
-  | { readonly type: 'list' };
+import type {
+  GuardedFault,
+  GuardRequest,
+  GuardResponse,
+  PeerAddresses,
+  RequestBody,
+} from './guard-protocol.ts';
 
 /** Retry interval for reverting leftover faults. */
 const RETRY_MS = 1_000;
@@ -39,6 +40,8 @@ export interface GuardedInjectorOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Returns the peers' current addresses, if they are known. */
+  readonly addresses?: () => PeerAddresses | undefined;
 }
 
 export class GuardedInjector {
@@ -92,8 +95,9 @@ export class GuardedInjector {
     return this.#view(active);
   }
 
-  async end(id: string): Promise<void> {
-    if (this.#guard !== null) await this.#send({ type: 'end', id });
+  /** Resolves to null, or to the reason why the fault is still in effect. The guard then keeps retrying. */
+  async end(id: string): Promise<string | null> {
+    return this.#guard === null ? null : ((await this.#send({ type: 'end', id })).refused ?? null);
   }
 
   /**
@@ -102,7 +106,7 @@ export class GuardedInjector {
    */
   async list(): Promise<readonly FaultView[]> {
     if (this.#guard?.isReady !== true) return [];
-    await this.#send({ type: 'list' }).catch(() => {});
+    await this.#send({ type: 'list', addresses: this.#options.addresses?.() }).catch(() => {});
     return this.#faults.map((fault) => this.#view(fault));
   }
 

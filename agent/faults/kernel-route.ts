@@ -4,8 +4,10 @@
 
 import { readFile } from 'node:fs/promises';
 import type { ServerStatus } from 'bramble';
-import type { NetworkTarget } from './guard-protocol.ts';
+import { StatusMetrics } from '../collectors/status-metrics.ts';
+import type { NetworkTarget, PeerAddresses } from './guard-protocol.ts';
 import { isLocalAddress, isLoopback, routeDevice } from './local-address.ts';
+import { isEndpoint } from './plan/route.ts';
 
 /** The number of this capability; see capabilities(7). */
 const CAP_NET_ADMIN = 12n;
@@ -14,6 +16,19 @@ async function mayChangeNetwork(): Promise<boolean> {
   const status = await readFile('/proc/self/status', 'latin1').catch(() => '');
   const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(status)?.[1] ?? '0';
   return ((BigInt(`0x${effective}`) >> CAP_NET_ADMIN) & 1n) === 1n;
+}
+
+/** Returns the addresses of a server's peers, or undefined if it knows no peer. */
+export function peerAddresses(status: ServerStatus | null): PeerAddresses | undefined {
+  const others = status?.members.filter(({ id }) => id !== status.node) ?? [];
+  if (others.length === 0) return undefined;
+  const metrics = new StatusMetrics(status);
+  const sourcesOf = (id: string): string[] =>
+    metrics.withPrefix(`peer_source.${id}.`).map(([address]) => address);
+  return {
+    peers: Object.fromEntries(others.map(({ id, address }) => [id, address])),
+    sources: Object.fromEntries(others.map(({ id }) => [id, sourcesOf(id).filter(isEndpoint)])),
+  };
 }
 
 /**
@@ -27,7 +42,8 @@ export async function kernelTarget(
 ): Promise<NetworkTarget | null> {
   const own = status.members.find(({ id }) => id === status.node);
   const others = status.members.filter(({ id }) => id !== status.node);
-  if (own === undefined || others.length === 0 || !(await mayChangeNetwork())) return null;
+  const addresses = peerAddresses(status);
+  if (own === undefined || addresses === undefined || !(await mayChangeNetwork())) return null;
   if (
     !isLocalAddress(own.address) ||
     isLoopback(own.address) ||
@@ -38,7 +54,8 @@ export async function kernelTarget(
   return {
     type: 'network',
     port: Number(own.address.slice(own.address.lastIndexOf(':') + 1)),
-    peers: Object.fromEntries(others.map(({ id, address }) => [id, address])),
+    owner: own.address,
+    ...addresses,
     devices: Object.fromEntries(devices.filter(([, name]) => name !== undefined)),
     ...(device === null ? { own: own.address } : {}),
   };

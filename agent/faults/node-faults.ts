@@ -6,16 +6,9 @@
  */
 
 import { randomInt } from 'node:crypto';
-import {
-  type Clock,
-  isDiskFault,
-  isNetworkFault,
-  RefusedError,
-  UnknownOutcomeError,
-  UnreachableError,
-} from 'bramble';
+import type { Clock } from 'bramble';
 import { FAULT_KINDS, type FaultKind } from '../../core/base/fault-kinds.ts';
-import type { FaultView, Split } from '../api.ts';
+import type { FaultView } from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import { StatusMetrics } from '../collectors/status-metrics.ts';
@@ -24,16 +17,18 @@ import type { Secret } from '../http/proof.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
 import type { GuardedInjector } from './guarded-injector.ts';
 import { isLocalAddress } from './local-address.ts';
-import { conflict } from './plan/combine.ts';
-import { asServerFault, type Fault, readFault, readSideRequest } from './plan/request.ts';
-import { cutsOf, isSplitId } from './plan/sides.ts';
+import { conflict, stoppedConflict } from './plan/combine.ts';
+import { withinNetemLimits } from './plan/netem.ts';
+import { type Fault, readFault, readSideRequest } from './plan/request.ts';
+import { peersOf } from './plan/route.ts';
+import { cutsOf } from './plan/sides.ts';
 import { callRemoteAgent, type RemoteRequest } from './remote-agent.ts';
+import { ServerFaults } from './server-faults.ts';
 import { serverProcess } from './server-process.ts';
 
 /** Only agents that responded within this time are contacted. */
 const RESPONSIVE_WITHIN_MS = 3_000;
-/** How long after a fault expires the agent remembers which two-sided partition (split) it belongs to. */
-const SPLIT_GRACE_MS = 60_000;
+const FAULT_ID_PATTERN = /^[a-z0-9-]{1,32}-[a-z0-9]{5}$/;
 
 export interface NodeFaultsOptions {
   readonly node: string;
@@ -49,79 +44,18 @@ export interface NodeFaultsOptions {
 
 export class NodeFaults {
   readonly #options: NodeFaultsOptions;
-  /** Cache of the faults that the server injects itself, because a paused server cannot be queried. */
-  #serverFaultCache: { readonly views: readonly FaultView[]; readonly at: number } = { views: [], at: 0 };
-  /** A fault that spans several agents has one id for the client. Maps that id to the other parts until they expire. */
+  readonly #serverFaults: ServerFaults;
+  /** The other parts of each fault that spans several agents. Agents up to release 0.9.0 do not report `partOf`. */
   readonly #parts = new Map<string, { readonly ids: readonly string[]; readonly endsAt: number }>();
-  /**
-   * Faults that were cleared while the server was unresponsive. They are cleared on the server as soon as it responds;
-   * until then they affect only that server.
-   */
-  readonly #pendingClears = new Set<string>();
-  /**
-   * The two-sided partition (split) that each server-injected fault belongs to, by fault id. The server does not store
-   * this.
-   */
-  readonly #splits = new Map<string, { readonly split: Split; readonly endsAt: number }>();
 
   constructor(options: NodeFaultsOptions) {
     this.#options = options;
+    this.#serverFaults = new ServerFaults(options);
   }
 
   /** Returns the faults that are active on this node. */
   async list(): Promise<readonly FaultView[]> {
-    const { server, guardedInjector } = this.#options;
-    if (server.isResponsive) {
-      const active = await server.client.faults.list().catch(() => null);
-      if (active !== null) this.#cacheServerFaults(await this.#flushPendingClears(active));
-    }
-    return [...this.#serverFaults, ...(await guardedInjector.list())];
-  }
-
-  async #flushPendingClears(active: readonly ServerFaultStatus[]): Promise<readonly ServerFaultStatus[]> {
-    let remaining = active;
-    for (const id of this.#pendingClears) {
-      if (remaining.some((item) => item.id === id)) {
-        const afterClear = await this.#options.server.client.faults.clear(id).catch(() => null);
-        if (afterClear === null) continue;
-        remaining = afterClear;
-      }
-      this.#pendingClears.delete(id);
-    }
-    return remaining;
-  }
-
-  #cacheServerFaults(active: readonly ServerFaultStatus[]): void {
-    this.#serverFaultCache = { views: active.map((item) => this.#view(item)), at: this.#options.clock.now() };
-  }
-
-  /** The faults that the server injects itself. An unresponsive server has either expired them on time or exited. */
-  get #serverFaults(): readonly FaultView[] {
-    const { views, at } = this.#serverFaultCache;
-    const cacheAgeMs = Math.round(this.#options.clock.now() - at);
-    return views
-      .map((view) => ({ ...view, expiresInMs: view.expiresInMs - cacheAgeMs }))
-      .filter(({ id, expiresInMs }) => expiresInMs > 0 && !this.#pendingClears.has(id));
-  }
-
-  #view({ id, fault, remainingMs, hits }: ServerFaultStatus): FaultView {
-    const { kind, peer, direction, delayMs, jitterMs, percent, kilobitsPerSecond } = fault;
-    const split = this.#splits.get(id)?.split;
-    return {
-      id,
-      kind,
-      node: this.#options.node,
-      peer,
-      direction,
-      ...(delayMs > 0 ? { delayMs } : {}),
-      ...(jitterMs > 0 ? { jitterMs } : {}),
-      ...(percent > 0 ? { percent } : {}),
-      ...(kilobitsPerSecond > 0 ? { kilobitsPerSecond } : {}),
-      hand: isDiskFault(kind) ? 'disk' : 'transport',
-      expiresInMs: Math.round(remainingMs),
-      packets: isNetworkFault(kind) ? hits : null,
-      ...(split === undefined ? {} : { split }),
-    };
+    return [...(await this.#serverFaults.list()), ...(await this.#options.guardedInjector.list())];
   }
 
   get #members(): readonly string[] {
@@ -132,7 +66,8 @@ export class NodeFaults {
     return notFound(`There is no server ${id}; there are ${this.#members.join(', ') || 'none known'}`);
   }
 
-  async add(body: unknown): Promise<FaultView> {
+  /** `partOf` is set by another agent: the id of the fault for which this node injects one part. */
+  async add(body: unknown, partOf: string | null = null): Promise<FaultView> {
     const { node } = this.#options;
     if (typeof body === 'object' && body !== null && 'sides' in body) return this.#split(body);
     const fault = readFault(body, node);
@@ -143,10 +78,13 @@ export class NodeFaults {
     if (conflictMessage !== null) throw conflictProblem('cannot-be-combined', conflictMessage);
     if (fault.peer !== null && !this.#members.includes(fault.peer))
       throw this.#unknownServerError(fault.peer);
-    const id = `${node}-${randomCode()}`;
+    if (partOf !== null && (!FAULT_ID_PATTERN.test(partOf) || active.some((item) => item.id === partOf)))
+      throw badRequest(`part-of is ${JSON.stringify(partOf)}; it must be the id of a new fault`);
+    const id = partOf !== null && ownerOf(partOf) === node ? partOf : `${node}-${randomCode()}`;
     const { place, tc } = FAULT_KINDS[fault.kind];
     if (place === 'process') return this.#signal(id, fault);
-    return tc === undefined ? this.#serverOrSubstitute(id, fault, active) : this.#network(id, fault);
+    if (tc === undefined) return this.#serverOrSubstitute(id, fault, active);
+    return this.#network(id, partOf === null || partOf === id ? fault : { ...fault, partOf });
   }
 
   /** Cuts all links between two sides concurrently. If one cut fails, the others are rolled back. */
@@ -157,22 +95,10 @@ export class NodeFaults {
     const split = { id: `split-${randomCode()}`, sides };
     const unknownNode = sides.flat().find((id) => !this.#members.includes(id));
     if (unknownNode !== undefined) throw this.#unknownServerError(unknownNode);
-    const results = await Promise.allSettled(cutsOf(split, ttlSeconds).map((cut) => this.add(cut)));
-    const started = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-    const failed = results.find((result) => result.status === 'rejected');
-    if (failed === undefined) return { ...(started[0] as FaultView), id: split.id };
-    await Promise.all(started.map(({ id }) => this.clear(id).catch(() => {})));
-    throw failed.reason;
-  }
-
-  /** Clears all link cuts of a two-sided partition, on all nodes with a known agent. */
-  async #clearSplit(id: string): Promise<void> {
-    const remoteFaults = this.#options.otherAgents.latestReports.flatMap(({ report }) => report.faults);
-    const cuts = [...(await this.list()), ...remoteFaults].filter(({ split }) => split?.id === id);
-    if (cuts.length === 0) throw notFound(`There is no fault ${id}`);
-    const ended = await Promise.allSettled(cuts.map((cut) => this.#clearOne(cut.id)));
-    const failed = ended.find((item) => item.status === 'rejected' && item.reason.status !== 404);
-    if (failed?.status === 'rejected') throw failed.reason;
+    const { values: started, errors } = await settle(cutsOf(split, ttlSeconds).map((cut) => this.add(cut)));
+    if (errors.length === 0) return { ...(started[0] as FaultView), id: split.id };
+    await settle(started.map(({ id }) => this.clear(id)));
+    throw errors[0];
   }
 
   /**
@@ -209,29 +135,33 @@ export class NodeFaults {
         reasons = `${(error as Error).message}; `;
       }
     }
-    // tc shapes only outgoing traffic, so the peers' agents inject the incoming direction.
-    const peers = fault.peer === null ? Object.keys(target.peers) : [fault.peer];
-    const parts = (fault.direction === 'out' ? [] : peers).map((peer) => {
+    return this.#shape(id, withinNetemLimits(fault), target).catch((error: ApiProblem) => {
+      const isPeerMissing = error.code === 'agent-silent' || error.status === 404;
+      const advice = isPeerMissing ? '; set "direction" to out, or choose another link with "peer"' : '';
+      return this.#fallBackToServer(id, fault, `${reasons}${error.message}${advice}`);
+    });
+  }
+
+  /** Injects a fault with tc. It shapes only outgoing traffic, so the peers' agents inject the incoming direction. */
+  async #shape(id: string, fault: Fault, target: NetworkTarget): Promise<FaultView> {
+    const peers = fault.direction === 'out' ? [] : peersOf({ ...fault, target });
+    const firstId = fault.direction === 'in' ? `${peers[0]}-${randomCode()}` : id;
+    const parts = peers.map((peer) => {
       const body = { ...fault, node: peer, peer: fault.node, direction: 'out' };
-      return this.#forward(peer, { method: 'POST', path: '', body });
+      // The id is in the query, which earlier agents ignore. They would refuse a new field in the body.
+      return this.#forward(peer, { method: 'POST', path: `?part-of=${firstId}`, body });
     });
     if (fault.direction !== 'in') {
       parts.unshift(this.#guard(id, { ...fault, direction: 'out' }, { hand: 'tc', target }));
     }
     // Start all parts concurrently. In sequence, a short fault could expire at one end before it starts at the other.
-    const results = await Promise.allSettled(parts);
-    const started = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-    const failed = results.find((result) => result.status === 'rejected');
-    if (failed !== undefined) {
-      // If one part fails, roll back the others.
-      for (const item of started) await this.clear(item.id).catch(() => {});
-      return this.#fallBackToServer(id, fault, `${reasons}${(failed.reason as Error).message}`);
+    const { values: started, errors } = await settle(parts);
+    if (errors.length > 0) {
+      await settle(started.map((part) => this.#clearOne(part.id)));
+      throw errors[0];
     }
-    const [first, ...otherAgents] = started as [FaultView, ...FaultView[]];
-    this.#rememberParts(first.id, {
-      ids: otherAgents.map((item) => item.id),
-      ttlMs: fault.ttlSeconds * 1_000,
-    });
+    const [first, ...others] = started as [FaultView, ...FaultView[]];
+    this.#rememberParts(first.id, { ids: others.map((part) => part.id), ttlMs: fault.ttlSeconds * 1_000 });
     return first;
   }
 
@@ -281,48 +211,41 @@ export class NodeFaults {
       throw failure('not-possible', error.message);
     });
     server.markUnresponsive();
+    if (fault.kind === 'kill') this.#serverFaults.forget();
     return view;
   }
 
   async #injectInServer(id: string, fault: Fault): Promise<FaultView> {
-    const { client } = this.#options.server;
-    if (fault.split !== undefined) this.#rememberSplit(id, fault.split, fault.ttlSeconds * 1_000);
-    try {
-      const active = await client.faults.add(id, fault.ttlSeconds * 1_000, asServerFault(fault));
-      this.#cacheServerFaults(active);
-    } catch (error) {
-      // A server that is still starting may apply the fault after the client has seen a failure, so clear it later.
-      if (isNoResponse(error)) this.#pendingClears.add(id);
-      throw refusal(fault, error);
-    }
-    const view = this.#serverFaults.find((item) => item.id === id);
-    if (view === undefined)
-      throw conflictProblem('not-in-force', `${fault.kind} was accepted, but is not active`);
-    return view;
+    // Only the kernel can inject a fault while the server is paused or killed.
+    const message = stoppedConflict(fault, await this.#options.guardedInjector.list());
+    if (message !== null) throw conflictProblem('cannot-be-combined', message);
+    return this.#serverFaults.add(id, fault);
   }
 
-  #rememberSplit(id: string, split: Split, ttlMs: number): void {
-    const now = this.#options.clock.now();
-    for (const [key, { endsAt }] of this.#splits) if (endsAt <= now) this.#splits.delete(key);
-    this.#splits.set(id, { split, endsAt: now + ttlMs + SPLIT_GRACE_MS });
-  }
-
-  /** Clears one fault on any node, including all its parts. */
+  /** Clears one fault on any node. Its parts are found in the agents' lists, so any agent can clear all of them. */
   async clear(id: string): Promise<void> {
-    if (isSplitId(id)) return this.#clearSplit(id);
-    const parts = this.#parts.get(id)?.ids ?? [];
+    const { otherAgents, clock } = this.#options;
+    await otherAgents.pollResponsive(RESPONSIVE_WITHIN_MS);
+    const remoteFaults = otherAgents.latestReports.flatMap(({ report, msAgo }) =>
+      report.faults.filter(({ expiresInMs }) => msAgo < Math.max(RESPONSIVE_WITHIN_MS, expiresInMs)),
+    );
+    const parts = [...(await this.list()), ...remoteFaults].filter(
+      ({ split, partOf }) => split?.id === id || partOf === id,
+    );
+    const remembered = this.#parts.get(id);
+    const rememberedIds = remembered !== undefined && remembered.endsAt > clock.now() ? remembered.ids : [];
+    const ids = new Set([id, ...parts.map((part) => part.id), ...rememberedIds]);
+    const { values, errors } = await settle([...ids].map((part) => this.#clearOne(part)));
+    // A part that is not found has expired, or another agent has just cleared it.
+    const failure = errors.find(({ status }) => status !== 404);
+    if (failure !== undefined) throw failure;
     this.#parts.delete(id);
-    const [ownResult] = await Promise.allSettled([
-      this.#clearOne(id),
-      // The other parts may have expired already, so their errors are ignored.
-      ...parts.map((part) => this.#clearOne(part)),
-    ]);
-    if (ownResult?.status === 'rejected') throw ownResult.reason;
+    if (values.length === 0) throw notFound(`There is no fault ${id}`);
   }
 
   async #clearOne(id: string): Promise<void> {
     const { node, otherAgents } = this.#options;
-    const owner = id.slice(0, Math.max(0, id.lastIndexOf('-')));
+    const owner = ownerOf(id);
     if (owner !== node) {
       if (otherAgents.urlOf(owner) === null) throw notFound(`There is no fault ${id}`);
       await this.#forward(owner, { method: 'DELETE', path: `/${id}` });
@@ -341,30 +264,23 @@ export class NodeFaults {
     const orderedFaults = [...active].sort(
       (a, b) => Number(b.hand === 'process') - Number(a.hand === 'process'),
     );
-    for (const fault of orderedFaults) await this.#end(fault);
-    if (here) return;
+    const failures: unknown[] = [];
+    for (const fault of orderedFaults) await this.#end(fault).catch((error) => failures.push(error));
     // The faults of an unresponsive agent expire by themselves.
     const nodes = otherAgents.latestReports
-      .filter(({ msAgo }) => msAgo < RESPONSIVE_WITHIN_MS)
+      .filter(({ msAgo }) => !here && msAgo < RESPONSIVE_WITHIN_MS)
       .map(({ report }) => report.node.id);
     await Promise.all(nodes.map((node) => this.#forward(node, { method: 'DELETE', path: '?here=1' })));
+    if (failures.length > 0) throw failures[0];
   }
 
-  async #end({ id, hand, kind }: FaultView): Promise<void> {
-    const { guardedInjector, server, node } = this.#options;
-    if (hand !== 'transport' && hand !== 'disk') return guardedInjector.end(id);
-    if (!server.isResponsive) return void this.#pendingClears.add(id);
-    try {
-      const active = await server.client.faults.clear(id);
-      this.#cacheServerFaults(active);
-    } catch (error) {
-      if (isNoResponse(error)) return void this.#pendingClears.add(id);
-      const message = (error as Error).message.replace(
-        /^Cannot end a fault/,
-        `Cannot end ${kind} of ${node}`,
-      );
-      throw conflictProblem('not-possible', message);
-    }
+  async #end(fault: FaultView): Promise<void> {
+    const { guardedInjector, node } = this.#options;
+    if (fault.hand === 'transport' || fault.hand === 'disk') return this.#serverFaults.end(fault);
+    const problem = await guardedInjector.end(fault.id);
+    if (problem === null) return;
+    const message = `Cannot end ${fault.kind} of ${node}: ${problem}; its agent keeps retrying`;
+    throw conflictProblem('not-possible', message);
   }
 
   async #forward(node: string, request: RemoteRequest): Promise<FaultView> {
@@ -383,18 +299,14 @@ function randomCode(): string {
     .padStart(5, '0');
 }
 
-type ServerFaultStatus = Awaited<ReturnType<LocalServer['client']['faults']['list']>>[number];
+/** The node whose agent injects a fault. */
+const ownerOf = (id: string): string => id.slice(0, Math.max(0, id.lastIndexOf('-')));
 
-const isNoResponse = (error: unknown): boolean =>
-  error instanceof UnreachableError || error instanceof UnknownOutcomeError;
-
-function refusal({ kind, node }: Fault, error: unknown): Error {
-  const action = `Cannot inject ${kind} into ${node}`;
-  if (isNoResponse(error)) return conflictProblem('server-silent', `${action}: its server is not responding`);
-  if (!(error instanceof RefusedError)) return error as Error;
-  // The client's message names the action, but not the node.
-  const message = error.message.replace(/^Cannot inject [\w-]+/, action);
-  return error.reason === 'faults-not-allowed'
-    ? conflictProblem('faults-not-allowed', message)
-    : badRequest(message);
+/** Waits for all promises, even if one fails. */
+async function settle<T>(promises: readonly Promise<T>[]): Promise<{ values: T[]; errors: ApiProblem[] }> {
+  const results = await Promise.allSettled(promises);
+  return {
+    values: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+    errors: results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : [])),
+  };
 }

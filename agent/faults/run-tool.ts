@@ -18,7 +18,12 @@ export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], inpu
     const child = execFile(findProgram(tool, PATH) ?? tool, [...args], options, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       const cause =
-        (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'it is not installed' : stderr.trim();
+        (error as NodeJS.ErrnoException).code === 'ENOENT'
+          ? 'it is not installed'
+          : stderr
+              .trim()
+              .split('\n')
+              .find((line) => !line.startsWith('Warning'));
       reject(new ToolError(`${tool} ${args.join(' ')}: ${cause || error.message}`));
     });
     child.stdin?.on('error', () => {});

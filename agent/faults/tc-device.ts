@@ -1,105 +1,118 @@
 /**
- * Manages the tc and netem state of one network device.
+ * Reconciles one server's tc faults on one network device. Servers of several clusters may share the device: each has
+ * its own bands under a common root qdisc, and the last one removes the root.
  *
- * Invariants: after a failed command, either none of our qdiscs remains on the device, or the next `apply` first
- * removes them. Another program's root qdisc is never modified.
+ * Invariant: another program's root qdisc and another server's bands are never modified.
  */
 
-import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
-import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
-import {
-  FIRST_BAND,
-  type Leaf,
-  leaves,
-  netemProblem,
-  peersByBand,
-  type Qdisc,
-  ROOT_HANDLE,
-  rootOwner,
-  tcCommands,
-} from './plan/netem.ts';
+import type { Logger } from 'bramble';
+import type { NetworkFault, NetworkTarget } from './guard-protocol.ts';
+import { addLeaf, addRoot, LEAF_BANDS, type Leaf, planLeaves, removeBand, tagOf } from './plan/netem.ts';
+import { type Band, parseTree, type Tree } from './plan/tc-tree.ts';
 import type { runTool } from './run-tool.ts';
 
-export type NetworkFault = GuardedFault & { readonly target: NetworkTarget };
-
-interface QdiscStats extends Qdisc {
-  readonly parent?: string;
-  readonly packets: number;
-  readonly drops: number;
-}
-
-export class TcDevice {
-  readonly #device: string;
-  readonly #run: typeof runTool;
-  /** Null if the device's state is unknown, in which case the next `apply` first removes our qdiscs. */
-  #leaves: readonly Leaf[] | null = null;
-
-  constructor(device: string, run: typeof runTool) {
-    this.#device = device;
-    this.#run = run;
-  }
-
-  /** Makes exactly these faults active. */
-  async apply(faults: readonly NetworkFault[]): Promise<void> {
-    const problem = netemProblem(faults);
-    if (problem !== null) throw new Error(problem);
-    const device = this.#device;
-    if (this.#leaves === null || this.#leaves.length === 0) {
-      const owner = await ownerOf(device, this.#run);
-      if (owner === 'other' && faults.length > 0) {
-        throw new Error(
-          `${device} has a queueing discipline that bramble did not create and will not replace; see: tc qdisc show dev ${device}`,
-        );
-      }
-      if (owner === 'bramble') await clearDevice(device, this.#run);
-      this.#leaves = [];
-    }
-    const desiredLeaves = leaves(faults);
-    try {
-      // Another program may have replaced the root in the meantime, so this checks the owner first.
-      if (desiredLeaves.length === 0) await clearDevice(device, this.#run);
-      else for (const args of tcCommands(device, this.#leaves, desiredLeaves)) await this.#run('tc', args);
-      this.#leaves = desiredLeaves;
-    } catch (error) {
-      this.#leaves = null;
-      await clearDevice(device, this.#run);
-      this.#leaves = [];
-      throw error;
-    }
-  }
-
-  /** Returns the number of affected datagrams by fault id, or null where the kernel has no separate counter. */
-  async packets(faults: readonly NetworkFault[]): Promise<Map<string, number | null>> {
-    const output = await this.#run('tc', ['-s', '-j', 'qdisc', 'show', 'dev', this.#device]);
-    const qdiscs = JSON.parse(output) as QdiscStats[];
-    return new Map(
-      faults.map(({ id, kind, peer }) => {
-        const bands = peersByBand(faults).flatMap(({ node }, index) =>
-          peer === null || peer === node ? [`${ROOT_HANDLE}${(FIRST_BAND + index).toString(16)}`] : [],
-        );
-        const matching = qdiscs.filter(({ parent }) => parent !== undefined && bands.includes(parent));
-        const sum = (count: (qdisc: QdiscStats) => number): number =>
-          matching.reduce((all, qdisc) => all + count(qdisc), 0);
-        const counterName = FAULT_KINDS[kind].tc?.counter ?? null;
-        return [id, counterName === null ? null : sum((qdisc) => qdisc[counterName])];
-      }),
-    );
-  }
+/** The datagrams that a leaf has passed and dropped since the previous reconciliation, or why it does not exist. */
+export interface LeafOutcome extends Pick<Leaf, 'faultIds' | 'peers'> {
+  readonly packets?: number;
+  readonly drops?: number;
+  readonly problem?: string;
 }
 
 /** tc errors which prove that none of our qdiscs exists. Other errors, such as a timeout, prove nothing. */
 const NO_QDISC_ERRORS = /Cannot find device|it is not installed/;
+/** Another cluster's agent may take a band, or remove the root, between a reading and a command. */
+const ATTEMPTS_MAX = 3;
 
-async function ownerOf(device: string, run: typeof runTool): Promise<ReturnType<typeof rootOwner>> {
-  try {
-    return rootOwner(JSON.parse(await run('tc', ['-j', 'qdisc', 'show', 'dev', device])) as Qdisc[]);
-  } catch (error) {
-    if (NO_QDISC_ERRORS.test((error as Error).message)) return 'none';
-    throw error;
+const keyOf = ({ filters, police, netem }: Leaf): string => JSON.stringify([filters, police, netem]);
+
+export class TcDevice {
+  readonly #device: string;
+  readonly #server: Pick<NetworkTarget, 'owner' | 'port'>;
+  readonly #logger: Logger;
+  readonly #run: typeof runTool;
+  /** How the kernel lists each leaf that was written. It rounds values, so a listing cannot be compared with a plan. */
+  #written = new Map<string, Band>();
+
+  constructor(device: string, server: NetworkTarget, logger: Logger, run: typeof runTool) {
+    this.#device = device;
+    this.#server = server;
+    this.#logger = logger;
+    this.#run = run;
   }
-}
 
-/** Removes our root qdisc, if the device exists and has one. */
-async function clearDevice(device: string, run: typeof runTool): Promise<void> {
-  if ((await ownerOf(device, run)) === 'bramble') await run('tc', ['qdisc', 'del', 'dev', device, 'root']);
+  async reconcile(faults: readonly NetworkFault[]): Promise<LeafOutcome[]> {
+    const own = faults.filter(({ target }) => target.owner === this.#server.owner);
+    const { leaves, refused } = planLeaves(own, this.#device);
+    const before = this.#written;
+    let tree = await this.#prune(await this.#read(), leaves);
+    const outcomes: LeafOutcome[] = [...refused];
+    for (const leaf of leaves) {
+      const key = keyOf(leaf);
+      const [previous, current] = [before.get(key), this.#written.get(key)];
+      if (previous !== undefined && current !== undefined) {
+        const increase = (name: 'packets' | 'drops') => Math.max(0, current[name] - previous[name]);
+        outcomes.push({ ...leaf, packets: increase('packets'), drops: increase('drops') });
+        continue;
+      }
+      if (previous !== undefined)
+        this.#logger.log('warn', 'restoring a qdisc that another program changed', { device: this.#device });
+      let problem = '';
+      for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#written.has(key); attempt++) {
+        if (tree.root === 'other') {
+          problem = `${this.#device} has a queueing discipline that bramble did not create and will not replace; see: tc qdisc show dev ${this.#device}`;
+          break;
+        }
+        tree = await this.#add(tree, leaf).catch(async (error: Error) => {
+          problem = error.message;
+          return this.#prune(await this.#read(), leaves);
+        });
+      }
+      outcomes.push(this.#written.has(key) ? leaf : { ...leaf, problem });
+    }
+    if (tree.root === 'bramble' && this.#written.size === 0 && !tree.isShared)
+      await this.#run('tc', ['qdisc', 'del', 'dev', this.#device, 'root']);
+    return outcomes;
+  }
+
+  async #read(): Promise<Tree> {
+    const show = (...args: string[]): Promise<string> =>
+      this.#run('tc', [...args, 'show', 'dev', this.#device]).catch((error: Error) => {
+        if (NO_QDISC_ERRORS.test(error.message)) return '';
+        throw error;
+      });
+    return parseTree(await show('-s', 'qdisc'), await show('filter'), this.#server);
+  }
+
+  /** Removes each band of this server that is not an unchanged leaf of the plan. */
+  async #prune(tree: Tree, leaves: readonly Leaf[]): Promise<Tree> {
+    const intact = new Map<string, Band>();
+    const commands: string[][] = [];
+    for (const band of tree.own) {
+      const key = leaves.map(keyOf).find((each) => this.#written.get(each)?.content === band.content);
+      if (key === undefined) commands.push(...removeBand(this.#device, band));
+      else intact.set(key, band);
+    }
+    this.#written = intact;
+    return commands.length === 0 ? tree : this.#change(commands);
+  }
+
+  async #add(tree: Tree, leaf: Leaf): Promise<Tree> {
+    const [number] = tree.free;
+    if (number === undefined)
+      throw new Error(`tc supports faults on at most ${LEAF_BANDS.length} links of ${this.#device}`);
+    const after = await this.#change([
+      ...(tree.root === 'none' ? [addRoot(this.#device)] : []),
+      ...addLeaf(this.#device, leaf, { band: number, tag: tagOf(this.#server) }),
+    ]);
+    const band = after.own.find((candidate) => candidate.number === number);
+    if (!band?.hasQdisc || band.preferences.length === 0)
+      throw new Error(`another program removed the qdisc from ${this.#device}`);
+    this.#written.set(keyOf(leaf), band);
+    return after;
+  }
+
+  async #change(commands: readonly string[][]): Promise<Tree> {
+    await this.#run('tc', ['-batch', '-'], commands.map((args) => `${args.join(' ')}\n`).join(''));
+    return this.#read();
+  }
 }

@@ -3,62 +3,53 @@
  * server's address does not determine the outgoing device.
  */
 
+import type { Logger } from 'bramble';
+import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
+import type { Backend, Effect } from './backend.ts';
+import type { NetworkFault } from './guard-protocol.ts';
+import { peersOf } from './plan/route.ts';
 import { runTool } from './run-tool.ts';
-import { type NetworkFault, TcDevice } from './tc-device.ts';
+import { type LeafOutcome, TcDevice } from './tc-device.ts';
 
-export class TcInjector {
+export class TcInjector implements Backend<NetworkFault> {
+  readonly #logger: Logger;
   readonly #run: typeof runTool;
-  readonly #devices = new Map<string, TcDevice>();
+  #devices = new Map<string, TcDevice>();
 
-  constructor(run = runTool) {
+  constructor(logger: Logger, run = runTool) {
+    this.#logger = logger;
     this.#run = run;
   }
 
-  /** Adopts a device on which a previous guard may have left qdiscs. The next `apply` first removes them. */
-  inherit(device: string): void {
-    this.#devices.set(device, new TcDevice(device, this.#run));
-  }
-
-  /** Makes exactly these faults active. */
-  async apply(faults: readonly NetworkFault[]): Promise<void> {
-    for (const { peer, target } of faults) {
-      const targets = peer === null ? Object.keys(target.peers) : [peer];
-      const unrouted = targets.find((node) => target.devices[node] === undefined);
-      if (unrouted !== undefined) throw new Error(`this machine has no route to ${unrouted} now`);
-      for (const node of targets) {
-        const device = target.devices[node] as string;
-        if (!this.#devices.has(device)) this.inherit(device);
+  async reconcile(wanted: readonly NetworkFault[], ended: readonly NetworkFault[]) {
+    const devices = new Map<string, TcDevice>();
+    for (const { target } of [...wanted, ...ended]) {
+      for (const name of [...Object.values(target.devices), ...(target.formerDevices ?? [])]) {
+        const key = `${name} ${target.owner}`;
+        devices.set(key, this.#devices.get(key) ?? new TcDevice(name, target, this.#logger, this.#run));
       }
     }
+    this.#devices = devices;
     // If one device fails, the others must still be cleared.
-    const updates = [...this.#devices].map(async ([device, tcDevice]) => {
-      const deviceFaults = faultsOnDevice(device, faults);
-      await tcDevice.apply(deviceFaults);
-      if (deviceFaults.length === 0) this.#devices.delete(device);
+    const results = await Promise.allSettled([...devices.values()].map((device) => device.reconcile(wanted)));
+    const outcomes = results.flatMap((result) => {
+      if (result.status === 'rejected') throw result.reason;
+      return result.value;
     });
-    const failed = (await Promise.allSettled(updates)).find((result) => result.status === 'rejected');
-    if (failed !== undefined) throw failed.reason;
-  }
-
-  /** Returns the number of affected datagrams by fault id, or null where the kernel has no separate counter. */
-  async packets(faults: readonly NetworkFault[]): Promise<Map<string, number | null>> {
-    const counts = new Map<string, number | null>();
-    for (const [device, tcDevice] of this.#devices) {
-      for (const [id, count] of await tcDevice.packets(faultsOnDevice(device, faults))) {
-        const previous = counts.get(id);
-        counts.set(id, count === null || previous === null ? null : (previous ?? 0) + count);
-      }
-    }
-    return counts;
+    return new Map(wanted.map((fault) => [fault.id, effectOf(fault, outcomes)]));
   }
 }
 
-/** Returns the faults with peers that are routed through `device`, each restricted to those peers. */
-function faultsOnDevice(device: string, faults: readonly NetworkFault[]): NetworkFault[] {
-  return faults.flatMap((fault) => {
-    const { peer, target } = fault;
-    const peers = Object.entries(target.peers).filter(([node]) => target.devices[node] === device);
-    const usesDevice = peer === null ? peers.length > 0 : target.devices[peer] === device;
-    return usesDevice ? [{ ...fault, target: { ...target, peers: Object.fromEntries(peers) } }] : [];
-  });
+function effectOf(fault: NetworkFault, outcomes: readonly LeafOutcome[]): Effect {
+  const own = outcomes.filter(({ faultIds }) => faultIds.includes(fault.id));
+  const counter = FAULT_KINDS[fault.kind].tc?.counter ?? null;
+  const newPackets = counter === null ? null : own.reduce((sum, leaf) => sum + (leaf[counter] ?? 0), 0);
+  const isAffected = (peer: string): boolean =>
+    own.some(({ peers, problem }) => problem === undefined && peers.includes(peer));
+  const missed = peersOf(fault).filter((peer) => !isAffected(peer));
+  if (missed.length === 0) return { newPackets };
+  const refusal = own.find(({ problem }) => problem !== undefined)?.problem;
+  const idle = refusal ?? `this machine has no route to ${missed.join(', ')}`;
+  const affects = peersOf(fault).filter(isAffected);
+  return { newPackets, idle, ...(affects.length === 0 ? {} : { affects }) };
 }

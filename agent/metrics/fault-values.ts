@@ -1,6 +1,6 @@
 /**
- * Fault metrics. An ended fault is exported as 0 for two more scrapes, so that Prometheus records its end instead of a
- * gap. A fault that started and ended between two scrapes is still exported once.
+ * Fault metrics. They depend only on the faults and the time, so every scraper sees the same values. An ended fault is
+ * exported as 0 for a while, so that Prometheus records its end instead of a gap.
  */
 
 import type { FaultView } from '../api.ts';
@@ -12,21 +12,21 @@ export interface FaultValue {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-const SCRAPES_AFTER_END = 2;
-/**
- * An ended fault is dropped after this long, even if it was never exported. Scrape intervals are shorter, and a newly
- * started Prometheus does not need old faults.
- */
-const ENDED_RETENTION_MS = 300_000;
+/** A shorter fault is exported as active for this long, so that a scrape every five seconds cannot miss it. */
+const ACTIVE_MS_MIN = 6_000;
+/** How long an ended fault is exported as 0: two such scrapes. */
+const ENDED_RETENTION_MS = 11_000;
 
 interface TrackedFault {
-  fault: FaultView;
-  isActive: boolean;
-  /** When the fault was last seen active. */
-  lastActiveAt: number;
-  /** Whether the fault was exported as active at least once. */
-  wasExported: boolean;
-  scrapesLeft: number;
+  readonly fault: FaultView;
+  readonly startedAt: number;
+  /** When the fault stops being exported as active. Null while it is listed. */
+  endsAt: number | null;
+}
+
+/** The values of the label `peer` towards which a fault is in effect. */
+function affectedPeers(fault: FaultView): readonly string[] {
+  return fault.idle === undefined ? [labelsOf(fault).peer] : (fault.affects ?? []);
 }
 
 type Labels = Readonly<Record<'kind' | 'peer' | 'direction' | 'hand', string>>;
@@ -45,22 +45,14 @@ export class FaultValues {
   observe(activeFaults: readonly FaultView[], nowMs: number): void {
     const ids = new Set(activeFaults.map(({ id }) => id));
     for (const [id, tracked] of this.#faults) {
-      tracked.isActive = ids.has(id);
-      if (tracked.isActive) tracked.lastActiveAt = nowMs;
-      else if (nowMs - tracked.lastActiveAt > ENDED_RETENTION_MS) this.#faults.delete(id);
+      if (ids.has(id)) continue;
+      tracked.endsAt ??= Math.max(nowMs, tracked.startedAt + ACTIVE_MS_MIN);
+      if (nowMs > tracked.endsAt + ENDED_RETENTION_MS) this.#faults.delete(id);
     }
     for (const fault of activeFaults) {
       const tracked = this.#faults.get(fault.id);
       this.#count(fault, tracked?.fault.packets ?? 0);
-      if (tracked === undefined) {
-        const initialState = {
-          isActive: true,
-          lastActiveAt: nowMs,
-          wasExported: false,
-          scrapesLeft: SCRAPES_AFTER_END,
-        };
-        this.#faults.set(fault.id, { fault, ...initialState });
-      } else tracked.fault = fault;
+      this.#faults.set(fault.id, { fault, startedAt: tracked?.startedAt ?? nowMs, endsAt: null });
     }
   }
 
@@ -74,23 +66,19 @@ export class FaultValues {
   }
 
   /** The values for one scrape. */
-  scrape(): FaultValue[] {
+  scrape(nowMs: number): FaultValue[] {
     const values = new Map<string, FaultValue>();
     const put = (name: MetricName, value: number, labels: FaultValue['labels']): void => {
       const key = JSON.stringify([name, labels]);
       // If an active and an ended fault have the same labels, the active one wins.
       values.set(key, { name, labels, value: Math.max(value, values.get(key)?.value ?? value) });
     };
-    for (const [id, tracked] of this.#faults) {
-      const { fault, isActive, wasExported } = tracked;
+    for (const { fault, endsAt } of this.#faults.values()) {
       const labels = labelsOf(fault);
-      const active = isActive || !wasExported;
-      put('bramble_fault_active', active ? 1 : 0, { ...labels });
-      if (isActive) put('bramble_fault_expires_seconds', fault.expiresInMs / 1_000, { ...labels });
-      tracked.wasExported = true;
-      if (active) continue;
-      tracked.scrapesLeft -= 1;
-      if (tracked.scrapesLeft === 0) this.#faults.delete(id);
+      put('bramble_fault_active', 0, labels);
+      if (endsAt === null || nowMs < endsAt)
+        for (const peer of affectedPeers(fault)) put('bramble_fault_active', 1, { ...labels, peer });
+      if (endsAt === null) put('bramble_fault_expires_seconds', fault.expiresInMs / 1_000, labels);
     }
     for (const { labels, count } of this.#packets.values())
       put('bramble_fault_packets_total', count, { ...labels });
@@ -101,12 +89,13 @@ export class FaultValues {
   #effects(): FaultValue[] {
     const delays = new Map<string, number>();
     const deliveryRatios = new Map<string, number>();
-    for (const { fault, isActive } of this.#faults.values()) {
-      if (!isActive || fault.direction === 'in') continue;
-      const { peer } = labelsOf(fault);
-      if (fault.kind === 'delay') delays.set(peer, (delays.get(peer) ?? 0) + (fault.delayMs ?? 0) / 1_000);
-      const share = fault.kind === 'partition' ? 1 : fault.kind === 'loss' ? (fault.percent ?? 0) / 100 : 0;
-      if (share > 0) deliveryRatios.set(peer, (deliveryRatios.get(peer) ?? 1) * (1 - share));
+    for (const { fault, endsAt } of this.#faults.values()) {
+      if (endsAt !== null || fault.direction === 'in') continue;
+      for (const peer of affectedPeers(fault)) {
+        if (fault.kind === 'delay') delays.set(peer, (delays.get(peer) ?? 0) + (fault.delayMs ?? 0) / 1_000);
+        const share = fault.kind === 'partition' ? 1 : fault.kind === 'loss' ? (fault.percent ?? 0) / 100 : 0;
+        if (share > 0) deliveryRatios.set(peer, (deliveryRatios.get(peer) ?? 1) * (1 - share));
+      }
     }
     return [
       ...[...delays].map(([peer, value]) => ({

@@ -17,62 +17,108 @@ import {
   type NetemOptions,
   valuesOf,
 } from '../../../core/base/fault-kinds.ts';
-import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
-import { type PeerEndpoint, parseEndpoints } from './route.ts';
+import type { NetworkFault, NetworkTarget } from '../guard-protocol.ts';
+import { endpointsOf, type PeerEndpoint, peersOf } from './route.ts';
 
 /** The root's handle. It is unusual enough to distinguish our qdisc from another program's. */
 export const ROOT_HANDLE = 'b7a:';
 const BANDS = 16;
 /** Bands 1 to 3 carry all other traffic, using the kernel's default priority map. */
-export const FIRST_BAND = 4;
-export const PEERS_MAX = BANDS - FIRST_BAND + 1;
+export const LEAF_BANDS: readonly number[] = Array.from({ length: BANDS - 3 }, (_, index) => index + 4);
 const PRIOMAP = '1 2 2 2 1 2 0 0 1 1 1 1 1 1 1 1'.split(' ');
 /** The queue limit of one netem qdisc. The server's own shaper has the same limit. */
 export const QUEUED_DATAGRAMS_MAX = 10_000;
+/** netem stores jitter as 32-bit signed nanoseconds, and silently reduces a larger value. */
+const JITTER_MS_MAX = 2_147;
+/** A filter's preference is the handle of its netem. Filters of one preference share a protocol, so IPv6 adds this. */
+export const IPV6_PREFERENCE = 0x8000;
+/** With these tags, handles lie above the root's and below 8000:, from where the kernel assigns its own. */
+const TAG_MIN = 0x100;
+const TAG_COUNT = 1_789;
 
-/** The configuration of one peer's band: the filter that selects its datagrams, and the netem arguments. */
+/** The configuration of one band: the filters that select its datagrams, and the netem arguments. */
 export interface Leaf {
-  readonly band: number;
-  readonly match: readonly string[];
+  readonly faultIds: readonly string[];
+  readonly peers: readonly string[];
+  readonly filters: readonly { readonly isIpv6: boolean; readonly match: readonly string[] }[];
   /** The policer of a rate limit, which drops excess datagrams before they are queued. */
   readonly police: readonly string[];
   readonly netem: readonly string[];
 }
 
-type NetworkFault = GuardedFault & { readonly target: NetworkTarget };
+type Refusal = Pick<Leaf, 'faultIds' | 'peers'> & { readonly problem: string };
 
-/**
- * Returns all peers in band order. It merges the peers of all faults, because a fault does not know peers that joined
- * after it started.
- */
-export function peersByBand(faults: readonly NetworkFault[]): PeerEndpoint[] {
-  return parseEndpoints(Object.assign({}, ...faults.map(({ target }) => target.peers)));
+/** Returns the fault with the parameters that netem will apply. */
+export function withinNetemLimits<Fault extends { readonly jitterMs?: number }>(fault: Fault): Fault {
+  return (fault.jitterMs ?? 0) > JITTER_MS_MAX ? { ...fault, jitterMs: JITTER_MS_MAX } : fault;
 }
 
-/** Returns the bands for all faults on one device. */
-export function leaves(faults: readonly NetworkFault[]): Leaf[] {
-  const target = faults[0]?.target;
-  if (target === undefined) return [];
-  return peersByBand(faults).flatMap((endpoint, index): Leaf[] => {
-    const matching = faults.filter(({ peer }) => peer === null || peer === endpoint.node);
-    if (matching.length === 0) return [];
-    const ip = endpoint.isIpv6 ? 'ip6' : 'ip';
-    const match = [
-      ...['protocol', endpoint.isIpv6 ? 'ipv6' : 'ip', 'pref', String(100 + FIRST_BAND + index), 'u32'],
-      ...['match', ip, 'dst', `${endpoint.host}/${endpoint.isIpv6 ? 128 : 32}`],
-      ...['match', ip, 'protocol', '17', '0xff'],
-      ...['match', ip, 'sport', String(target.port), '0xffff'],
-      ...['match', ip, 'dport', String(endpoint.port), '0xffff'],
-    ];
-    return [
-      {
-        band: FIRST_BAND + index,
-        match,
-        police: policerArguments(matching),
-        netem: netemArguments(matching),
-      },
-    ];
+/** Returns the bands for the faults on one device. A fault that the kernel cannot combine with older ones is refused. */
+export function planLeaves(
+  faults: readonly NetworkFault[],
+  device: string,
+): { leaves: Leaf[]; refused: Refusal[] } {
+  const accepted: NetworkFault[] = [];
+  const refused: Refusal[] = [];
+  let leaves: Leaf[] = [];
+  for (const fault of faults.filter((each) => peersVia(device, each).length > 0)) {
+    const together = [...accepted, fault];
+    const exclusive = together.find(({ kind }) => FAULT_KINDS[kind].tc?.needsOnlyNetem);
+    const planned =
+      exclusive === undefined ? leafPerPeer(together, device) : shareNetem(leafPerPeer(together, device));
+    if (planned === null) {
+      const others = accepted.map(({ id }) => id).join(', ');
+      const problem = `${exclusive?.kind} cannot be combined with different faults or a rate limit towards another peer; clear ${others} first, or put all faults on one link with "peer"`;
+      refused.push({ faultIds: [fault.id], peers: peersVia(device, fault), problem });
+    } else {
+      accepted.push(fault);
+      leaves = planned;
+    }
+  }
+  return { leaves, refused };
+}
+
+function peersVia(device: string, fault: NetworkFault): string[] {
+  const { devices, peers } = fault.target;
+  return peersOf(fault).filter((node) => devices[node] === device && peers[node] !== undefined);
+}
+
+function leafPerPeer(faults: readonly NetworkFault[], device: string): Leaf[] {
+  return [...new Set(faults.flatMap((fault) => peersVia(device, fault)))].sort().map((node) => {
+    const matching = faults.filter((fault) => peersVia(device, fault).includes(node));
+    const { target } = matching[0] as NetworkFault;
+    return {
+      faultIds: matching.map(({ id }) => id),
+      peers: [node],
+      filters: endpointsOf(target, node).map((endpoint) => filterTo(endpoint, target.port)),
+      police: policerArguments(matching),
+      netem: netemArguments(matching),
+    };
   });
+}
+
+/**
+ * Sends all peers' datagrams through one netem, because the kernel allows no second one beside a duplicating one.
+ * Returns null if the peers need different arguments, or would have to share a rate.
+ */
+function shareNetem(leaves: Leaf[]): Leaf[] | null {
+  const [first, ...others] = leaves as [Leaf, ...Leaf[]];
+  if (others.some(({ netem, police }) => police.length > 0 || netem.join() !== first.netem.join()))
+    return null;
+  const faultIds = [...new Set(leaves.flatMap((leaf) => leaf.faultIds))];
+  const peers = leaves.flatMap((leaf) => leaf.peers);
+  return [{ ...first, faultIds, peers, filters: leaves.flatMap((leaf) => leaf.filters) }];
+}
+
+function filterTo({ host, port, isIpv6 }: PeerEndpoint, ownPort: number): Leaf['filters'][number] {
+  const ip = isIpv6 ? 'ip6' : 'ip';
+  const match = [
+    ...['match', ip, 'dst', `${host}/${isIpv6 ? 128 : 32}`],
+    ...['match', ip, 'protocol', '17', '0xff'],
+    ...['match', ip, 'sport', String(ownPort), '0xffff'],
+    ...['match', ip, 'dport', String(port), '0xffff'],
+  ];
+  return { isIpv6, match };
 }
 
 function policerArguments(faults: readonly NetworkFault[]): string[] {
@@ -90,74 +136,66 @@ function netemArguments(faults: readonly NetworkFault[]): string[] {
     if (fault !== undefined)
       options = { ...options, ...FAULT_KINDS[kind].tc?.netem(valuesOf(fault), options) };
   }
+  // In netem a duplicate replaces a lost datagram, so it would pass through a partition.
+  if (options.loss === '100%') options = { ...options, duplicate: '0%' };
   const args = NETEM_OPTIONS.flatMap((name) =>
     options[name] === undefined ? [] : [name, ...options[name].split(' ')],
   );
   return ['limit', String(QUEUED_DATAGRAMS_MAX), ...args];
 }
 
-const classOf = (band: number): string => `${ROOT_HANDLE}${band.toString(16)}`;
+export const classOf = (band: number): string => `${ROOT_HANDLE}${band.toString(16)}`;
 
 /**
- * Returns the tc argument lists that take a device from `before` to `after`. `after` must have at least one band: when
- * the last fault ends, the caller instead verifies that the root is ours and deletes it.
+ * The number that marks a server's handles and filters, so that the kernel's listing shows their owner. Two servers on
+ * one address share it only if their ports differ by a multiple of TAG_COUNT.
  */
-export function tcCommands(device: string, before: readonly Leaf[], after: readonly Leaf[]): string[][] {
-  const dev = ['dev', device];
-  const root = [...dev, 'root', 'handle', ROOT_HANDLE];
-  const isSameLeaf = (a: Leaf, b: Leaf | undefined): boolean => JSON.stringify(a) === JSON.stringify(b);
-  const leafInBand = (state: readonly Leaf[], band: number) => state.find((leaf) => leaf.band === band);
-  const filter = (action: string, leaf: Leaf): string[] =>
-    action === 'add'
-      ? [
-          ...['filter', 'add', ...dev, 'parent', ROOT_HANDLE, ...leaf.match],
-          ...['flowid', classOf(leaf.band), ...leaf.police],
-        ]
-      : ['filter', 'del', ...dev, 'parent', ROOT_HANDLE, ...leaf.match.slice(0, 4)];
-  const commands: string[][] = [];
-  if (before.length === 0) {
-    commands.push(['qdisc', 'add', ...root, 'prio', 'bands', String(BANDS), 'priomap', ...PRIOMAP]);
-  }
-  for (const leaf of before) {
-    if (isSameLeaf(leaf, leafInBand(after, leaf.band))) continue;
-    // Without its filter the band gets no new datagrams, so deleting the netem loses only those that it holds back.
-    commands.push(filter('del', leaf), ['qdisc', 'del', ...dev, 'parent', classOf(leaf.band)]);
-  }
-  for (const leaf of after) {
-    if (isSameLeaf(leaf, leafInBand(before, leaf.band))) continue;
-    const handle = `${(0xb00 + leaf.band).toString(16)}:`;
-    commands.push(
-      ['qdisc', 'add', ...dev, 'parent', classOf(leaf.band), 'handle', handle, 'netem', ...leaf.netem],
-      filter('add', leaf),
-    );
-  }
-  return commands;
+export function tagOf({ owner = '', port }: Pick<NetworkTarget, 'owner' | 'port'>): number {
+  let hash = 0;
+  for (const character of owner.replace(/:\d+$/, ''))
+    hash = ((hash + character.charCodeAt(0)) * 131) % TAG_COUNT;
+  return TAG_MIN + ((hash + port) % TAG_COUNT);
 }
 
-/** Returns why the kernel cannot combine these faults, or null if it can. */
-export function netemProblem(faults: readonly NetworkFault[]): string | null {
-  const plannedLeaves = leaves(faults);
-  const peers = peersByBand(faults).length;
-  if (peers > PEERS_MAX) return `${peers} peers, but tc supports at most ${PEERS_MAX}`;
-  const exclusive = faults.find(({ kind }) => FAULT_KINDS[kind].tc?.needsOnlyNetem);
-  if (plannedLeaves.length > 1 && exclusive !== undefined) {
-    return `${exclusive.kind} cannot be combined with faults towards another peer (the kernel refuses such a tree)`;
-  }
-  return null;
+interface Place {
+  readonly band: number;
+  readonly tag: number;
 }
 
-export interface Qdisc {
-  readonly kind: string;
-  readonly handle: string;
-  readonly root?: boolean;
+export const handleOf = ({ band, tag }: Place): number => tag * BANDS + band - 1;
+
+export function addRoot(device: string): string[] {
+  const root = ['dev', device, 'root', 'handle', ROOT_HANDLE];
+  return ['qdisc', 'add', ...root, 'prio', 'bands', String(BANDS), 'priomap', ...PRIOMAP];
 }
 
-/**
- * The owner of a device's root qdisc, from the output of `tc -j qdisc show dev DEVICE`. A default root has no
- * handle of its own.
- */
-export function rootOwner(qdiscs: readonly Qdisc[]): 'none' | 'bramble' | 'other' {
-  const root = qdiscs.find((candidate) => candidate.root === true);
-  if (root === undefined || root.handle === '0:') return 'none';
-  return root.handle === ROOT_HANDLE && root.kind === 'prio' ? 'bramble' : 'other';
+export function addLeaf(device: string, { netem, filters, police }: Leaf, place: Place): string[][] {
+  const [parent, handle] = [classOf(place.band), handleOf(place)];
+  return [
+    ['qdisc', 'add', 'dev', device, 'parent', parent, 'handle', `${handle.toString(16)}:`, 'netem', ...netem],
+    ...filters.map(({ isIpv6, match }) => [
+      ...['filter', 'add', 'dev', device, 'parent', ROOT_HANDLE, 'protocol', isIpv6 ? 'ipv6' : 'ip'],
+      ...['pref', String(handle + (isIpv6 ? IPV6_PREFERENCE : 0)), 'u32', ...match],
+      ...['flowid', parent, ...police],
+    ]),
+  ];
+}
+
+/** Without its filters the band gets no new datagrams, so deleting the netem loses only those that it holds back. */
+export function removeBand(
+  device: string,
+  band: { readonly number: number; readonly hasQdisc: boolean; readonly preferences: readonly number[] },
+): string[][] {
+  const parent = ['dev', device, 'parent'];
+  return [
+    ...band.preferences.map((preference) => [
+      'filter',
+      'del',
+      ...parent,
+      ROOT_HANDLE,
+      'pref',
+      String(preference),
+    ]),
+    ...(band.hasQdisc ? [['qdisc', 'del', ...parent, classOf(band.number)]] : []),
+  ];
 }

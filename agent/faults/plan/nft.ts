@@ -1,5 +1,5 @@
 /**
- * Computes the nft(8) script for partitions, without running it. A dedicated table holds sets of partitioned peers.
+ * Computes the nft(8) script for partitions, without running it. Each server has a table with sets of partitioned peers.
  * Each element has a timeout, after which the kernel removes it.
  *
  * Only datagrams between this server's port and the peer's port are dropped; SSH, HTTP and client traffic never
@@ -8,15 +8,13 @@
  * Invariant: the script replaces the whole table in one transaction, so other partitions are never interrupted.
  */
 
-import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
-import { type PeerEndpoint, parseEndpoints } from './route.ts';
+import type { NetworkFault } from '../guard-protocol.ts';
+import { endpointsOf, type PeerEndpoint, peersOf } from './route.ts';
 
-export const TABLE = 'inet bramble_faults';
-
-type Partition = GuardedFault & { readonly target: NetworkTarget };
-
-/** Deletes the table. It is first added in case it is missing, so that neither command fails. */
-const DELETE_TABLE = [`add table ${TABLE}`, `delete table ${TABLE}`];
+/** The name of the table of a fault's server. */
+export function tableOf({ target: { owner } }: NetworkFault): string {
+  return owner === undefined ? 'bramble_faults' : `bramble_faults_${owner.replace(/\W/g, '_')}`;
+}
 
 interface SetRow {
   readonly name: string;
@@ -32,10 +30,8 @@ const SETS: readonly SetRow[] = [
 ];
 
 /** The peers that a partition cuts off, each with the set that it belongs to. */
-export function cuts(fault: Partition): { readonly set: string; readonly endpoint: PeerEndpoint }[] {
-  const targets = parseEndpoints(fault.target.peers).filter(
-    ({ node }) => fault.peer === null || fault.peer === node,
-  );
+function cuts(fault: NetworkFault): { readonly set: string; readonly endpoint: PeerEndpoint }[] {
+  const targets = peersOf(fault).flatMap((node) => endpointsOf(fault.target, node));
   return SETS.filter(({ direction }) => fault.direction === 'both' || fault.direction === direction).flatMap(
     (set) =>
       targets.filter(({ isIpv6 }) => isIpv6 === set.isIpv6).map((endpoint) => ({ set: set.name, endpoint })),
@@ -43,9 +39,11 @@ export function cuts(fault: Partition): { readonly set: string; readonly endpoin
 }
 
 /** `now` is the current time on the same clock as the faults' `endsAt`. */
-export function nftScript(faults: readonly Partition[], now: number): string {
+export function nftScript(table: string, faults: readonly NetworkFault[], now: number): string {
+  // The table is first added in case it is missing, so that neither command fails.
+  const deleteTable = [`add table inet ${table}`, `delete table inet ${table}`];
   const port = faults[0]?.target.port;
-  if (port === undefined) return `${DELETE_TABLE.join('\n')}\n`;
+  if (port === undefined) return `${deleteTable.join('\n')}\n`;
   const sets = SETS.map(({ name, isIpv6 }) => {
     const elements = faults.flatMap((fault) => {
       const seconds = Math.max(1, Math.ceil((fault.endsAt - now) / 1_000));
@@ -57,8 +55,8 @@ export function nftScript(faults: readonly Partition[], now: number): string {
     return `  set ${name} { type ${type} . inet_service; flags timeout; counter;${elementsClause} }`;
   });
   return [
-    ...DELETE_TABLE,
-    `table ${TABLE} {`,
+    ...deleteTable,
+    `table inet ${table} {`,
     ...sets,
     '  chain input { type filter hook input priority -300; policy accept;',
     `    udp dport ${port} ip saddr . udp sport @in4 drop`,
@@ -73,32 +71,29 @@ export function nftScript(faults: readonly Partition[], now: number): string {
   ].join('\n');
 }
 
-/** The parts of `nft -j list table` that this file reads. */
-export interface NftListing {
-  readonly nftables: readonly {
-    readonly set?: {
-      readonly name: string;
-      readonly elem?: readonly {
-        readonly elem?: {
-          readonly val: { readonly concat: readonly (string | number)[] };
-          readonly counter?: { readonly packets: number };
-        };
-      }[];
-    };
-  }[];
+export interface NftTable {
+  /** The listing without counters and remaining times. Empty if there is no table. */
+  readonly content: string;
+  /** The datagrams that each set element has dropped since the table was last replaced. */
+  readonly packets: ReadonlyMap<string, number>;
 }
 
-/**
- * Returns how many datagrams a partition has dropped since the table was last replaced, or null if the kernel has
- * expired all its elements.
- */
-export function droppedBy(fault: Partition, listing: NftListing): number | null {
-  const targets = new Set(cuts(fault).map(({ set, endpoint }) => `${set} ${endpoint.host} ${endpoint.port}`));
-  const packetCounts = listing.nftables.flatMap(({ set }) =>
-    (set?.elem ?? []).flatMap(({ elem }) => {
-      const key = `${set?.name} ${elem?.val.concat.join(' ')}`;
-      return targets.has(key) ? [elem?.counter?.packets ?? 0] : [];
-    }),
-  );
-  return packetCounts.length === 0 ? null : packetCounts.reduce((sum, count) => sum + count, 0);
+/** A partition's keys in `NftTable.packets`. */
+export function elementsOf(fault: NetworkFault): string[] {
+  return cuts(fault).map(({ set, endpoint }) => `${set} ${endpoint.host} . ${endpoint.port}`);
+}
+
+/** Parses the output of `nft list table`. The JSON form of nft 1.0.6 garbles a table's flags. */
+export function parseTable(listing: string): NftTable {
+  const packets = new Map<string, number>();
+  for (const [, set, elements = ''] of listing.matchAll(/set (\w+) \{[^}]*elements = \{([^}]*)\}/g)) {
+    for (const element of elements.split(',')) {
+      packets.set(
+        `${set} ${/\S+ \. \d+/.exec(element)?.[0]}`,
+        Number(/packets (\d+)/.exec(element)?.[1] ?? 0),
+      );
+    }
+  }
+  const rules = listing.replace(/elements = \{[^}]*\}/g, '');
+  return { content: [rules, ...[...packets.keys()].sort()].join('\n'), packets };
 }

@@ -1,7 +1,8 @@
 /** A peer's endpoint as tc and nft match it: its server's IP address and UDP port. No IO. */
 
+import type { NetworkFault, PeerAddresses } from '../guard-protocol.ts';
+
 export interface PeerEndpoint {
-  readonly node: string;
   readonly host: string;
   readonly port: number;
   readonly isIpv6: boolean;
@@ -10,18 +11,25 @@ export interface PeerEndpoint {
 /** Matches only strings that nft parses as an address and a port. */
 const ADDRESS = /^(?:[\d.]+|\[[0-9a-fA-F:.]+\]):\d+$/;
 
+export const isEndpoint = (address: string): boolean => ADDRESS.test(address);
+
+/** The nodes at the other end of a fault's links. */
+export function peersOf({
+  peer,
+  target,
+}: Pick<NetworkFault, 'peer'> & { readonly target: PeerAddresses }): string[] {
+  return peer === null ? Object.keys(target.peers).sort() : [peer];
+}
+
 /**
- * Parses each node's `host:port`, sorted by node. Throws unless each is an IP address, because the addresses come from
- * the network and are interpolated into tc and nft commands.
+ * Parses every `host:port` of a peer. Throws unless each is an IP address, because the addresses come from the network
+ * and are interpolated into tc and nft commands.
  */
-export function parseEndpoints(peers: Readonly<Record<string, string>>): PeerEndpoint[] {
-  return Object.entries(peers)
-    .map(([node, address]): PeerEndpoint => {
-      if (!ADDRESS.test(address))
-        throw new Error(`${node} is at ${JSON.stringify(address)}, not an IP address`);
-      const at = address.lastIndexOf(':');
-      const host = address.slice(0, at).replace(/^\[|\]$/g, '');
-      return { node, host, port: Number(address.slice(at + 1)), isIpv6: host.includes(':') };
-    })
-    .sort((a, b) => (a.node < b.node ? -1 : 1));
+export function endpointsOf({ peers, sources }: PeerAddresses, node: string): PeerEndpoint[] {
+  return [peers[node] ?? [], sources?.[node] ?? []].flat().map((address) => {
+    if (!isEndpoint(address)) throw new Error(`${node} is at ${JSON.stringify(address)}, not an IP address`);
+    const at = address.lastIndexOf(':');
+    const host = address.slice(0, at).replace(/^\[|\]$/g, '');
+    return { host, port: Number(address.slice(at + 1)), isIpv6: host.includes(':') };
+  });
 }

@@ -8,7 +8,7 @@ import type { FaultRequest, FaultView, Sides, Split } from '../../api.ts';
 const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
 const SPLIT_ID_PATTERN = /^split-[a-z0-9]{1,16}$/;
 
-export const isSplitId = (id: string): boolean => SPLIT_ID_PATTERN.test(id);
+const isSplitId = (id: string): boolean => SPLIT_ID_PATTERN.test(id);
 
 /** Returns an error message if the value is invalid. */
 export function readSides(value: unknown): Sides | string {

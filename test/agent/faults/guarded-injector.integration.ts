@@ -234,3 +234,28 @@ test('GuardedInjector: a retry to undo leftover faults does not touch a fault th
   await t.throwsAsync(pause('n1-c', 2 ** 30), { message: /no longer exists/ });
   t.true(await isStopped(victim.pid as number));
 });
+
+test('GuardedInjector: a pause that another program has ended does not return with the next pause', async (t) => {
+  const directory = temporaryFolder(t);
+  const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
+  t.teardown(() => void victim.kill('SIGKILL'));
+  const injector = new GuardedInjector({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
+  t.teardown(() => injector.close());
+  const target = { type: 'process', pid: victim.pid as number } as const;
+  const request = {
+    kind: 'pause',
+    node: 'n1',
+    peer: null,
+    direction: 'both',
+    hand: 'process',
+    target,
+  } as const;
+  await injector.add({ ...request, id: 'n1-a' }, 600_000);
+  victim.kill('SIGCONT');
+  await eventually(() => !existsSync(join(directory, 'guard.json')), 'the guard notices by itself');
+  await injector.add({ ...request, id: 'n1-b' }, 600_000);
+  t.deepEqual(
+    (await injector.list()).map(({ id }) => id),
+    ['n1-b'],
+  );
+});

@@ -38,6 +38,7 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
 
   await network.add(cut);
   network.inside('nft', 'flush', 'ruleset');
-  t.deepEqual(await network.faults(), [], 'somebody else has ended it');
+  t.like(await network.faults(), [{ kind: 'partition', idle: undefined }]);
+  t.regex(tables(network), /inet bramble_faults/, 'a firewall reload does not end it');
   t.notRegex(network.agent?.stderr ?? '', /fault guard exited/);
 });

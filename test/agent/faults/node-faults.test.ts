@@ -28,6 +28,7 @@ interface Bench {
 
 interface BenchOptions {
   readonly n2Refuses?: boolean;
+  readonly isStuck?: boolean;
   readonly kernelLacksNft?: boolean;
   readonly server?: LocalServer;
   readonly latestReports?: readonly object[];
@@ -63,11 +64,14 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
       active.push(view);
       return view;
     },
-    end: async (id) =>
-      void active.splice(
+    end: async (id) => {
+      if (options.isStuck) return 'tc timed out';
+      active.splice(
         active.findIndex((one) => one.id === id),
         1,
-      ),
+      );
+      return null;
+    },
     list: async () => [...active],
   };
   const members = ['n1', 'n2', 'n3'].map((id) => ({ id }));
@@ -84,6 +88,7 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
       } as unknown as LocalServer),
     otherAgents: {
       latestReports: options.latestReports ?? [],
+      pollResponsive: async () => {},
       urlOf: (node: string) => (node === 'n2' || node === 'n3' ? url : null),
     } as unknown as OtherAgents,
     guardedInjector: guarded as GuardedInjector,
@@ -99,7 +104,7 @@ test('NodeFaults: each end of a link carries out half of a two-way delay, and bo
   const fault = await nodeFaults.add({ kind: 'delay', peer: 'n2', delayMs: 40, ttlSeconds: 20 });
   t.like(fault, { node: 'n1', peer: 'n2', direction: 'out', hand: 'tc', expiresInMs: 20_000 });
   const half = { kind: 'delay', node: 'n2', peer: 'n1', direction: 'out', ttlSeconds: 20, delayMs: 40 };
-  t.deepEqual(asked, [`POST /api/faults ${JSON.stringify(half)}`]);
+  t.deepEqual(asked, [`POST /api/faults?part-of=${fault.id} ${JSON.stringify(half)}`]);
   await nodeFaults.clear(fault.id);
   t.is(active.length, 0);
   t.is(asked[1], 'DELETE /api/faults/n2-other');
@@ -113,6 +118,37 @@ test('NodeFaults: all other agents carry out a delay of incoming datagrams, and 
   await nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 });
   await nodeFaults.clear(fault.id);
   t.deepEqual(asked.slice(3).sort(), ['DELETE /api/faults/n2-other', 'DELETE /api/faults/n3-other']);
+});
+
+test('NodeFaults: an agent that did not add a fault clears all its parts, even if the first one is gone', async (t) => {
+  const faults = [{ id: 'n3-other', partOf: 'n1-first', expiresInMs: 60_000 }];
+  const { nodeFaults, asked, active } = await bench(t, { latestReports: [{ report: { faults }, msAgo: 0 }] });
+  const part = { kind: 'delay', peer: 'n2', direction: 'out', delayMs: 40 };
+  t.like(await nodeFaults.add(part, 'n1-first'), { id: 'n1-first', partOf: undefined });
+  await nodeFaults.clear('n1-first');
+  await nodeFaults.clear('n1-first');
+  t.deepEqual([active, asked], [[], Array(2).fill('DELETE /api/faults/n3-other')]);
+  await t.throwsAsync(nodeFaults.add(part, 'n1-a/b'), { message: /must be the id of a new fault/ });
+});
+
+test('NodeFaults: clearing fails while the fault is still in effect', async (t) => {
+  const { nodeFaults } = await bench(t, { isStuck: true });
+  const { id } = await nodeFaults.add({ kind: 'partition' });
+  const message = /Cannot end partition of n1: tc timed out/;
+  await t.throwsAsync(nodeFaults.clear(id), { message });
+  await t.throwsAsync(nodeFaults.clearAll({ here: true }), { message });
+});
+
+test('NodeFaults: a paused server gets faults from the kernel, but none that it would inject itself', async (t) => {
+  const { nodeFaults, active } = await bench(t);
+  active.push({ id: 'n1-pause', kind: 'pause', node: 'n1' } as FaultView);
+  t.is((await nodeFaults.add({ kind: 'delay', delayMs: 40 })).hand, 'tc');
+  await t.throwsAsync(nodeFaults.add({ kind: 'full-disk' }), { message: /stopped by pause/ });
+});
+
+test('NodeFaults: reports the jitter that netem can apply', async (t) => {
+  const { nodeFaults } = await bench(t);
+  t.is((await nodeFaults.add({ kind: 'delay', delayMs: 60_000, jitterMs: 60_000 })).jitterMs, 2_147);
 });
 
 test('NodeFaults: clearAll ends the local faults, and asks each responsive agent to end its own', async (t) => {
@@ -268,14 +304,14 @@ test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops
 });
 
 test('NodeFaults: if the kernel lacks nft, tc carries out a partition, one half at each end', async (t) => {
-  const { nodeFaults, asked } = await bench(t, { kernelLacksNft: true });
+  const { nodeFaults, asked, active } = await bench(t, { kernelLacksNft: true });
   t.like(await nodeFaults.add({ kind: 'partition', peer: 'n2', ttlSeconds: 20 }), {
     kind: 'partition',
     direction: 'out',
     hand: 'tc',
   });
   const half = { kind: 'partition', node: 'n2', peer: 'n1', direction: 'out', ttlSeconds: 20 };
-  t.deepEqual(asked, [`POST /api/faults ${JSON.stringify(half)}`]);
+  t.deepEqual(asked, [`POST /api/faults?part-of=${active[0]?.id} ${JSON.stringify(half)}`]);
 });
 
 test('NodeFaults: a partition that neither nft nor tc can do is refused with both reasons', async (t) => {

@@ -1,6 +1,6 @@
 // Builds faults in the form in which the guard keeps them, for tests.
 
-import type { NetworkFault } from '../../../agent/faults/tc-device.ts';
+import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
 
 export const PEERS = { n2: '10.0.0.2:7700', n3: '10.0.0.3:7701' };
 

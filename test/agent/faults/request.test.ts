@@ -1,7 +1,7 @@
 // Which bodies POST /api/faults accepts, and which errors the others get.
 
 import test from 'ava';
-import { conflict } from '../../../agent/faults/plan/combine.ts';
+import { conflict, stoppedConflict } from '../../../agent/faults/plan/combine.ts';
 import { type Fault, readFault } from '../../../agent/faults/plan/request.ts';
 
 test('readFault: omitted fields get their defaults', (t) => {
@@ -61,6 +61,9 @@ test('conflict: refuses a second fault of one kind on a link, and any fault on a
   t.is(conflict(fault(out), standing({ ...out, direction: 'in' })), null);
   t.is(conflict(fault(out), standing({ ...out, node: 'n9' })), null);
   t.is(conflict(fault({ kind: 'loss', percent: 3 }), standing(out)), null);
-  t.regex(conflict(fault(out), standing({ kind: 'pause' })) ?? '', /stopped by pause \(n1-aaaaa\)/);
-  t.regex(conflict(fault(out), standing({ kind: 'kill' })) ?? '', /stopped by kill \(n1-aaaaa\)/);
+  t.regex(stoppedConflict(fault(out), standing({ kind: 'pause' })) ?? '', /stopped by pause \(n1-aaaaa\)/);
+  t.regex(
+    conflict(fault({ kind: 'pause' }), standing({ kind: 'kill' })) ?? '',
+    /stopped by kill \(n1-aaaaa\)/,
+  );
 });

@@ -1,96 +1,135 @@
-// The tc injector, tested with a fake tc that can fail on demand.
+// The tc injector, tested with a fake tc that can fail on demand. sequences.ts tests it with the real kernel.
 
 import test from 'ava';
+import { SILENT_LOGGER } from '#core/base/ports.ts';
+import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
 import { TcInjector } from '../../../agent/faults/tc.ts';
 import { networkFault } from './plan-kit.ts';
 
-const DELAY = networkFault({ kind: 'delay', delayMs: 40 });
+const DELAY = networkFault({ kind: 'delay', delayMs: 40, peer: null });
+const delayWith = (target: Partial<NetworkFault['target']>) => ({
+  ...DELAY,
+  target: { ...DELAY.target, ...target },
+});
+const ROOT = 'qdisc prio b7a: root refcnt 2';
 
-/** A fake tc that tracks the owner of its device's root qdisc. Commands that match `fails` fail. */
+/** Keeps the lines that tc lists for each device. Commands that match `fails` fail. */
 class FakeTc {
-  hasRoot = false;
-  isForeign = false;
+  readonly lines: Record<string, string[]> = {};
+  readonly commands: string[] = [];
   fails: RegExp | null = null;
+  readonly injector = this.nextInjector();
 
-  readonly run = async (_tool: string, args: readonly string[]): Promise<string> => {
-    const command = args.join(' ');
-    if (this.fails?.test(command)) throw new Error(`tc ${command}: Command failed`);
-    if (/^qdisc add .* root /.test(command)) {
-      if (this.hasRoot) throw new Error('Exclusivity flag on, cannot modify.');
-      this.hasRoot = true;
-    }
-    if (/^qdisc del .* root$/.test(command)) this.hasRoot = false;
-    const root = { kind: 'prio', handle: this.isForeign ? '1:' : 'b7a:', root: true };
-    return / show /.test(command) ? JSON.stringify(this.hasRoot ? [root] : []) : '';
-  };
+  nextInjector(): TcInjector {
+    return new TcInjector(SILENT_LOGGER, async (_tool, args, input) =>
+      (input?.trim().split('\n') ?? [args.join(' ')]).map((command) => this.#execute(command)).join(''),
+    );
+  }
+
+  #execute(command: string): string {
+    this.commands.push(command);
+    if (this.fails?.test(command)) throw new Error('Command failed');
+    const [, object = '', verb, device = '', rest = ''] = /(qdisc|filter) (\w+) dev (\w+) ?(.*)/.exec(
+      command,
+    )!;
+    const lines = this.lines[device] ?? [];
+    if (verb === 'show') return lines.filter((line) => line.startsWith(object)).join('\n');
+    const added = `${object} ${rest.replace(/(parent \S+) handle (\S+) netem/, 'netem $2 $1')}`;
+    const deleted = `${rest.split(' ').slice(-2).join(' ')} `;
+    if (rest.startsWith('root')) this.lines[device] = verb === 'add' ? [ROOT] : [];
+    else
+      this.lines[device] =
+        verb === 'add' ? [...lines, added] : lines.filter((line) => !line.includes(deleted));
+    return '';
+  }
 }
 
-test('TcInjector: a fault that could not be ended at first is ended by the next attempt', async (t) => {
-  for (const fails of [/ del /, / del | show /]) {
-    const tc = new FakeTc();
-    const injector = new TcInjector(tc.run);
-    await injector.apply([DELAY]);
-    tc.fails = fails;
-    await t.throwsAsync(injector.apply([]));
-    await t.throwsAsync(injector.apply([]), undefined, 'it still knows that something is there');
-    t.true(tc.hasRoot);
-    tc.fails = null;
-    await injector.apply([]);
-    t.false(tc.hasRoot);
+test('TcInjector: runs nothing without faults, and only reads while the kernel matches', async (t) => {
+  const tc = new FakeTc();
+  await tc.injector.reconcile([], []);
+  t.is(tc.commands.length, 0);
+  await tc.injector.reconcile([DELAY], []);
+  tc.commands.length = 0;
+  await tc.injector.reconcile([DELAY], []);
+  t.deepEqual(tc.commands, ['-s qdisc show dev eth0', 'filter show dev eth0']);
+  await tc.injector.reconcile([DELAY, networkFault({ kind: 'loss', percent: 5 })], []);
+  t.notRegex(tc.commands.join('\n'), /root|b7a:5/, 'a second fault leaves the root and other links alone');
+});
+
+test('TcInjector: a fault that could not be ended is ended by the next attempt, or by the next agent', async (t) => {
+  for (const fails of [/ del /, / del .* root/, / show /]) {
+    for (const isRestarted of [false, true]) {
+      const tc = new FakeTc();
+      await tc.injector.reconcile([DELAY], []);
+      tc.fails = fails;
+      await t.throwsAsync(tc.injector.reconcile([], [DELAY]));
+      tc.fails = null;
+      await (isRestarted ? tc.nextInjector() : tc.injector).reconcile([], [DELAY]);
+      t.deepEqual(tc.lines.eth0, []);
+    }
   }
 });
 
-test('TcInjector: removes what an earlier agent has left, also when tc fails at first', async (t) => {
-  const tc = new FakeTc();
-  await new TcInjector(tc.run).apply([DELAY]);
-  const next = new TcInjector(tc.run);
-  next.inherit('eth0');
-  tc.fails = / show /;
-  await t.throwsAsync(next.apply([]));
-  tc.fails = null;
-  await next.apply([]);
-  t.false(tc.hasRoot);
+test('TcInjector: a fault that the kernel refuses halfway is reported, and leaves nothing', async (t) => {
+  const tc = Object.assign(new FakeTc(), { fails: /^filter add/ });
+  t.is((await tc.injector.reconcile([DELAY], [])).get(DELAY.id)?.idle, 'Command failed');
+  t.deepEqual(tc.lines.eth0, []);
 });
 
 test('TcInjector: leaves another program’s root qdisc alone, even one that appeared during a fault', async (t) => {
-  const tc = Object.assign(new FakeTc(), { hasRoot: true, isForeign: true });
-  await t.throwsAsync(new TcInjector(tc.run).apply([DELAY]), {
-    message: /that bramble did not create and will not replace/,
-  });
-  t.true(tc.hasRoot);
-  const left = new TcInjector(tc.run);
-  left.inherit('eth0');
-  await left.apply([]);
-  t.true(tc.hasRoot);
-
-  Object.assign(tc, { hasRoot: false, isForeign: false });
-  const injector = new TcInjector(tc.run);
-  await injector.apply([DELAY]);
-  tc.isForeign = true;
-  await injector.apply([]);
-  t.true(tc.hasRoot);
+  const tc = new FakeTc();
+  await tc.injector.reconcile([DELAY], []);
+  tc.lines.eth0 = ['qdisc htb b7a: root refcnt 2'];
+  t.regex(
+    (await tc.injector.reconcile([DELAY], [])).get(DELAY.id)?.idle ?? '',
+    /that bramble did not create/,
+  );
+  await tc.injector.reconcile([], [DELAY]);
+  t.is(tc.lines.eth0.length, 1);
 });
 
 test('TcInjector: puts each peer’s fault on the device that leads there, and names a peer without a route', async (t) => {
-  const commands: string[] = [];
-  const injector = new TcInjector(async (_tool, args) => {
-    commands.push(args.join(' '));
-    return args.includes('show') ? '[]' : '';
-  });
-  const target = { ...DELAY.target, devices: { n2: 'eth0', n3: 'wlan0' } };
-  const both = networkFault({ kind: 'delay', delayMs: 40, peer: null, target });
-  await injector.apply([both]);
-  const made = (device: string) => commands.filter((one) => one.startsWith(`filter add dev ${device} `));
-  t.regex(made('eth0').join('\n'), /^.* dst 10\.0\.0\.2\/32 .*$/);
-  t.regex(made('wlan0').join('\n'), /^.* dst 10\.0\.0\.3\/32 .*$/);
-  const lost = networkFault({
-    kind: 'loss',
-    percent: 5,
-    peer: 'n3',
-    target: { ...target, devices: { n2: 'eth0' } },
-  });
-  await t.throwsAsync(injector.apply([both, lost]), { message: 'this machine has no route to n3 now' });
-  commands.length = 0;
-  await injector.apply([]);
-  t.deepEqual(new Set(commands.map((one) => /dev (\w+)/.exec(one)?.[1])), new Set(['eth0', 'wlan0']));
+  const tc = new FakeTc();
+  await tc.injector.reconcile([delayWith({ devices: { n2: 'eth0', n3: 'wlan0' } })], []);
+  const destinations = (device: string) => tc.lines[device]?.join().match(/10\.0\.0\.\d/g);
+  t.deepEqual([destinations('eth0'), destinations('wlan0')], [['10.0.0.2'], ['10.0.0.3']]);
+  const effects = await tc.injector.reconcile(
+    [delayWith({ devices: { n2: 'eth0' }, formerDevices: ['wlan0'] })],
+    [],
+  );
+  t.like(effects.get(DELAY.id), { idle: 'this machine has no route to n3', affects: ['n2'] });
+  t.deepEqual(tc.lines.wlan0, []);
+});
+
+test('TcInjector: two clusters share a device, and the last one removes the root', async (t) => {
+  const tc = new FakeTc();
+  const [second, its] = [tc.nextInjector(), delayWith({ port: 7_800 })];
+  await tc.injector.reconcile([DELAY], []);
+  const before = tc.lines.eth0;
+  t.deepEqual((await second.reconcile([its], [])).get(its.id), { newPackets: 0 });
+  await second.reconcile([], [its]);
+  t.deepEqual(tc.lines.eth0, before);
+  await tc.injector.reconcile([], [DELAY]);
+  t.deepEqual(tc.lines.eth0, []);
+});
+
+test('TcInjector: removes what release 0.9.0 left for this server’s port, and nothing of another port', async (t) => {
+  const tc = new FakeTc();
+  tc.lines.eth0 = [
+    ROOT,
+    'qdisc netem b04: parent b7a:4 limit 10000 delay 40ms',
+    'filter parent b7a: protocol ip pref 104 u32 *flowid b7a:4 not_in_hw\n  match 1e141e15/ffffffff at 20',
+  ];
+  await tc.nextInjector().reconcile([], [delayWith({ port: 7_701 })]);
+  t.is(tc.lines.eth0.length, 3);
+  await tc.injector.reconcile([], [DELAY]);
+  t.deepEqual(tc.lines.eth0, []);
+});
+
+test('TcInjector: names the limit if there are more links than bands', async (t) => {
+  const nodes = Array.from({ length: 14 }, (_, index) => index + 2);
+  const peers = Object.fromEntries(nodes.map((node) => [`n${node}`, `10.0.0.${node}:7700`]));
+  const devices = Object.fromEntries(nodes.map((node) => [`n${node}`, 'eth0']));
+  const effects = await new FakeTc().injector.reconcile([delayWith({ peers, devices })], []);
+  t.is(effects.get(DELAY.id)?.idle, 'tc supports faults on at most 13 links of eth0');
 });

@@ -1,4 +1,4 @@
-// A fault shows in the metrics while it lasts, and as 0 for two more scrapes. Its counters never decrease.
+// A fault shows in the metrics while it lasts, and as 0 for a while. Its counters never decrease.
 
 import test from 'ava';
 import type { FaultView } from '../../../agent/api.ts';
@@ -17,34 +17,37 @@ const fault = (change: Partial<FaultView> = {}): FaultView => ({
   ...change,
 });
 
-function scrape(values: FaultValues, name: string): Record<string, number> {
-  const found = values.scrape().filter((value) => value.name === name);
+function scrape(values: FaultValues, name: string, atMs = 0): Record<string, number> {
+  const found = values.scrape(atMs).filter((value) => value.name === name);
   return Object.fromEntries(found.map(({ labels, value }) => [Object.values(labels).join(' '), value]));
 }
 
-test('FaultValues: a fault that ended is 0 in two scrapes and then gone', (t) => {
+test('FaultValues: a fault that ended is 0 for every scraper, and later gone', (t) => {
   const values = new FaultValues();
-  const active = () => scrape(values, 'bramble_fault_active');
   values.observe([fault()], 0);
-  t.deepEqual(active(), { 'delay n2 out tc': 1 });
-  values.observe([], 0);
-  t.deepEqual([active(), active(), active()], [{ 'delay n2 out tc': 0 }, { 'delay n2 out tc': 0 }, {}]);
+  values.observe([], 20_000);
+  for (const atMs of [20_000, 20_001, 20_002, 30_000])
+    t.deepEqual(scrape(values, 'bramble_fault_active', atMs), { 'delay n2 out tc': 0 });
+  values.observe([], 40_000);
+  t.deepEqual(scrape(values, 'bramble_fault_active', 40_000), {});
 });
 
-test('FaultValues: a fault that began and ended between two scrapes shows as active once', (t) => {
+test('FaultValues: every scraper sees a fault that began and ended between two of its scrapes', (t) => {
   const values = new FaultValues();
   values.observe([fault()], 0);
-  values.observe([], 0);
-  t.deepEqual(scrape(values, 'bramble_fault_active'), { 'delay n2 out tc': 1 });
-  t.deepEqual(scrape(values, 'bramble_fault_active'), { 'delay n2 out tc': 0 });
+  values.observe([], 1_000);
+  const seen = [1_000, 1_001, 5_000, 6_000].map((atMs) => scrape(values, 'bramble_fault_active', atMs));
+  t.deepEqual(seen.flatMap(Object.values), [1, 1, 1, 0]);
 });
 
-test('FaultValues: without scrapes, faults that are over for minutes are forgotten', (t) => {
+test('FaultValues: a fault counts only towards the peers that it affects', (t) => {
   const values = new FaultValues();
-  values.observe([fault()], 0);
-  values.observe([fault({ id: 'n1-bbbbb', kind: 'loss' })], 600_000);
-  values.observe([], 601_000);
-  t.deepEqual(scrape(values, 'bramble_fault_active'), { 'loss n2 out tc': 1 });
+  values.observe([fault({ peer: null, idle: 'no route' })], 0);
+  t.deepEqual(scrape(values, 'bramble_fault_active'), { 'delay all out tc': 0 });
+  t.deepEqual(scrape(values, 'bramble_fault_delay_seconds'), {});
+  values.observe([fault({ peer: null, idle: 'no route', affects: ['n3'] })], 0);
+  t.deepEqual(scrape(values, 'bramble_fault_active'), { 'delay all out tc': 0, 'delay n3 out tc': 1 });
+  t.deepEqual(scrape(values, 'bramble_fault_delay_seconds'), { n3: 0.04 });
 });
 
 test('FaultValues: the count of affected datagrams adds up over faults of the same kind and peer', (t) => {
@@ -80,7 +83,7 @@ test('FaultValues: an outgoing cut shows as total loss, and an incoming cut show
 
 test('FaultValues: when two faults have the same labels, the active one is reported', (t) => {
   const values = new FaultValues();
-  const active = () => scrape(values, 'bramble_fault_active');
+  const active = () => scrape(values, 'bramble_fault_active', 7_000);
   values.observe([fault()], 0);
   active();
   values.observe([fault({ id: 'b' })], 0);

@@ -152,7 +152,7 @@ test('sortBySeverity: puts a cut or a pause before milder faults, even if those 
 
 test('replaceFaultIds: an error describes the conflicting fault instead of giving its id', (t) => {
   const cut = faultView({ id: 'n1-8k2vq' });
-  const refusal = conflict({ ...faultView({ peer: null }), ttlSeconds: 20 }, [cut]) ?? '';
+  const refusal = conflict(faultView({ peer: null }), [cut]) ?? '';
   t.true(refusal.includes(cut.id));
   t.is(
     replaceFaultIds(refusal, [faultView({ id: 'n2-00000', node: 'n2', peer: null }), cut]),
