@@ -73,6 +73,20 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   ),
   scenario(
+    'distant-member',
+    'One follower is 250 ms away in each direction, and the leader is killed; writes must resume without it',
+    async (stage) => {
+      const leader = await stage.leader();
+      const [node = leader] = stage.otherNodes(leader);
+      await stage.killLeaderUnder([{ kind: 'delay', node, delayMs: 250 }]);
+    },
+  ),
+  scenario(
+    'slow-cards',
+    'Every disk takes 700 ms longer per write, and the leader is killed; writes must resume without it',
+    (stage) => stage.killLeaderUnder(stage.nodes.map((node) => ({ kind: 'slow-disk', node, delayMs: 700 }))),
+  ),
+  scenario(
     'full-disk',
     'The leader’s disk is full, then a follower’s; the other servers continue',
     async (stage) => {

@@ -23,6 +23,8 @@ import { pauseHolder } from './late-holder.ts';
 const RECOVERY_TIMEOUT_MS = 60_000;
 /** How long a run waits for a healthy cluster before its first fault. A new cluster may still be starting. */
 const READY_TIMEOUT_MS = 20_000;
+/** The TTL of a fault that lasts until the scenario clears it. It outlasts two waits for recovery. */
+const LASTING_SECONDS = 180;
 const POLL_INTERVAL_MS = 50;
 const REQUEST_TIMEOUT_MS = 20_000;
 const DROP_RESPONSES_MS = 600;
@@ -145,19 +147,20 @@ export class Stage {
     this.#activeFaults = [];
     await Promise.all(activeFaults.map((fault) => agents.clear(fault)));
     for (const { span } of activeFaults) span.toMs ??= tally.now();
+    this.#ended.push(...activeFaults.map(({ id }) => id));
   }
 
   /**
-   * Waits until all nodes respond, there is a leader, and a write is acknowledged. Resolves to null, or to the
-   * condition that is still unmet after `withinMs`.
+   * Waits until all nodes but `killed` respond, there is a leader, and a write is acknowledged. Resolves to null, or to
+   * the condition that is still unmet after `withinMs`.
    */
-  async #waitUntilHealthy(withinMs: number): Promise<string | null> {
+  async #waitUntilHealthy(withinMs: number, killed?: string): Promise<string | null> {
     const { watcher, signal, tally } = this.#options;
     const sinceMs = performance.now();
     let write: 'none' | 'awaited' | 'acknowledged' = 'none';
     const unmetCondition = (): string | null => {
-      if (watcher.leader === null) return 'there is no leader';
-      const unresponsive = watcher.unconfirmed(sinceMs);
+      if (watcher.leader === null || watcher.leader === killed) return 'there is no leader';
+      const unresponsive = watcher.unconfirmed(sinceMs).filter((node) => node !== killed);
       if (unresponsive.length > 0) return `${unresponsive.join(', ')} not responding`;
       if (write === 'none') {
         write = 'awaited';
@@ -204,6 +207,26 @@ export class Stage {
   async runFault(request: TimedFault): Promise<void> {
     await this.inject(request);
     await this.waitUntilEnded();
+    await this.waitUntilRecovered();
+  }
+
+  /** Kills the leader under these faults. They last, and it stays down, until the others acknowledge a write. */
+  async killLeaderUnder(faults: readonly Omit<TimedFault, 'ttlSeconds'>[]): Promise<void> {
+    if (this.nodes.length < 3) {
+      const message = `Cannot start the scenario: it needs at least 3 servers, and the cluster has ${this.nodes.length}`;
+      throw new CommandError(message, EXIT.refused);
+    }
+    const waitUntilServing = async (since: string, killed?: string): Promise<void> => {
+      const unmet = await this.#waitUntilHealthy(RECOVERY_TIMEOUT_MS, killed);
+      if (unmet !== null) throw new Stalled(`${humanDuration(RECOVERY_TIMEOUT_MS)} after ${since}, ${unmet}`);
+    };
+    await Promise.all(faults.map((fault) => this.inject({ ...fault, ttlSeconds: LASTING_SECONDS })));
+    await waitUntilServing('the faults began');
+    const node = await this.leader();
+    await this.inject({ kind: 'kill', node, ttlSeconds: LASTING_SECONDS });
+    await waitUntilServing(`${node} was killed`, node);
+    this.#options.emit('serving', `writes are acknowledged without ${node}; clearing the faults`);
+    await this.clear();
     await this.waitUntilRecovered();
   }
 

@@ -35,6 +35,19 @@ test('chaos: leader-killed gives a verdict, a report, and a history that the che
   t.is((JSON.parse(checked.stdout.toString()) as typeof verdict).operations, verdict.operations);
 });
 
+for (const [name, lasting] of [
+  ['distant-member', /delayed by/],
+  ['slow-cards', /disk slower/],
+] as const) {
+  test.serial(`chaos: ${name} gets a new leader and a write while its faults last`, async (t) => {
+    const ended = await bramble(t, ['chaos', name, '--duration', '1ms', '--seed', '1']);
+    const output = ended.stdout.toString();
+    t.is(ended.code, 0, output + ended.stderr);
+    t.regex(output, lasting);
+    t.regex(output, /(n\d) killed.*is leader.*acknowledged without \1.*\1 is up.*recovered/s);
+  });
+}
+
 test('chaos: --list names every scenario; another name is wrong usage', async (t) => {
   const listed = await bramble(t, ['chaos', '--list', '--json']);
   const names = listed.stdout.toString().trim().split('\n');

@@ -142,6 +142,13 @@ test('Stage: the cluster has recovered once it has a leader, all servers respond
   t.deepEqual(messages, ['n1 killed, for 1 s', 'recovered; meanwhile writes continued']);
 });
 
+test('Stage: refuses to keep the leader down in a cluster that would have no quorum', async (t) => {
+  const stage = new Stage({ nodes: ['n1', 'n2'], tally: new Tally() } as unknown as StageOptions);
+  await t.throwsAsync(stage.killLeaderUnder([]), {
+    message: /needs at least 3 servers, and the cluster has 2/,
+  });
+});
+
 test('Stage: does not announce a fault that no agent accepts', async (t) => {
   const messages: string[] = [];
   const options = {
