@@ -1,15 +1,17 @@
-// Three servers, each in its own network namespace with this one as their router, and one agent beside the first. For
-// tc and nft faults, which need real interfaces.
+// Servers, each in its own network namespace with this one as their router, and agents beside them. For tc and nft
+// faults, which need real interfaces.
 //
 // Used by tests on this machine's kernel, and by netem-guest.ts in user-mode Linux.
 
-import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterView, FaultView } from '../../agent/api.ts';
+import type { ApiError, ClusterView, FaultView } from '../../agent/api.ts';
 import { connect } from '../../core/index.ts';
 import { TOKEN } from './agents.ts';
+import { childrenOf } from './process-table.ts';
 import {
+  acquireMutex,
   ENTRY,
   eventually,
   type Running,
@@ -22,35 +24,46 @@ import {
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
 const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe', env });
 
-const PREFIX = 'bramble-k';
-const NODES = [1, 2, 3];
-const hostOf = (node: number): string => `10.77.${node}.1`;
-const addressOf = (node: number): string => `${hostOf(node)}:7700`;
-const PEERS = NODES.map((node) => `n${node}=${addressOf(node)}`).join(',');
+export interface NetworkOptions {
+  /** From 0 to 24. Tests with different subnets can run at the same time. */
+  readonly subnet?: number;
+  readonly nodes?: readonly number[];
+  /** The nodes that have an agent. */
+  readonly agents?: readonly number[];
+  /** The servers' port. The agents' is 10 higher. */
+  readonly port?: number;
+  /** This node's server listens on 0.0.0.0, and sends from another address than its configured one. */
+  readonly wildcardNode?: number;
+  /** The data directories that are not temporary folders, by node. */
+  readonly data?: Readonly<Record<number, string>>;
+}
 
-function makeNetwork(t: Teardown): void {
+const DEFAULTS = { subnet: 0, nodes: [1, 2, 3], agents: [1], port: 7_700, wildcardNode: 0, data: {} };
+
+async function makeNetwork(t: Teardown, network: KernelNetwork): Promise<void> {
+  const { nodes, subnet } = network.options;
+  await acquireMutex(t, `subnet-${subnet}`);
   const remove = (): void => {
-    for (const node of NODES) {
-      try {
-        ip('netns', 'del', `${PREFIX}${node}`);
-      } catch {
-        // It was not there.
-      }
+    for (const node of nodes) {
+      // The kernel would remove the link only some time after its namespace.
+      for (const object of ['link', 'netns'])
+        spawnSync('ip', [object, 'del', network.namespaceOf(node)], { env });
     }
   };
   remove();
   t.teardown(remove);
-  for (const node of NODES) {
-    const name = `${PREFIX}${node}`;
+  for (const node of nodes) {
+    const name = network.namespaceOf(node);
+    const router = network.hostOf(node, 254);
     ip('netns', 'add', name);
     ip('link', 'add', name, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
-    ip('addr', 'add', `10.77.${node}.254/24`, 'dev', name);
+    ip('addr', 'add', `${router}/24`, 'dev', name);
     ip('link', 'set', name, 'up');
     writeFileSync(`/proc/sys/net/ipv4/conf/${name}/forwarding`, '1');
-    ip('-n', name, 'addr', 'add', `${hostOf(node)}/24`, 'dev', 'eth0');
+    for (const host of network.hostsOf(node)) ip('-n', name, 'addr', 'add', `${host}/24`, 'dev', 'eth0');
     ip('-n', name, 'link', 'set', 'lo', 'up');
     ip('-n', name, 'link', 'set', 'eth0', 'up');
-    ip('-n', name, 'route', 'add', 'default', 'via', `10.77.${node}.254`);
+    ip('-n', name, 'route', 'add', 'default', 'via', router);
   }
 }
 
@@ -69,94 +82,149 @@ export interface Way {
 export class KernelNetwork {
   readonly #t: Teardown;
   readonly #folder: string;
-  agent: Running | null = null;
+  readonly options: Required<NetworkOptions>;
+  readonly runningServers = new Map<number, Running>();
+  readonly runningAgents = new Map<number, Running>();
 
-  private constructor(t: Teardown) {
+  private constructor(t: Teardown, options: NetworkOptions) {
     this.#t = t;
     this.#folder = temporaryFolder(t);
+    this.options = { ...DEFAULTS, ...options };
   }
 
-  static async start(t: Teardown): Promise<KernelNetwork> {
-    const network = new KernelNetwork(t);
-    makeNetwork(t);
-    const servers = NODES.map((node) => {
-      const where = ['--listen', addressOf(node), '--data', join(network.#folder, `n${node}`)];
-      return network.#start(node, ['server', '--node', `n${node}`, '--peers', PEERS, '--insecure', ...where]);
-    });
-    await Promise.all(servers.map((server) => server.line(/"event":"listening"/)));
-    writeFileSync(join(network.#folder, 'token'), TOKEN);
-    await network.startAgent();
-    return network;
+  static async start(t: Teardown, options: NetworkOptions = {}): Promise<KernelNetwork> {
+    const network = new KernelNetwork(t, options);
+    await makeNetwork(t, network);
+    return network.#startCluster();
   }
 
-  #start(node: number, args: readonly string[]): Running {
-    const inside = ['netns', 'exec', `${PREFIX}${node}`, process.execPath, ENTRY, ...args];
-    return startProgram(this.#t, 'ip', inside);
+  /** Starts a cluster of two on the first two machines, with one agent. */
+  secondCluster(): Promise<KernelNetwork> {
+    return new KernelNetwork(this.#t, {
+      ...this.options,
+      nodes: [1, 2],
+      agents: [1],
+      port: 7_800,
+    }).#startCluster();
   }
 
-  async startAgent(): Promise<void> {
-    const where = [
-      '--listen',
-      `${hostOf(1)}:7710`,
-      '--server',
-      addressOf(1),
-      '--data',
-      join(this.#folder, 'agent'),
+  async #startCluster(): Promise<this> {
+    await Promise.all(this.options.nodes.map((node) => this.startServer(node)));
+    writeFileSync(join(this.#folder, 'token'), TOKEN);
+    await Promise.all(this.options.agents.map((node) => this.startAgent(node)));
+    return this;
+  }
+
+  namespaceOf(node: number): string {
+    return `bramble-k${this.options.subnet * 10 + node}`;
+  }
+
+  hostOf(node: number, last = 1): string {
+    return `10.77.${this.options.subnet * 10 + node}.${last}`;
+  }
+
+  /** A machine's addresses. Its kernel sends from the first. */
+  hostsOf(node: number): string[] {
+    return (node === this.options.wildcardNode ? [2, 1] : [1]).map((last) => this.hostOf(node, last));
+  }
+
+  #addressOf(node: number): string {
+    return `${this.hostOf(node)}:${this.options.port}`;
+  }
+
+  agentAddressOf(node: number): string {
+    return `${this.hostOf(node)}:${this.options.port + 10}`;
+  }
+
+  /** Starts a program on a machine. `ip netns exec` becomes that program, so signals reach it. */
+  startOn(node: number, ...command: string[]): Running {
+    return startProgram(this.#t, 'ip', ['netns', 'exec', this.namespaceOf(node), ...command]);
+  }
+
+  async #start(node: number, args: readonly string[]): Promise<Running> {
+    const running = this.startOn(node, process.execPath, ENTRY, ...args, '--node', `n${node}`, '--insecure');
+    await running.line(/"event":"listening"/);
+    return running;
+  }
+
+  async startServer(node: number): Promise<void> {
+    const { nodes, port, wildcardNode, data } = this.options;
+    const peers = nodes.map((peer) => `n${peer}=${this.#addressOf(peer)}`).join(',');
+    const listen = node === wildcardNode ? `0.0.0.0:${port}` : this.#addressOf(node);
+    const where = ['--listen', listen, '--data', data[node] ?? join(this.#folder, `n${node}`)];
+    this.runningServers.set(node, await this.#start(node, ['server', '--peers', peers, ...where]));
+  }
+
+  get agent(): Running | undefined {
+    return this.runningAgents.get(1);
+  }
+
+  async startAgent(node = 1): Promise<void> {
+    const { agents } = this.options;
+    const flags = [
+      ...['--listen', this.agentAddressOf(node), '--server', this.#addressOf(node)],
+      ...['--agents', agents.map((other) => this.agentAddressOf(other)).join(',')],
+      ...['--data', join(this.#folder, `agent${node}`), '--token-file', join(this.#folder, 'token')],
     ];
-    const token = ['--token-file', join(this.#folder, 'token')];
-    this.agent = this.#start(1, ['agent', '--node', 'n1', '--insecure', ...where, ...token]);
-    await this.agent.line(/"event":"listening"/);
-    // The agent cannot partition the other servers before it knows them.
-    await eventually(async () => (await this.view()).leader !== null, 'the agent knows a leader');
+    const isFirstStart = !this.runningAgents.has(node);
+    this.runningAgents.set(node, await this.#start(node, ['agent', ...flags]));
+    await eventually(async () => {
+      const { nodes, links, leader } = await this.view(node);
+      const ownLinks = links.filter(({ from }) => from === `n${node}`);
+      // After a restart, the faults of other agents may keep the cluster without a leader.
+      const isFormed = !isFirstStart || (leader !== null && ownLinks.every(({ reachable }) => reachable));
+      return isFormed && ownLinks.length > 0 && nodes.filter(({ agent }) => agent).length === agents.length;
+    }, 'the agent knows the servers and the other agents');
   }
 
-  async killAgent(): Promise<void> {
-    // `ip netns exec` has become the agent itself.
-    this.agent?.kill('SIGKILL');
-    await this.agent?.ended;
+  async killAgent(node = 1, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    this.runningAgents.get(node)?.kill(signal);
+    await this.runningAgents.get(node)?.ended;
   }
 
   /** Kills the agent and its guard, so that no process is left to undo the faults. */
-  async killAgentAndGuard(): Promise<void> {
-    const parent = `\nPPid:\t${this.agent?.pid}\n`;
-    const programs = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-    const guard = programs.find((pid) => readFileSync(`/proc/${pid}/status`, 'latin1').includes(parent));
+  async killAgentAndGuard(node = 1): Promise<void> {
+    const agent = this.runningAgents.get(node) as Running;
     // Stop the agent first, or it would replace its guard.
-    this.agent?.kill('SIGSTOP');
-    process.kill(Number(guard), 'SIGKILL');
-    await this.killAgent();
+    agent.kill('SIGSTOP');
+    for (const { pid } of childrenOf(agent.pid)) process.kill(pid, 'SIGKILL');
+    await this.killAgent(node);
   }
 
-  async #ask(method: string, path: string, body?: unknown): Promise<unknown> {
-    const response = await fetch(`http://${hostOf(1)}:7710${path}`, {
+  /** If the agent refuses the request, this rejects with the reason. */
+  async #request<T>(node: number, method: string, path: string, body?: unknown): Promise<T> {
+    const response = await fetch(`http://${this.agentAddressOf(node)}${path}`, {
       method,
-      headers: { authorization: `Bearer ${TOKEN}` },
+      headers: { authorization: `Bearer ${TOKEN}`, connection: 'close' },
       body: body === undefined ? null : JSON.stringify(body),
     });
-    return response.json();
+    if (!response.ok) throw new Error(((await response.json()) as ApiError).error.message);
+    return (path === '/metrics' ? response.text() : response.json()) as Promise<T>;
   }
 
-  view(): Promise<ClusterView> {
-    return this.#ask('GET', '/api/status') as Promise<ClusterView>;
+  view(node = 1): Promise<ClusterView> {
+    return this.#request(node, 'GET', '/api/status');
   }
 
-  /** Adds a fault. If the agent refuses it, this rejects with the reason. */
-  async add(body: unknown): Promise<FaultView> {
-    const answer = (await this.#ask('POST', '/api/faults', body)) as FaultView | { error: Error };
-    if ('error' in answer) throw new Error(answer.error.message);
-    return answer;
+  metrics(node: number): Promise<string> {
+    return this.#request(node, 'GET', '/metrics');
   }
 
-  async clear(): Promise<void> {
-    await this.#ask('DELETE', '/api/faults');
+  add(body: unknown, via = 1): Promise<FaultView> {
+    return this.#request(via, 'POST', '/api/faults', body);
   }
 
-  async faults(): Promise<readonly FaultView[]> {
-    return ((await this.#ask('GET', '/api/faults?here=1')) as { faults: readonly FaultView[] }).faults;
+  /** Clears one fault, or all. */
+  async clear(id?: string, via = 1): Promise<void> {
+    await this.#request(via, 'DELETE', id === undefined ? '/api/faults' : `/api/faults/${id}`);
+  }
+
+  async faults(node = 1): Promise<readonly FaultView[]> {
+    return (await this.#request<Pick<ClusterView, 'faults'>>(node, 'GET', '/api/faults?here=1')).faults;
   }
 
   async way(at: number, peer: number): Promise<Way> {
-    const client = await connect({ servers: [addressOf(at)], insecure: true });
+    const client = await connect({ servers: [this.#addressOf(at)], insecure: true });
     try {
       const metrics = (await client.status()).servers[0]?.status?.metrics ?? [];
       const value = (name: string): number =>
@@ -179,15 +247,19 @@ export class KernelNetwork {
     const chain = (hook: string): string =>
       `chain ${hook} { type filter hook ${hook} priority 0; ${rule}; }\n`;
     const table = `table inet narrow {\n${chain('input')}${chain('output')}}`;
-    for (const node of NODES) ip('netns', 'exec', `${PREFIX}${node}`, 'nft', table);
+    for (const node of this.options.nodes) this.on(node, 'nft', table);
   }
 
   get servers(): readonly string[] {
-    return NODES.map(addressOf);
+    return this.options.nodes.map((node) => this.#addressOf(node));
   }
 
   /** Runs a command beside the first server. */
   inside(...command: string[]): string {
-    return ip('netns', 'exec', `${PREFIX}1`, ...command);
+    return this.on(1, ...command);
+  }
+
+  on(node: number, ...command: string[]): string {
+    return ip('netns', 'exec', this.namespaceOf(node), ...command);
   }
 }

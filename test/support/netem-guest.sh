@@ -1,6 +1,6 @@
 #!/bin/sh
 # The first process of user-mode Linux on this machine's own files, read-only: makes what a program needs, runs
-# netem-guest.ts, and switches off. Kernel parameters come as variables: NODE, GUEST and MODULES.
+# the program GUEST, and switches off. Kernel parameters come as variables: NODE, GUEST and MODULES.
 mount -t proc proc /proc
 mount -t sysfs sysfs /sys
 # Only here can anything be written; the sources may lie anywhere else, also in /tmp.

@@ -1,11 +1,13 @@
 // Runs in user-mode Linux, whose kernel has netem. Injects tc faults between three servers, measures each, and prints
 // the results as one JSON line for netem.system.ts.
 
+import { runSequence } from '../agent/faults/sequences.ts';
 import { KernelNetwork } from './kernel-network.ts';
-import { eventually } from './processes.ts';
+import { eventually, type Teardown } from './processes.ts';
 
 const undos: (() => Promise<void> | void)[] = [];
-const network = await KernelNetwork.start({ teardown: (undo) => void undos.push(undo) });
+const t: Teardown = { teardown: (undo) => void undos.push(undo) };
+const network = await KernelNetwork.start(t);
 
 const qdiscs = (): string => network.inside('tc', 'qdisc', 'show', 'dev', 'eth0');
 const isClean = (): boolean => !qdiscs().includes('netem');
@@ -72,6 +74,7 @@ await network.killAgentAndGuard();
 if (isClean()) throw new Error('somebody has undone it already');
 await network.startAgent();
 const inherited = isClean();
+await runSequence(t, [network], { backend: 'tc', seed: 1, steps: 8 });
 
 network.inside('tc', 'qdisc', 'add', 'dev', 'eth0', 'root', 'handle', '5:', 'pfifo', 'limit', '100');
 const foreign = await network.add(delay).catch((error: Error) => error.message);

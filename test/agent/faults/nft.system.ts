@@ -3,6 +3,7 @@
 import test from 'ava';
 import { KernelNetwork } from '../../support/kernel-network.ts';
 import { eventually } from '../../support/processes.ts';
+import { runSequence, startClusters } from './sequences.ts';
 
 const tables = (network: KernelNetwork): string => network.inside('nft', 'list', 'tables');
 
@@ -10,7 +11,7 @@ const tables = (network: KernelNetwork): string => network.inside('nft', 'list',
 const CUT_MS = 4_000;
 
 test('faults by nft: a one-way cut blocks only that direction, ends with its agent, and ends when its time is up', async (t) => {
-  const network = await KernelNetwork.start(t);
+  const network = await KernelNetwork.start(t, { subnet: 1 });
   const cut = { kind: 'partition', peer: 'n2', direction: 'out', ttlSeconds: 3_600 };
   const fault = await network.add(cut);
   t.like(fault, { kind: 'partition', peer: 'n2', direction: 'out', hand: 'nft' });
@@ -41,4 +42,9 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
   t.like(await network.faults(), [{ kind: 'partition', idle: undefined }]);
   t.regex(tables(network), /inet bramble_faults/, 'a firewall reload does not end it');
   t.notRegex(network.agent?.stderr ?? '', /fault guard exited/);
+});
+
+test('faults by nft: list, metrics and traffic agree after each step of a random sequence', async (t) => {
+  const clusters = await startClusters(t, 2);
+  await t.notThrowsAsync(runSequence(t, clusters, { backend: 'nft', seed: 1, steps: 20 }));
 });

@@ -1,0 +1,239 @@
+// Seeded sequences of adding, clearing, expiry, agent restarts and interference by another program, with real agents
+// and the real kernel. After each step, the lists, the metrics and probe traffic must agree with a model. At the end,
+// the kernel must be as it was.
+
+import { deepStrictEqual } from 'node:assert';
+import { isDeepStrictEqual } from 'node:util';
+import { Prng } from '#core/base/prng.ts';
+import { KernelNetwork } from '../../support/kernel-network.ts';
+import { eventually, type Teardown } from '../../support/processes.ts';
+import { activeLine, actsOn, DELAY_MS, expectedLines, linksOf, Observer, type Part } from './fault-model.ts';
+
+export interface SequenceOptions {
+  readonly backend: 'nft' | 'tc';
+  readonly seed: number;
+  readonly steps: number;
+}
+
+const onTables = (command: string): string =>
+  `nft list tables | while read _ table; do nft "${command}"; done`;
+const onLeaves = (command: string): string =>
+  `tc qdisc show dev eth0 | grep netem | while read _ _ _ _ band _; do tc qdisc ${command}; done`;
+
+const BACKENDS = {
+  nft: {
+    kinds: ['partition'],
+    state: 'nft list ruleset',
+    interference: [
+      'nft flush ruleset',
+      onTables('flush table $table'),
+      onTables('flush set $table in4; flush set $table out4'),
+      onTables('insert rule $table input accept; insert rule $table output accept'),
+      onTables('add table $table { flags dormant; }'),
+    ],
+  },
+  tc: {
+    kinds: ['delay', 'delay', 'loss', 'duplicate', 'partition'],
+    state: 'tc qdisc show; tc filter show dev eth0',
+    interference: [
+      'tc qdisc del dev eth0 root',
+      'tc filter del dev eth0 parent b7a:',
+      onLeaves('del dev eth0 parent $band'),
+      onLeaves('change dev eth0 parent $band netem delay 1ms'),
+      onLeaves('replace dev eth0 parent $band pfifo'),
+    ],
+  },
+} as const;
+
+const AMOUNTS = {
+  partition: {},
+  loss: { percent: 100 },
+  duplicate: { percent: 100 },
+  delay: { delayMs: DELAY_MS },
+};
+/** The agent exports a short fault as active for 6 s. Until then the test does not wait for that metric to fall. */
+const HELD_MS = 6_000;
+
+/** Two clusters on the same machines, one of which has two addresses. */
+export async function startClusters(t: Teardown, subnet: number): Promise<KernelNetwork[]> {
+  const first = await KernelNetwork.start(t, { subnet, agents: [1, 2, 3], wildcardNode: 2 });
+  return [first, await first.secondCluster()];
+}
+
+/** Resolves to the steps, or rejects with them and the difference. */
+export async function runSequence(
+  t: Teardown,
+  clusters: readonly KernelNetwork[],
+  options: SequenceOptions,
+): Promise<readonly string[]> {
+  const sequence = new Sequence(clusters, new Observer(t, clusters), options);
+  await sequence.run().catch((error: Error) => {
+    throw new Error([...sequence.log, `seed ${options.seed}: ${error.message}`].join('\n'));
+  });
+  return sequence.log;
+}
+
+class Sequence {
+  readonly log: string[] = [];
+  readonly #clusters: readonly KernelNetwork[];
+  readonly #machines: KernelNetwork;
+  readonly #observer: Observer;
+  readonly #options: SequenceOptions;
+  readonly #random: Prng;
+  #parts: (Part & { readonly id: string })[] = [];
+  readonly #heldUntil = new Map<string, number>();
+
+  constructor(clusters: readonly KernelNetwork[], observer: Observer, options: SequenceOptions) {
+    this.#clusters = clusters;
+    this.#machines = clusters[0]!;
+    this.#observer = observer;
+    this.#options = options;
+    this.#random = new Prng(options.seed);
+  }
+
+  async run(): Promise<void> {
+    const { backend, steps } = this.#options;
+    const kernels = () =>
+      this.#machines.options.nodes.map((node) =>
+        this.#machines.on(node, 'sh', '-c', BACKENDS[backend].state),
+      );
+    const before = kernels();
+    const add = () => this.#add(3_600);
+    const interfere = () => this.#interfere();
+    // Steps are drawn without replacement, so that a short sequence has each kind too.
+    const deck: (() => Promise<void>)[] = [];
+    for (let step = 0; step < steps; step++) {
+      if (deck.length === 0)
+        deck.push(
+          add,
+          add,
+          add,
+          add,
+          interfere,
+          interfere,
+          interfere,
+          () => this.#add(2),
+          () => this.#clear(),
+          () => this.#restart(),
+        );
+      await (this.#parts.length === 0 ? add : deck.splice(this.#random.between(0, deck.length), 1)[0]!)();
+      await this.#agree();
+    }
+    for (const cluster of this.#clusters) await this.#clearAll(cluster);
+    deepStrictEqual(kernels(), before);
+    this.#heldUntil.clear();
+    await this.#agree();
+  }
+
+  async #agree(blockedNode: number | null = null): Promise<void> {
+    const expected = expectedLines(this.#clusters, this.#parts, blockedNode);
+    const counts = (line: string) =>
+      expected.includes(line) || (this.#heldUntil.get(line) ?? 0) < performance.now();
+    let observed: string[] = [];
+    await eventually(async () => {
+      observed = (await this.#observer.lines()).filter(counts);
+      return isDeepStrictEqual(observed, expected);
+    }, 'lists, metrics and traffic agree').catch((error: Error) => {
+      const without = (all: string[], some: string[]) =>
+        all.filter((line) => !some.includes(line)).join('; ');
+      throw new Error(
+        `${error.message}\nmissing: ${without(expected, observed)}\nextra: ${without(observed, expected)}`,
+      );
+    });
+  }
+
+  /** Draws a request, and returns it with the entries that the agents must list for it. */
+  #draw(): { request: Part; parts: Part[] } {
+    const [random, { backend }] = [this.#random, this.#options];
+    const cluster = random.pick([this.#machines, ...this.#clusters]);
+    const { nodes, agents } = cluster.options;
+    const node = random.pick(agents);
+    const others = nodes.filter((other) => other !== node);
+    const peer = random.pick([null, ...others]);
+    const needsMissingAgents = backend === 'tc' && agents.length < nodes.length;
+    const direction = needsMissingAgents ? 'out' : random.pick(['in', 'out', 'both'] as const);
+    const request = { cluster, node, peer, direction, kind: random.pick(BACKENDS[backend].kinds) };
+    if (backend === 'nft') return { request, parts: [request] };
+    const senders = direction === 'out' ? [] : peer === null ? others : [peer];
+    const ends = [
+      ...(direction === 'in' ? [] : [{ node, peer }]),
+      ...senders.map((sender) => ({ node: sender, peer: node })),
+    ];
+    return { request, parts: ends.map((end) => ({ ...request, ...end, direction: 'out' })) };
+  }
+
+  async #add(ttlSeconds: number): Promise<void> {
+    const { request, parts } = this.#draw();
+    const { cluster, kind, node, peer, direction } = request;
+    const body = {
+      kind,
+      node: `n${node}`,
+      peer: peer && `n${peer}`,
+      direction,
+      ttlSeconds,
+      ...AMOUNTS[kind],
+    };
+    const meets = (test: (part: Part, other: Part) => boolean): boolean =>
+      parts.some((part) => this.#parts.some((other) => other.node === part.node && test(part, other)));
+    const isTaken = meets(
+      (part, other) =>
+        other.cluster === cluster &&
+        other.kind === kind &&
+        linksOf(cluster).some(({ from, to }) => actsOn(part, from, to) && actsOn(other, from, to)),
+    );
+    const mixesDuplicates = meets((_, other) => [kind, other.kind].includes('duplicate'));
+    this.log.push(`add to ${cluster.options.port}: ${Object.values(body).map(String).join(' ')}`);
+    const added = await cluster.add(body, this.#random.pick(cluster.options.agents)).catch((error: Error) => {
+      const isDue =
+        (isTaken && /already has one/.test(error.message)) ||
+        (mixesDuplicates && /duplicat(e cannot|ing)/.test(error.message));
+      // On a busy machine, a short fault may expire before it is applied.
+      if (!isDue && !(ttlSeconds < 60 && /ended immediately/.test(error.message))) throw error;
+      this.log.push('refused');
+    });
+    for (const part of parts) this.#heldUntil.set(activeLine(part), performance.now() + HELD_MS);
+    if (added === undefined) return;
+    deepStrictEqual({ isTaken, backend: added.hand }, { isTaken: false, backend: this.#options.backend });
+    if (ttlSeconds >= 60) this.#parts.push(...parts.map((part) => ({ ...part, id: added.id })));
+  }
+
+  async #clear(): Promise<void> {
+    const { cluster, id, node, kind } = this.#random.pick(this.#parts);
+    // The agent may not have noticed the interference yet.
+    if (this.#random.chance(0.5)) this.#run(node, BACKENDS[this.#options.backend].interference[0]);
+    if (this.#random.chance(0.25)) return this.#clearAll(cluster);
+    this.log.push(`clear ${id}, a ${kind}`);
+    await cluster.clear(id, this.#random.pick(cluster.options.agents));
+    this.#parts = this.#parts.filter((part) => part.id !== id);
+  }
+
+  async #clearAll(cluster: KernelNetwork): Promise<void> {
+    this.log.push(`clear all of ${cluster.options.port}`);
+    for (const node of cluster.options.agents) await cluster.clear(undefined, node);
+    this.#parts = this.#parts.filter((part) => part.cluster !== cluster);
+  }
+
+  async #restart(): Promise<void> {
+    const { cluster, node } = this.#random.pick(this.#parts);
+    const how = this.#random.pick(['SIGTERM', 'SIGKILL', 'with its guard'] as const);
+    this.log.push(`restart n${node} of ${cluster.options.port}: ${how}`);
+    await (how === 'with its guard' ? cluster.killAgentAndGuard(node) : cluster.killAgent(node, how));
+    await cluster.startAgent(node);
+    this.#parts = this.#parts.filter((part) => part.cluster !== cluster || part.node !== node);
+  }
+
+  async #interfere(): Promise<void> {
+    const { node } = this.#random.pick(this.#parts);
+    const { backend } = this.#options;
+    if (backend === 'nft' || this.#random.chance(0.8))
+      return this.#run(node, this.#random.pick(BACKENDS[backend].interference));
+    this.#run(node, 'tc qdisc replace dev eth0 root handle 5: pfifo');
+    await this.#agree(node);
+    this.#run(node, 'tc qdisc del dev eth0 root');
+  }
+
+  #run(node: number, script: string): void {
+    this.log.push(`interfere on n${node}: ${script}`);
+    this.#machines.on(node, 'sh', '-c', script);
+  }
+}
