@@ -1,6 +1,7 @@
 // The alert definitions. `build.ts` writes them as Prometheus rules, and docs/operations/runbook.md has a
 // section for each.
 
+import { RULES_LOADED } from '../agent/metrics/table.ts';
 import { ALERT_SCOPE, expressions } from './expressions.ts';
 
 export interface Alert {
@@ -14,6 +15,8 @@ export interface Alert {
 }
 
 const expr = expressions(ALERT_SCOPE);
+/** A partition's lost datagrams are counted when it heals. They must leave the window before an alert fires. */
+const lastMinute = expressions({ ...ALERT_SCOPE, window: '1m' });
 
 export const ALERTS: readonly Alert[] = [
   {
@@ -50,7 +53,37 @@ export const ALERTS: readonly Alert[] = [
     severity: 'warning',
     expression: `${expr.nodeUp} == 0`,
     forSeconds: 60,
-    summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} is unresponsive',
+    summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} is down',
+  },
+  {
+    name: 'BrambleNodeUnreachable',
+    severity: 'warning',
+    expression: expr.unreachable,
+    forSeconds: 60,
+    summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} is unreachable for the other servers',
+  },
+  {
+    name: 'BrambleLinkDown',
+    severity: 'warning',
+    expression: expr.linksDown,
+    forSeconds: 60,
+    summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} receives nothing from {{ $labels.peer }}',
+  },
+  {
+    name: 'BrambleLinkSlow',
+    severity: 'warning',
+    expression: `${expr.measuredRoundTrip} > 1`,
+    forSeconds: 120,
+    summary:
+      'A round trip from node {{ $labels.node }} to {{ $labels.peer }} takes {{ $value | humanizeDuration }}',
+  },
+  {
+    name: 'BramblePacketLoss',
+    severity: 'warning',
+    expression: `${lastMinute.measuredLoss} > 0.1`,
+    forSeconds: 120,
+    summary:
+      'Node {{ $labels.node }} misses {{ $value | humanizePercentage }} of the datagrams from {{ $labels.peer }}',
   },
   {
     name: 'BrambleLeaderFlapping',
@@ -131,7 +164,7 @@ export const ALERTS: readonly Alert[] = [
     severity: 'warning',
     expression: `${expr.gatewayUp} == 0`,
     forSeconds: 60,
-    summary: 'The gateway of node {{ $labels.node }} is unresponsive',
+    summary: 'The gateway of node {{ $labels.node }} is down',
   },
   {
     name: 'BrambleFaultOverdue',
@@ -169,5 +202,7 @@ export function ruleGroups({ forSecondsMax = Number.POSITIVE_INFINITY } = {}) {
     labels: { severity },
     annotations: { summary, runbook: `docs/operations/runbook.md#${name.toLowerCase()}` },
   }));
-  return { groups: [{ name: 'bramble', rules }] };
+  const recorded = { record: RULES_LOADED, expr: expr.rulesLoaded };
+  // The group has its own interval, because a shared Prometheus may evaluate only once a minute.
+  return { groups: [{ name: 'bramble', interval: ALERT_SCOPE.interval, rules: [...rules, recorded] }] };
 }

@@ -1,7 +1,7 @@
 // The "Cluster" dashboard: availability, failure tolerance and latency.
 
 import { CLUSTER_SCOPE, expressions, withMissingNodes } from './expressions.ts';
-import { ALERT, ROLES, YES_IS_BAD } from './labels.ts';
+import { ALERT, NO_RULES, ROLES, YES_IS_BAD } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
 import { matrix, stat, stateTimeline, timeSeries } from './panels.ts';
 
@@ -31,17 +31,18 @@ export const cluster = dashboard({
         stat({
           title: 'Fault tolerance',
           description:
-            'How many more servers can fail before the cluster loses quorum. 0: the next failure stops it. "stopped": it has no quorum.',
+            'How many more servers can fail before the cluster loses quorum. 0: the next failure stops it. "no quorum": it has stopped.',
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.tolerance, legend: 'may fail' }],
           thresholds: ['red', [0, 'orange'], [1, 'green']],
-          valueLabels: { [-1]: ['stopped', 'red'] },
+          valueLabels: { [-1]: ['no quorum', 'red'] },
           noData: ['no data', 'red'],
         }),
         stat({
           title: 'Nodes down',
-          description: 'Unresponsive servers or agents. Any value above 0 is bad; "Roles" below shows which.',
+          description:
+            'Nodes whose server or agent is down, or whose server is unreachable for the others. Any value above 0 is bad; "Roles" and "Round-trip time" below show which.',
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.nodesDown, legend: 'down' }],
@@ -51,7 +52,7 @@ export const cluster = dashboard({
         stat({
           title: 'Disks',
           description:
-            'The worst disk state of any server. "full" is bad: that server rejects appends. "slow" is bad: its p99 fsync latency exceeds 500 ms.',
+            'The worst disk state of any server. "full" is bad: that server rejects appends. "slow" is bad: its p99 fsync latency exceeds 500 ms, or a write has stalled.',
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.disks, legend: 'disks' }],
@@ -83,11 +84,12 @@ export const cluster = dashboard({
         stat({
           title: 'Alerts now',
           description:
-            'Alerts that are currently firing. Any value above 0 is bad; "Alerts" below lists them.',
+            'Alerts that are currently firing. Any value above 0 is bad; "Alerts" below lists them. "no rules": Prometheus has not loaded the rules that belong to this dashboard.',
           unit: 'none',
           width: 2,
           queries: [{ expression: expr.alertsNow, legend: 'alerts' }],
-          thresholds: ['green', [1, 'red']],
+          thresholds: ['orange', [0, 'green'], [1, 'red']],
+          valueLabels: NO_RULES,
           noData: ['no data', 'red'],
         }),
         stat({
@@ -115,7 +117,7 @@ export const cluster = dashboard({
         stateTimeline({
           title: 'Roles',
           description:
-            'Each server’s Raft role over time. Exactly one row should be green. Red (unresponsive) is bad, as is prolonged orange (elections that fail).',
+            'Each server’s Raft role over time. Exactly one row should be green. Red (down or paused) is bad, as is prolonged orange (elections that fail). "unknown": the server runs, but its agent is down.',
           unit: 'none',
           width: 12,
           queries: [{ expression: expr.role, legend: '{{node}}' }],

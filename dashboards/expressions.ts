@@ -3,19 +3,9 @@
 //
 // Every result has the label `cluster`. Per-node results also have the label `node`.
 
-import type { SeriesName } from './metrics.ts';
-
-/** The series that an expression selects, and its time ranges. */
-export interface Scope {
-  /** Comma-separated label matchers; empty for all clusters and nodes. */
-  readonly matchers: string;
-  /** The range for rates: `$__rate_interval` in a dashboard. */
-  readonly window: string;
-  /** A longer range, for values of the whole period: `$__range` in a dashboard. */
-  readonly period: string;
-  /** The step between two points of a graph: `$__interval` in a dashboard. */
-  readonly interval: string;
-}
+import { RULES_LOADED } from '../agent/metrics/table.ts';
+import { networkExpressions, reachabilityExpressions } from './network.ts';
+import { type Promql, promqlFor, type Scope } from './promql.ts';
 
 export const CLUSTER_SCOPE: Scope = {
   matchers: 'cluster="$cluster"',
@@ -28,8 +18,6 @@ export const NODE_SCOPE: Scope = { ...CLUSTER_SCOPE, matchers: 'cluster="$cluste
 
 export const ALERT_SCOPE: Scope = { matchers: '', window: '5m', period: '15m', interval: '5s' };
 
-/** A shared Prometheus also has node_exporter series of other machines. These matchers select bramble's nodes. */
-const OWN_MACHINES = 'job=~"node|bramble-nodes",cluster!="",node!=""';
 const DISKS = 'device=~"mmcblk[0-9]+|sd[a-z]+|vd[a-z]+|nvme[0-9]+n[0-9]+"';
 /** The file systems of the OS and of bramble's data. Others, such as a full media disk, are ignored. */
 const OWN_DISKS = 'fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"';
@@ -44,50 +32,28 @@ export function withMissingNodes({ matchers }: Scope, expression: string): strin
   return `${expression} or on (cluster, node) 0 * ${nodes} / 0`;
 }
 
-/** The building blocks of expressions within one scope. */
-function promqlFor({ matchers, window, period, interval }: Scope) {
-  const series = (name: SeriesName, extraMatchers = ''): string => {
-    const scope = matchers === '' && name.startsWith('node_') ? OWN_MACHINES : matchers;
-    return `${name}{${[scope, extraMatchers].filter((part) => part !== '').join(',')}}`;
-  };
-  const rate = (name: SeriesName, extraMatchers = ''): string =>
-    `rate(${series(name, extraMatchers)}[${window}])`;
-  const byCluster = (aggregate: string, inner: string): string => `${aggregate} by (cluster) (${inner})`;
-  const byNode = (aggregate: string, inner: string): string => `${aggregate} by (cluster, node) (${inner})`;
-  const quantile = (share: number, labels: string, histogram: SeriesName): string =>
-    // The comparison filters out NaN, the result when there are no samples.
-    `histogram_quantile(${share}, sum by (${labels}, le) (${rate(histogram)})) >= 0`;
-  /**
-   * The maximum since the previous point, so that a one-day graph still shows a short spike. If a late scrape leaves
-   * the interval empty, the latest value is used.
-   */
-  const highest = (selector: string): string => `(max_over_time(${selector}[${interval}]) or ${selector})`;
-  const median = (inner: string): string => `quantile by (cluster) (0.5, ${inner})`;
-  /** 0 for each configured cluster, so that missing data does not look healthy. */
-  const zero = byCluster('max', `0 * ${series('up', 'job="bramble"')}`);
-  return { series, rate, byCluster, byNode, quantile, highest, median, zero, window, period, interval };
-}
-
-type Promql = ReturnType<typeof promqlFor>;
-
 /** Expressions for the firing alerts. */
 function alertExpressions(promql: Promql) {
   const { series, byCluster, highest, zero } = promql;
   const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
+  /** 0, or -1 if Prometheus does not evaluate the rules, so that no alert can fire. */
+  const quiet = `(0 * ${byCluster('max', series(RULES_LOADED))} or ${zero} - 1)`;
   return {
     alerts,
+    /** Recorded as RULES_LOADED. */
+    rulesLoaded: `${zero} + 1`,
     /**
      * The number of alerts that are firing now. A one-day graph would be too coarse to show one that has just started.
      */
-    alertsNow: `${byCluster('count', series('ALERTS', 'alertstate="firing"'))} or ${zero}`,
-    /** Includes a row that is 0 while no alert fires. */
-    alertRows: `${alerts} or label_replace(${zero} unless on (cluster) (${alerts}), "alertname", "No alert", "", "")`,
+    alertsNow: `${byCluster('count', series('ALERTS', 'alertstate="firing"'))} or ${quiet}`,
+    /** Includes a row for the time in which no alert fires. */
+    alertRows: `${alerts} or label_replace(${quiet} unless on (cluster) (${alerts}), "alertname", "No alert", "", "")`,
   };
 }
 
 /** The number of voters, and how many of them are up. */
 function quorumExpressions(promql: Promql) {
-  const { series, byCluster, byNode, zero } = promql;
+  const { series, byCluster, nodeUp, zero } = promql;
   /**
    * The number of voters according to servers that have a leader, because a removed server that is still running has a
    * stale configuration. Without a leader, any server's value is used. If no server responds, it is the number of
@@ -102,7 +68,6 @@ function quorumExpressions(promql: Promql) {
     byCluster('count', series('up', 'job="bramble"')),
   ].join(' or ')})`;
   const majority = `(floor(${voters} / 2) + 1)`;
-  const nodeUp = `(${byNode('max', series('bramble_server_up'))} or ${byNode('max', series('up', 'job="bramble"'))})`;
   const tolerance = `clamp_min((${byCluster('max', series('bramble_voters_reachable'))} or ${zero}) - ${majority}, -1)`;
   return {
     /** How many more voters can fail before quorum is lost; -1 if it is already lost. */
@@ -114,15 +79,14 @@ function quorumExpressions(promql: Promql) {
     majorityMissing: `(${majority} - ${byCluster('sum', nodeUp)} > 0) unless on (cluster) (${tolerance} >= 0)`,
     voters,
     nodeUp,
-    nodesDown: byCluster('sum', `1 - ${nodeUp}`),
   };
 }
 
 /** Leaders, roles and terms. */
 function roleExpressions(promql: Promql) {
-  const { series, byNode, median, zero, period, interval } = promql;
+  const { series, byNode, byPeer, highest, median, zero, period, interval } = promql;
   const leader = `${byNode('max', series('bramble_server_role', 'role="leader"'))} == 1`;
-  /** 4 leader, 3 follower, 2 candidate, 1 learner, 0 unresponsive. */
+  /** 4 leader, 3 follower, 2 candidate, 1 learner, 0 down. */
   const role = byNode(
     'sum',
     [
@@ -133,11 +97,16 @@ function roleExpressions(promql: Promql) {
     ].join(' or '),
   );
   const upThroughout = byNode('min', `min_over_time(${series('bramble_server_up')}[${interval}])`);
+  const paused = byNode('max', highest(series('bramble_fault_expires_seconds', 'kind="pause"')));
+  const withoutAgent = `${byNode('max', series('up', 'job="bramble"'))} == 0 and ${byPeer(series('bramble_peer_reachable'))} == 1`;
   return {
     /** One series: the leader's, or 0 for a node called `none`. */
     leader: `${leader} or label_replace(${zero} unless on (cluster) (${leader}), "node", "none", "", "")`,
-    /** Like `role` above, but also 0 if the server was down at any time since the previous point. */
-    role: `${role} * on (cluster, node) ${upThroughout} or ${role}`,
+    /**
+     * Like `role` above, but also 0 if the server was down at any time since the previous point. It is -1 during an
+     * injected pause, and -2 if only the agent is down.
+     */
+    role: `0 * ${paused} - 1 or (${withoutAgent}) - 2 or ${role} * on (cluster, node) ${upThroughout} or ${role}`,
     /** The number of leaders per term, with the label `term`. */
     leadersInTerm: `count_values by (cluster) ("term", ${series('bramble_term')} and on (cluster, node) (${series('bramble_server_role', 'role="leader"')} == 1))`,
     term: byNode('max', series('bramble_term')),
@@ -154,7 +123,7 @@ function requestExpressions(promql: Promql) {
   return {
     knowsLeader,
     /** The median across nodes, because a restarted node counts all entries again while it catches up. */
-    commitRate: `${median(rate('bramble_commit_index'))} or ${zero}`,
+    commitRate: `${median(rate('bramble_commit_index'))} or ${byCluster('max', series('bramble_server_up'))} == 0`,
     /**
      * Entries committed ten seconds ago and not yet applied. Nodes are scraped at different times, so comparing current
      * values would always show some lag under load.
@@ -164,7 +133,7 @@ function requestExpressions(promql: Promql) {
     requestMedian: quantile(0.5, 'cluster', 'bramble_request_duration_seconds_bucket'),
     requestP99,
     /** -1 while there is no leader, because earlier measurements are then misleading. -2 if there were no requests. */
-    requestP99Now: `(${requestP99}) and on (cluster) ${knowsLeader} == 1 or (${knowsLeader} == 0) - 1 or ${zero} - 2`,
+    requestP99Now: `(${requestP99}) and on (cluster) ${knowsLeader} == 1 or (${knowsLeader} == 0) - 1 or (${byCluster('sum', rate('bramble_request_duration_seconds_count'))} == 0) - 2`,
     locksHeld: byCluster('max', series('bramble_locks_held')),
     lockWaiters: byCluster('max', highest(series('bramble_lock_waiters'))),
     sessions: byCluster('max', series('bramble_sessions')),
@@ -187,41 +156,18 @@ function limitExpressions(promql: Promql) {
   };
 }
 
-/** The links between the nodes. */
-function networkExpressions(promql: Promql) {
-  const { series, rate, byNode, highest, zero } = promql;
-  const lost = rate('bramble_peer_datagrams_lost_total');
-  const received = rate('bramble_peer_datagrams_received_total');
-  const roundTrip = `max by (cluster, node, peer) (${series('bramble_peer_round_trip_seconds')})`;
-  /**
-   * The loss ratio from the peer to the node. A server detects a sequence gap only when the next datagram arrives, so a
-   * dead direction would show no loss. An unreachable peer therefore counts as 100 % loss.
-   */
-  const lossOfLinks = `1 - max by (cluster, node, peer) (${series('bramble_peer_reachable')}) == 1 or sum by (cluster, node, peer) (${lost}) / (sum by (cluster, node, peer) (${lost}) + sum by (cluster, node, peer) (${received}) > 0)`;
-  return {
-    /** Includes a cell that is -1 if no server reports a round trip. */
-    roundTrip: `${roundTrip} or label_replace(label_replace(${zero} unless on (cluster) (${roundTrip}), "node", "no server", "", ""), "peer", "responds", "", "") - 1`,
-    /** The round-trip time to the slowest peer. */
-    roundTripMax: byNode('max', highest(series('bramble_peer_round_trip_seconds'))),
-    loss: lossOfLinks,
-    /** The mean over a sender's links. A partitioned node stands out, although its peers also lose datagrams to it. */
-    lossOfSender: byNode('max', `label_join(avg by (cluster, peer) (${lossOfLinks}), "node", "", "peer")`),
-    socketDrops: byNode('sum', rate('bramble_socket_drops_total')),
-    /** UDP receive buffer drops of all programs on the node. */
-    udpDrops: byNode('max', rate('node_netstat_Udp_RcvbufErrors')),
-    datagramsRefused: byNode('sum', rate('bramble_datagrams_refused_total')),
-  };
-}
-
 /** fsync latency, free space and wear. */
 function diskExpressions(promql: Promql) {
   const { series, rate, byCluster, byNode, quantile, window, period } = promql;
   const fsyncP99 = quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket');
   const cardWrites = series('node_disk_written_bytes_total', 'device=~"mmcblk[0-9]+"');
+  const cardRate = byNode('max', `rate(${cardWrites}[${period}])`);
   const diskState = byCluster('max', series('bramble_disk_space_state'));
+  const isSlow = `${byCluster('max', fsyncP99)} > 0.5 or ${byCluster('max', series('bramble_disk_stalled_seconds'))} > 1`;
+  const isMeasured = byCluster('max', rate('bramble_fsync_duration_seconds_bucket', 'le="+Inf"'));
   return {
-    /** The worst of the cluster's disks: 2 full, 1 slow, 0 fine. */
-    disks: `0 * (${diskState} > 0) + 2 or 0 * (${byCluster('max', fsyncP99)} > 0.5) + 1 or 0 * ${diskState}`,
+    /** The worst of the cluster's disks: 2 full, 1 slow or stalled, 0 fine. */
+    disks: `0 * (${diskState} > 0) + 2 or 0 * (${isSlow}) + 1 or 0 * ${diskState} and ${isMeasured}`,
     fsyncP99,
     /** The number of fsyncs slower than 0.3 s. With few writes, a single one would dominate the p99. */
     fsyncsSlow: `${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="+Inf"')}[${window}])`)} - ${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="0.3"')}[${window}])`)}`,
@@ -239,7 +185,7 @@ function diskExpressions(promql: Promql) {
      * Years until the SD card reaches its rated endurance, at the period's average write rate. -1 without an SD card,
      * since that rating says nothing about other disks, and -2 without writes.
      */
-    cardLifeYears: `$endurance * 1e12 / (${byNode('max', `rate(${cardWrites}[${period}])`)} * 86400 * 365 > 0) or 0 * ${byNode('max', cardWrites)} - 2 or 0 * ${byNode('max', series('node_boot_time_seconds'))} - 1`,
+    cardLifeYears: `$endurance * 1e12 / (${cardRate} * 86400 * 365 > 0) or 0 * ${cardRate} - 2 or 0 * ${byNode('max', series('node_boot_time_seconds'))} - 1 unless ${byNode('max', cardWrites)}`,
   };
 }
 
@@ -252,7 +198,7 @@ function machineExpressions(promql: Promql) {
      */
     board: `label_join(max by (cluster, node, model, data) (${series('bramble_pi_info')}), "board", ", data on ", "model", "data") or on (cluster, node) ${[
       ['== 1', 'no Raspberry Pi'],
-      ['== 0', 'unresponsive'],
+      ['== 0', 'unknown'],
     ]
       .map(
         ([comparison, text]) =>
@@ -302,7 +248,9 @@ function gatewayExpressions(promql: Promql) {
 
 /** Injected faults, and the scenarios that inject them. */
 function faultExpressions(promql: Promql) {
-  const { series, rate, byCluster, byNode, highest, median, zero, window, period, interval } = promql;
+  const { series, rate, byCluster, byNode, highest, median, window, period, interval } = promql;
+  /** 0 while an agent reports. Without any, nothing is known about faults. */
+  const none = `0 * (${byCluster('max', series('up', 'job="bramble"'))} == 1)`;
   const faultsWith = (peer: string): string =>
     `max by (cluster, node, kind, peer, direction, hand) (${highest(series('bramble_fault_active', peer))}) == 1`;
   const arrows = Object.entries({ both: '↔', out: '→', in: '←' }).reduce(
@@ -319,8 +267,8 @@ function faultExpressions(promql: Promql) {
     /** The label `link` says where a fault acts: `n1 ↔ all`, `n1 ← n2`, or `n1` if it acts on no link. */
     fault,
     /** Includes a row that is 0 while there is no fault. */
-    faultRows: `${fault} or label_replace(${zero} unless on (cluster) (${fault}), "kind", "No fault", "", "")`,
-    faults: `${byCluster('sum', series('bramble_fault_active'))} or ${zero}`,
+    faultRows: `${fault} or label_replace(${none} unless on (cluster) (${fault}), "kind", "No fault", "", "")`,
+    faults: `${byCluster('sum', series('bramble_fault_active'))} or ${none}`,
     faultExpires: `min by (cluster, node, kind, peer) (${series('bramble_fault_expires_seconds')})`,
     injectedDelay: byNode('max', highest(series('bramble_fault_delay_seconds'))),
     injectedLoss: byNode('max', highest(series('bramble_fault_loss_ratio'))),
@@ -361,6 +309,7 @@ export function expressions(scope: Scope) {
     ...roleExpressions(promql),
     ...requestExpressions(promql),
     ...limitExpressions(promql),
+    ...reachabilityExpressions(promql),
     ...networkExpressions(promql),
     ...diskExpressions(promql),
     ...machineExpressions(promql),

@@ -4,18 +4,22 @@ import type { PanelSpec } from './panels.ts';
 
 type ValueLabels = NonNullable<PanelSpec['valueLabels']>;
 
-/** Labels for the values of the `role` expression. */
+/** Labels for the values of the `role` expression. They are the console's terms. */
 export const ROLES: ValueLabels = {
   4: ['leader', 'green'],
   3: ['follower', 'blue'],
   2: ['candidate', 'orange'],
   1: ['learner', 'purple'],
-  0: ['unresponsive', 'red'],
+  0: ['down', 'red'],
+  [-1]: ['paused', 'red'],
+  [-2]: ['unknown', 'yellow'],
 };
 
 export const YES_IS_BAD: ValueLabels = { 0: ['no', 'green'], 1: ['yes', 'red'] };
 
-export const ALERT: ValueLabels = { 0: ['none', 'green'], 1: ['firing', 'red'] };
+export const NO_RULES: ValueLabels = { [-1]: ['no rules', 'orange'] };
+
+export const ALERT: ValueLabels = { ...NO_RULES, 0: ['none', 'green'], 1: ['firing', 'red'] };
 
 /** Injected faults are intentional, so they are not red. */
 export const FAULT: ValueLabels = { 0: ['none', 'green'], 1: ['active', 'orange'] };

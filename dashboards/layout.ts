@@ -87,6 +87,8 @@ export const CLUSTER_VARIABLES: readonly VariableModel[] = [
     name: 'datasource',
     label: 'Prometheus',
     query: 'prometheus',
+    // The provisioned datasource, which need not be Grafana's default.
+    current: { text: 'bramble', value: 'bramble-prometheus', selected: true },
     regex: '',
     multi: false,
     includeAll: false,

@@ -1,7 +1,7 @@
 // The metrics that dashboards and alerts may use: the agent's, those of Debian's node_exporter that are listed
-// here, and Prometheus' own `up` and `ALERTS`. Any other name fails the type check.
+// here, the recorded one, and Prometheus' own `up` and `ALERTS`. Any other name fails the type check.
 
-import { METRICS, type MetricName } from '../agent/metrics/table.ts';
+import { METRICS, type MetricName, RULES_LOADED } from '../agent/metrics/table.ts';
 
 /**
  * Metrics of node_exporter 1.5 (Debian 12) with its default collectors. Some exist only on a Raspberry Pi, as
@@ -34,6 +34,7 @@ type NodeExporterMetric = (typeof NODE_EXPORTER_METRICS)[number];
 export type SeriesName =
   | 'up'
   | 'ALERTS'
+  | typeof RULES_LOADED
   | NodeExporterMetric
   | MetricName
   | `${MetricName}_${'bucket' | 'sum' | 'count'}`;
@@ -42,6 +43,7 @@ export type SeriesName =
 export const SERIES_NAMES: ReadonlySet<string> = new Set([
   'up',
   'ALERTS',
+  RULES_LOADED,
   ...NODE_EXPORTER_METRICS,
   ...Object.entries(METRICS).flatMap(([name, { type }]) =>
     type === 'histogram' ? ['bucket', 'sum', 'count'].map((part) => `${name}_${part}`) : [name],

@@ -46,7 +46,7 @@ export const node = dashboard({
           width: 4,
           queries: [{ expression: expr.serverUptime, legend: 'uptime' }],
           thresholds: ['orange', [60, 'green']],
-          noData: ['unresponsive', 'red'],
+          noData: ['no data', 'red'],
         }),
         stat({
           title: 'Restarts',
@@ -55,7 +55,7 @@ export const node = dashboard({
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.restarts, legend: 'restarts' }],
-          noData: ['unresponsive', 'red'],
+          noData: ['no data', 'red'],
           thresholds: ['green', [1, 'orange']],
         }),
         stat({
@@ -76,7 +76,7 @@ export const node = dashboard({
           width: 3,
           queries: [{ expression: expr.diskFree, legend: 'free' }],
           thresholds: ['red', [1e9, 'orange'], [4e9, 'green']],
-          noData: ['unresponsive', 'red'],
+          noData: ['no data', 'red'],
         }),
         stat({
           title: 'SD card life (years)',

@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini';
 import { list, readJson, text } from '../collectors/read-json.ts';
+import { RULES_LOADED } from '../metrics/table.ts';
 import type { AlertView } from './api.ts';
 import type { WebAddress } from './web-address.ts';
 
@@ -34,5 +35,19 @@ export async function fetchAlerts(
       .slice(0, ALERTS_MAX);
   } catch {
     return 'unreachable';
+  }
+}
+
+const queryResult = z.object({ data: z.object({ result: list(z.unknown()) }) });
+
+/** Whether Prometheus is known to lack the rules, or this cluster's targets. */
+export async function lacksRules({ url, headers }: WebAddress, cluster: string): Promise<boolean> {
+  try {
+    const query = new URLSearchParams({ query: `${RULES_LOADED}{cluster=${JSON.stringify(cluster)}}` });
+    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
+    const response = await fetch(`${url}/api/v1/query?${query}`, { signal, headers });
+    return queryResult.parse(await readJson(response, RESPONSE_BYTES_MAX)).data.result.length === 0;
+  } catch {
+    return false;
   }
 }

@@ -22,6 +22,8 @@ export interface NodesView {
   readonly recordBytes: number | null;
   /** The firing alerts. Null without --prometheus. */
   readonly alerts: readonly AlertView[] | 'unreachable' | null;
+  /** True if no alert fires, but Prometheus does not evaluate the rules for this cluster either. */
+  readonly lacksRules?: true;
   readonly grafana: string | null;
 }
 

@@ -8,7 +8,7 @@ import type { LocalServer } from '../collectors/local-server.ts';
 import { lockView } from '../collectors/lock-views.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import { ApiProblem, badRequest } from '../http/problem.ts';
-import { fetchAlerts } from './alerts.ts';
+import { fetchAlerts, lacksRules } from './alerts.ts';
 import { LOCKS_PER_PAGE, type LockPage, type NodesView } from './api.ts';
 import type { WebAddress } from './web-address.ts';
 
@@ -31,7 +31,7 @@ export class Inventory {
   readonly #options: InventoryOptions;
   readonly #locks: () => Promise<readonly LockInfo[] | BrambleError>;
   readonly #refreshRecordBytes: () => Promise<void>;
-  readonly #alerts: () => Promise<NodesView['alerts']>;
+  readonly #alerts: () => Promise<Pick<NodesView, 'alerts' | 'lacksRules'>>;
   #recordBytes: number | null = null;
 
   constructor(options: InventoryOptions) {
@@ -43,9 +43,13 @@ export class Inventory {
       if (!(logs instanceof BrambleError))
         this.#recordBytes = logs.reduce((sum, { bytes }) => sum + bytes, 0);
     });
-    this.#alerts = paced(clock, ALERTS_VALID_MS, async () =>
-      prometheus === null ? null : fetchAlerts(prometheus, watch.view().cluster),
-    );
+    this.#alerts = paced(clock, ALERTS_VALID_MS, async () => {
+      if (prometheus === null) return { alerts: null };
+      const { cluster } = watch.view();
+      const alerts = await fetchAlerts(prometheus, cluster);
+      const isBlind = alerts.length === 0 && (await lacksRules(prometheus, cluster));
+      return isBlind ? { alerts, lacksRules: true as const } : { alerts };
+    });
   }
 
   async #read<T>(read: (client: Client) => Promise<T>): Promise<T | BrambleError> {
@@ -67,7 +71,7 @@ export class Inventory {
     const vitals = [watch.report(), ...fresh].flatMap((report) =>
       report.vitals === undefined ? [] : [[report.node.id, report.vitals] as const],
     );
-    return { vitals: Object.fromEntries(vitals), recordBytes: this.#recordBytes, alerts, grafana };
+    return { vitals: Object.fromEntries(vitals), recordBytes: this.#recordBytes, ...alerts, grafana };
   }
 
   async locks(query: URLSearchParams): Promise<LockPage> {

@@ -162,3 +162,6 @@ export const METRICS = {
 } as const satisfies Readonly<Record<string, Metric>>;
 
 export type MetricName = keyof typeof METRICS;
+
+/** The alert rules record this series for each cluster. Without it, the absence of alerts means nothing. */
+export const RULES_LOADED = 'cluster:bramble_rules:loaded';

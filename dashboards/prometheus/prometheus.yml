@@ -6,7 +6,6 @@
 #   targets/nodes-*.yml    node_exporter, port 9100
 
 global:
-  # Faults last seconds, and this interval is the resolution of their annotations in Grafana.
   scrape_interval: 5s
   scrape_timeout: 4s
   evaluation_interval: 5s
@@ -16,13 +15,19 @@ rule_files:
 
 scrape_configs:
   - job_name: bramble
+    # The dashboards' rates need this interval, so each job sets it, in case it is merged into another configuration.
+    scrape_interval: 5s
+    scrape_timeout: 4s
     # The agent's own `cluster` and `node` are the same as the target's.
     honor_labels: true
     file_sd_configs:
       - files: [targets/agents-*.yml]
         refresh_interval: 1m
 
+  # If your configuration already has a job of this name, call this one bramble-nodes.
   - job_name: node
+    scrape_interval: 5s
+    scrape_timeout: 4s
     file_sd_configs:
       - files: [targets/nodes-*.yml]
         refresh_interval: 1m

@@ -219,7 +219,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'the agent is up and its server is down',
     series: { ...up, ...each('bramble_server_up', [always(0), always(1), always(1)]) },
     at: '70s',
-    expectedAlerts: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 of c is down' }],
   },
   {
     alert: 'BrambleNodeDown',
@@ -229,7 +229,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_server_up', ['1+0x3 stale', always(1), always(1)]),
     },
     at: '90s',
-    expectedAlerts: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 of c is down' }],
   },
   {
     alert: 'BrambleNodeDown',
@@ -487,10 +487,10 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleGatewayDown',
-    when: 'one of two gateways is unresponsive',
+    when: 'one of two gateways is down',
     series: each('bramble_gateway_up', [always(0), always(1)]),
     at: '70s',
-    expectedAlerts: [{ labels: n1, summary: 'The gateway of node n1 is unresponsive' }],
+    expectedAlerts: [{ labels: n1, summary: 'The gateway of node n1 is down' }],
   },
   {
     alert: 'BrambleGatewayDown',

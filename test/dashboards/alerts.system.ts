@@ -1,15 +1,17 @@
 // Uses promtool to check every alert on series that must make it fire and on series that must not.
 
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { ALERTS } from '../../dashboards/alerts.ts';
-import { ALERT_CASES, type AlertCase, SECONDS_BETWEEN_SCRAPES } from './alert-cases.ts';
+import { type AlertCase, ALERT_CASES as NODE_CASES, SECONDS_BETWEEN_SCRAPES } from './alert-cases.ts';
+import { LINK_ALERT_CASES } from './link-alert-cases.ts';
 
+const ALERT_CASES = [...NODE_CASES, ...LINK_ALERT_CASES];
 const rules = join(import.meta.dirname, '..', '..', 'dashboards', 'prometheus', 'rules', 'bramble.yml');
 const interval = `${SECONDS_BETWEEN_SCRAPES}s`;
 
@@ -37,7 +39,15 @@ async function promtoolErrors(cases: readonly AlertCase[]): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'bramble-alerts-'));
   try {
     const file = join(folder, 'alerts.yml');
-    const content = { rule_files: [rules], evaluation_interval: interval, tests: cases.map(promtoolTest) };
+    // promtool evaluates every rule for every case, so it gets only the rules that these cases test.
+    const [group] = parse(await readFile(rules, 'utf8')).groups as [{ rules: { alert?: string }[] }];
+    const tested = group.rules.filter((rule) => cases.some(({ alert }) => alert === rule.alert));
+    await writeFile(join(folder, 'rules.yml'), stringify({ groups: [{ ...group, rules: tested }] }));
+    const content = {
+      rule_files: ['rules.yml'],
+      evaluation_interval: interval,
+      tests: cases.map(promtoolTest),
+    };
     await writeFile(file, stringify(content, { lineWidth: 0, aliasDuplicateObjects: false }));
     await promisify(execFile)('promtool', ['test', 'rules', file]);
     return '';
@@ -57,8 +67,8 @@ test('alerts: each fires when it must and is quiet when it must', async (t) => {
         cases.some(({ expectedAlerts }) => expectedAlerts.length === 0),
       name,
     );
+    t.is(await promtoolErrors(cases), '');
   }
-  t.is(await promtoolErrors(ALERT_CASES), '');
   t.log(`${ALERT_CASES.length} tests of ${ALERTS.length} alerts`);
 });
 

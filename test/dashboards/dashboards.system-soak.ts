@@ -33,8 +33,13 @@ const FOR_SECONDS_MAX = 5;
 const lab = { cluster: 'bramble', node: 'n1', endurance: '30' };
 const now = (): number => Date.now() / 1_000;
 
-/** These alerts may or may not fire. That depends on the machine's time server and on the number of elections. */
-const OPTIONAL_ALERTS = ['BrambleClockUnsynchronised', 'BrambleLeaderFlapping'];
+/** Whether these alerts fire depends on the machine's time server, the number of elections and the scrapes' timing. */
+const OPTIONAL_ALERTS = [
+  'BrambleClockUnsynchronised',
+  'BrambleLeaderFlapping',
+  'BramblePacketLoss',
+  'BrambleLinkDown',
+];
 
 /** Injects faults, waits until these alerts fire and each fault was scraped, and ends them. */
 async function injectAndExpect(
@@ -93,7 +98,7 @@ async function injectAllFaults(testbed: Testbed): Promise<void> {
   await injectAndExpect(
     testbed,
     [{ kind: 'partition', node: second }],
-    ['BrambleNoToleranceLeft', 'BrambleFollowerLagging'],
+    ['BrambleNoToleranceLeft', 'BrambleFollowerLagging', 'BrambleNodeUnreachable'],
   );
   await healthy(testbed);
   await injectAndExpect(testbed, [{ kind: 'pause', node: (await testbed.leader())! }], ['BrambleNodeDown']);
@@ -176,6 +181,7 @@ test('dashboards: with faults of every kind, every panel has data, faults show a
     'BrambleNoLeader',
     'BrambleNoToleranceLeft',
     'BrambleNodeDown',
+    'BrambleNodeUnreachable',
     'BrambleStorageNearlyFull',
   ]);
   t.deepEqual(names(PI.cluster), ['BrambleTooHot', 'BrambleUnderVoltage']);

@@ -9,6 +9,8 @@ import { DASHBOARDS, outdatedFiles } from '../../dashboards/build.ts';
 import type { DashboardJson, PanelJson } from '../../dashboards/json.ts';
 import { lintDashboard, seriesIn } from '../../dashboards/lint.ts';
 import { SERIES_NAMES } from '../../dashboards/metrics.ts';
+import { CAUSES } from './failure-causes.ts';
+import { FAILURES } from './failure-table.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'dashboards');
 const read = (...path: string[]): string => readFileSync(join(folder, ...path), 'utf8');
@@ -102,8 +104,26 @@ test('alerts: query only known metrics, and each has its section in the runbook'
   }
 });
 
-test('provisioning: Grafana knows how often Prometheus scrapes', (t) => {
+test('provisioning: Grafana knows how often Prometheus scrapes, and both files fit into an existing installation', (t) => {
   const [datasource] = parse(read('grafana', 'provisioning', 'datasources', 'bramble.yaml')).datasources;
   const prometheus = parse(read('prometheus', 'prometheus.yml'));
-  t.is(datasource.jsonData.timeInterval, prometheus.global.scrape_interval);
+  for (const job of prometheus.scrape_configs) t.is(job.scrape_interval, datasource.jsonData.timeInterval);
+  t.false(datasource.isDefault, 'Grafana does not start with two defaults');
+});
+
+test('failures: each row of the monitoring page has a cause in the tests, a panel and an alert', (t) => {
+  t.deepEqual(
+    FAILURES.map(({ failure }) => failure),
+    Object.keys(CAUSES),
+  );
+  for (const { panel, alert } of FAILURES) {
+    t.true(
+      committed('cluster').panels.some(({ title }) => title === panel),
+      panel,
+    );
+    t.true(
+      ALERTS.some(({ name }) => name === alert),
+      alert,
+    );
+  }
 });

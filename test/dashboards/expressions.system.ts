@@ -8,6 +8,7 @@ import test, { type ExecutionContext } from 'ava';
 import { stringify } from 'yaml';
 import { ALERT_SCOPE, expressions, withMissingNodes } from '../../dashboards/expressions.ts';
 import { temporaryFolder } from '../support/processes.ts';
+import { fiveServers } from './link-alert-cases.ts';
 
 const expr = expressions(ALERT_SCOPE);
 
@@ -64,7 +65,7 @@ test('lossOfSender: gives the mean loss of a sender’s links, labelled with the
   });
 });
 
-test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “unresponsive” for other nodes', async (t) => {
+test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “unknown” for other nodes', async (t) => {
   const pi = 'cluster="c",node="n1"';
   const other = 'cluster="c",node="n2"';
   const silent = 'cluster="c",node="n3"';
@@ -80,7 +81,7 @@ test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “
       '10s': {
         [`{${pi},model="Pi 5",data="usb",board="Pi 5, data on usb"}`]: 1,
         [`{${other},board="no Raspberry Pi"}`]: 1,
-        [`{${silent},board="unresponsive"}`]: 0,
+        [`{${silent},board="unknown"}`]: 0,
       },
     },
   });
@@ -160,6 +161,7 @@ test('disks, alertsNow: the first screen shows a full disk, a slow disk and aler
   const node = 'cluster="c",node="n1"';
   const series = {
     [`up{${node},job="bramble"}`]: '1+0x200',
+    'cluster:bramble_rules:loaded{cluster="c"}': '_x10 1+0x190',
     [`bramble_disk_space_state{${node}}`]: '0+0x149 1+0x50',
     [`bramble_fsync_duration_seconds_bucket{${node},le="0.3"}`]: '0+10x60 600+0x139',
     [`bramble_fsync_duration_seconds_bucket{${node},le="1"}`]: '0+10x200',
@@ -172,7 +174,7 @@ test('disks, alertsNow: the first screen shows a full disk, a slow disk and aler
   await check(t, {
     series,
     expression: expr.alertsNow,
-    expected: { '745s': cluster(0), '750s': cluster(1) },
+    expected: { '10s': cluster(-1), '745s': cluster(0), '750s': cluster(1) },
   });
 });
 
@@ -254,5 +256,51 @@ test('alerts: an alert shows while it fires, and not while it is pending', async
     },
     expression: expr.alerts,
     expected: { '10s': {}, '30s': { [`{${down}}`]: 1 }, '80s': {} },
+  });
+});
+
+test('nodesDown, roundTrip: a server that receives nothing counts once, and all its links are unreachable', async (t) => {
+  const series = fiveServers(/>n5|n4>/, ['n4']);
+  await check(t, { series, expression: expr.nodesDown, expected: { '10s': { '{cluster="c"}': 2 } } });
+  await check(t, { series, expression: `sum(${expr.roundTrip})`, expected: { '10s': { '{}': -14 } } });
+});
+
+test('role: tells a paused server, and one whose agent is down, from one that is down', async (t) => {
+  const node = (id: string, more = '') => `{cluster="c",node="${id}"${more}}`;
+  await check(t, {
+    series: {
+      ...fiveServers(/n[34]>/, ['n3', 'n4']),
+      [`bramble_fault_expires_seconds${node('n4', ',kind="pause"')}`]: '9x9',
+      'up{job="bramble",cluster="c",node="n5"}': '0x9',
+      [`bramble_server_role${node('n2', ',role="follower"')}`]: '1x9',
+    },
+    expression: expr.role,
+    expected: { '10s': Object.fromEntries([4, 3, 0, -1, -2].map((code, at) => [node(`n${at + 1}`), code])) },
+  });
+});
+
+test('first screen: without enough scrapes for a rate, or without any agent, no value looks healthy', async (t) => {
+  const { commitRate, requestP99Now, disks, faults, faultRows } = expressions({
+    ...ALERT_SCOPE,
+    window: '20s',
+  });
+  const labels = '{cluster="c",node="n1",job="bramble",le="+Inf"}';
+  const names = [
+    'server_up',
+    'has_leader',
+    'commit_index',
+    'request_duration_seconds_count',
+    'fsync_duration_seconds_bucket',
+  ];
+  const rarely = Object.fromEntries(names.map((name) => [`bramble_${name}${labels}`, '1 _x5 1']));
+  await check(t, {
+    series: { ...rarely, [`up${labels}`]: '1 _x5 1', [`bramble_disk_space_state${labels}`]: '0 _x5 0' },
+    expression: `${commitRate} or ${requestP99Now} or ${disks}`,
+    expected: { '30s': {} },
+  });
+  await check(t, {
+    series: { [`up${labels}`]: '0x9' },
+    expression: `${commitRate} or ${disks} or ${faults} or ${faultRows}`,
+    expected: { '30s': {} },
   });
 });

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { lacksRules } from '../../agent/console/alerts.ts';
 import type { NodesView } from '../../agent/console/api.ts';
 import { bundleProgram } from '../../deploy/build/bundle.ts';
 import { jsonOf } from '../support/gateways.ts';
@@ -72,6 +73,9 @@ test('lab --monitoring: the bundled program provisions Grafana, and ends at the 
   const nodes = await jsonOf<NodesView>(fetch(`${agents[0].url}/api/nodes`));
   t.is(nodes.grafana, origin);
   t.true(Array.isArray(nodes.alerts));
+  const address = { url: prometheus.url!, headers: {} };
+  await eventually(async () => !(await lacksRules(address, 'bramble')), 'the rules are evaluated');
+  t.true(await lacksRules(address, 'another'));
   lab.kill('SIGINT');
   t.is((await lab.ended).code, 0);
 });

@@ -116,6 +116,7 @@ function putNode(
   const written = writtenIn(now, seconds);
   for (const name of ['bramble_commit_index', 'bramble_applied_index']) put(name, now.index);
   if (isLeader) {
+    count('bramble_request_duration_seconds_count', written);
     count('bramble_proposals_total', written, ',outcome="committed"');
     count('bramble_proposals_total', now.isDiskFull ? 40 * seconds : 0, ',outcome="refused"');
   }
@@ -151,6 +152,7 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
   const now: Moment = { ...seen, index: counters.add('index', writtenIn(seen, seconds)) };
   const all = Array.from({ length: one.nodes }, (_, index) => `n${index + 1}`);
   for (const node of all) putNode(into, counters, node, seconds, now, all);
+  into.set('cluster:bramble_rules:loaded{job="bramble"}', 1);
   const pause = 'kind="pause",node="n1",peer="none",direction="both",hand="process"';
   if (isPaused) into.set(`bramble_fault_active{${pause}}`, 1);
   if (!isTrouble) return;

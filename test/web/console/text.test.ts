@@ -4,6 +4,7 @@ import test from 'ava';
 import type { FaultKind } from '../../../agent/api.ts';
 import { describeFault } from '../../../agent/faults/describe.ts';
 import { conflict } from '../../../agent/faults/plan/combine.ts';
+import { ROLES } from '../../../dashboards/labels.ts';
 import { describeTarget } from '../../../web/console/diagram/details.ts';
 import {
   affectsLink,
@@ -22,7 +23,7 @@ import {
   pluralize,
   protectUnits,
 } from '../../../web/console/format.ts';
-import { emptyLocksMessage, summarize } from '../../../web/console/panels/summary.ts';
+import { emptyLocksMessage, serverState, summarize } from '../../../web/console/panels/summary.ts';
 import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
 
 /** Replaces non-breaking spaces with plain ones. */
@@ -168,4 +169,27 @@ test('emptyLocksMessage: says that no lock is held only if the leader says so', 
   for (const changes of [{ agent: null }, { role: 'unknown' }] as const) {
     t.regex(emptyLocksMessage(clusterView({ nodes: [nodeView('n1', changes)] })), /^Only the agent of n1/);
   }
+});
+
+test('summarize: a follower that the leader does not hear is unreachable, although it reports no problem', (t) => {
+  const links = [{ from: 'n1', to: 'n3', roundTripMs: null, loss: 0, sentPerSecond: 20, reachable: false }];
+  const { tone, details } = summarize(clusterView({ links }));
+  t.is(tone, 'warning');
+  t.regex(details, /^n3: unreachable · /);
+});
+
+test('serverState: the console and the dashboards have the same words for a server’s states', (t) => {
+  const node = nodeView('n2');
+  const roles = ['leader', 'follower', 'candidate', 'learner', 'unknown'] as const;
+  const states: string[] = [
+    ...roles.map((role) => serverState(clusterView(), { ...node, role })),
+    serverState(clusterView(), { ...node, heardMsAgo: null }),
+    serverState(clusterView({ faults: [faultView({ kind: 'pause', node: 'n2' })] }), node),
+  ];
+  t.deepEqual(
+    states.sort(),
+    Object.values(ROLES)
+      .map(([word]) => word)
+      .sort(),
+  );
 });

@@ -234,12 +234,13 @@ interface ServerState {
   readonly at: Point;
   readonly faults: readonly FaultView[];
   readonly shownRole: ReturnType<typeof serverState>;
+  readonly health: ReturnType<typeof healthProblem>;
 }
 
 /** Describes the server's injected fault, or else its health problem. Returns null if it has neither. */
-function describeProblem({ node, faults }: ServerState, elapsedMs: number): string | null {
+function describeProblem({ health, faults }: ServerState, elapsedMs: number): string | null {
   const [fault] = faults;
-  if (fault === undefined) return healthProblem(node, elapsedMs);
+  if (fault === undefined) return health;
   const timeLeft = countdown(fault.expiresInMs - elapsedMs);
   if (fault.kind === 'kill' || fault.kind === 'pause')
     return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${timeLeft}`;
@@ -420,5 +421,6 @@ function serverStates(view: ClusterView, ring: Ring, elapsedMs: number): ServerS
       view.faults.filter((fault) => fault.node === node.id && !isNetworkFault(fault.kind)),
     ),
     shownRole: serverState(view, node, elapsedMs),
+    health: healthProblem(view, node, elapsedMs),
   }));
 }

@@ -22,10 +22,13 @@ export function isLost(node: NodeView, elapsedMs = 0): boolean {
 }
 
 /** Describes a server's health problem, or returns null. `elapsedMs`: time since the view arrived. */
-export function healthProblem(node: NodeView, elapsedMs = 0): string | null {
+export function healthProblem(view: ClusterView, node: NodeView, elapsedMs = 0): string | null {
   if (node.heardMsAgo === null) return 'never seen';
   if (isLost(node, elapsedMs) || node.health === NOT_RESPONDING)
     return `last seen ${formatCoarseDuration(node.heardMsAgo + elapsedMs)} ago`;
+  const leader = view.nodes.find(({ id, role }) => id === view.leader && role === 'leader');
+  if (view.links.some(({ from, to, reachable }) => from === leader?.id && to === node.id && !reachable))
+    return 'unreachable';
   // "n1 is leader, n2: no leader" would read as a contradiction.
   if (node.health === 'no leader') return 'cannot reach a leader';
   return node.health === 'ok' ? null : node.health;
@@ -114,7 +117,7 @@ export function summarize(view: ClusterView, elapsedMs = 0): Summary {
     if (isStopped(state)) return [`${node.id} is ${state}`];
     // For an injected fault, show its effect instead of repair advice.
     const injected = view.faults.find((fault) => fault.node === node.id && fault.kind === 'full-disk');
-    const problem = injected === undefined ? healthProblem(node, elapsedMs) : describeEffect(injected);
+    const problem = injected === undefined ? healthProblem(view, node, elapsedMs) : describeEffect(injected);
     return problem === null ? [] : [`${node.id}: ${truncate(problem, 60)}`];
   });
   const health =

@@ -52,7 +52,7 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
     {
       title: 'Health',
       kind: 'medium',
-      cell: (node) => (isUp(node) ? (healthProblem(node) ?? 'healthy') : (healthProblem(node) ?? UNKNOWN)),
+      cell: (node) => healthProblem(view, node) ?? (isUp(node) ? 'healthy' : UNKNOWN),
     },
     { title: 'Version', cell: vital(({ version }) => version) },
     { title: 'Uptime', kind: 'number', cell: liveVital(({ uptimeMs }) => formatSpan(uptimeMs)) },
@@ -109,7 +109,7 @@ function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
   );
 }
 
-function Alerts({ alerts, grafana }: Pick<NodesView, 'alerts' | 'grafana'>) {
+function Alerts({ alerts, lacksRules, grafana }: NodesView) {
   const link = grafana !== null && (
     <a href={`${grafana}/d/bramble-cluster`} target="_blank" rel="noreferrer">
       Open Grafana
@@ -123,7 +123,12 @@ function Alerts({ alerts, grafana }: Pick<NodesView, 'alerts' | 'grafana'>) {
         </p>
       )}
       {alerts === 'unreachable' && <Problem text="The agent cannot reach Prometheus." />}
-      {Array.isArray(alerts) && alerts.length === 0 && <p class="empty">No alert is firing.</p>}
+      {lacksRules && (
+        <Problem text="No rules: Prometheus does not evaluate this release’s alert rules for this cluster." />
+      )}
+      {!lacksRules && Array.isArray(alerts) && alerts.length === 0 && (
+        <p class="empty">No alert is firing.</p>
+      )}
       {alerts !== null && alerts !== 'unreachable' && (
         <ul class="alerts">
           {alerts.map(({ name, severity, summary }) => (
@@ -165,7 +170,7 @@ export function NodesPage() {
       {value && (
         <div class="split even">
           <Limits limits={referenceVitals?.limits ?? []} />
-          <Alerts alerts={value.alerts} grafana={value.grafana} />
+          <Alerts {...value} />
         </div>
       )}
     </>

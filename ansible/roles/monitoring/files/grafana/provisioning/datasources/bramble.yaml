@@ -7,7 +7,8 @@ datasources:
     type: prometheus
     access: proxy
     url: $BRAMBLE_PROMETHEUS_URL
-    isDefault: true
+    # Grafana does not start with two default datasources.
+    isDefault: false
     editable: false
     jsonData:
       # Prometheus' scrape_interval: Grafana computes $__rate_interval from it.

@@ -1,0 +1,75 @@
+// Causes each failure of the monitoring page's table in a cluster of five, without the agents' knowledge. n1 leads.
+
+import { spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Client } from 'bramble';
+import type { KernelNetwork } from '../support/kernel-network.ts';
+import { startProgram, type Teardown } from '../support/processes.ts';
+
+export interface Site {
+  readonly t: Teardown;
+  readonly network: KernelNetwork;
+  readonly client: Client;
+  /** The mount point of the small file system that has n5's data. */
+  readonly disk: string;
+}
+
+/** Resolves to the repair. */
+type Cause = (site: Site) => Promise<() => unknown>;
+
+const crash =
+  (...nodes: number[]): Cause =>
+  async ({ network }) => {
+    for (const node of nodes) network.runningServers.get(node)?.kill('SIGKILL');
+    return () => Promise.all(nodes.map((node) => network.startServer(node)));
+  };
+
+const firewall =
+  (nodes: readonly number[], hook: 'input' | 'output', match = ''): Cause =>
+  async ({ network }) => {
+    const rule = `udp sport 7700 udp dport 7700 ${match} drop`;
+    const table = `table inet owner { chain rules { type filter hook ${hook} priority 0; ${rule}; }; }`;
+    for (const node of nodes) network.on(node, 'nft', table);
+    return () => nodes.map((node) => network.on(node, 'nft', 'delete table inet owner'));
+  };
+
+export const CAUSES: Readonly<Record<string, Cause>> = {
+  'a server crashes': crash(5),
+  'a server hangs': async ({ network }) => {
+    network.runningServers.get(5)?.kill('SIGSTOP');
+    return () => network.runningServers.get(5)?.kill('SIGCONT');
+  },
+  'an agent stops': async ({ network }) => {
+    await network.killAgent(5);
+    return () => network.startAgent(5);
+  },
+  'a node loses datagrams': firewall([5], 'output', 'numgen inc mod 3 == 0'),
+  'a server receives nothing': firewall([5], 'input'),
+  'a server is not heard': firewall([5], 'output'),
+  'one link breaks': (site) => firewall([5], 'input', `ip saddr ${site.network.hostOf(4)}`)(site),
+  'a link takes seconds': async ({ network }) => {
+    const program = join(import.meta.dirname, 'slow_link.py');
+    const relays = [4, 5].map((node) =>
+      network.startOn(node, 'python3', program, network.hostOf(9 - node), '2.5'),
+    );
+    await Promise.all(relays.map((relay) => relay.line(/ready/)));
+    return () => relays.map((relay) => relay.kill('SIGKILL'));
+  },
+  'only a bare majority is left': crash(4, 5),
+  'a majority is down': crash(3, 4, 5),
+  'no majority is connected': firewall([1, 2, 3], 'input'),
+  'a disk is full': async ({ disk }) => {
+    // This fails once it has taken all space.
+    spawnSync('fallocate', ['-l', '1G', join(disk, 'filler')]);
+    return () => rmSync(join(disk, 'filler'));
+  },
+  'a disk stalls': async ({ t, disk, client }) => {
+    // The subshell survives the teardown's SIGKILL, and thaws the file system when the pipe closes.
+    const script = 'fsfreeze -f "$0" && (echo frozen; cat; fsfreeze -u "$0"); true';
+    const freezer = startProgram(t, 'sh', ['-c', script, disk], { keepStdin: true });
+    await freezer.line(/frozen/);
+    await client.kv.put('after-stall', 'value');
+    return () => freezer.child.stdin?.end();
+  },
+};

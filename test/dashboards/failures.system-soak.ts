@@ -1,0 +1,139 @@
+// Each failure in the monitoring page's table must show in its panel and fire its alert, in an idle and in a busy
+// cluster. A real Prometheus has the shipped jobs and rules, merged into a configuration with long global intervals.
+// Only the rules' waiting times are shortened.
+
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import test, { type ExecutionContext } from 'ava';
+import { connect } from 'bramble';
+import { parse } from 'yaml';
+import { rulesFile } from '../../dashboards/build.ts';
+import { KernelNetwork } from '../support/kernel-network.ts';
+import { eventually, freePort, startProgram, type Teardown, temporaryFolder } from '../support/processes.ts';
+import { CAUSES, type Site } from './failure-causes.ts';
+import { FAILURES, type FailureRow } from './failure-table.ts';
+import { COLORS, displayValue } from './format.ts';
+import { committedDashboard } from './pictures.ts';
+import { Prometheus } from './prometheus.ts';
+
+const NODES = [1, 2, 3, 4, 5];
+const TIMEOUT_MS = 180_000;
+const { panels } = committedDashboard('cluster');
+
+async function startSite(t: Teardown, subnet: number): Promise<Site> {
+  const folder = temporaryFolder(t);
+  const mount = 'mkdir disk && mkfs.ext4 -q -m 0 image 512M && mount -o loop image disk';
+  execFileSync('sh', ['-c', mount], { cwd: folder });
+  const disk = join(folder, 'disk');
+  t.teardown(() => void execFileSync('umount', ['--lazy', disk]));
+  const network = await KernelNetwork.start(t, {
+    subnet,
+    nodes: NODES,
+    agents: NODES,
+    data: { 5: join(disk, 'data') },
+  });
+  const client = await connect({ servers: [...network.servers], insecure: true });
+  t.teardown(() => client.close());
+  return { t, network, client, disk };
+}
+
+async function startPrometheus({ t, network }: Site): Promise<Prometheus> {
+  const folder = temporaryFolder(t);
+  for (const name of ['rules', 'targets']) mkdirSync(join(folder, name));
+  const shipped = parse(
+    readFileSync(new URL('../../dashboards/prometheus/prometheus.yml', import.meta.url), 'utf8'),
+  );
+  const global = { scrape_interval: '30s', evaluation_interval: '10m' };
+  const targets = NODES.map((node) => ({
+    targets: [network.agentAddressOf(node)],
+    labels: { cluster: 'bramble', node: `n${node}` },
+  }));
+  writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify({ ...shipped, global }));
+  writeFileSync(join(folder, 'rules', 'bramble.yml'), rulesFile({ forSecondsMax: 10 }));
+  writeFileSync(join(folder, 'targets', 'agents-bramble.yml'), JSON.stringify(targets));
+  const address = `127.0.0.1:${await freePort()}`;
+  const flags = [
+    '--config.file=prometheus.yml',
+    '--storage.tsdb.path=data',
+    `--web.listen-address=${address}`,
+  ];
+  await startProgram(t, 'prometheus', flags, { folder }).errorLine(/ready to receive/);
+  return new Prometheus(`http://${address}`);
+}
+
+/** The newest text and colour of each series in a panel. */
+async function shown(prometheus: Prometheus, title: string): Promise<{ text: string; color: string }[]> {
+  await sleep(500);
+  const panel = panels.find((each) => each.title === title && each.type !== 'row')!;
+  const now = Date.now() / 1_000;
+  const { series, errors } = await prometheus.panelData(
+    panel,
+    { cluster: 'bramble' },
+    { from: now, to: now },
+  );
+  if (errors.length > 0) throw new Error(errors.join('\n'));
+  return series.map(({ points }) => displayValue(panel, points.at(-1)?.[1] ?? Number.NaN));
+}
+
+/** Waits until the panel shows the failure and its alert fires, or until neither does. */
+async function waitFor(prometheus: Prometheus, row: FailureRow, isFailed: boolean): Promise<void> {
+  const firing = `ALERTS{alertname="${row.alert}"${isFailed ? ',alertstate="firing"' : ''}}`;
+  let seen = '';
+  const holds = async (): Promise<boolean> => {
+    const values = await shown(prometheus, row.panel);
+    const alerts = await prometheus.query(firing, { from: 0, to: Date.now() / 1_000 }, null);
+    seen = `${row.panel} shows ${values.map(({ text }) => text).join(', ')}; ${alerts.length} of ${row.alert}`;
+    const isShown = values.some(({ text, color }) =>
+      row.shows === 'red' ? color === COLORS.red && /\d/.test(text) : text === row.shows,
+    );
+    return values.length > 0 && isShown === isFailed && alerts.length > 0 === isFailed;
+  };
+  await eventually(holds, `"${row.failure}" ${isFailed ? 'shows' : 'does not show'}`, TIMEOUT_MS).catch(
+    (error: Error) => {
+      throw new Error(`${error.message}: ${seen}`);
+    },
+  );
+}
+
+async function checkFailures(t: ExecutionContext, isBusy: boolean): Promise<void> {
+  t.timeout(30 * 60_000);
+  const site = await startSite(t, isBusy ? 4 : 5);
+  const { client, network } = site;
+  const prometheus = await startPrometheus(site);
+  // Writes fail while there is no quorum.
+  const writer = isBusy ? setInterval(() => client.kv.put('key', 'value').catch(() => {}), 50) : undefined;
+  t.teardown(() => clearInterval(writer));
+  const until = (title: string, pattern: RegExp) =>
+    eventually(
+      async () => pattern.test((await shown(prometheus, title))[0]?.text ?? ''),
+      `${title} shows ${pattern}`,
+      TIMEOUT_MS,
+    );
+  await until('Commit rate', isBusy ? /^[1-9]/ : /^0 /);
+  await until('Latency (p99)', isBusy ? /s$/ : /^idle$/);
+  await until('Alerts now', /^0$/);
+  for (const row of FAILURES) {
+    await until('Fault tolerance', /^2$/);
+    await waitFor(prometheus, row, false);
+    await eventually(
+      () =>
+        client.members.transferLeader('n1').then(
+          () => true,
+          () => false,
+        ),
+      'n1 leads',
+    );
+    const repair = await CAUSES[row.failure]!(site);
+    await waitFor(prometheus, row, true);
+    t.deepEqual((await network.view()).faults, []);
+    await repair();
+    await waitFor(prometheus, row, false);
+    t.log(row.failure);
+  }
+}
+
+test('each failure shows in its panel and fires its alert in an idle cluster', (t) =>
+  checkFailures(t, false));
+test('each failure shows in its panel and fires its alert in a busy cluster', (t) => checkFailures(t, true));
