@@ -251,8 +251,12 @@ function faultExpressions(promql: Promql) {
   const { series, rate, byCluster, byNode, highest, median, window, period, interval } = promql;
   /** 0 while an agent reports. Without any, nothing is known about faults. */
   const none = `0 * (${byCluster('max', series('up', 'job="bramble"'))} == 1)`;
-  const faultsWith = (peer: string): string =>
-    `max by (cluster, node, kind, peer, direction, hand) (${highest(series('bramble_fault_active', peer))}) == 1`;
+  const faultsWith = (peer: string): string => {
+    const active = series('bramble_fault_active', peer);
+    // A fault that was cleared before its first scrape appears as a new series of zeros.
+    const missed = `(${highest(active)} unless ${active} offset ${interval}) + 1`;
+    return `max by (cluster, node, kind, peer, direction, hand) (${highest(active)} == 1 or ${missed})`;
+  };
   const arrows = Object.entries({ both: '↔', out: '→', in: '←' }).reduce(
     (inner, [direction, arrow]) =>
       `label_replace(${inner}, "arrow", "${arrow}", "direction", "${direction}")`,

@@ -63,7 +63,7 @@ export class TcDevice {
           break;
         }
         tree = await this.#add(tree, leaf).catch(async (error: Error) => {
-          problem = error.message;
+          problem = `${error.message}${tree.isShared ? ` (another cluster has faults on ${this.#device})` : ''}`;
           return this.#prune(await this.#read(), leaves);
         });
       }

@@ -12,14 +12,15 @@ export interface FaultValue {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** A shorter fault is exported as active for this long, so that a scrape every five seconds cannot miss it. */
+/** A fault with a shorter TTL is exported as active for this long, so that a scrape every five seconds cannot miss it. */
 const ACTIVE_MS_MIN = 6_000;
 /** How long an ended fault is exported as 0: two such scrapes. */
 const ENDED_RETENTION_MS = 11_000;
 
 interface TrackedFault {
   readonly fault: FaultView;
-  readonly startedAt: number;
+  /** The earliest time at which the fault may be exported as ended. */
+  readonly heldUntil: number;
   /** When the fault stops being exported as active. Null while it is listed. */
   endsAt: number | null;
 }
@@ -46,13 +47,14 @@ export class FaultValues {
     const ids = new Set(activeFaults.map(({ id }) => id));
     for (const [id, tracked] of this.#faults) {
       if (ids.has(id)) continue;
-      tracked.endsAt ??= Math.max(nowMs, tracked.startedAt + ACTIVE_MS_MIN);
+      tracked.endsAt ??= Math.max(nowMs, tracked.heldUntil);
       if (nowMs > tracked.endsAt + ENDED_RETENTION_MS) this.#faults.delete(id);
     }
     for (const fault of activeFaults) {
       const tracked = this.#faults.get(fault.id);
       this.#count(fault, tracked?.fault.packets ?? 0);
-      this.#faults.set(fault.id, { fault, startedAt: tracked?.startedAt ?? nowMs, endsAt: null });
+      const heldUntil = tracked?.heldUntil ?? nowMs + (fault.expiresInMs < ACTIVE_MS_MIN ? ACTIVE_MS_MIN : 0);
+      this.#faults.set(fault.id, { fault, heldUntil, endsAt: null });
     }
   }
 

@@ -106,7 +106,7 @@ export const METRICS = {
 
   // --- faults, as observed -------------------------------------------------------------------------------------------
   bramble_fault_active: gauge(
-    '1 while a fault is in effect, and for at least 6 s so that no scrape misses it; then 0 for 11 s.',
+    '1 while a fault is in effect, then 0 for 11 s. A TTL below 6 s counts as 6 s, so that no scrape misses it.',
     'kind',
     'peer',
     'direction',

@@ -304,3 +304,11 @@ test('first screen: without enough scrapes for a rate, or without any agent, no 
     expected: { '30s': {} },
   });
 });
+
+test('fault: one that was added and cleared between two scrapes shows once', async (t) => {
+  await check(t, {
+    series: { 'bramble_fault_active{cluster="c",node="n1",kind="pause",peer="none"}': '_x4 0 0 stale' },
+    expression: `sum(${expr.fault})`,
+    expected: { '17s': {}, '22s': { '{}': 1 }, '27s': {}, '32s': {} },
+  });
+});

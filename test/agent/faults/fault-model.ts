@@ -37,7 +37,7 @@ const peerOf = ({ peer }: Part): string => (peer === null ? 'all' : `n${peer}`);
 const placeOf = ({ cluster, node }: Pick<Part, 'cluster' | 'node'>): string =>
   `${cluster.options.port} n${node}`;
 const labelsOf = (part: Part): string => `${part.kind} ${peerOf(part)} ${part.direction}`;
-export const activeLine = (part: Part): string => `${placeOf(part)} active ${labelsOf(part)} 1`;
+const activeLine = (part: Part): string => `${placeOf(part)} active ${labelsOf(part)} 1`;
 
 function metricLines(part: Part): string[] {
   const towards = (name: string, value: number) => `${placeOf(part)} ${name} ${peerOf(part)} ${value}`;

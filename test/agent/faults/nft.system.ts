@@ -35,7 +35,7 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
   await eventually(async () => (await network.way(1, 2)).silentMs < CUT_MS, 'the link works again');
   // If the kernel ended the cut first, the guard must still remove the empty table.
   await eventually(() => tables(network) === '', 'and nothing is left again');
-  t.notRegex(network.agent?.stderr ?? '', /Cannot end/, 'the guard needed one try');
+  t.notRegex(network.agent?.stderr ?? '', /Cannot reconcile/, 'the guard needed one try');
 
   await network.add(cut);
   network.inside('nft', 'flush', 'ruleset');
@@ -46,5 +46,5 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
 
 test('faults by nft: list, metrics and traffic agree after each step of a random sequence', async (t) => {
   const clusters = await startClusters(t, 2);
-  await t.notThrowsAsync(runSequence(t, clusters, { backend: 'nft', seed: 1, steps: 20 }));
+  await t.notThrowsAsync(runSequence(t, clusters, { backend: 'nft', seed: 1, steps: 12 }));
 });

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '#core/base/prng.ts';
 import { KernelNetwork } from '../../support/kernel-network.ts';
 import { eventually, type Teardown } from '../../support/processes.ts';
-import { activeLine, actsOn, DELAY_MS, expectedLines, linksOf, Observer, type Part } from './fault-model.ts';
+import { actsOn, DELAY_MS, expectedLines, linksOf, Observer, type Part } from './fault-model.ts';
 
 export interface SequenceOptions {
   readonly backend: 'nft' | 'tc';
@@ -51,8 +51,6 @@ const AMOUNTS = {
   duplicate: { percent: 100 },
   delay: { delayMs: DELAY_MS },
 };
-/** The agent exports a short fault as active for 6 s. Until then the test does not wait for that metric to fall. */
-const HELD_MS = 6_000;
 
 /** Two clusters on the same machines, one of which has two addresses. */
 export async function startClusters(t: Teardown, subnet: number): Promise<KernelNetwork[]> {
@@ -81,7 +79,6 @@ class Sequence {
   readonly #options: SequenceOptions;
   readonly #random: Prng;
   #parts: (Part & { readonly id: string })[] = [];
-  readonly #heldUntil = new Map<string, number>();
 
   constructor(clusters: readonly KernelNetwork[], observer: Observer, options: SequenceOptions) {
     this.#clusters = clusters;
@@ -121,17 +118,14 @@ class Sequence {
     }
     for (const cluster of this.#clusters) await this.#clearAll(cluster);
     deepStrictEqual(kernels(), before);
-    this.#heldUntil.clear();
     await this.#agree();
   }
 
   async #agree(blockedNode: number | null = null): Promise<void> {
     const expected = expectedLines(this.#clusters, this.#parts, blockedNode);
-    const counts = (line: string) =>
-      expected.includes(line) || (this.#heldUntil.get(line) ?? 0) < performance.now();
     let observed: string[] = [];
     await eventually(async () => {
-      observed = (await this.#observer.lines()).filter(counts);
+      observed = await this.#observer.lines();
       return isDeepStrictEqual(observed, expected);
     }, 'lists, metrics and traffic agree').catch((error: Error) => {
       const without = (all: string[], some: string[]) =>
@@ -191,7 +185,6 @@ class Sequence {
       if (!isDue && !(ttlSeconds < 60 && /ended immediately/.test(error.message))) throw error;
       this.log.push('refused');
     });
-    for (const part of parts) this.#heldUntil.set(activeLine(part), performance.now() + HELD_MS);
     if (added === undefined) return;
     deepStrictEqual({ isTaken, backend: added.hand }, { isTaken: false, backend: this.#options.backend });
     if (ttlSeconds >= 60) this.#parts.push(...parts.map((part) => ({ ...part, id: added.id })));

@@ -24,7 +24,7 @@ function scrape(values: FaultValues, name: string, atMs = 0): Record<string, num
 
 test('FaultValues: a fault that ended is 0 for every scraper, and later gone', (t) => {
   const values = new FaultValues();
-  values.observe([fault()], 0);
+  values.observe([fault({ expiresInMs: 60_000 })], 19_000);
   values.observe([], 20_000);
   for (const atMs of [20_000, 20_001, 20_002, 30_000])
     t.deepEqual(scrape(values, 'bramble_fault_active', atMs), { 'delay n2 out tc': 0 });
