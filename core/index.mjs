@@ -15,6 +15,7 @@ export const {
   REASONS,
   REORDER_DELAY_MS,
   RefusedError,
+  TimeLimitError,
   UnavailableError,
   UnknownOutcomeError,
   UnreachableError,

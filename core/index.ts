@@ -89,6 +89,7 @@ export type {
   ServiceState,
   Services,
 } from './client/recipes/services.ts';
+export { TimeLimitError } from './client/recipes/time-limit.ts';
 export { afterDoubt } from './client/request/indefinite-errors.ts';
 export { KeyFileError } from './node/keys-file.ts';
 export type { KvChange, LockMode, LogInfo } from './state-machine/commands.ts';
@@ -130,7 +131,8 @@ export interface ConnectOptions {
   readonly insecure?: boolean | undefined;
   /**
    * The request timeout in milliseconds; 10,000 by default. It does not limit the wait for a lock, nor the time that a
-   * request is queued while the servers respond to earlier ones.
+   * request is queued while the servers respond to earlier ones. If it is set, the recipes also fail after this time when
+   * the cluster is unreachable at their start, instead of waiting for it.
    */
   readonly timeoutMs?: number | undefined;
   /**
