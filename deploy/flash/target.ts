@@ -14,6 +14,7 @@ import {
 import { type FileHandle, open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
+import { diskSpace } from '#core/storage/fs/disk-space.ts';
 import { describe, formatSize, readDevice, refusal } from './device.ts';
 
 export interface Target {
@@ -98,10 +99,10 @@ async function createImageFile(path: string, flags: 'w' | 'wx'): Promise<Target>
     label: `the image file ${path}`,
     writer: await open(path, flags),
     checkCapacity: (imageBytes) => {
-      const { bavail, bsize } = statfsSync(path);
-      if (bavail * bsize >= imageBytes) return;
+      const { freeBytes } = diskSpace(statfsSync(path));
+      if (freeBytes >= imageBytes) return;
       throw new Error(
-        `${dirname(path)} has ${formatSize(bavail * bsize)} free, but the image needs ${formatSize(imageBytes)}`,
+        `${dirname(path)} has ${formatSize(freeBytes)} free, but the image needs ${formatSize(imageBytes)}`,
       );
     },
     openReader: () => open(path, 'r'),

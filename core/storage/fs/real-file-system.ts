@@ -12,6 +12,7 @@ import { dirname, resolve } from 'node:path';
 import { processStart } from '../directory/process-start.ts';
 import { SectorWriter } from '../wal/sector-writer.ts';
 import { closeDescriptor, fromCallback, openDescriptor } from './descriptors.ts';
+import { diskSpace } from './disk-space.ts';
 import { errorCode, type FileSystem, isMissing, type OpenFile } from './file-system.ts';
 import { lockFile } from './flock.ts';
 
@@ -170,10 +171,7 @@ export const realFileSystem: FileSystem = {
   readLink: (path) => fs.promises.readlink(path),
   rename: (from, to) => fs.promises.rename(from, to),
   remove: (path) => fs.promises.unlink(path),
-  async space(path) {
-    const status = await fs.promises.statfs(path);
-    return { freeBytes: status.bavail * status.bsize, totalBytes: status.blocks * status.bsize };
-  },
+  space: async (path) => diskSpace(await fs.promises.statfs(path)),
   lock: lockFile,
   processId: process.pid,
   processStart,
