@@ -52,7 +52,7 @@ import {
   SUPPORTED_VERSION_MAX,
 } from './data-directory.ts';
 import { limitHeapGrowth } from './heap-growth.ts';
-import { ownAddress } from './own-address.ts';
+import { OwnAddress, peerAddresses, warnIfUnreachable } from './own-address.ts';
 import { checkServer } from './self-check.ts';
 import type { ServerConfig } from './server-config.ts';
 
@@ -69,9 +69,9 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const quarantined = await quarantinedFolders(config);
   const socket = await listen(config.listen, storage);
   const addressBook = new AddressBook({ clock: nodeClock, logger, isIPv6: socket.address.startsWith('[') });
-  const self = config.peers?.find((peer) => peer.id === config.node);
-  if (self !== undefined) await addressBook.lookUp(self.address);
-  const dependencies = { config, context, storage, keys, logger, disk, quarantined, addressBook };
+  const ownAddress = new OwnAddress(config, socket.address, addressBook);
+  warnIfUnreachable(config, socket.address, logger);
+  const dependencies = { config, context, storage, keys, logger, disk, quarantined, addressBook, ownAddress };
   const manager = serviceManager(logger);
   // The server does not respond to clients while it waits for peers to bootstrap a cluster.
   let isServing = false;
@@ -160,6 +160,7 @@ interface Dependencies {
   readonly quarantined: readonly string[];
   /** Resolves the host names in --peers and --join. */
   readonly addressBook: AddressBook;
+  readonly ownAddress: OwnAddress;
 }
 
 interface ClusterMembership {
@@ -178,13 +179,14 @@ async function joinOrBootstrap(
   socket: UdpSocket,
   shutdownRequested: Promise<string>,
 ): Promise<ClusterMembership | null> {
-  const { config, storage, logger, quarantined } = dependencies;
+  const { config, storage, logger, quarantined, ownAddress } = dependencies;
+  await ownAddress.refresh();
   const stored = storedConfiguration(storage.recovered);
   if (stored !== null) return { socket, clusterId: stored.clusterId, founding: null };
   const { storageId } = storage.recovered;
   const self = { node: config.node, storageId };
   if (isSingleServer(config)) {
-    const address = advertisedAddress(dependencies, socket);
+    const address = ownAddress.best();
     return { socket, ...(await bootstrap(dependencies, [{ ...self, address, voter: true }])) };
   }
   // A server with quarantined data is not really empty, so it may join a cluster but not bootstrap one.
@@ -211,6 +213,8 @@ async function joinOrBootstrap(
       `--cluster is ${config.cluster}, but ${result.node} belongs to cluster ${result.clusterName}`,
     );
   }
+  // The peers have responded, so their names now resolve.
+  await ownAddress.refresh();
   // From here on, encryption keys depend on the cluster id, so recreate the endpoint on the same port.
   const newSocket = await listen(address, storage);
   if (result.type === 'join') {
@@ -220,7 +224,10 @@ async function joinOrBootstrap(
   const members = peers.map((peer) => ({
     node: peer.id,
     storageId: result.storageIds.get(peer.id) as string,
-    address: resolvedPeerAddress(dependencies, newSocket, peer.id) ?? peer.address,
+    address:
+      peer.id === config.node && !isNumeric(peer.address)
+        ? ownAddress.best()
+        : (resolvedPeerAddress(dependencies, peer.id) ?? peer.address),
     voter: true,
   }));
   return { socket: newSocket, ...(await bootstrap(dependencies, members)) };
@@ -320,13 +327,13 @@ function assembleServer(parts: ServerParts): Server {
   const shaper = disk === null ? null : new Shaper(socket, nodeClock, nodeEntropy);
   return new Server({
     node: config.node,
-    address: advertisedAddress(parts, socket),
+    address: parts.ownAddress.best(),
     version: context.version,
     clusterName: config.cluster,
     clusterId,
     founding,
     contacts: peerAddresses(config),
-    resolveHost: (node) => resolvedPeerAddress(parts, socket, node),
+    resolveHost: (node) => resolvedPeerAddress(parts, node),
     files: config.files,
     versionMax: SUPPORTED_VERSION_MAX,
     insecure: config.insecure,
@@ -353,28 +360,9 @@ function processAndSocketMetrics({ buffers, errors }: UdpSocket): readonly (read
   ];
 }
 
-/** Returns the addresses of the other servers in --peers and --join. */
-function peerAddresses(config: ServerConfig): readonly string[] {
-  const peers = (config.peers ?? []).filter((peer) => peer.id !== config.node).map((peer) => peer.address);
-  return [...peers, ...(config.join ?? [])];
-}
-
-function advertisedAddress(
-  { config, addressBook }: Pick<Dependencies, 'config' | 'addressBook'>,
-  { address }: UdpSocket,
-): string {
-  const self = config.peers?.find((peer) => peer.id === config.node);
-  return ownAddress(config, address, self === undefined ? null : addressBook.at(self.address));
-}
-
 /** Returns the current address of a member's host name in --peers; null if --peers has no host name for it. */
-function resolvedPeerAddress(
-  parts: Pick<Dependencies, 'config' | 'addressBook'>,
-  socket: UdpSocket,
-  node: string,
-): string | null {
-  const { config, addressBook } = parts;
+function resolvedPeerAddress({ config, addressBook, ownAddress }: Dependencies, node: string): string | null {
   const peer = config.peers?.find(({ id }) => id === node);
   if (peer === undefined || isNumeric(peer.address) || config.peers?.length === 1) return null;
-  return node === config.node ? advertisedAddress(parts, socket) : addressBook.at(peer.address);
+  return node === config.node ? ownAddress.known() : addressBook.at(peer.address);
 }
