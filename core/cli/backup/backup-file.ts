@@ -70,7 +70,7 @@ export async function writeBackup(
   await checkReplaceable(path, path);
   await checkReplaceable(temporary, path);
   // The temporary name may belong to a backup that was killed, or to one that is still running.
-  const opening = rm(temporary, { force: true }).then(() => open(temporary, 'ax', 0o600));
+  const opening = rm(temporary, { force: true }).then(() => open(temporary, 'wx', 0o600));
   const ownsTemporaryName = ({ fd }: FileHandle): boolean =>
     statSync(temporary, { throwIfNoEntry: false })?.ino === fstatSync(fd).ino;
   const removeTemporary = (file: FileHandle): void => {
@@ -85,10 +85,15 @@ export async function writeBackup(
     throw wrongUsage(`Cannot write ${path}: ${error.message}`);
   });
   try {
-    await file.appendFile(MAGIC);
+    // Windows cannot truncate a file that is open for appending, so each write states its position.
+    let position = 0;
+    const append = async (bytes: Uint8Array): Promise<void> => {
+      position = await writeAt(file, bytes, position);
+    };
+    await append(MAGIC);
     // Batch small blocks, because one write per record would dominate the run time.
     const buffer = new Writer();
-    const flush = (): Promise<void> => buffer.lend((bytes) => file.appendFile(bytes));
+    const flush = (): Promise<void> => buffer.lend(append);
     const block = async (bytes: Uint8Array | SnapshotBytes): Promise<void> => {
       buffer.u32(bytes.length);
       let checksum = 0;
@@ -105,6 +110,7 @@ export async function writeBackup(
     const restart = async (): Promise<void> => {
       buffer.clear(() => {});
       await file.truncate(MAGIC.length);
+      position = MAGIC.length;
     };
     await writeBlocks(block, restart);
     await block(new Uint8Array());
@@ -124,6 +130,13 @@ export async function writeBackup(
     for (const signal of TERMINATION_SIGNALS) process.off(signal, onSignal);
     await file.close();
   }
+}
+
+/** Returns the position after the bytes. */
+async function writeAt(file: FileHandle, bytes: Uint8Array, position: number): Promise<number> {
+  for (let done = 0; done < bytes.length; )
+    done += (await file.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
+  return position + bytes.length;
 }
 
 /** Reads the blocks of a backup sequentially. */

@@ -5,6 +5,7 @@ import process from 'node:process';
 import type { KvChange } from '../../index.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
+import { withShellFallback } from './inherited.ts';
 import { spawnWithInput } from './input-file.ts';
 import { connectionVariables } from './job-environment.ts';
 
@@ -18,7 +19,9 @@ export async function runForChange(
   const { key, value } = change;
   const env = changeEnvironment(context, change);
   const child = spawnWithInput(Buffer.from(value ?? ''), (stdin) =>
-    spawn(program, rest, { env, stdio: [stdin, 'inherit', 'inherit'] }),
+    withShellFallback([program, ...rest], ([file, ...args]) =>
+      spawn(file as string, args, { env, stdio: [stdin, 'inherit', 'inherit'] }),
+    ),
   );
   // Forward a signal sent to this process alone (`kill`). A terminal signals both processes itself.
   const forwardSignal = (): void => void child.kill('SIGTERM');
