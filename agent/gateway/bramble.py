@@ -136,11 +136,11 @@ T = TypeVar("T")
 
 # Longer waits overflow the system calls. Callers that wait longer check their condition in a loop.
 _WAIT_MAX_S = 86_400.0
-_BOOTTIME: int | None = getattr(time, "CLOCK_BOOTTIME", None)
+_BOOTTIME: int | None = getattr(time, "CLOCK_MONOTONIC_RAW" if sys.platform == "darwin" else "CLOCK_BOOTTIME", None)
 
 
 def now() -> float:
-    """Monotonic seconds. On Linux they include a suspend, during which leases keep expiring."""
+    """Monotonic seconds. On Linux and macOS they include a suspend, during which leases keep expiring."""
     return time.monotonic() if _BOOTTIME is None else time.clock_gettime(_BOOTTIME)
 
 
@@ -192,7 +192,6 @@ class Runtime(Protocol):
         """Runs `work`. If the caller is cancelled, `work` gets so many seconds to end first."""
 
     async def sleep(self, seconds: float) -> None: ...
-    async def resolve(self, host: str, port: int) -> Sequence[Any]: ...
     async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
         """Waits until the socket is readable or writable. Returns False after the timeout."""
 
@@ -226,9 +225,6 @@ class BlockingRuntime:
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
-
-    async def resolve(self, host: str, port: int) -> Sequence[Any]:
-        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
 
     async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
         timeout = min(timeout, _WAIT_MAX_S)
@@ -302,12 +298,6 @@ class AsyncioRuntime:
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
-
-    async def resolve(self, host: str, port: int) -> Sequence[Any]:
-        # A numeric address skips the loop's thread pool, which the program may keep busy.
-        with contextlib.suppress(socket.gaierror):
-            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
-        return await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
 
     async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
         loop = asyncio.get_running_loop()
@@ -489,6 +479,62 @@ def header_lines(headers: Mapping[str, str]) -> bytes:
 
 
 # ----------------------------------------------------------------------------------------------------------------------
+# Resolves host names within a timeout.
+#
+# getaddrinfo has no timeout and cannot be cancelled, so it runs in a daemon thread. asyncio's own thread pool would delay
+# the end of the program.
+
+# How long a result that came too late for its attempt is kept for the next one.
+_LOOKUP_KEPT_S = 30.0
+
+
+class _Lookup:
+    def __init__(self, host: str, port: int) -> None:
+        self.result: Sequence[Any] | Exception | None = None
+        self.expires_at = float("inf")
+        self.waiters: set[Flag] = set()
+        threading.Thread(target=self._run, args=(host, port), name="bramble-lookup", daemon=True).start()
+
+    def _run(self, host: str, port: int) -> None:
+        try:
+            self.result = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        except Exception as error:
+            self.result = error
+        self.expires_at = now() + _LOOKUP_KEPT_S
+        for waiter in self.waiters.copy():
+            waiter.set()
+
+
+_lookups: PerProcess[dict[tuple[str, int], _Lookup]] = PerProcess(dict)
+
+
+async def resolve_host(runtime: Runtime, host: str, port: int, timeout: float) -> Sequence[Any]:
+    """Returns the result of getaddrinfo. Attempts share a pending lookup, so a slow name resolves for a later one."""
+    with contextlib.suppress(socket.gaierror):
+        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+    lookups = _lookups.get()
+    lookup = lookups.get((host, port))
+    if lookup is None or lookup.expires_at < now():
+        try:
+            lookup = lookups[host, port] = _Lookup(host, port)
+        except RuntimeError:  # No thread can start while the interpreter exits, when the client releases its locks.
+            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    done = runtime.flag()
+    lookup.waiters.add(done)
+    try:
+        if lookup.result is None:
+            await done.wait(timeout)
+    finally:
+        lookup.waiters.discard(done)
+    if lookup.result is None:
+        raise TimeoutError(f"the host name did not resolve within {timeout:.3g} s")
+    lookups.pop((host, port), None)
+    if isinstance(lookup.result, Exception):
+        raise lookup.result
+    return lookup.result
+
+
+# ----------------------------------------------------------------------------------------------------------------------
 # A client's configuration, checked once. No message here quotes a URL or the API token: either may hold a secret.
 
 DEFAULT_URL = "http://127.0.0.1:7780"
@@ -645,7 +691,8 @@ class Connection:
         return False
 
     async def connect(self, address: Address, tls: ssl.SSLContext | None) -> None:
-        *others, last = await self._runtime.resolve(address.host, address.port)
+        timeout = max(0, min(self.timeout, self.deadline - now()))
+        *others, last = await resolve_host(self._runtime, address.host, address.port, timeout)
         for candidate in others:
             try:
                 await self._connect_to(candidate, share=1 / (len(others) + 1))
@@ -1031,7 +1078,7 @@ for line in sys.stdin.buffer:
     else:
         leases.pop(lease, None)
 if leases:
-    import http.client, json, os, signal, ssl, time
+    import http.client, json, os, signal, ssl, threading, time
     signal.alarm(20)
     # The pipe also closes if a living holder closes all its descriptors. The alarm then ends this wait.
     while True:
@@ -1044,18 +1091,27 @@ if leases:
         except OSError:
             pass
         time.sleep(0.01)
-for lease, where in leases.items():
+def release(lease, address, headers, cafile):
+    host, port, is_tls, _, prefix = address
+    kind = http.client.HTTPSConnection if is_tls else http.client.HTTPConnection
+    tls = {"context": ssl.create_default_context(cafile=cafile)} if is_tls else {}
+    try:
+        connection = kind(host, port, timeout=2, **tls)
+        connection.request("DELETE", prefix + "/v1/leases/" + lease.decode(), None, headers)
+        if connection.getresponse().status < 500:
+            leases.pop(lease, None)
+    except (OSError, http.client.HTTPException):
+        pass
+for lease, where in list(leases.items()):
     addresses, headers, cafile = json.loads(where)
-    for host, port, is_tls, _, prefix in addresses * 2:
-        kind = http.client.HTTPSConnection if is_tls else http.client.HTTPConnection
-        tls = {"context": ssl.create_default_context(cafile=cafile)} if is_tls else {}
-        try:
-            connection = kind(host, port, timeout=2, **tls)
-            connection.request("DELETE", prefix + "/v1/leases/" + lease.decode(), None, headers)
-            if connection.getresponse().status < 500:
-                break
-        except (OSError, http.client.HTTPException):
-            pass
+    for address in addresses * 2:
+        if lease in leases:
+            # The connection's timeout does not cover the lookup of a host name.
+            attempt = threading.Thread(target=release, args=(lease, address, headers, cafile), daemon=True)
+            attempt.start()
+            attempt.join(2)
+while leases and threading.active_count() > 1:
+    time.sleep(0.05)
 """
 
 # The shell exits at once, so the watchdog is no child that the program would have to wait for. It ignores SIGTERM,

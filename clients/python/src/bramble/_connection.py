@@ -15,6 +15,7 @@ import ssl
 from typing import Any
 
 from ._interrupts import CURRENT_STOP, STOP_CHECK_S, check_stop, is_from_signal_handler
+from ._lookup import resolve_host
 from ._runtime import Runtime, now
 from ._settings import Address
 
@@ -72,7 +73,8 @@ class Connection:
         return False
 
     async def connect(self, address: Address, tls: ssl.SSLContext | None) -> None:
-        *others, last = await self._runtime.resolve(address.host, address.port)
+        timeout = max(0, min(self.timeout, self.deadline - now()))
+        *others, last = await resolve_host(self._runtime, address.host, address.port, timeout)
         for candidate in others:
             try:
                 await self._connect_to(candidate, share=1 / (len(others) + 1))

@@ -11,20 +11,21 @@ import contextlib
 import os
 import select
 import socket
+import sys
 import threading
 import time
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine
 from typing import Any, Generic, Protocol, TypeVar, cast
 
 T = TypeVar("T")
 
 # Longer waits overflow the system calls. Callers that wait longer check their condition in a loop.
 _WAIT_MAX_S = 86_400.0
-_BOOTTIME: int | None = getattr(time, "CLOCK_BOOTTIME", None)
+_BOOTTIME: int | None = getattr(time, "CLOCK_MONOTONIC_RAW" if sys.platform == "darwin" else "CLOCK_BOOTTIME", None)
 
 
 def now() -> float:
-    """Monotonic seconds. On Linux they include a suspend, during which leases keep expiring."""
+    """Monotonic seconds. On Linux and macOS they include a suspend, during which leases keep expiring."""
     return time.monotonic() if _BOOTTIME is None else time.clock_gettime(_BOOTTIME)
 
 
@@ -76,7 +77,6 @@ class Runtime(Protocol):
         """Runs `work`. If the caller is cancelled, `work` gets so many seconds to end first."""
 
     async def sleep(self, seconds: float) -> None: ...
-    async def resolve(self, host: str, port: int) -> Sequence[Any]: ...
     async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
         """Waits until the socket is readable or writable. Returns False after the timeout."""
 
@@ -110,9 +110,6 @@ class BlockingRuntime:
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
-
-    async def resolve(self, host: str, port: int) -> Sequence[Any]:
-        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
 
     async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
         timeout = min(timeout, _WAIT_MAX_S)
@@ -186,12 +183,6 @@ class AsyncioRuntime:
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
-
-    async def resolve(self, host: str, port: int) -> Sequence[Any]:
-        # A numeric address skips the loop's thread pool, which the program may keep busy.
-        with contextlib.suppress(socket.gaierror):
-            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
-        return await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
 
     async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
         loop = asyncio.get_running_loop()

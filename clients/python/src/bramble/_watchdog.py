@@ -30,7 +30,7 @@ for line in sys.stdin.buffer:
     else:
         leases.pop(lease, None)
 if leases:
-    import http.client, json, os, signal, ssl, time
+    import http.client, json, os, signal, ssl, threading, time
     signal.alarm(20)
     # The pipe also closes if a living holder closes all its descriptors. The alarm then ends this wait.
     while True:
@@ -43,18 +43,27 @@ if leases:
         except OSError:
             pass
         time.sleep(0.01)
-for lease, where in leases.items():
+def release(lease, address, headers, cafile):
+    host, port, is_tls, _, prefix = address
+    kind = http.client.HTTPSConnection if is_tls else http.client.HTTPConnection
+    tls = {"context": ssl.create_default_context(cafile=cafile)} if is_tls else {}
+    try:
+        connection = kind(host, port, timeout=2, **tls)
+        connection.request("DELETE", prefix + "/v1/leases/" + lease.decode(), None, headers)
+        if connection.getresponse().status < 500:
+            leases.pop(lease, None)
+    except (OSError, http.client.HTTPException):
+        pass
+for lease, where in list(leases.items()):
     addresses, headers, cafile = json.loads(where)
-    for host, port, is_tls, _, prefix in addresses * 2:
-        kind = http.client.HTTPSConnection if is_tls else http.client.HTTPConnection
-        tls = {"context": ssl.create_default_context(cafile=cafile)} if is_tls else {}
-        try:
-            connection = kind(host, port, timeout=2, **tls)
-            connection.request("DELETE", prefix + "/v1/leases/" + lease.decode(), None, headers)
-            if connection.getresponse().status < 500:
-                break
-        except (OSError, http.client.HTTPException):
-            pass
+    for address in addresses * 2:
+        if lease in leases:
+            # The connection's timeout does not cover the lookup of a host name.
+            attempt = threading.Thread(target=release, args=(lease, address, headers, cafile), daemon=True)
+            attempt.start()
+            attempt.join(2)
+while leases and threading.active_count() > 1:
+    time.sleep(0.05)
 """
 
 # The shell exits at once, so the watchdog is no child that the program would have to wait for. It ignores SIGTERM,
