@@ -32,7 +32,7 @@ const REFUSED: readonly (readonly [string | Buffer, RegExp])[] = [
   ['{"put":"a","value":"b","__proto__":{}}', /unknown field "__proto__"/],
   ['{"put":"a","value":"b","delete":"c"}', /exactly one of .* \["put","value","delete"\]/],
   ['{"put":"a","value":"b","p\\u0075t":"c"}', /the field "put" is given twice/],
-  ['{"put":"a","value":"b","bound":0}', /"bound" must be true or false/],
+  ['{"put":"a","value":"b","bound":1}', /"bound" must be true or false/],
   ['[{"add":"a"}]', /convert an array to lines/],
   [Buffer.from('{"put":"a","value":"grüße"}', 'latin1'), /line 2 is not valid UTF-8/],
   [' '.repeat(WRITE_LINES_BYTES_MAX), /stdin has more than/],
