@@ -44,10 +44,19 @@ export function cloudInitFiles(node: NodeSettings, cmdline = ''): Files {
   };
 }
 
-/** Overrides what an earlier customization left on the kernel command line: its script and its Wi-Fi country. */
+/**
+ * Removes the script of an earlier customization from the kernel command line, and sets the Wi-Fi country there, as
+ * Raspberry Pi Imager does. The radio then has its country from the start of each boot.
+ */
 function cleanCmdline({ wifi }: NodeSettings, cmdline: string): string {
   const line = cmdline.trim().replace(SCRIPT_ARGUMENTS, '');
-  return wifi === undefined ? line : line.replace(/(?<=\bcfg80211\.ieee80211_regdom=)\S*/, wifi.country);
+  if (wifi === undefined || line === '') return line;
+  const country = `cfg80211.ieee80211_regdom=${wifi.country}`;
+  // The firmware reads only the first line.
+  return line.replace(/^.*/, (first) => {
+    const replaced = first.replace(/\bcfg80211\.ieee80211_regdom=\S*/g, country);
+    return replaced.includes(country) ? replaced : `${first} ${country}`;
+  });
 }
 
 function cloudConfig(node: NodeSettings): object {

@@ -72,10 +72,21 @@ for (const platform of ['darwin', 'win32']) {
   });
 }
 
+test('--boot-partition: adds the Wi-Fi country to a stock kernel command line, once', async (t) => {
+  const { flash, snapshot } = setUp(t, { 'cmdline.txt': 'rootwait resize\r\n', 'user-data': '' });
+  for (let run = 0; run < 2; run++) {
+    t.is((await flash()).code, 0);
+    t.is(snapshot()['cmdline.txt'], 'rootwait resize cfg80211.ieee80211_regdom=NO\n');
+  }
+});
+
 test('--boot-partition: Bookworm gets one script, and a competing file gets a warning', async (t) => {
   const { flash, snapshot } = setUp(t, { 'cmdline.txt': `rootwait ${SCRIPT}`, 'userconf.txt': 'other:x' });
   t.regex((await flash()).stderr, /^Warning: .* has userconf\.txt.*\nDone: node1/);
-  t.is(snapshot()['cmdline.txt'], `rootwait ${SCRIPT.replace('/boot/', '/boot/firmware/')}\n`);
+  t.is(
+    snapshot()['cmdline.txt'],
+    `rootwait cfg80211.ieee80211_regdom=NO ${SCRIPT.replace('/boot/', '/boot/firmware/')}\n`,
+  );
   t.regex(snapshot()['firstrun.sh'] as string, /^for group in .* video .* gpio i2c /m);
 });
 
