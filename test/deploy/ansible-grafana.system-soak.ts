@@ -83,7 +83,15 @@ test("Grafana gets its pinned version and a generated password, and apt's source
   t.regex(password, /^\w{24}$/);
   const settings =
     'tr "\\0" "\\n" </proc/$(systemctl show -p MainPID --value grafana-server)/environ | grep ^GF_ | sort';
-  t.is(await bed.on(node, settings), `GF_SECURITY_ADMIN_PASSWORD=${password}\nGF_SERVER_HTTP_PORT=3001\n`);
+  t.deepEqual((await bed.on(node, settings)).trim().split('\n'), [
+    'GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES=false',
+    'GF_ANALYTICS_CHECK_FOR_UPDATES=false',
+    'GF_ANALYTICS_REPORTING_ENABLED=false',
+    'GF_PLUGINS_PREINSTALL_AUTO_UPDATE=false',
+    'GF_PLUGINS_PREINSTALL_DISABLED=true',
+    `GF_SECURITY_ADMIN_PASSWORD=${password}`,
+    'GF_SERVER_HTTP_PORT=3001',
+  ]);
   t.deepEqual((await install('1.0.0')).changed, { pi1: 0 });
 
   // From here on, the owner uses the same repository with another key file, and Grafana has a database.

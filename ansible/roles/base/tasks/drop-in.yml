@@ -29,4 +29,5 @@
     path: "{{ base_drop_in.path }}"
     state: absent
   notify: "{{ base_drop_in.notify | default([]) }}"
+  register: base_drop_in_removed
   when: base_drop_in.lines | length == 0

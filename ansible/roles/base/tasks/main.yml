@@ -55,3 +55,6 @@
     state: absent
   notify: Restart journald
   when: "'legacy journal' in base_survey.stdout_lines"
+
+- name: Make the changes durable
+  ansible.builtin.include_tasks: sync.yml

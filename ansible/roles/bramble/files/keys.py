@@ -8,6 +8,7 @@ core/wire/keys.ts defines the key derivation and the file format. A test compare
 
 from __future__ import annotations
 
+import contextlib
 import hmac
 import json
 import os
@@ -19,6 +20,15 @@ from pathlib import Path
 DERIVED_ROLES = ("client", "observer", "gateway")
 
 
+def sync(folder: Path) -> None:
+    """Makes renames and deletions durable, so that no node gets a key that the controller can still lose."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    # Some shared folders cannot sync a directory.
+    with contextlib.suppress(OSError):
+        os.fsync(descriptor)
+    os.close(descriptor)
+
+
 def write(path: Path, text: str) -> None:
     """Writes a file with mode 0600, atomically."""
     draft = path.with_name(f"{path.name}.new")
@@ -28,6 +38,7 @@ def write(path: Path, text: str) -> None:
         file.flush()
         os.fsync(file.fileno())
     draft.replace(path)
+    sync(path.parent)
 
 
 def key_file(role: str, key: bytes) -> str:
@@ -82,3 +93,4 @@ def rotate(folder: Path) -> None:
 
 if __name__ == "__main__":
     {"create": create, "rotate": rotate}[sys.argv[1]](Path(sys.argv[2]))
+    sync(Path(sys.argv[2]))

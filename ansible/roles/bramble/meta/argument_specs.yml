@@ -36,6 +36,9 @@ argument_specs:
       bramble_gateway_certificate_key:
         description: The private key of that certificate, a PEM file on the controller.
         type: str
+      bramble_gateway_legacy_requests:
+        type: bool
+        description: Whether the gateways run with --legacy-requests, for programs of release f2b6ee89. site.yml and upgrade.yml apply it.
       bramble_fault_injection:
         description: >-
           Let the servers inject disk faults, and network faults that the kernel lacks. Kill, pause and partition need only the agent token.
@@ -53,7 +56,7 @@ argument_specs:
           to the inventory for an installed collection. A package must match SHA256SUMS, which only a folder may lack.
         type: str
       bramble_patience:
-        description: How many times to poll, a second apart, until a node is ready or the cluster is healthy.
+        description: How many times to poll, a second apart, until a node is ready or the cluster is healthy. A server's recovery does not count.
         type: int
       bramble_backup:
         description: Back up the cluster on this node with a systemd timer.

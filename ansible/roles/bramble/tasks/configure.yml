@@ -68,3 +68,8 @@
     path: /etc/bramble/second.key
     state: absent
   when: bramble_second == ''
+
+- name: Make the keys and the configuration durable before a server uses them
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: sync

@@ -50,10 +50,15 @@
              | combine({'tlsCert': '/etc/bramble/gateway.crt', 'tlsKey': '/etc/bramble/gateway.pem'}
              if bramble_gateway_has_certificate else {}) }}
 
+    - name: Choose how the gateway reads requests
+      ansible.builtin.include_tasks: gateway-requests.yml
+
     - name: Start the gateway
       ansible.builtin.systemd:
         name: bramble-gateway
-        state: "{{ 'restarted' if bramble_gateway_key.changed or bramble_gateway_new.changed else 'started' }}"
+        state: >-
+          {{ 'restarted' if bramble_gateway_key.changed or bramble_gateway_new.changed
+             or base_drop_in_written.changed or base_drop_in_removed.changed else 'started' }}
         enabled: true
         daemon_reload: true
 

@@ -25,6 +25,11 @@
     bramble_file_version: "{{ bramble_package_version }}"
   when: not ansible_check_mode
 
+- name: Make the package durable before it replaces the previous one
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: sync
+
 - name: Keep this package and the previous one
   ansible.builtin.command:
     cmd: "mv {{ bramble_cache }}/{{ item.from }} {{ bramble_cache }}/{{ item.to }}"
@@ -34,3 +39,8 @@
     - { from: next.deb, to: current.deb }
   loop_control:
     label: "{{ item.to }}"
+
+- name: Make the installation durable
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: sync

@@ -1,23 +1,26 @@
 ---
 # Removes this node from a cluster that continues without it.
 
-- name: Read the node's member ID and its peers
-  ansible.builtin.slurp:
-    src: /etc/bramble/agent.json
-  register: bramble_agent_file
-  # An interrupted reset may have deleted the file already.
-  failed_when: false
+- name: Inspect the node
+  ansible.builtin.include_tasks: survey.yml
 
-- name: Leave the cluster
+# A cloned SD card has the configuration of the original node, which must stay a member. Without a configuration, as after an
+# interrupted reset, nothing happens here, and site.yml removes the member once it has left the inventory.
+- name: Leave the cluster unless the member ID is another node's
   ansible.builtin.command:
-    cmd: "bramble members remove {{ bramble_agent_found.node }}"
-  vars:
-    bramble_agent_found: "{{ bramble_agent_file.content | b64decode | from_json }}"
+    argv: [bramble, members, remove, "{{ bramble_found.agent.node }}"]
   environment:
-    BRAMBLE_SERVERS: >-
-      {{ bramble_agent_found.agents
-         | map('regex_replace', ':.*', ':' ~ bramble_port | int) | join(',') }}
+    BRAMBLE_SERVERS: "{{ bramble_found.agent.agents | map('regex_replace', ':.*', ':' ~ bramble_port | int) | join(',') }}"
     BRAMBLE_KEY_FILE: /etc/bramble/client.key
-  when: bramble_agent_file.content is defined
+  when:
+    - bramble_found.agent.node is defined
+    - bramble_found.agent.node not in bramble_staying_ids
+    - bramble_found.agent.node == bramble_id or bramble_configured_address in bramble_own_addresses
   throttle: 1
   changed_when: true
+  vars:
+    # These nodes are not in the play, so this derives their IDs as bramble_wanted_id does.
+    bramble_staying_ids: >-
+      {% set ids = [] %}{% for host in bramble_nodes | difference(ansible_play_hosts_all) %}{% set _ = ids.append(
+      hostvars[host].bramble_name | default('', true) | string | trim
+      or (host if host is match('[0-9.]+$') else host.split('.')[0]) | lower | regex_replace('[._]', '-')) %}{% endfor %}{{ ids }}

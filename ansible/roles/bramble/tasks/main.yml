@@ -103,3 +103,8 @@
 
     - name: Set up or remove the backup timer
       ansible.builtin.include_tasks: "{{ 'backup.yml' if bramble_backup | bool else 'backup-remove.yml' }}"
+
+- name: Make the changes durable
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: sync

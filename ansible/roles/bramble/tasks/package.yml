@@ -44,8 +44,9 @@
 - name: Record the build
   ansible.builtin.set_fact:
     bramble_build: "{{ bramble_checksum }}"
+    # The first expression keeps this a string. From ansible-core 2.19 on, a template without output is null.
     bramble_package_problem: >-
-      {% if not bramble_installs %}{% elif bramble_download is failed -%}
+      {{ '' }}{% if not bramble_installs %}{% elif bramble_download is failed -%}
       Cannot download {{ bramble_package | basename }}: {{ bramble_download.response | default(bramble_download.msg) | trim('.') }}.
       bramble_packages must be the URL under which release {{ bramble_package_version }} has its packages and SHA256SUMS.
       {%- elif bramble_checksum == '' -%}

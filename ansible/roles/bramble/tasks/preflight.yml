@@ -57,7 +57,7 @@
       - ok: "{{ not bramble_has_identity or bramble_found.config.node | default(bramble_id) == bramble_id }}"
         otherwise: >-
           The node at {{ bramble_ip }} is {{ bramble_found.config.node | default('') }} in its cluster, and its data keeps that ID.
-          Fix the names and addresses in the inventory. To make it {{ bramble_id }}, first erase it with
+          Fix the names and addresses in the inventory. To make it {{ bramble_id }}, as after cloning an SD card, first erase it with
           reset.yml --limit {{ inventory_hostname }}.
       - ok: "{{ not bramble_has_identity or bramble_found.config.cluster | default(bramble_cluster) == bramble_cluster }}"
         otherwise: >-

@@ -7,6 +7,19 @@
     bramble_waits_for: "{{ bramble_node | default(inventory_hostname) }}"
     bramble_url: "http://{{ hostvars[bramble_waits_for].bramble_at | regex_replace(':.*', '') }}:{{ bramble_agent_port | int }}/readyz"
   block:
+    # The unit is starting until the server has recovered its data and sent READY=1. That may take minutes, so only the unit's
+    # start timeout limits this wait. It also ends when the server exits, because the next attempt has another invocation ID.
+    - name: Wait while the server recovers its data # noqa: command-instead-of-module risky-shell-pipe
+      ansible.builtin.shell:
+        cmd: |
+          show() { systemctl show --property="$1" --value bramble; }
+          # After a boot, the start is queued until the network is up.
+          while test "$(show SubState)" = dead && test -n "$(show Job)"; do sleep 1; done
+          attempt=$(show InvocationID)
+          while show SubState | grep -q ^start && test "$(show InvocationID)" = "$attempt"; do sleep 1; done
+      check_mode: false
+      changed_when: false
+
     # Ready means that the server has caught up and knows a leader.
     - name: Wait for /readyz
       ansible.builtin.uri:

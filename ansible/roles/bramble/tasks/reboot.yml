@@ -14,9 +14,14 @@
       ansible.builtin.include_tasks: step-down.yml
 
     - name: Upgrade all packages
-      ansible.builtin.apt:
-        upgrade: dist
-        update_cache: true
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: apt
+      vars:
+        base_apt:
+          purpose: upgrade all packages
+          upgrade: dist
+          cache_valid_time: 0
 
 - name: Move the leadership away
   ansible.builtin.include_tasks: step-down.yml

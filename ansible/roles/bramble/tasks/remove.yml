@@ -4,10 +4,14 @@
 
 # The package stops its services, clears injected faults, and deletes the configuration, the keys and the data.
 - name: Purge the package
-  ansible.builtin.apt:
-    name: bramble
-    state: absent
-    purge: true
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: apt
+  vars:
+    base_apt:
+      purpose: purge bramble
+      name: bramble
+      purge: true
 
 - name: List the node's users
   ansible.builtin.getent:
@@ -22,12 +26,13 @@
   when: item in ansible_facts.getent_passwd and ansible_facts.getent_passwd[item][1] | int < 1000
 
 # A backup folder that the owner chose stays.
-- name: Remove the caches, old data and local backups
+- name: Remove the caches, the gateway's drop-ins, old data and local backups
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
   loop:
     - "{{ bramble_cache }}"
+    - /etc/systemd/system/bramble-gateway.service.d
     - /var/lib/bramble-before-restore
     - /var/backups/bramble
     # Client commands cache compiled code in the home folder.

@@ -38,6 +38,11 @@
         state: absent
       when: bramble_back == 'previous'
 
+    - name: Make the rollback durable
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: sync
+
 # After an interrupted run, the package may be installed while the old process still runs.
 - name: Restart the node and wait for it
   ansible.builtin.include_tasks: restart.yml

@@ -5,9 +5,15 @@
   ansible.builtin.shell:
     cmd: |
       version=$(dpkg-query --show --showformat '${db:Status-Status} ${Version}' bramble 2>/dev/null)
-      config=$(cat /etc/bramble/server.json 2>/dev/null)
-      key=$(sha256sum /etc/bramble/cluster.key 2>/dev/null)
-      second=$(sha256sum /etc/bramble/second.key 2>/dev/null)
+      # A power cut can leave a new file empty, cut short or filled with zeros. It then counts as missing, and is written again.
+      settings() {
+        test -s "$1" && python3 -ISc 'import json, sys; print(json.dumps(dict(json.load(sys.stdin.buffer))))' <"$1" || echo '{}'
+      }
+      checksum() { grep -Eq '[0-9a-fA-F]{64}' "$1" && sha256sum "$1"; }
+      config=$(settings /etc/bramble/server.json 2>/dev/null)
+      agent_config=$(settings /etc/bramble/agent.json 2>/dev/null)
+      key=$(checksum /etc/bramble/cluster.key 2>/dev/null)
+      second=$(checksum /etc/bramble/second.key 2>/dev/null)
       running=$(systemctl is-active --quiet bramble && echo true || echo false)
       case $version in "installed "*) version=${version#* } ;; *) version= ;; esac
       # A server that waits for its cluster to form has only a WAL header.
@@ -53,7 +59,7 @@
       printf '"begun":%s,"current":"%s","next":"%s","second":"%s",' "$begun" "$current" "${next%% *}" "${second%% *}"
       printf '"addresses":"%s","active":"%s","missing":"%s",' "$(hostname -I)" "$active" "$missing"
       printf '"firewall":"%s","schedule":%s,"root":%s,' "$firewall" "$schedule" "$root"
-      printf '"outdated":{"server":%s,"agent":%s},"config":%s}' "$server" "$agent" "${config:-{\}}"
+      printf '"outdated":{"server":%s,"agent":%s},"config":%s,"agent":%s}' "$server" "$agent" "$config" "$agent_config"
   register: bramble_survey
   changed_when: false
   check_mode: false

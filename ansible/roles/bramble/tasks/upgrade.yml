@@ -8,6 +8,10 @@
       The remaining nodes were not upgraded. rollback.yml returns {{ inventory_hostname }} to
       {{ bramble_found.version }}.
   block:
+    # The package's installation reloads systemd.
+    - name: Choose how the gateway reads requests
+      ansible.builtin.include_tasks: gateway-requests.yml
+
     - name: Install the new version
       ansible.builtin.include_tasks: install.yml
 
@@ -24,6 +28,11 @@
         bramble_now: "{{ now(utc=true, fmt='%Y-%m-%dT%H:%M:%SZ') }}"
         bramble_all: "{{ ansible_play_hosts_all | map('extract', hostvars, 'bramble_found') }}"
         bramble_latest: "{{ bramble_all | map(attribute='since') | max }}"
+
+    - name: Make the upgrade durable
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: sync
 
     - name: Restart the node and wait for it
       ansible.builtin.include_tasks: restart.yml

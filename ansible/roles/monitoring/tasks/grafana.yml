@@ -24,6 +24,7 @@
           section: "[Service]"
           lines: >-
             {{ ['EnvironmentFile=-/etc/default/bramble-grafana']
+               + (monitoring_grafana_offline | map('regex_replace', '^', 'Environment=') | list)
                + ([] if monitoring_grafana_port | int == 3000 else ['Environment=GF_SERVER_HTTP_PORT=' ~ monitoring_grafana_port | int]) }}
           notify: Restart Grafana
 

@@ -64,13 +64,14 @@
 # These go in the environment, because an older agent would reject unknown configuration keys.
 - name: Give the console the URLs of Prometheus and Grafana
   ansible.builtin.copy:
-    content: |
+    # The last expression keeps the content a string. From ansible-core 2.19 on, a template without output is null.
+    content: |-
       {% if monitoring_other_prometheus or monitoring_hosts %}
       BRAMBLE_PROMETHEUS={{ monitoring_other_prometheus or monitoring_url ~ hostvars[monitoring_nearest].monitoring_state.ports.prometheus }}
       {% endif %}
       {% if monitoring_other_grafana or (monitoring_hosts and monitoring_grafana | bool) %}
       BRAMBLE_GRAFANA={{ monitoring_other_grafana or monitoring_url ~ hostvars[monitoring_nearest].monitoring_state.ports.grafana }}
-      {% endif %}
+      {% endif %}{{ '' }}
     dest: /etc/bramble/monitoring.env
     owner: root
     group: bramble-agent
@@ -91,3 +92,8 @@
         ansible_become: false
   run_once: true
   when: monitoring_other_prometheus != '' or monitoring_other_grafana != ''
+
+- name: Make the changes durable
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: sync

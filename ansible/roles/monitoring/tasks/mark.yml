@@ -5,7 +5,8 @@
   ansible.builtin.shell:
     cmd: >-
       test "$(cat {{ monitoring_mark_file }} 2>/dev/null)" = {{ monitoring_mark }}
-      || { mkdir -p {{ monitoring_marks }} && printf {{ monitoring_mark }} | tee {{ monitoring_mark_file }}; }
+      || { mkdir -p {{ monitoring_marks }} && printf {{ monitoring_mark }} | tee {{ monitoring_mark_file }}
+      && sync --file-system {{ monitoring_marks }}; }
   register: monitoring_marked
   changed_when: monitoring_marked.stdout != ''
   vars:

@@ -2,10 +2,14 @@
 # Removes what site.yml installed. What was there before stays, and so does what release a7961ef may have found there.
 
 - name: Purge the packages that site.yml installed
-  ansible.builtin.apt:
-    name: "{{ monitoring_installed | map('extract', monitoring_names) | list }}"
-    state: absent
-    purge: true
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: apt
+  vars:
+    base_apt:
+      purpose: purge the monitoring
+      name: "{{ monitoring_installed | map('extract', monitoring_names) | list }}"
+      purge: true
   when: monitoring_installed | length > 0
 
 # The Prometheus packages share their folders and their user, also with the owner's exporters.

@@ -31,6 +31,14 @@ monitoring_elsewhere: "{{ inventory_dir }}/monitoring"
 
 monitoring_grafana_pin: "{{ monitoring_grafana_version | default('', true) | string | trim | regex_replace('^(v|latest$)', '') }}"
 monitoring_grafana_is_ours: "{{ monitoring_found.grafana | default('none') in ['none', 'installed'] }}"
+# By default, Grafana downloads and updates plugins when it starts, which wears the SD card and needs the internet. Its package
+# includes all that the dashboards use. The same variables in /etc/default/grafana-server override these.
+monitoring_grafana_offline:
+  - GF_PLUGINS_PREINSTALL_DISABLED=true
+  - GF_PLUGINS_PREINSTALL_AUTO_UPDATE=false
+  - GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES=false
+  - GF_ANALYTICS_CHECK_FOR_UPDATES=false
+  - GF_ANALYTICS_REPORTING_ENABLED=false
 monitoring_grafana_source: [/usr/share/keyrings/bramble-grafana.asc, /etc/apt/sources.list.d/bramble-grafana.list]
 
 monitoring_names:

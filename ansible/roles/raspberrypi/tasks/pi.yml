@@ -42,9 +42,12 @@
       register: raspberrypi_psi
       when: raspberrypi_cmdline != '' and 'psi set' not in raspberrypi_has
 
-    - name: Record the change of the kernel command line # noqa: no-handler
+    # A board with an empty cmdline.txt does not boot, so the sync comes at once.
+    - name: Sync and record the change of the kernel command line # noqa: no-handler
       ansible.builtin.shell:
-        cmd: install -d {{ raspberrypi_psi_record | dirname }} && echo {{ raspberrypi_cmdline | quote }} >{{ raspberrypi_psi_record }}
+        cmd: >-
+          sync --file-system {{ raspberrypi_cmdline | quote }}
+          && install -d {{ raspberrypi_psi_record | dirname }} && echo {{ raspberrypi_cmdline | quote }} >{{ raspberrypi_psi_record }}
       changed_when: true
       when: raspberrypi_psi.changed
 
@@ -91,3 +94,8 @@
             text: "{{ raspberrypi_boot }} has no cmdline.txt. Without psi=1, the dashboards cannot show I/O pressure."
           - applies: "{{ raspberrypi_psi.changed or base_drop_in_written.changed }}"
             text: A kernel or swap setting takes effect after the next reboot. reboot.yml reboots one node at a time.
+
+- name: Make the changes durable
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: sync

@@ -8,5 +8,8 @@
 
 - name: Remove psi=1 from the kernel command line if this role added it
   ansible.builtin.shell: # noqa: command-instead-of-module
-    cmd: sed -i 's/ psi=1\b//' "$(cat {{ raspberrypi_psi_record }})"; rm {{ raspberrypi_psi_record }}
+    cmd: |
+      file=$(cat {{ raspberrypi_psi_record }})
+      sed -i 's/ psi=1\b//' "$file" && sync --file-system "$file"
+      rm {{ raspberrypi_psi_record }}
     removes: "{{ raspberrypi_psi_record }}"
