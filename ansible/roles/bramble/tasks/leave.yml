@@ -21,6 +21,6 @@
   vars:
     # These nodes are not in the play, so this derives their IDs as bramble_wanted_id does.
     bramble_staying_ids: >-
-      {% set ids = [] %}{% for host in bramble_nodes | difference(ansible_play_hosts_all) %}{% set _ = ids.append(
-      hostvars[host].bramble_name | default('', true) | string | trim
+      {% set ids = [] %}{% for host in bramble_nodes | difference(ansible_play_hosts_all) %}{%
+      set _ = ids.append(hostvars[host].bramble_name | default('', true) | string | trim
       or (host if host is match('[0-9.]+$') else host.split('.')[0]) | lower | regex_replace('[._]', '-')) %}{% endfor %}{{ ids }}

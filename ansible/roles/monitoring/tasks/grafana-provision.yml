@@ -10,7 +10,7 @@
       {% else %}
       {{ monitoring_template
          | replace('$BRAMBLE_PROMETHEUS_URL', monitoring_other_prometheus or 'http://localhost:' ~ monitoring_prometheus_port | int)
-         | replace('isDefault: true', 'isDefault: ' ~ (monitoring_found.grafana != 'owner') | lower)
+         | regex_replace('isDefault: .*', 'isDefault: ' ~ (monitoring_found.grafana != 'owner') | lower)
          | regex_replace('- name: .*', '- name: ' ~ ('Prometheus' if monitoring_migration == 'keep' else 'bramble')) }}
       {% if monitoring_migration != 'keep' %}
 
