@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import test from 'ava';
 import { stringify } from 'yaml';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
+import { refuseDeprecations } from '../support/ansible.ts';
 import { serveFiles } from '../support/file-server.ts';
 import { PLAYBOOKS } from '../support/nodes/deployment.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
@@ -87,6 +88,7 @@ test('package.yml: takes a verified package from a folder or URL, also in check 
     ANSIBLE_PIPELINING: '1',
   };
   const played = await startProgram(t, 'ansible-playbook', args, { folder, environment }).ended;
+  refuseDeprecations(played.stderr);
   t.is(played.code, 0, `${played.stdout}${played.stderr}`);
 
   const results = readFileSync(join(folder, 'results'), 'utf8');

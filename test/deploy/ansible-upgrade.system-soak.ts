@@ -2,7 +2,7 @@
 // themselves 0.1.0, and the inventory says so.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
@@ -21,14 +21,16 @@ function buildRelease(t: Teardown, commit: string): string {
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const script = 'git archive "$0" | tar -x -C "$1" && cp --archive --link node_modules "$1"';
   execFileSync('sh', ['-c', script, commit, folder], { cwd: ROOT });
-  execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch], { cwd: folder });
+  const flags = existsSync(join(folder, 'deploy/container')) ? ['--no-image'] : [];
+  execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch, ...flags], { cwd: folder });
   return folder;
 }
 
 for (const commit of Object.keys(RELEASES)) {
   test.serial(`upgrade.yml: upgrades the package of ${commit}, and rollback.yml returns to it`, async (t) => {
     const checkout = buildRelease(t, commit);
-    const bed = await Bed.open(t);
+    const earlier: string = JSON.parse(readFileSync(join(checkout, 'agent/package.json'), 'utf8')).version;
+    const bed = await Bed.open(t, 'oldest');
     const node = bed.node(1);
     const deployment = new Deployment(t, bed);
     await Promise.all([bed.start(node), deployment.package(version)]);
@@ -40,16 +42,16 @@ for (const commit of Object.keys(RELEASES)) {
       t.is(await bed.on(node, `${client} lock door -- bramble kv get greeting`), 'hello\n');
     };
 
-    deployment.usePlaybooks(join(checkout, 'ansible'), { hasNode: true });
+    deployment.usePlaybooks(join(checkout, 'ansible'), { isEarlier: true });
     await deployment.succeed('site.yml', '-e', `bramble_packages=${join(checkout, 'dist')}`);
     await bed.on(node, `${client} kv put greeting hello`);
-    await serves('0.1.0');
+    await serves(earlier);
 
     deployment.usePlaybooks(PLAYBOOKS);
     await deployment.succeed('upgrade.yml');
     await serves(version);
     await deployment.succeed('site.yml');
     await deployment.succeed('rollback.yml');
-    await serves('0.1.0');
+    await serves(earlier);
   });
 }

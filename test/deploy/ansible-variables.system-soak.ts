@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { parse, stringify } from 'yaml';
+import { refuseDeprecations } from '../support/ansible.ts';
 import { PLAYBOOKS } from '../support/nodes/deployment.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
@@ -29,6 +30,7 @@ function play(
   const env = { ...process.env, ANSIBLE_ROLES_PATH: join(PLAYBOOKS, 'roles'), ANSIBLE_NOCOLOR: '1' };
   const args = ['-i', 'inventory.yml', '--vault-password-file', 'password', '--forks', '2', 'play.yml'];
   const { stdout, stderr } = spawnSync('ansible-playbook', args, { cwd: folder, env, encoding: 'utf8' });
+  refuseDeprecations(stderr);
   t.regex(stdout, /PLAY RECAP/, stderr);
   const results = stdout.split(/\n(?=\w+: |\n)/).filter((result) => result.includes('"msg"'));
   return (host) => results.filter((result) => result.includes(`[${host}]`)).join('\n');

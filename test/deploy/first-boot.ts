@@ -1,169 +1,216 @@
-// Tests the first boot of an SD card: `node_modules/.bin/node test/deploy/first-boot.ts IMAGE`. Flashes the image, boots
-// it on an emulated Raspberry Pi 3, compares the node with the inventory, and deploys to it with site.yml. Then a client
-// writes under a lock, and the power is cut. Prints each step with the elapsed seconds, and cleans up afterwards.
-// test/support/board/image.sh builds the image.
+// `npm run test:first-boot`: the whole path from an SD card image to a cluster that survives a power cut. One of the
+// three nodes is an emulated arm64 board, and the others are containers. Prints each step with its duration.
 
+import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { createReadStream, existsSync, truncateSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { createReadStream, readFileSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '#core/index.ts';
+import type { DashboardJson } from '../../dashboards/json.ts';
 import { ROOT } from '../../deploy/build/places.ts';
-import { Board } from '../support/board/board.ts';
-import { missingRequirements } from '../support/board/requirements.ts';
+import { annotationRegions, Prometheus } from '../dashboards/prometheus.ts';
+import { missingRequirement } from '../support/board/requirements.ts';
 import { packageFor } from '../support/build.ts';
-import { Deployment } from '../support/nodes/deployment.ts';
-import { startProgram } from '../support/processes.ts';
+import { Bed } from '../support/nodes/bed.ts';
+import { Deployment, PLAYBOOKS } from '../support/nodes/deployment.ts';
+import { cachedImage } from '../support/nodes/image.ts';
+import { eventually, startProgram, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
-const NODE = { name: 'pi1', address: Board.ADDRESS };
-/** QEMU accepts only SD cards whose size is a power of two. */
 const CARD_BYTES = 4 * 2 ** 30;
-/** The environment of a client on the board. Its timeout is long, because the server starts after sshd. */
-const CLIENT = `export BRAMBLE_SERVERS=${NODE.address}:7700 BRAMBLE_KEY_FILE=/etc/bramble/client.key BRAMBLE_TIMEOUT=5m;`;
+/** An emulated processor takes minutes for what a real one does in seconds. */
+const TIMEOUT_MS = 10 * WAIT_TIMEOUT_MS;
+const DELAY_SECONDS = 0.15;
+const RECORDS = Array.from({ length: 100 }, (_, index) => `record ${index}\n`);
+const CHECKSUMS = `find /etc/bramble /etc/systemd /etc/default /var/cache/bramble /var/lib/bramble-site \\
+  /boot/firmware/cmdline.txt -type f -exec cksum {} + | sort`;
 
-const teardowns: (() => Promise<void> | void)[] = [];
-const scope = { teardown: (teardown: () => Promise<void> | void) => void teardowns.push(teardown) };
-
-function log(line: string): void {
-  process.stdout.write(`${String(Math.round(performance.now() / 1_000)).padStart(5)} s  ${line}\n`);
+const missing = missingRequirement();
+if (missing !== null) {
+  process.stderr.write(`Cannot run the first-boot test: ${missing}\n`);
+  process.exit(2);
 }
 
-function expect(condition: boolean, expectation: string, actual: string): void {
-  if (!condition) throw new Error(`Expected: ${expectation}. Actual: ${actual.trim()}`);
-  log(expectation);
+const undos: (() => Promise<void> | void)[] = [];
+const scope = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
+
+async function cleanUp(): Promise<void> {
+  while (undos.length > 0) await undos.pop()?.();
 }
 
-async function sha256(path: string): Promise<string> {
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.once(signal, () => cleanUp().finally(() => process.exit(1)));
+
+async function step<T>(name: string, run: () => Promise<T>): Promise<T> {
+  const since = performance.now();
+  process.stdout.write(name.padEnd(60));
+  const result = await run();
+  process.stdout.write(`${String(Math.round((performance.now() - since) / 1_000)).padStart(5)} s\n`);
+  return result;
+}
+
+const image = await step('Build or reuse the card image', () =>
+  cachedImage('board', join(ROOT, 'test/support/board/image.sh')),
+);
+const bed = await step("Build or reuse the other nodes' image", () => Bed.open(scope));
+const [monitor, peer, board] = [bed.node(1), bed.node(2), bed.node(3)];
+const deployment = new Deployment(scope, bed);
+const card = join(deployment.folder, 'card.img');
+
+const onBoard = (line: string): Promise<string> => bed.on(board, line, TIMEOUT_MS);
+
+/** Polls slowly, to leave the processor to the board. */
+function until(condition: () => Promise<boolean>, what: string): Promise<void> {
+  return eventually(async () => (await condition()) || sleep(2_000, false), what, TIMEOUT_MS);
+}
+
+/** Runs `bramble ARGS` on the controller, and returns its output. */
+async function bramble(...args: readonly string[]): Promise<string> {
+  const environment = { BRAMBLE_AGENTS: board.address, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };
+  const { code, stdout, stderr } = await deployment.start(args, { environment }).ended;
+  assert.equal(code, 0, `bramble ${args.join(' ')}: ${stderr}`);
+  return stdout.toString();
+}
+
+async function buildPackages(): Promise<void> {
+  await packageFor(deployment.packages, { architecture: 'arm64' });
+  if (process.arch !== 'arm64') await packageFor(deployment.packages);
+}
+
+async function flash(): Promise<void> {
+  const variables = {
+    bramble_authorized_keys: [`${bed.sshKey}.pub`],
+    bramble_gateway: monitor.address,
+    bramble_name_servers: [monitor.address],
+    bramble_time_servers: [monitor.address],
+    raspberrypi_model_file: '/boot/model',
+  };
+  deployment.describe([monitor, peer, board], { variables });
   const hash = createHash('sha256');
-  await pipeline(createReadStream(path), hash);
-  return hash.digest('hex');
-}
-
-/** Flashes an SD card with the documented command. */
-async function flash(image: string, inventory: string, card: string): Promise<void> {
-  const from = ['--inventory', inventory, '--image', image, '--sha256', await sha256(image)];
-  const args = ['run', '--silent', 'flash', '--', '--node', NODE.name, '--device', card, ...from];
+  await pipeline(createReadStream(image), hash);
+  const from = ['--inventory', deployment.inventory, '--image', image, '--sha256', hash.digest('hex')];
+  const args = ['run', '--silent', 'flash', '--', '--node', board.name, '--device', card, ...from];
   const { code, stderr } = await startProgram(scope, 'npm', args, { folder: ROOT }).ended;
-  expect(code === 0, 'npm run flash has written the card', stderr);
+  assert.equal(code, 0, stderr);
   truncateSync(card, CARD_BYTES);
 }
 
-/** Compares the node with the inventory. */
-async function checkSettings(board: Board): Promise<void> {
-  const cloudInit = await board.ssh('cloud-init status --wait --long');
-  expect(
-    cloudInit.code === 0,
-    'cloud-init has finished without errors',
-    `${cloudInit.stdout}${cloudInit.stderr}`,
-  );
-  const expectOutput = async (line: string, pattern: RegExp, expectation: string): Promise<void> => {
-    const { stdout, stderr } = await board.ssh(line);
-    expect(pattern.test(stdout), expectation, `${stdout}${stderr}`);
-  };
-  await expectOutput('cat /proc/device-tree/model', /^Raspberry Pi 3/, 'the board is a Raspberry Pi 3');
-  await expectOutput(
-    'hostname; cat /etc/hostname',
-    new RegExp(`^${NODE.name}\n${NODE.name}\n$`),
-    'it has its name',
-  );
-  await expectOutput(
-    'ip -4 -oneline address show dev eth0; ip route',
-    new RegExp(`${NODE.address}/24 .*\n(.*\n)*default via ${Board.GATEWAY} `),
-    'it has its address and its gateway',
-  );
-  await expectOutput(
-    'cat /etc/systemd/timesyncd.conf.d/bramble.conf',
-    new RegExp(`^NTP=${Board.GATEWAY}$`, 'm'),
-    'it has its time server',
-  );
-  await expectOutput('systemctl is-enabled ssh', /^enabled$/m, 'SSH is enabled for later boots');
-  await expectOutput(
-    'df --output=size --block-size=1M / | tail -n 1',
-    /^ *3\d\d\d$/m,
-    'its root partition fills the card',
+async function boot(): Promise<void> {
+  await Promise.all([bed.start(monitor), bed.start(peer), bed.startBoard(board, card)]);
+  const settings = await onBoard(`set -e; cloud-init status --wait --long; uname -nm; ip route
+    cat /etc/systemd/timesyncd.conf.d/bramble.conf; echo ssh $(systemctl is-enabled ssh)
+    echo root $(df --output=size --block-size=1G / | tail -n 1) GiB`);
+  const network = [`default via ${monitor.address} `, `NTP=${monitor.address}`];
+  for (const expected of [`${board.name} aarch64`, ...network, 'ssh enabled', 'root 4 GiB'])
+    assert.ok(settings.includes(expected), `the board lacks "${expected}":\n${settings}`);
+}
+
+async function deploy(): Promise<void> {
+  const speedUp = readFileSync(join(ROOT, 'test/support/nodes/python/sitecustomize.py'), 'base64');
+  // QEMU's device tree names no Raspberry Pi.
+  await onBoard(`echo 'Raspberry Pi 4 Model B' >/boot/model
+    echo ${speedUp} | base64 --decode | tee /etc/python3.*/sitecustomize.py`);
+  await deployment.succeed('site.yml');
+}
+
+/** Writes a key under a lock with the board's own binary, and returns the lock's fencing token. */
+async function writeUnderLock(key: string): Promise<number> {
+  const token = await onBoard(`export BRAMBLE_SERVERS=${deployment.servers}
+    export BRAMBLE_KEY_FILE=/etc/bramble/client.key BRAMBLE_TIMEOUT=5m
+    bramble lock first-boot --ttl 1m -- sh -c 'bramble kv put ${key} $BRAMBLE_TOKEN >/dev/null && echo $BRAMBLE_TOKEN'`);
+  assert.match(token, /^\d+\n$/);
+  return Number(token);
+}
+
+async function injectDelay(): Promise<void> {
+  const link = ['--node', board.name, '--direction', 'out'];
+  await bramble('fault', 'add', 'delay', ...link, '--delay', `${DELAY_SECONDS * 1_000}ms`, '--ttl', '30m');
+  assert.match(
+    await onBoard('tc qdisc show dev eth0'),
+    new RegExp(`netem .* delay ${DELAY_SECONDS * 1_000}ms`),
   );
 }
 
-async function deploy(deployment: Deployment): Promise<void> {
-  const { code, output, changed } = await deployment.play('site.yml');
-  expect(
-    code === 0,
-    `site.yml has deployed; ${changed[NODE.name]} tasks changed something`,
-    output.slice(-6_000),
+async function findDelay(): Promise<void> {
+  const file = join(PLAYBOOKS, 'roles/monitoring/files/grafana/dashboards/bramble/chaos.json');
+  const dashboard: DashboardJson = JSON.parse(readFileSync(file, 'utf8'));
+  const prometheus = new Prometheus(`http://${monitor.address}:9090`);
+  const variables = { cluster: 'bramble' };
+  const from = Date.now() / 1_000;
+  const window = () => ({ from, to: Date.now() / 1_000 });
+  const shows = (title: string, legend: string, least: number): Promise<void> =>
+    until(async () => {
+      const panel = dashboard.panels.find((candidate) => candidate.title === title);
+      assert.ok(panel, `the dashboard has no panel "${title}"`);
+      const { series, errors } = await prometheus.panelData(panel, variables, window());
+      assert.deepEqual(errors, []);
+      return series.some(({ name, points }) => name.startsWith(legend) && (points.at(-1)?.[1] ?? 0) >= least);
+    }, `the panel "${title}" shows "${legend}"`);
+  await shows('Faults', `delay ${board.name}`, 1);
+  await shows('Delay: injected and measured', `injected ${board.name}`, DELAY_SECONDS);
+  await shows('Delay: injected and measured', `measured ${board.name}`, DELAY_SECONDS);
+  const regions = await annotationRegions(prometheus, dashboard, variables, window());
+  assert.ok(
+    regions.some(({ labels }) => labels.node === board.name && labels.kind === 'delay'),
+    'no annotation marks the fault',
   );
-  expect(/on an SD card/.test(output), 'it has detected a Raspberry Pi', output);
+  await bramble('fault', 'clear');
+  assert.doesNotMatch(await onBoard('tc qdisc show dev eth0'), /netem/);
 }
 
-/** Writes a key under a lock, and returns the lock's fencing token. */
-async function writeUnderLock(board: Board, key: string): Promise<number> {
-  const write = `bramble kv put ${key} "written with $BRAMBLE_TOKEN" >/dev/null && echo "$BRAMBLE_TOKEN"`;
-  const { code, stdout, stderr } = await board.ssh(
-    `${CLIENT} bramble lock first-boot --ttl 1m -- sh -c '${write}'`,
-  );
-  expect(code === 0, `a client has acquired a lock and written the key "${key}"`, `${stdout}${stderr}`);
-  return Number(stdout);
+const newClient = () =>
+  connect({ servers: deployment.servers, keyFile: deployment.clientKey, timeoutMs: TIMEOUT_MS });
+
+/** One server misses the records and the other stays off afterwards, so they can come only from the board's card. */
+async function appendAndCutPower(): Promise<void> {
+  await bed.on(peer, 'systemctl stop bramble');
+  const client = await newClient();
+  scope.teardown(() => void client.close().catch(() => {}));
+  await client.logs.create('first-boot');
+  for (const record of RECORDS) await client.append('first-boot', record);
+  await Promise.all([bed.cutPower(board), bed.cutPower(monitor)]);
+  await bed.on(peer, 'systemctl start bramble');
 }
 
-async function writeAndCutPower(board: Board, card: string): Promise<void> {
-  // Ansible does not sync what it writes. The power cut must test the client's write, not the deployment.
-  await board.ssh('sync');
-  const before = await writeUnderLock(board, 'before');
-  await board.cutPower();
-  await board.start(card);
-  log('the board has rebooted after a power cut');
-  const { stdout, stderr } = await board.ssh(`${CLIENT} bramble kv get before`);
-  expect(stdout.trim() === `written with ${before}`, 'the key has its value', `${stdout}${stderr}`);
-  const after = await writeUnderLock(board, 'after');
-  expect(after > before, 'the fencing token has increased', `${before}, then ${after}`);
-  const units = await board.ssh(
-    'systemctl is-system-running --wait; systemctl is-active bramble bramble-agent bramble-gateway',
+async function checkNothingLost(token: number, files: string): Promise<void> {
+  const state = await onBoard('systemctl is-system-running --wait || systemctl --failed');
+  assert.equal(state, 'running\n');
+  assert.equal(
+    await onBoard('systemctl is-active bramble bramble-agent bramble-gateway'),
+    'active\n'.repeat(3),
   );
-  const failed = await board.ssh('systemctl --failed');
-  expect(
-    units.stdout === 'running\nactive\nactive\nactive\n',
-    'server, agent and gateway run, and no unit has failed',
-    `${units.stdout}${failed.stdout}`,
+  assert.equal(await onBoard(CHECKSUMS), files);
+  assert.match(await onBoard('cat /proc/cmdline'), / psi=1 /);
+  await using client = await newClient();
+  const { records } = await client.read('first-boot', { limit: 2 * RECORDS.length });
+  assert.deepEqual(
+    records.map(({ text }) => text),
+    RECORDS,
   );
+  assert.equal(Number(await bramble('kv', 'get', 'before', '--timeout', '5m')), token);
+  assert.ok((await writeUnderLock('after')) > token, 'the fencing token has not increased');
 }
 
-async function runScenario(image: string, board: Board): Promise<void> {
-  const deployment = new Deployment(scope, board);
-  await packageFor(deployment.packages, { architecture: 'arm64' });
-  log('the package for arm64 is built');
-  const variables = {
-    ansible_ssh_common_args: ['-o', `UserKnownHostsFile=${board.knownHosts}`, ...board.sshForward].join(' '),
-    bramble_authorized_keys: [`${board.sshKey}.pub`],
-    bramble_gateway: Board.GATEWAY,
-    bramble_name_servers: [Board.GATEWAY],
-    bramble_time_servers: [Board.GATEWAY],
-  };
-  deployment.describe([NODE], { prometheus: false, variables });
-  const card = join(deployment.folder, 'card.img');
-  await flash(image, deployment.inventory, card);
-  await board.start(card);
-  log('the board has booted, and its user can log in by SSH');
-  await checkSettings(board);
-  await deploy(deployment);
-  await writeAndCutPower(board, card);
-}
-
-const [image = ''] = process.argv.slice(2);
-const missing = missingRequirements();
-if (!existsSync(image))
-  missing.push(
-    'It needs an image for the card: first-boot.ts IMAGE. test/support/board/image.sh builds one.',
-  );
-if (missing.length > 0) {
-  process.stderr.write(`Cannot run the first-boot test.\n${missing.join('\n')}\n`);
-  process.exit(2);
-}
-const board = await Board.create(scope);
 try {
-  await runScenario(resolve(image), board);
-  log('Passed: a flashed card boots, site.yml deploys to it, and a write survives a power cut.');
+  await step('Build the packages', buildPackages);
+  await step('Flash the card', flash);
+  await step('Boot, and compare the board with the inventory', boot);
+  await step('Run site.yml', deploy);
+  const files = await onBoard(CHECKSUMS);
+  const token = await step('Write under a lock on the board', () => writeUnderLock('before'));
+  await step('Inject a tc delay on the board', injectDelay);
+  await step("Find the delay with the dashboard's queries", findDelay);
+  await step('Append records, and cut the power', appendAndCutPower);
+  await step('Boot the board again', () => bed.startBoard(board, card));
+  await step('Check that nothing was lost', () => checkNothingLost(token, files));
+  process.stdout.write(`Passed in ${Math.round(performance.now() / 1_000)} s.\n`);
 } catch (error) {
-  log(`Failed: ${(error as Error).message}`);
+  process.stdout.write(`failed\n${(error as Error).stack}\n`);
+  const { stdout } = await bed.ssh(board, 'journalctl --unit "bramble*" --lines 40 --no-pager');
+  process.stdout.write(`The board's journal:\n${stdout}`);
   process.exitCode = 1;
-} finally {
-  for (const teardown of teardowns.reverse()) await teardown();
 }
+await cleanUp();
+process.exit();

@@ -9,7 +9,10 @@ import { readNodeAt } from '../../deploy/flash/inventory.ts';
 import { cloudInitFiles } from '../../deploy/flash/seed.ts';
 import type { Variables } from '../../deploy/flash/variables.ts';
 import { readHostFromYaml } from '../../deploy/flash/yaml-inventory.ts';
+import { useAnsible } from '../support/ansible.ts';
 import { temporaryFolder } from '../support/processes.ts';
+
+await useAnsible();
 
 const KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`;
 const COMMON = `ansible_user: pi, bramble_authorized_keys: ${KEY}`;

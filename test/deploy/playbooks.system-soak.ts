@@ -12,7 +12,10 @@ import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { parse, stringify } from 'yaml';
 import { assessClock, assessPower } from '#core/cli/doctor/machine.ts';
+import { refuseDeprecations, useAnsible } from '../support/ansible.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
+
+await useAnsible();
 
 const ROLES = fileURLToPath(new URL('../../ansible/roles', import.meta.url));
 const PYTHON = fileURLToPath(new URL('../support/nodes/python', import.meta.url));
@@ -88,6 +91,7 @@ async function play(
     { folder, environment },
   ).ended;
   const output = `${stdout}${stderr}`;
+  refuseDeprecations(output);
   return (node) => {
     const results = output.split(/\n(?=\w+: |\n)/);
     return results

@@ -16,19 +16,19 @@ const ENVIRONMENTS = join(import.meta.dirname, '..', '..', '.artifacts', 'python
 
 /** The marker file comes last, so an interrupted installation starts again. */
 const INSTALL = `[ -e "$1/complete" ] && exit
-python3 -m venv --clear "$1" && "$1/bin/pip" install --quiet --no-compile -r "$2" && touch "$1/complete"`;
+"$3" -m venv --clear "$1" && "$1/bin/pip" install --quiet --no-compile -r "$2" && touch "$1/complete"`;
 
 /**
  * Resolves to the `bin` folder of a virtual environment with the packages that `python-SET.txt` pins. It is installed
  * once for each content of that file and each Python version. Concurrent callers wait for one installation.
  */
-export async function pythonTools(set: string): Promise<string> {
+export async function pythonTools(set: string, python = 'python3'): Promise<string> {
   const requirements = join(import.meta.dirname, `python-${set}.txt`);
-  const { stdout: version } = await run('python3', ['-VV']);
+  const { stdout: version } = await run(python, ['-VV']);
   const hash = createHash('sha256').update(version).update(readFileSync(requirements)).digest('hex');
   const folder = join(ENVIRONMENTS, `${set}-${hash.slice(0, 12)}`);
   mkdirSync(ENVIRONMENTS, { recursive: true });
-  await run('flock', [`${folder}.lock`, 'sh', '-c', INSTALL, 'sh', folder, requirements]);
+  await run('flock', [`${folder}.lock`, 'sh', '-c', INSTALL, 'sh', folder, requirements, python]);
   return join(folder, 'bin');
 }
 

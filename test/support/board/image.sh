@@ -1,30 +1,25 @@
 #!/bin/sh
-# Builds an image for the emulated Raspberry Pi 3 from Debian 13's arm64 packages. It is laid out as Raspberry Pi OS: a
+# Builds an image for the emulated board from Debian 13's arm64 packages. It is laid out as Raspberry Pi OS: a
 # boot partition from which cloud-init reads its files, a root partition that grows at the first boot, no user, and
 # SSH disabled. It has no firmware, so a real board does not boot from it.
 #
 # image.sh IMAGE: as root. IMAGE appears only when it is complete.
 set -eu
 
-refuse() {
-  echo "Cannot make the image: $1" >&2
-  exit 2
-}
-
-[ $# = 1 ] || refuse "name its file: image.sh IMAGE"
-[ ! -e "$1" ] || refuse "$1 exists already"
-[ "$(id -u)" = 0 ] || refuse "this needs root"
-for program in mmdebstrap arch-test mkfs.vfat mcopy mke2fs sfdisk cpio xzcat; do
-  command -v $program >/dev/null ||
-    refuse "it needs $program: apt-get install mmdebstrap arch-test dosfstools mtools e2fsprogs fdisk cpio xz-utils"
-done
-arch-test arm64 >/dev/null || refuse "this machine does not run arm64 programs: apt-get install qemu-user-static binfmt-support"
+[ -n "${HAS_OWN_MOUNTS-}" ] || HAS_OWN_MOUNTS=1 exec unshare --mount sh "$0" "$@"
 
 image=$1
 work=$(mktemp -d "$image.XXXXXX")
-trap 'rm -rf --one-file-system "$work"' EXIT
+formats=/proc/sys/fs/binfmt_misc
+trap 'rm -rf --one-file-system "$work"; [ ! -e $formats/bramble-$$ ] || echo -1 >$formats/bramble-$$' EXIT
 trap 'exit 1' HUP INT TERM
 root=$work/root
+
+# The packages' scripts run arm64 programs. Where no service has registered QEMU for those, this does until it exits.
+if [ "$(uname -m)" != aarch64 ]; then
+  [ -e $formats/register ] || mount -t binfmt_misc none $formats
+  [ -e $formats/qemu-aarch64 ] || sed "s/^:[^:]*/:bramble-$$/" /usr/lib/binfmt.d/qemu-aarch64.conf >$formats/register
+fi
 # QEMU's default processor authenticates pointers, which makes Debian 13's programs several times slower.
 export QEMU_CPU=cortex-a53
 
@@ -33,16 +28,26 @@ put() {
   install -D -m 644 /dev/stdin "$root$1"
 }
 
-# The board has no internet access, so site.yml's packages are downloaded now. INITRD=No: this script builds the initramfs.
-INITRD=No mmdebstrap --variant=minbase --mode=root --architectures=arm64 \
-  --aptopt='Acquire::Languages "none"' \
+# The board has no internet access, so site.yml's packages are downloaded now. This machine's own apt and dpkg-deb do
+# that and unpack the kernel, because they are several times faster than the emulated ones.
+cat >"$work/download" <<'END'
+set -eu
+export APT_CONFIG="$MMDEBSTRAP_APT_CONFIG"
+apt-get clean
+apt-get install --yes --download-only --no-install-recommends nftables prometheus-node-exporter
+mkdir "$1/srv/packages"
+mv "$1"/var/cache/apt/archives/*.deb "$1/srv/packages"
+cd "$1/tmp"
+apt-get download $(apt-cache depends linux-image-cloud-arm64 | awk '/Depends: linux-image/ { print $2 }')
+dpkg-deb --fsys-tarfile linux-image-*.deb | tar --extract --keep-directory-symlink --directory "$1"
+END
+mmdebstrap --variant=minbase --mode=root --architectures=arm64 --skip=check/qemu \
+  --aptopt='Acquire::Languages "none"' --aptopt='APT::Sandbox::User "root"' \
   --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/man/*' \
   --dpkgopt='path-exclude=/usr/share/locale/*/LC_MESSAGES/*' \
-  --include=linux-image-arm64,initramfs-tools,klibc-utils,systemd-sysv,systemd-timesyncd,dbus,udev,kmod,procps,e2fsprogs \
+  --include=klibc-utils,systemd-sysv,systemd-timesyncd,dbus,udev,kmod,procps,e2fsprogs \
   --include=cloud-init,cloud-guest-utils,fdisk,netplan.io,iproute2,openssh-server,sudo,python3-apt \
-  --customize-hook='chroot "$1" apt-get clean' \
-  --customize-hook='chroot "$1" apt-get install --yes --download-only --no-install-recommends chrony prometheus-node-exporter' \
-  --customize-hook='mkdir "$1/srv/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/srv/packages"' \
+  --customize-hook="sh '$work/download' \"\$1\"" \
   trixie "$root"
 
 # Those packages are apt's only source.
@@ -86,25 +91,27 @@ mkdir -p "$disk/dev" "$disk/card" "$disk/usr/lib" "$work/boot" "$root/boot/firmw
 cp -a "$root/usr/lib/klibc/bin" "$disk"
 cp "$root"/usr/lib/klibc-*.so "$disk/usr/lib"
 ln -s usr/lib "$disk/lib"
-modules='bcm2835 crc32c_generic crc16 mbcache jbd2 ext4'
-for module in $modules; do
-  xzcat "$root/usr/lib/modules/$kernel/$(grep -Eo "^kernel/(crypto|lib|fs|drivers/mmc)/([^:]*/)?$module\.ko\.xz" \
-    "$root/usr/lib/modules/$kernel/modules.dep")" >"$disk/$module.ko"
+chroot "$root" depmod "$kernel"
+modules=
+for file in $(chroot "$root" modprobe --set-version "$kernel" --show-depends --all virtio_pci virtio_blk crc32c_generic ext4 |
+  awk '$1 == "insmod" && !seen[$2]++ { print $2 }'); do
+  module=$(basename "$file" .ko.xz)
+  xzcat "$root$file" >"$disk/$module.ko"
+  modules="$modules $module"
 done
 install -m 755 /dev/stdin "$disk/init" <<END
 #!/bin/sh
 export PATH=/bin
 mount -t devtmpfs dev /dev
 for module in $modules; do insmod /\$module.ko; done
-until [ -e /dev/mmcblk?p2 ]; do sleep 1; done
-mount -t ext4 /dev/mmcblk?p2 /card
+until [ -e /dev/vda2 ]; do sleep 1; done
+mount -t ext4 /dev/vda2 /card
 mount -o move /dev /card/dev
 exec run-init -c /dev/console /card /sbin/init
 END
 (cd "$disk" && find . | cpio --quiet --create --format=newc) >"$work/boot/initramfs8"
 
 cp "$root/boot/vmlinuz-$kernel" "$work/boot/kernel8.img"
-cp "$root/usr/lib/linux-image-$kernel/broadcom/bcm2837-rpi-3-b.dtb" "$work/boot/bcm2710-rpi-3-b.dtb"
 echo 'console=serial0,115200 net.ifnames=0' >"$work/boot/cmdline.txt"
 # The flasher detects cloud-init by these files.
 echo '#cloud-config' >"$work/boot/user-data"

@@ -4,6 +4,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import {
   cleanEnvironment,
@@ -13,6 +14,7 @@ import {
   temporaryFolder,
   WAIT_TIMEOUT_MS,
 } from '../processes.ts';
+import type { End } from '../versions.ts';
 import { type Answer, answerOf, asRoot, sshOptions } from './answer.ts';
 import { nodeImage } from './image.ts';
 
@@ -48,8 +50,8 @@ export class Bed {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', this.sshKey]);
   }
 
-  static async open(t: Teardown): Promise<Bed> {
-    const image = await nodeImage();
+  static async open(t: Teardown, debian?: End): Promise<Bed> {
+    const image = await nodeImage(debian);
     const folder = temporaryFolder(t);
     const world = run(fileURLToPath(new URL('world.sh', import.meta.url)), [SUBNET], true);
     t.teardown(async () => {
@@ -79,30 +81,31 @@ export class Bed {
   async start(node: TestNode, kind: NodeKind = 'container'): Promise<void> {
     const script = fileURLToPath(new URL('node.sh', import.meta.url));
     const key = readFileSync(`${this.sshKey}.pub`, 'utf8').trim();
-    const args = [
-      ...this.#inside('-m', '-n', '-p'),
-      'sh',
-      script,
-      kind,
-      this.#image,
-      this.name,
-      node.name,
-      node.address,
-      key,
-    ];
-    const running = run('nsenter', args, false);
+    await this.#boot(node, [script, kind, this.#image, this.name, node.name, node.address, key]);
+  }
+
+  /** Boots an emulated arm64 board from a flashed card, and waits for SSH. */
+  async startBoard(node: TestNode, card: string): Promise<void> {
+    const script = fileURLToPath(new URL('../board/board.sh', import.meta.url));
+    // Each refused login costs the board seconds, and sshd blocks a client after repeated failures.
+    await this.#boot(node, [script, card, node.name], 5_000);
+  }
+
+  async #boot(node: TestNode, command: readonly string[], pauseMs = 0): Promise<void> {
+    const running = run('nsenter', [...this.#inside('-m', '-n', '-p'), 'sh', ...command], false);
     this.#running.set(node.name, running);
     this.#t.teardown(() => void running.ended.catch(() => {}));
     await eventually(
       async () => {
-        if (running.hasEnded)
-          throw new Error(`${node.name} did not start: ${running.stderr}${running.stdout}`);
-        return (await this.ssh(node, 'true')).code === 0;
+        if (running.hasEnded) throw new Error(`${node.name} did not start`);
+        return (await this.ssh(node, 'true')).code === 0 || sleep(pauseMs, false);
       },
       `${node.name} answers ssh`,
       // Three kernels of their own take 25 to 90 s on a quiet machine.
       10 * WAIT_TIMEOUT_MS,
-    );
+    ).catch((error: Error) => {
+      throw new Error(`${error.message}: ${running.stderr}${running.stdout}`);
+    });
   }
 
   /** Kills all processes of the node at once. */
@@ -127,19 +130,28 @@ export class Bed {
     if (code !== 0) throw new Error(`${node.name} cannot be wiped: ${stderr}`);
   }
 
+  /** Copies one node's files to another, as when an owner clones an SD card. Both have booted before, and are off. */
+  async copyDisk(from: TestNode, to: TestNode): Promise<void> {
+    // The overlay records a deleted file as a character device.
+    const copy = `cd /run/nodes && find ${from.name}/upper -mindepth 1 ! -type c -printf '%P\\n' |
+      tar -c --numeric-owner --no-recursion -C ${from.name}/root -T - | tar -x --numeric-owner -C ${to.name}/root`;
+    const { code, stderr } = await answerOf('nsenter', [...this.#inside('-m', '-p'), 'sh', '-c', copy]);
+    if (code !== 0) throw new Error(`${from.name} cannot be copied: ${stderr}`);
+  }
+
   /** Options for a non-interactive login. */
   get sshOptions(): string[] {
     return sshOptions(this.sshKey, this.knownHosts);
   }
 
   /** Runs a line of shell on a node, as root. */
-  async ssh(node: TestNode, line: string): Promise<Answer> {
-    return answerOf('ssh', [...this.sshOptions, `pi@${node.address}`, asRoot(line)]);
+  async ssh(node: TestNode, line: string, timeoutMs?: number): Promise<Answer> {
+    return answerOf('ssh', [...this.sshOptions, `pi@${node.address}`, asRoot(line)], timeoutMs);
   }
 
   /** The same, but throws if the line fails. */
-  async on(node: TestNode, line: string): Promise<string> {
-    const { code, stdout, stderr } = await this.ssh(node, line);
+  async on(node: TestNode, line: string, timeoutMs?: number): Promise<string> {
+    const { code, stdout, stderr } = await this.ssh(node, line, timeoutMs);
     if (code !== 0) throw new Error(`on ${node.name}, "${line}" ended with ${code}: ${stdout}${stderr}`);
     return stdout;
   }

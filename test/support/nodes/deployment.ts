@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'yaml';
+import { ansibleFolder, refuseDeprecations, useAnsible } from '../ansible.ts';
 import { packageFor } from '../build.ts';
 import {
   type Running,
@@ -16,6 +17,8 @@ import {
   temporaryFolder,
 } from '../processes.ts';
 import type { Bed, TestNode } from './bed.ts';
+
+await useAnsible();
 
 export const PLAYBOOKS = fileURLToPath(new URL('../../../ansible', import.meta.url));
 
@@ -45,7 +48,7 @@ export class Deployment {
   #nodes: readonly Described[] = [];
   /** Ansible's working directory. */
   #playbooks = PLAYBOOKS;
-  #hasNode = false;
+  #isEarlier = false;
 
   constructor(t: Teardown, bed: Login) {
     this.#t = t;
@@ -113,10 +116,10 @@ export class Deployment {
     writeFileSync(this.inventory, stringify(inventory, { version: '1.1' }));
   }
 
-  /** From now on, runs the playbooks in `folder`. Those of earlier releases need Node on the controller. */
-  usePlaybooks(folder: string, { hasNode = false } = {}): void {
+  /** From now on, runs the playbooks in `folder`. Those of earlier releases need Node and the oldest Ansible. */
+  usePlaybooks(folder: string, { isEarlier = false } = {}): void {
     this.#playbooks = folder;
-    this.#hasNode = hasNode;
+    this.#isEarlier = isEarlier;
   }
 
   /**
@@ -137,8 +140,11 @@ export class Deployment {
   /** Runs a playbook to its end. */
   async play(playbook: string, ...args: readonly string[]): Promise<Played> {
     const command = ['-i', this.inventory, playbook, ...args];
+    const tools = this.#isEarlier
+      ? `${await ansibleFolder('oldest')}:${dirname(process.execPath)}`
+      : this.#stubs;
     const environment = {
-      PATH: `${this.#hasNode ? dirname(process.execPath) : this.#stubs}:${process.env.PATH}`,
+      PATH: `${tools}:${process.env.PATH}`,
       ANSIBLE_LOCAL_TEMP: join(this.folder, 'ansible'),
       ANSIBLE_SSH_CONTROL_PATH_DIR: this.#connections,
       ANSIBLE_NOCOLOR: '1',
@@ -148,6 +154,7 @@ export class Deployment {
     const options = { folder: this.#playbooks, environment };
     const { code, stdout, stderr } = await startProgram(this.#t, 'ansible-playbook', command, options).ended;
     const output = `${stdout}${stderr}`;
+    if (!this.#isEarlier) refuseDeprecations(output);
     const recap = output.matchAll(/^(?!localhost )(\S+)\s+: ok=\d+\s+changed=(\d+)/gm);
     const changed = Object.fromEntries([...recap].map(([, node, count]) => [node as string, Number(count)]));
     return { code, output, changed };

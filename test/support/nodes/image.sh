@@ -2,9 +2,9 @@
 # Builds the root file system of the test nodes: Debian with systemd, ssh and a user pi who may use sudo, like a
 # freshly flashed SD card. Nodes have no internet access, so the packages that tests install are in apt's cache.
 #
-# image.sh FOLDER: FOLDER must not exist, and appears only when it is complete.
+# image.sh FOLDER SUITE: FOLDER must not exist, and appears only when it is complete.
 set -eu
-folder=$1
+folder=$1 suite=$2
 part=$folder.part
 rm -rf "$part"
 cached='prometheus prometheus-node-exporter prometheus-alertmanager chrony cloud-init nftables ufw cron'
@@ -22,7 +22,7 @@ mmdebstrap --quiet --variant=minbase --mode=root --skip=cleanup/apt \
   --customize-hook='echo "pi ALL=(ALL) NOPASSWD: ALL" >"$1/etc/sudoers.d/pi"' \
   --customize-hook='rm -f "$1/etc/machine-id" && touch "$1/etc/machine-id"' \
   --customize-hook='rm -f "$1/etc/resolv.conf" && touch "$1/etc/resolv.conf"' \
-  bookworm "$part"
+  "$suite" "$part"
 mkdir -p "$part/var/lib/apt/periodic"
 
 # apt parses its package lists several times for each installation. Keep only the cached packages in them.

@@ -1,28 +1,32 @@
-// The root file system of test nodes. Building it takes a minute or two and downloads Debian packages, so it is cached
-// outside the repository and rebuilt only when image.sh changes.
+// The file systems of test nodes. Building one takes minutes and downloads Debian packages, so it is cached outside the
+// repository and rebuilt only when its script changes.
 
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { DEBIAN, DEFAULT_END, type End } from '../versions.ts';
 
-const RECIPE = fileURLToPath(new URL('image.sh', import.meta.url));
 export const CACHE = '/var/cache/bramble-test';
 
-/** Returns its folder, which nodes never write to. */
-export async function nodeImage(): Promise<string> {
-  const digest = createHash('sha256').update(readFileSync(RECIPE)).digest('hex').slice(0, 12);
-  const folder = join(CACHE, `nodes-${digest}`);
-  if (existsSync(folder)) return folder;
+/** Returns the path of the image that `sh SCRIPT PATH ARGS` builds. Callers never write to it. */
+export async function cachedImage(name: string, script: string, ...args: readonly string[]): Promise<string> {
+  const digest = createHash('sha256').update(readFileSync(script)).digest('hex').slice(0, 12);
+  const path = join(CACHE, `${name}-${digest}`);
+  if (existsSync(path)) return path;
   mkdirSync(CACHE, { recursive: true });
   // A concurrent test run waits for the lock, and then finds the finished image.
-  const lock = join(CACHE, 'lock');
-  const make = `[ -d "$1" ] || sh "$0" "$1"`;
-  await promisify(execFile)('flock', [lock, 'sh', '-c', make, RECIPE, folder], {
-    timeout: 15 * 60_000,
+  const make = `[ -e "$1" ] || sh "$0" "$@"`;
+  await promisify(execFile)('flock', [`${path}.lock`, 'sh', '-c', make, script, path, ...args], {
+    timeout: 45 * 60_000,
     maxBuffer: 64 * 1024 * 1024,
   });
-  return folder;
+  return path;
+}
+
+/** The root folder of a node with the oldest or the newest supported Debian. */
+export async function nodeImage(end: End = DEFAULT_END): Promise<string> {
+  const { suite } = DEBIAN[end];
+  return cachedImage(`nodes-${suite}`, join(import.meta.dirname, 'image.sh'), suite);
 }
