@@ -72,6 +72,17 @@ export const DIFFERENCES: readonly Difference[] = [
     ],
   },
   {
+    reason: 'An empty record is still refused as bad-size, but with 400, since 413 means "too large".',
+    releases: ['f2b6ee89'],
+    edits: [["[413, 'bad-size'", "[400, 'bad-size'"]],
+  },
+  {
+    reason:
+      'A stream with `last` may begin with an id without data. Without it, a reader that reconnected early lost records.',
+    releases: ['f2b6ee89'],
+    edits: [['/^id: (\\S+)$/m.exec(text)', '/^id: (\\S+)\\ndata/m.exec(text)']],
+  },
+  {
     reason: 'connect() without options used to be refused, and now reads the environment.',
     releases: BEFORE_0_9,
     edits: [['[undefined as never, /the options are undefined', '[null as never, /the options are null']],

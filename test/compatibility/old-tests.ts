@@ -1,0 +1,121 @@
+// Runs a release's own tests against this checkout. The release comes from git history, and its public entry points are
+// replaced with ones that forward to today's. Its tests change only as differences.ts lists.
+
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { pathToFileURL } from 'node:url';
+import type { ExecutionContext, TestFn } from 'ava';
+import { compileCache } from '../runner/compile-cache.ts';
+import { ENTRY, startProgram } from '../support/processes.ts';
+import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
+import { DIFFERENCES } from './differences.ts';
+import { type Release, SUITES } from './suites.ts';
+
+const ROOT = join(import.meta.dirname, '..', '..');
+const AVA = join(ROOT, 'node_modules', '.bin', 'ava');
+const AVA_CONFIG = {
+  extensions: ['ts'],
+  files: ['test/**/*.ts'],
+  timeout: '4m',
+  workerThreads: false,
+  // Dozens of concurrent tests would exceed their own timeouts on a busy machine.
+  serial: true,
+  cache: false,
+};
+
+const FORWARDED: Readonly<Record<string, string>> = {
+  'agent/main.js': ENTRY,
+  'bin/main.js': ENTRY,
+  'core/index.ts': join(ROOT, 'core', 'index.ts'),
+  'core/rpc.ts': join(ROOT, 'core', 'rpc.ts'),
+};
+
+/** Returns the folder. It shares the packages of this checkout. */
+export function extractTests(release: Release): string {
+  mkdirSync(join(ROOT, '.artifacts'), { recursive: true });
+  const folder = mkdtempSync(join(ROOT, '.artifacts', `tests-${release}-`));
+  const archive = join(folder, 'sources.tar');
+  execFileSync('git', ['archive', '-o', archive, release], { cwd: ROOT });
+  execFileSync('tar', ['-xf', archive, '-C', folder]);
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+  // Some tests read an even earlier release from the history.
+  const gitFolder = execFileSync('git', ['rev-parse', '--absolute-git-dir'], { cwd: ROOT });
+  writeFileSync(join(folder, '.git'), `gitdir: ${gitFolder}`);
+  for (const [path, target] of Object.entries(FORWARDED)) {
+    if (existsSync(join(folder, path)))
+      writeFileSync(join(folder, path), `export * from ${JSON.stringify(pathToFileURL(target))};\n`);
+  }
+  writeFileSync(join(folder, 'ava.config.js'), `export default ${JSON.stringify(AVA_CONFIG)};\n`);
+  applyDifferences(release, folder);
+  return folder;
+}
+
+function applyDifferences(release: Release, folder: string): void {
+  const paths = SUITES[release].map((file) => join(folder, 'test', file));
+  let sources = paths.map((path) => readFileSync(path, 'utf8'));
+  const edits = DIFFERENCES.filter(({ releases }) => releases.includes(release)).flatMap(
+    ({ edits }) => edits,
+  );
+  for (const [before, after] of edits) {
+    const edited = sources.map((source) => source.replaceAll(before, after));
+    if (edited.join() === sources.join()) throw new Error(`No test of ${release} contains ${before}`);
+    sources = edited;
+  }
+  for (const [at, path] of paths.entries()) writeFileSync(path, sources[at] as string);
+}
+
+async function passes(
+  t: ExecutionContext,
+  folder: string,
+  program: string,
+  args: readonly string[],
+): Promise<void> {
+  const environment = { BRAMBLE_TEST_NODE: process.execPath, NODE_COMPILE_CACHE: compileCache() };
+  const { code, stdout, stderr } = await startProgram(t, program, args, { folder, environment }).ended;
+  t.is(
+    code,
+    0,
+    `Fix the break, or give its reason in test/compatibility/differences.ts.\n${stdout}${stderr}`,
+  );
+  t.log(stdout.toString().trim().split('\n').at(-1)?.trim());
+}
+
+/** Declares one test for each of the release's test files. */
+export function testRelease(test: TestFn, release: Release, files: readonly string[]): void {
+  let folder: string | undefined;
+  test.after.always(`remove the tests of ${release}`, () => {
+    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+  });
+  for (const file of files) {
+    test.serial(`${release}: ${file} passes against today's build`, (t) => {
+      folder ??= extractTests(release);
+      return passes(t, folder, process.execPath, [AVA, `test/${file}`]);
+    });
+  }
+}
+
+/** Runs the pytest suite of a release against today's gateway, with today's Python package or with the release's own. */
+export async function pytestPasses(
+  t: ExecutionContext,
+  release: Release,
+  client: 'current' | 'released',
+): Promise<void> {
+  const folder = extractTests(release);
+  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+  const project = join(folder, 'clients', 'python');
+  if (client === 'current') {
+    rmSync(join(project, 'src'), { recursive: true });
+    symlinkSync(join(PYTHON_PACKAGE, 'src'), join(project, 'src'));
+  }
+  await passes(t, project, join(await pythonTools('client'), 'pytest'), ['-q', '--tb=short']);
+}

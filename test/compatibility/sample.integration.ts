@@ -1,0 +1,12 @@
+// A sample of the releases' own tests against today's build: the library, the command line, HTTP and Python.
+
+import test from 'ava';
+import { testRelease } from './old-tests.ts';
+
+testRelease(test, 'a7961ef', ['integration/library.test.ts']);
+testRelease(
+  test,
+  'f2b6ee89',
+  ['several-writes', 'gateway', 'gateway-python'].map((name) => `integration/${name}.test.ts`),
+);
+testRelease(test, 'c07638f2', ['cluster/end-to-end.test.ts', 'gateway/http.integration.ts']);
