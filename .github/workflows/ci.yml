@@ -1,4 +1,4 @@
-# Checks each push on the three supported systems, and publishes a release for each version tag.
+# Checks each push on Linux, macOS and Windows, and publishes a release for each version tag.
 name: CI
 
 on:
@@ -13,21 +13,29 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, windows-2025]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
           cache: npm
       - run: npm ci
       - run: npm run lint
       - run: npm run types
-      - run: npm test
+      - if: runner.os != 'Windows'
+        run: npm test
+      - name: Test what needs no server
+        if: runner.os == 'Windows'
+        shell: bash
+        run: |
+          node bin/main.js version
+          node bin/main.js key new cluster.key
+          npx ava test/wire/*.test.ts test/node/resolve.test.ts test/client/server-names.test.ts
 
   release:
     if: startsWith(github.ref, 'refs/tags/v')
@@ -42,7 +50,7 @@ jobs:
     env:
       BRAMBLE_IMAGE_REPOSITORY: ${{ vars.BRAMBLE_IMAGE_REPOSITORY }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/debian

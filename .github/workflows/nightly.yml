@@ -20,7 +20,7 @@ jobs:
       volumes: [/tmp]
     timeout-minutes: 360
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The compatibility tests take the earlier releases from the history.
           fetch-depth: 0

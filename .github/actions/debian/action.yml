@@ -8,7 +8,7 @@ runs:
       shell: bash
     - run: apt-get update
       shell: bash
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
         generate-run-shell: false
