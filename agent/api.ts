@@ -76,6 +76,8 @@ export interface FaultView extends FaultRequest {
   readonly affects?: readonly string[];
   /** For a tc fault that spans several nodes: the id of its first part, which clears all parts. Absent in that part. */
   readonly partOf?: string;
+  /** In that first part: the ids of the others. */
+  readonly parts?: readonly string[];
   /** Set if this fault is one link of a two-sided partition. */
   readonly split?: Split;
 }

@@ -31,6 +31,7 @@ export const fault = z.object({
   packets: z.nullable(number),
   idle: z.optional(text),
   affects: z.optional(list(text)),
+  parts: z.optional(list(text)),
   partOf: z.optional(text),
   split: z.optional(split),
   ttlSeconds: z.optional(number),

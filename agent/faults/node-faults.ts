@@ -19,6 +19,7 @@ import type { GuardedInjector } from './guarded-injector.ts';
 import { isLocalAddress } from './local-address.ts';
 import { conflict, stoppedConflict } from './plan/combine.ts';
 import { withinNetemLimits } from './plan/netem.ts';
+import { ownerOf, partAt } from './plan/parts.ts';
 import { type Fault, readFault, readSideRequest } from './plan/request.ts';
 import { peersOf } from './plan/route.ts';
 import { cutsOf } from './plan/sides.ts';
@@ -28,7 +29,6 @@ import { serverProcess } from './server-process.ts';
 
 /** Only agents that responded within this time are contacted. */
 const RESPONSIVE_WITHIN_MS = 3_000;
-const FAULT_ID_PATTERN = /^[a-z0-9-]{1,32}-[a-z0-9]{5}$/;
 
 export interface NodeFaultsOptions {
   readonly node: string;
@@ -45,7 +45,7 @@ export interface NodeFaultsOptions {
 export class NodeFaults {
   readonly #options: NodeFaultsOptions;
   readonly #serverFaults: ServerFaults;
-  /** The other parts of each fault that spans several agents. Agents up to release 0.9.0 do not report `partOf`. */
+  /** The other parts of each fault that spans several agents. Agents up to release 0.9.0 choose their own ids. */
   readonly #parts = new Map<string, { readonly ids: readonly string[]; readonly endsAt: number }>();
 
   constructor(options: NodeFaultsOptions) {
@@ -66,8 +66,8 @@ export class NodeFaults {
     return notFound(`There is no server ${id}; there are ${this.#members.join(', ') || 'none known'}`);
   }
 
-  /** `partOf` is set by another agent: the id of the fault for which this node injects one part. */
-  async add(body: unknown, partOf: string | null = null): Promise<FaultView> {
+  /** Another agent sets `partIds` if this node injects one part of a larger fault. */
+  async add(body: unknown, partIds?: readonly string[]): Promise<FaultView> {
     const { node } = this.#options;
     if (typeof body === 'object' && body !== null && 'sides' in body) return this.#split(body);
     const fault = readFault(body, node);
@@ -78,13 +78,14 @@ export class NodeFaults {
     if (conflictMessage !== null) throw conflictProblem('cannot-be-combined', conflictMessage);
     if (fault.peer !== null && !this.#members.includes(fault.peer))
       throw this.#unknownServerError(fault.peer);
-    if (partOf !== null && (!FAULT_ID_PATTERN.test(partOf) || active.some((item) => item.id === partOf)))
-      throw badRequest(`part-of is ${JSON.stringify(partOf)}; it must be the id of a new fault`);
-    const id = partOf !== null && ownerOf(partOf) === node ? partOf : `${node}-${randomCode()}`;
+    const part = partAt(node, partIds ?? [`${node}-${randomCode()}`]);
+    if (part === null || active.some((item) => item.id === part.id))
+      throw badRequest(`parts must list the ids of new faults, including one of ${node}`);
+    const { id, ...relation } = part;
     const { place, tc } = FAULT_KINDS[fault.kind];
     if (place === 'process') return this.#signal(id, fault);
     if (tc === undefined) return this.#serverOrSubstitute(id, fault, active);
-    return this.#network(id, partOf === null || partOf === id ? fault : { ...fault, partOf });
+    return this.#network(id, { ...fault, ...relation });
   }
 
   /** Cuts all links between two sides concurrently. If one cut fails, the others are rolled back. */
@@ -145,14 +146,19 @@ export class NodeFaults {
   /** Injects a fault with tc. It shapes only outgoing traffic, so the peers' agents inject the incoming direction. */
   async #shape(id: string, fault: Fault, target: NetworkTarget): Promise<FaultView> {
     const peers = fault.direction === 'out' ? [] : peersOf({ ...fault, target });
-    const firstId = fault.direction === 'in' ? `${peers[0]}-${randomCode()}` : id;
+    const ids = [
+      ...(fault.direction === 'in' ? [] : [id]),
+      ...peers.map((peer) => `${peer}-${randomCode()}`),
+    ];
     const parts = peers.map((peer) => {
       const body = { ...fault, node: peer, peer: fault.node, direction: 'out' };
-      // The id is in the query, which earlier agents ignore. They would refuse a new field in the body.
-      return this.#forward(peer, { method: 'POST', path: `?part-of=${firstId}`, body });
+      // The ids are in the query, which earlier agents ignore. They would refuse a new field in the body.
+      return this.#forward(peer, { method: 'POST', path: `?parts=${ids.join(',')}`, body });
     });
     if (fault.direction !== 'in') {
-      parts.unshift(this.#guard(id, { ...fault, direction: 'out' }, { hand: 'tc', target }));
+      parts.unshift(
+        this.#guard(id, { ...fault, ...partAt(fault.node, ids), direction: 'out' }, { hand: 'tc', target }),
+      );
     }
     // Start all parts concurrently. In sequence, a short fault could expire at one end before it starts at the other.
     const { values: started, errors } = await settle(parts);
@@ -222,23 +228,33 @@ export class NodeFaults {
     return this.#serverFaults.add(id, fault);
   }
 
-  /** Clears one fault on any node. Its parts are found in the agents' lists, so any agent can clear all of them. */
+  /** Clears one fault on any node, with all its parts. The agents' reports show them even if the first one is gone. */
   async clear(id: string): Promise<void> {
-    const { otherAgents, clock } = this.#options;
+    const { node, otherAgents, clock } = this.#options;
     await otherAgents.pollResponsive(RESPONSIVE_WITHIN_MS);
     const remoteFaults = otherAgents.latestReports.flatMap(({ report, msAgo }) =>
       report.faults.filter(({ expiresInMs }) => msAgo < Math.max(RESPONSIVE_WITHIN_MS, expiresInMs)),
     );
-    const parts = [...(await this.list()), ...remoteFaults].filter(
-      ({ split, partOf }) => split?.id === id || partOf === id,
-    );
+    const known = [...(await this.list()), ...remoteFaults].flatMap((fault) => {
+      if (fault.id === id) return fault.parts ?? [];
+      return fault.split?.id === id || fault.partOf === id ? [fault.id] : [];
+    });
     const remembered = this.#parts.get(id);
-    const rememberedIds = remembered !== undefined && remembered.endsAt > clock.now() ? remembered.ids : [];
-    const ids = new Set([id, ...parts.map((part) => part.id), ...rememberedIds]);
-    const { values, errors } = await settle([...ids].map((part) => this.#clearOne(part)));
-    // A part that is not found has expired, or another agent has just cleared it.
-    const failure = errors.find(({ status }) => status !== 404);
+    const parts = [
+      ...known,
+      ...(remembered !== undefined && remembered.endsAt > clock.now() ? remembered.ids : []),
+    ];
+    const { values, errors } = await settle([...new Set([id, ...parts])].map((part) => this.#clearOne(part)));
+    // A part that is not found has ended. If the first part's agent cannot reach the others, this agent has tried them.
+    const failure = errors.find(
+      ({ status, code }) => status !== 404 && !(code === 'parts-remain' && parts.length > 0),
+    );
     if (failure !== undefined) throw failure;
+    const left = parts.filter((part) => ownerOf(part) !== node && otherAgents.urlOf(ownerOf(part)) === null);
+    if (left.length > 0) {
+      const message = `Cannot clear all of ${id}: the agent of ${node} does not know the agents that have ${left.join(', ')}; clear those by their ids`;
+      throw conflictProblem('parts-remain', message);
+    }
     this.#parts.delete(id);
     if (values.length === 0) throw notFound(`There is no fault ${id}`);
   }
@@ -298,9 +314,6 @@ function randomCode(): string {
     .toString(36)
     .padStart(5, '0');
 }
-
-/** The node whose agent injects a fault. */
-const ownerOf = (id: string): string => id.slice(0, Math.max(0, id.lastIndexOf('-')));
 
 /** Waits for all promises, even if one fails. */
 async function settle<T>(promises: readonly Promise<T>[]): Promise<{ values: T[]; errors: ApiProblem[] }> {

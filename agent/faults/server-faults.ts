@@ -17,7 +17,7 @@ import { asServerFault, type Fault } from './plan/request.ts';
 const GROUP_GRACE_MS = 60_000;
 
 type ServerFaultStatus = Awaited<ReturnType<LocalServer['client']['faults']['list']>>[number];
-type Group = Pick<FaultView, 'split' | 'partOf'>;
+type Group = Pick<FaultView, 'split' | 'partOf' | 'parts'>;
 
 interface ServerFaultsOptions {
   readonly node: string;
@@ -50,11 +50,12 @@ export class ServerFaults {
 
   async add(id: string, fault: Fault): Promise<FaultView> {
     const { server, clock } = this.#options;
-    const { split, partOf } = fault;
+    const { split, partOf, parts } = fault;
     const ttlMs = fault.ttlSeconds * 1_000;
     for (const [key, { endsAt }] of this.#groups) if (endsAt <= clock.now()) this.#groups.delete(key);
-    const group = { ...(split === undefined ? {} : { split }), ...(partOf === undefined ? {} : { partOf }) };
-    if (split ?? partOf) this.#groups.set(id, { group, endsAt: clock.now() + ttlMs + GROUP_GRACE_MS });
+    const group = { ...(split && { split }), ...(partOf && { partOf }), ...(parts && { parts }) };
+    if (split ?? partOf ?? parts)
+      this.#groups.set(id, { group, endsAt: clock.now() + ttlMs + GROUP_GRACE_MS });
     try {
       this.#store(await server.client.faults.add(id, ttlMs, asServerFault(fault)));
     } catch (error) {

@@ -169,7 +169,7 @@ async function handleMutation(
   }
   if (path === '/api/paused-holder') return json(202, await holderPauses.request(await request.json()));
   if (method === 'POST') {
-    const fault = await nodeFaults.add(await request.json(), query.get('part-of'));
+    const fault = await nodeFaults.add(await request.json(), query.get('parts')?.split(','));
     await watch.faultsChanged();
     return json(201, fault);
   }

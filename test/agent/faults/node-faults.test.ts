@@ -104,10 +104,10 @@ test('NodeFaults: each end of a link carries out half of a two-way delay, and bo
   const fault = await nodeFaults.add({ kind: 'delay', peer: 'n2', delayMs: 40, ttlSeconds: 20 });
   t.like(fault, { node: 'n1', peer: 'n2', direction: 'out', hand: 'tc', expiresInMs: 20_000 });
   const half = { kind: 'delay', node: 'n2', peer: 'n1', direction: 'out', ttlSeconds: 20, delayMs: 40 };
-  t.deepEqual(asked, [`POST /api/faults?part-of=${fault.id} ${JSON.stringify(half)}`]);
+  t.deepEqual(asked, [`POST /api/faults?parts=${fault.id},${fault.parts} ${JSON.stringify(half)}`]);
   await nodeFaults.clear(fault.id);
   t.is(active.length, 0);
-  t.is(asked[1], 'DELETE /api/faults/n2-other');
+  t.true(asked.includes('DELETE /api/faults/n2-other'), 'an earlier agent has chosen its own id');
 });
 
 test('NodeFaults: all other agents carry out a delay of incoming datagrams, and one id ends it everywhere', async (t) => {
@@ -124,11 +124,24 @@ test('NodeFaults: an agent that did not add a fault clears all its parts, even i
   const faults = [{ id: 'n3-other', partOf: 'n1-first', expiresInMs: 60_000 }];
   const { nodeFaults, asked, active } = await bench(t, { latestReports: [{ report: { faults }, msAgo: 0 }] });
   const part = { kind: 'delay', peer: 'n2', direction: 'out', delayMs: 40 };
-  t.like(await nodeFaults.add(part, 'n1-first'), { id: 'n1-first', partOf: undefined });
+  t.like(await nodeFaults.add(part, ['n1-first', 'n3-other']), { id: 'n1-first', partOf: undefined });
   await nodeFaults.clear('n1-first');
   await nodeFaults.clear('n1-first');
   t.deepEqual([active, asked], [[], Array(2).fill('DELETE /api/faults/n3-other')]);
-  await t.throwsAsync(nodeFaults.add(part, 'n1-a/b'), { message: /must be the id of a new fault/ });
+  await t.throwsAsync(nodeFaults.add(part, ['n1-first', 'n2-a/b']), {
+    message: /must list the ids of new faults/,
+  });
+});
+
+test('NodeFaults: the first part’s agent clears the others without their reports, or names those that remain', async (t) => {
+  const { nodeFaults, asked } = await bench(t);
+  await nodeFaults.add({ kind: 'delay', direction: 'out', delayMs: 40 }, [
+    'n1-first',
+    'n3-other',
+    'n4-other',
+  ]);
+  await t.throwsAsync(nodeFaults.clear('n1-first'), { message: /agents that have n4-other; clear those/ });
+  t.deepEqual(asked, ['DELETE /api/faults/n3-other']);
 });
 
 test('NodeFaults: clearing fails while the fault is still in effect', async (t) => {
@@ -311,7 +324,7 @@ test('NodeFaults: if the kernel lacks nft, tc carries out a partition, one half 
     hand: 'tc',
   });
   const half = { kind: 'partition', node: 'n2', peer: 'n1', direction: 'out', ttlSeconds: 20 };
-  t.deepEqual(asked, [`POST /api/faults?part-of=${active[0]?.id} ${JSON.stringify(half)}`]);
+  t.deepEqual(asked, [`POST /api/faults?parts=${active[0]?.id},${active[0]?.parts} ${JSON.stringify(half)}`]);
 });
 
 test('NodeFaults: a partition that neither nft nor tc can do is refused with both reasons', async (t) => {
