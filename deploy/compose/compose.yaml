@@ -3,6 +3,7 @@
 
 name: bramble
 
+# The image's entry point is the init process tini, so no service needs `init: true`.
 x-bramble: &bramble
   image: ${BRAMBLE_IMAGE:-localhost/bramble:0.9.0}
   read_only: true
@@ -122,6 +123,10 @@ services:
       GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: "true"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/bramble/cluster.json
       GF_ANALYTICS_REPORTING_ENABLED: "false"
+      # The dashboards use only built-in panels.
+      GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
+      GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
+      GF_PLUGINS_PREINSTALL_DISABLED: "true"
     volumes:
       - ../../dashboards/grafana/provisioning/dashboards:/etc/grafana/provisioning/dashboards:ro
       - ../../dashboards/grafana/provisioning/datasources:/etc/grafana/provisioning/datasources:ro

@@ -4,8 +4,9 @@
 
 ARG BUILDER=node:24-bookworm-slim
 
-# This stage builds for either architecture without an emulator.
-FROM --platform=$BUILDPLATFORM $BUILDER AS build
+# This stage builds for either architecture without an emulator. Docker's legacy builder does not set BUILDPLATFORM,
+# and would copy keys, since it ignores Dockerfile.dockerignore. It stops here, with the default value in its error.
+FROM --platform=${BUILDPLATFORM:-this-build-needs-BuildKit--install-docker-buildx} $BUILDER AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates git gpg mmdebstrap
 WORKDIR /src
 COPY . .

@@ -3,6 +3,7 @@
 // mmdebstrap downloads and verifies the packages. It only extracts them, so it needs neither root nor an emulator.
 
 import { execFile } from 'node:child_process';
+import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -23,6 +24,7 @@ const PACKAGES = [
   'base-files',
   'busybox',
   'gcc-12-base',
+  'libc-bin',
   'libc6',
   'libgcc-s1',
   'libstdc++6',
@@ -30,11 +32,14 @@ const PACKAGES = [
   'util-linux',
 ];
 const LIBRARIES = 'libc.so.6 libdl.so.2 libm.so.6 libpthread.so.0 libresolv.so.2 librt.so.1 libgcc_s.so.1';
-/** Debian's BusyBox has no flock. */
-const PROGRAMS = ['bin/busybox', 'usr/bin/flock', 'usr/bin/tini'];
+/** Debian's BusyBox has neither flock nor getent. */
+const PROGRAMS = ['bin/busybox', 'usr/bin/flock', 'usr/bin/getent', 'usr/bin/tini'];
 /** For the health checks, the key script, `bramble lock`, `kubectl cp` and a look around. */
 const APPLETS =
   'cat chmod cp date df du echo env grep id kill ls mkdir mv nslookup ps rm sh sleep tar test true wget';
+
+/** mmdebstrap refuses this mode for root, since package scripts could change the host. Extracting runs none. */
+export const EXTRACT_FLAGS = ['--variant=extract', '--mode=chrootless', '--skip=check/chrootless'];
 
 export interface BasePackage {
   readonly name: string;
@@ -83,8 +88,8 @@ export async function baseEntries(architecture: Architecture): Promise<Entry[]> 
 /** Returns a cached folder with the packages' files, and with NAME.control for each package. */
 async function extractedPackages(architecture: Architecture): Promise<string> {
   const { name } = PLATFORMS[architecture];
-  const folder = join(CACHE, `image-base-${SUITE}-${name}`);
-  if (PACKAGES.every((each) => fs.existsSync(join(folder, `${each}.control`)))) return folder;
+  const folder = join(CACHE, `image-base-${SUITE}-${name}-${hash('sha256', PACKAGES.join()).slice(0, 8)}`);
+  if (fs.existsSync(folder)) return folder;
   if (!canBuildImage()) throw new Error('Cannot build the image: mmdebstrap is not installed');
   fs.mkdirSync(CACHE, { recursive: true });
   const staging = fs.mkdtempSync(join(CACHE, 'fetching-'));
@@ -92,8 +97,7 @@ async function extractedPackages(architecture: Architecture): Promise<string> {
     dpkg-deb --field var/cache/apt/archives/"$name"_*.deb >"$name.control" || exit; done`;
   try {
     await promisify(execFile)(programPath('mmdebstrap'), [
-      '--variant=extract',
-      '--mode=chrootless',
+      ...EXTRACT_FLAGS,
       `--architectures=${name}`,
       `--include=${PACKAGES.join(',')}`,
       '--aptopt=Acquire::Languages "none"',

@@ -1,6 +1,6 @@
 // The files of the container image, as two reproducible tar archives: the base, and bramble.
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Header } from 'tar/header';
 import { copyrightText } from '../build/copyright.ts';
@@ -34,10 +34,12 @@ export async function imageLayers(architecture: Architecture, program: string): 
     { path: 'tmp/', mode: 0o1777 },
     ...MOUNT_POINTS.map((path) => ({ path, mode: 0o750, owner: USER_ID })),
   ];
-  const keyScript = readFileSync(join(import.meta.dirname, 'bramble-keys.sh'), 'utf8');
+  const script = (name: string): Entry =>
+    text(`usr/bin/${name}`, readFileSync(join(import.meta.dirname, `${name}.sh`), 'utf8'), 0o755);
   const bramble = [
     { path: 'usr/bin/bramble', mode: 0o755, content: readFileSync(program) },
-    text('usr/bin/bramble-keys', keyScript, 0o755),
+    script('bramble-keys'),
+    script('bramble-restore'),
     text('usr/share/doc/bramble/copyright', copyrightText()),
   ];
   return [base, bramble].map((entries) => tarArchive(withParents(entries)));
@@ -49,6 +51,14 @@ function withParents(entries: readonly OwnedEntry[]): OwnedEntry[] {
   );
   const directories = [...new Set(parents)].map((path) => ({ path, mode: 0o755 }));
   return [...directories, ...entries].sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+/** Lists the files at or below `path`, in order and relative to `root`. Follows symbolic links. */
+export function filesUnder(root: string, path: string): string[] {
+  if (statSync(join(root, path)).isFile()) return [path];
+  return readdirSync(join(root, path))
+    .sort()
+    .flatMap((name) => filesUnder(root, join(path, name)));
 }
 
 export function tarArchive(entries: readonly OwnedEntry[]): Buffer {

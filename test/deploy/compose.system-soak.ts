@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { programPath } from '#core/node/programs.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
+import { EXTRACT_FLAGS } from '../../deploy/container/base.ts';
 import { condaProgram } from '../support/conda.ts';
 import { COMPOSE_FILE, ComposeProject, composeServices } from '../support/containers/compose.ts';
 import { ContainerNetwork, output } from '../support/containers/network.ts';
@@ -117,3 +118,48 @@ test.serial(
     t.is((await container.stop()).code, 0);
   },
 );
+
+test.serial(
+  'compose.yaml: a backup is restored into empty volumes, and the other servers join',
+  async (t) => {
+    const image = await unpackImage(t, await imageArchive(t));
+    const project = new ComposeProject(t, image, await ContainerNetwork.create(t));
+    const bramble = (name: string, ...args: string[]) =>
+      project.container(name).output('bramble', ...args, '--timeout', '60s');
+    const up = async (firstHost: number): Promise<void> => {
+      for (const [index, name] of SERVERS.entries()) await project.start(name, firstHost + index);
+      for (const name of SERVERS) await project.whenHealthy(name);
+    };
+    await project.run('keys').process.ended;
+    await up(11);
+    await bramble('n1', 'kv', 'put', 'greeting', 'hello');
+    await bramble('n1', 'backup', '/tmp/backup');
+    const { stdout: backup } = await project.container('n1').exec('cat', '/tmp/backup');
+    await Promise.all(SERVERS.map((name) => project.stop(name)));
+
+    const restore = (input: Uint8Array) =>
+      project.run('n1', { entrypoint: ['bramble-restore'], command: [], input }).process.ended;
+    t.regex((await restore(backup)).stderr, /already contains data/);
+    for (const name of SERVERS) project.removeVolume(name);
+    t.regex((await restore(backup.subarray(0, -9))).stderr, /truncated/);
+    t.like(await restore(backup), { code: 0, stderr: '' });
+    await up(21);
+    for (const name of ['n2', 'n3']) await bramble('n1', 'members', 'add', name);
+    const expected = SERVERS.map((name) => `${project.address(name)}:7700 true`).join();
+    await eventually(async () => {
+      const { members } = JSON.parse(await bramble('n1', 'status', '--json'));
+      return (
+        members.map(({ address, voter }: Record<string, string>) => `${address} ${voter}`).join() === expected
+      );
+    }, 'all servers are voters at their addresses');
+    await project.stop('n1');
+    t.regex(await bramble('n3', 'kv', 'get', 'greeting'), /^hello/);
+  },
+);
+
+test.serial('image: Debian 13’s mmdebstrap extracts packages as root', async (t) => {
+  const [tools, base] = [temporaryFolder(t), temporaryFolder(t)];
+  await output(t, 'mmdebstrap', [...EXTRACT_FLAGS, '--include=mmdebstrap', 'trixie', tools]);
+  await output(t, join(tools, 'usr/bin/mmdebstrap'), [...EXTRACT_FLAGS, '--include=tini', 'bookworm', base]);
+  t.regex(await output(t, join(base, 'usr/bin/tini'), ['--version']), /^tini version/);
+});

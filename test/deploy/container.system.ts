@@ -23,6 +23,8 @@ test('image: three servers of the Compose file form a cluster, take a write and 
   await n1.output('bramble', 'lock', 'door', '--', 'bramble', 'kv', 'put', 'greeting', 'hello');
   t.regex(await project.container('n3').output('bramble', 'kv', 'get', 'greeting'), /^hello\n?$/);
 
+  t.is(await n1.output('cat', '/proc/1/comm'), 'tini\n');
+  t.true((await n1.output('getent', 'ahosts', 'n2')).startsWith(project.address('n2')));
   t.is(await n1.output('id', '-un'), 'bramble\n');
   t.regex(await n1.output('cat', '/proc/mounts'), /^\S+ \/ \S+ ro,/m);
   // Only the kernel's lock, taken by flock, is visible from another container.

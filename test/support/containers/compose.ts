@@ -1,6 +1,6 @@
 // Stands in for `docker compose`: runs the services of deploy/compose/compose.yaml under runc, as that file defines them.
 
-import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import { ROOT } from '../../../deploy/build/places.ts';
@@ -76,6 +76,10 @@ export class ComposeProject {
     this.#publishNames();
     await attachment.detach();
     return code;
+  }
+
+  removeVolume(name: string): void {
+    rmSync(join(this.#volumes, name), { recursive: true });
   }
 
   container(name: string): Container {

@@ -16,6 +16,8 @@ interface Endpoints {
 export class Kubelet {
   /** The pods that are ready and not terminating, by name. */
   readonly ready = new Map<string, RunningPod>();
+  /** The latest pod of each name, ready or not. */
+  readonly pods = new Map<string, RunningPod>();
   /** For each pod that was stopped, the number of other pods that were ready at that time. */
   readonly readyAtStops: number[] = [];
   readonly #host: PodHost;
@@ -82,6 +84,7 @@ export class Kubelet {
     await this.#api(`pods/${name}/binding`, 'POST', { metadata: { name }, target: { name: `node-${host}` } });
     const { address, namespace, detach } = await this.#host.network.attach(host);
     const running = new RunningPod(this.#host, pod, address);
+    this.pods.set(name, running);
     const report = async (isReady: boolean): Promise<void> => {
       if (isReady) this.ready.set(name, running);
       else this.ready.delete(name);

@@ -8,7 +8,7 @@ import { bind, Container, type Image } from './runtime.ts';
 
 interface Action {
   readonly exec?: { readonly command: readonly string[] };
-  readonly httpGet?: { readonly path: string; readonly port: string };
+  readonly httpGet?: { readonly path: string; readonly port: string; readonly scheme: string };
 }
 
 interface ContainerSpec {
@@ -53,6 +53,7 @@ export interface PodHost {
 
 export class RunningPod {
   readonly containers = new Map<string, Container>();
+  readonly initContainers = new Map<string, Container>();
   readonly address: string;
   readonly #host: PodHost;
   readonly #pod: Pod;
@@ -87,7 +88,9 @@ export class RunningPod {
         namespace,
       });
     for (const container of spec.initContainers) {
-      const { code, stderr } = await run(container).process.ended;
+      const running = run(container);
+      this.initContainers.set(container.name, running);
+      const { code, stderr } = await running.process.ended;
       if (code !== 0 || stderr !== '') throw new Error(`${container.name} exited with ${code}: ${stderr}`);
     }
     for (const container of spec.containers) this.containers.set(container.name, run(container));
@@ -117,7 +120,9 @@ export class RunningPod {
     if (exec !== undefined) return (await this.containers.get(name)!.exec(...exec.command)).code === 0;
     if (httpGet === undefined) return true;
     const port = ports?.find((each) => each.name === httpGet.port)?.containerPort;
-    return (await this.#host.network.curl(`http://${this.address}:${port}${httpGet.path}`)) !== null;
+    const url = `${httpGet.scheme}://${this.address}:${port}${httpGet.path}`;
+    // A kubelet does not verify certificates.
+    return (await this.#host.network.curl(url, '--insecure')) !== null;
   }
 
   /** Every volume belongs to root and the pod's fsGroup. A Secret's files are symbolic links, as a kubelet's are. */

@@ -40,6 +40,7 @@ export interface ContainerOptions {
   /** `UID:GID`; by default the image's. */
   readonly user?: string;
   readonly isReadOnly: boolean;
+  readonly input?: Uint8Array;
   /** The path of a network namespace; by default the container has only loopback. */
   readonly namespace?: string | undefined;
 }
@@ -79,7 +80,12 @@ export class Container {
     writeFileSync(join(bundle, 'config.json'), JSON.stringify(runtimeSpec(image, options)));
     this.#t = t;
     this.#state = ['--root', join(bundle, 'state')];
-    this.process = this.#runc('run', '--bundle', bundle, this.#id);
+    this.process = startProgram(
+      t,
+      'runc',
+      [...this.#state, 'run', '--bundle', bundle, this.#id],
+      options.input === undefined ? {} : { input: options.input },
+    );
     t.teardown(async () => {
       const ignore = { teardown: () => {} };
       await startProgram(ignore, 'runc', [...this.#state, 'delete', '--force', this.#id]).ended;
@@ -93,6 +99,10 @@ export class Container {
   /** Runs a command in the container, with its user and environment. */
   exec(...command: readonly string[]): Promise<Ended> {
     return this.#runc('exec', this.#id, ...command).ended;
+  }
+
+  execWithInput(input: Uint8Array, ...command: readonly string[]): Promise<Ended> {
+    return startProgram(this.#t, 'runc', [...this.#state, 'exec', this.#id, ...command], { input }).ended;
   }
 
   /** Like `exec`, but returns stdout, and throws if the command fails. */
