@@ -1,11 +1,11 @@
 // Packages the Helm chart as `helm package` does, but reproducibly and without Helm.
 
-import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { parseDocument } from 'yaml';
 import { LOCAL_REPOSITORY } from '../container/image.ts';
-import { tarArchive } from '../container/layers.ts';
+import { filesUnder, tarArchive } from '../container/layers.ts';
 
 export const CHART = join(import.meta.dirname, 'bramble');
 
@@ -26,14 +26,11 @@ export function packageChart({ version, image = LOCAL_REPOSITORY, outfile }: Cha
     'Chart.yaml': { version, appVersion: version },
     'values.yaml': { 'image.repository': image },
   };
-  const entries = globSync('**/*', { cwd: CHART })
-    .filter((path) => statSync(join(CHART, path)).isFile())
-    .sort()
-    .map((path) => ({
-      path: `bramble/${path}`,
-      mode: 0o644,
-      content: Buffer.from(withValues(readFileSync(join(CHART, path), 'utf8'), overrides[path])),
-    }));
+  const entries = filesUnder(CHART, '.').map((path) => ({
+    path: `bramble/${path}`,
+    mode: 0o644,
+    content: Buffer.from(withValues(readFileSync(join(CHART, path), 'utf8'), overrides[path])),
+  }));
   mkdirSync(dirname(outfile), { recursive: true });
   writeFileSync(outfile, gzipSync(tarArchive(entries)));
 }

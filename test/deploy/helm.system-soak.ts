@@ -3,14 +3,14 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { parseAllDocuments } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { CHART, chartName, packageChart } from '../../deploy/helm/chart.ts';
 import { kubernetesProgram, startControlPlane } from '../support/containers/control-plane.ts';
 import { Kubelet } from '../support/containers/kubelet.ts';
 import { ContainerNetwork, output } from '../support/containers/network.ts';
 import { imageArchive, unpackImage } from '../support/containers/runtime.ts';
-import { temporaryFolder } from '../support/processes.ts';
+import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
 const NAMESPACE = 'locks';
 
@@ -35,20 +35,26 @@ test.serial('chart: helm lint passes, the options render, and invalid values are
   t.deepEqual([...new Set(objects.map(({ kind }) => kind))].sort(), [
     'ConfigMap',
     'PodDisruptionBudget',
+    'PrometheusRule',
     'Service',
     'ServiceMonitor',
     'StatefulSet',
+    'ValidatingAdmissionPolicy',
+    'ValidatingAdmissionPolicyBinding',
   ]);
   t.true(rendered.includes(`"images.example/bramble:${identityOfCheckout().version}"`));
   const { data } = objects.find(({ metadata }) => metadata.name === 'home-bramble-dashboard-cluster');
   t.is(data['bramble-cluster.json'], readFileSync(join(CHART, 'dashboards', 'cluster.json'), 'utf8'));
+  const rules = parse(readFileSync(join(CHART, 'rules', 'bramble.yml'), 'utf8'));
+  t.deepEqual(objects.find(({ kind }) => kind === 'PrometheusRule').spec, rules);
+  t.regex(await helm('template', CHART, ...options), /alert: Bramble/);
 
   await t.throwsAsync(helm('template', chart, '--set', 'replica=5'), { message: /replica/ });
   await t.throwsAsync(helm('template', 'a'.repeat(23), chart), { message: /set fullnameOverride/ });
 });
 
-/** Installs the chart, and waits until its three pods are ready. */
-async function install(t: ExecutionContext) {
+/** Installs the chart. `tls` is the data of a Secret with that name. */
+async function install(t: ExecutionContext, values = 'dashboards.enabled=true', tls = {}) {
   const image = await unpackImage(t, await imageArchive(t));
   const [network, plane] = [await ContainerNetwork.create(t), await startControlPlane(t)];
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
@@ -56,7 +62,11 @@ async function install(t: ExecutionContext) {
   const [chart, claims] = [packagedChart(t), temporaryFolder(t)];
   const helm = (command: string, ...args: string[]) =>
     plane.helm(command, '-n', NAMESPACE, 'bramble', ...args);
-  await helm('install', chart, '--set', 'dashboards.enabled=true');
+  await plane.api(`/api/v1/namespaces/${NAMESPACE}/secrets`, 'POST', {
+    metadata: { name: 'tls' },
+    stringData: tls,
+  });
+  await helm('install', chart, '--set', values);
   const kubelet = new Kubelet({ t, image, network, claims }, plane, NAMESPACE);
   const get = <Result>(group: string, path: string) =>
     plane.api<Result>(`${group}/namespaces/${NAMESPACE}/${path}`);
@@ -165,5 +175,102 @@ test.serial(
     } finally {
       kubelet.stop();
     }
+  },
+);
+
+test.serial('chart: a backup is restored, and the gateways serve it over TLS', async (t) => {
+  const folder = temporaryFolder(t);
+  const [backup, certificate, key] = [join(folder, 'backup'), join(folder, 'crt'), join(folder, 'key')];
+  const source = await startServer(t);
+  await source.run(['kv', 'put', 'greeting', 'hello']);
+  await source.run(['backup', backup]);
+  const request = 'req -x509 -newkey ed25519 -nodes -subj /CN=bramble-gateway'.split(' ');
+  await output(t, 'openssl', [...request, '-out', certificate, '-keyout', key]);
+  const tls = { 'tls.crt': readFileSync(certificate, 'utf8'), 'tls.key': readFileSync(key, 'utf8') };
+  const { network, kubelet, bramble, rolledOut, keys } = await install(
+    t,
+    'restore=true,gateway.tls.existingSecret=tls',
+    tls,
+  );
+  try {
+    const waiting = () => kubelet.pods.get('bramble-0')?.initContainers.get('restore');
+    await kubelet.until(() => /Waiting/.test(waiting()?.process.stdout ?? ''), 'the first pod waits');
+    t.regex(
+      (await waiting()!.execWithInput(readFileSync(key), 'bramble-restore')).stderr,
+      /not a bramble backup/,
+    );
+    t.like(await waiting()!.execWithInput(readFileSync(backup), 'bramble-restore'), { code: 0, stderr: '' });
+    await kubelet.until(() => kubelet.ready.has('bramble-0'), 'the first pod is ready');
+    for (const name of ['bramble-1', 'bramble-2'])
+      await kubelet.until(
+        () =>
+          bramble('members', 'add', name).then(
+            () => true,
+            () => false,
+          ),
+        `${name} is admitted`,
+      );
+    await rolledOut(3);
+
+    const { address, containers } = kubelet.ready.get('bramble-2')!;
+    const { token } = JSON.parse(atob((await keys())['tokens.json']!)).admin;
+    const flags = [
+      '--cacert',
+      certificate,
+      '--resolve',
+      `bramble-gateway:7780:${address}`,
+      '--oauth2-bearer',
+      token,
+    ];
+    t.is(await network.curl('https://bramble-gateway:7780/v1/kv/greeting', ...flags), 'hello');
+    await kubelet.until(
+      async () =>
+        /^bramble_gateway_up\S* 1$/m.test((await network.curl(`http://${address}:7710/metrics`)) ?? ''),
+      'the agent reaches its gateway',
+    );
+    for (const container of containers.values())
+      t.is(await container.output('cat', '/proc/1/comm'), 'tini\n');
+  } finally {
+    kubelet.stop();
+  }
+});
+
+test.serial(
+  'chart: after helm template, the API server refuses an unconfirmed reduction and a new key',
+  async (t) => {
+    const { api, helm } = await startControlPlane(t);
+    await helm('install', 'other', CHART);
+    t.notRegex(
+      await helm('get', 'manifest', 'other'),
+      /AdmissionPolicy/,
+      'helm install needs no cluster-wide rights',
+    );
+    const paths = {
+      Secret: '/api/v1/namespaces/default/secrets',
+      StatefulSet: '/apis/apps/v1/namespaces/default/statefulsets',
+      ValidatingAdmissionPolicy: '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies',
+      ValidatingAdmissionPolicyBinding:
+        '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings',
+    };
+    const render = async (values: string) => {
+      const documents = parseAllDocuments(await helm('template', 'bramble', CHART, '--set', values));
+      return Object.fromEntries(documents.map((each) => [each.get('kind'), each.toJS()]));
+    };
+    const [five, three] = [await render('replicas=5'), await render('replicas=3')];
+    for (const [kind, path] of Object.entries(paths)) await api(path, 'POST', five[kind]);
+    const [set, secret] = [`${paths.StatefulSet}/bramble`, `${paths.Secret}/bramble-keys`];
+    await eventually(
+      () => api(`${set}?dryRun=All`, 'PATCH', three.StatefulSet).then(() => false, Boolean),
+      'the policy is active',
+    );
+    await t.throwsAsync(api(set, 'PATCH', three.StatefulSet), { message: /members remove/ });
+    await t.throwsAsync(api(secret, 'PATCH', three.Secret), { message: /keys.existingSecret/ });
+
+    await api(set, 'PATCH', (await render('replicas=3,scaleDownTo=3')).StatefulSet);
+    await api(set, 'PATCH', five.StatefulSet);
+    await api(`${paths.StatefulSet}/other-bramble`, 'PATCH', { spec: { replicas: 1 } });
+    const [first, second] = [five, three].map(({ Secret }) => Secret.data['cluster.key']);
+    await api(secret, 'PATCH', { data: { 'previous.key': second } });
+    await api(secret, 'PATCH', { data: { 'cluster.key': second, 'previous.key': first } });
   },
 );

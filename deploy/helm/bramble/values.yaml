@@ -2,6 +2,12 @@
 replicas: 3
 # To reduce `replicas`, first run `bramble members remove` for each surplus pod, then also set this to the new number.
 scaleDownTo: 0
+# A cluster-wide ValidatingAdmissionPolicy (Kubernetes 1.30) that refuses an unconfirmed reduction and a regenerated key.
+# "auto" adds it where the chart cannot check these itself, as under Argo CD. The other values are "always" and "never".
+admissionPolicy: auto
+
+# Makes the first pod wait for a backup if its volume is empty.
+restore: false
 
 # The name of the StatefulSet, at most 30 characters. By default it follows from the release's name.
 fullnameOverride: ""
@@ -50,6 +56,9 @@ gateway:
   extraArgs: []
   resources:
     requests: { cpu: 25m, memory: 64Mi }
+  tls:
+    # A Secret with tls.crt and tls.key, such as one from cert-manager. With it, the gateways serve only HTTPS.
+    existingSecret: ""
   service:
     type: ClusterIP
     port: 7780
@@ -58,6 +67,13 @@ gateway:
 # Needs the Prometheus Operator.
 serviceMonitor:
   enabled: false
+  labels: {}
+
+# The alert rules, which are installed together with the ServiceMonitor.
+prometheusRule:
+  # The rules cover all clusters, so one release per Prometheus is enough.
+  enabled: true
+  # In addition to the ServiceMonitor's labels.
   labels: {}
 
 # ConfigMaps for Grafana's dashboard sidecar.

@@ -12,6 +12,11 @@
 {{ .Values.keys.existingSecret | default (printf "%s-keys" (include "bramble.name" .)) }}
 {{- end }}
 
+{{/* After `helm upgrade --reuse-values`, the values that an earlier chart lacked are absent. */}}
+{{- define "bramble.gatewayScheme" -}}
+{{ if (.Values.gateway.tls).existingSecret }}https{{ else }}http{{ end }}
+{{- end }}
+
 {{- define "bramble.selector" -}}
 app.kubernetes.io/name: bramble
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -36,7 +41,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- join "," $items }}
 {{- end }}
 
-{{/* What all containers have in common. */}}
+{{/* What all containers have in common. The image's entry point is the init process tini. */}}
 {{- define "bramble.container" -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}

@@ -23,6 +23,21 @@ spec:
         - { action: replace, targetLabel: node, sourceLabels: [__meta_kubernetes_pod_name] }
         # A pod's address changes at each start, which would begin new series.
         - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }
+{{- $rules := .Values.prometheusRule | default (dict "enabled" true) }}
+{{- if $rules.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ quote $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- merge (include "bramble.labels" . | fromYaml) ($rules.labels | default dict) .Values.serviceMonitor.labels | toYaml | nindent 4 }}
+spec:
+  groups:
+    {{- range $path, $_ := .Files.Glob "rules/*.yml" }}
+    {{- ($.Files.Get $path | fromYaml).groups | toYaml | nindent 4 }}
+    {{- end }}
+{{- end }}
 {{- end }}
 {{- if .Values.dashboards.enabled }}
 {{- range $path, $_ := .Files.Glob "dashboards/*.json" }}

@@ -33,4 +33,4 @@ spec:
   selector: {{- include "bramble.selector" . | nindent 4 }}
   ipFamilies: [IPv4]
   ports:
-    - { name: http, port: {{ .Values.gateway.service.port }}, targetPort: gateway, protocol: TCP }
+    - { name: {{ include "bramble.gatewayScheme" . }}, port: {{ .Values.gateway.service.port }}, targetPort: gateway, protocol: TCP }

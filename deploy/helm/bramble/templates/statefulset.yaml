@@ -1,5 +1,6 @@
 {{- $name := include "bramble.name" . }}
 {{- $replicas := int .Values.replicas }}
+{{- $scheme := include "bramble.gatewayScheme" . }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 | int }}
 {{- $confirmed := int .Values.scaleDownTo }}
 {{- if and $confirmed (gt $replicas $confirmed) }}
@@ -14,6 +15,9 @@ metadata:
   name: {{ quote $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "bramble.labels" . | nindent 4 }}
+  annotations:
+    # For the admission policy.
+    bramble/scale-down-to: {{ quote $confirmed }}
 spec:
   serviceName: {{ $name }}-headless
   replicas: {{ $replicas }}
@@ -74,6 +78,18 @@ spec:
             - { name: client-key, mountPath: /keys/client }
             - { name: gateway-key, mountPath: /keys/gateway }
             - { name: observer-key, mountPath: /keys/observer }
+        {{- if .Values.restore }}
+        - name: restore
+          {{- include "bramble.container" . | nindent 10 }}
+          command: [tini, --, bramble-restore, --wait]
+          env:
+            - { name: BRAMBLE_NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: BRAMBLE_CLUSTER, value: {{ quote $name }} }
+          resources: {{- toYaml .Values.server.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/bramble }
+            - { name: tmp, mountPath: /tmp }
+        {{- end }}
       containers:
         - name: server
           {{- include "bramble.container" . | nindent 10 }}
@@ -113,7 +129,7 @@ spec:
             - agent
             - --listen=0.0.0.0:7710
             - --agents={{ include "bramble.eachPod" (list . "HOST:7710") }}
-            - --gateway=http://127.0.0.1:7780
+            - --gateway={{ $scheme }}://127.0.0.1:7780
             {{- range .Values.agent.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -144,6 +160,10 @@ spec:
             # The first address lets the gateway start before any name resolves.
             - --servers=127.0.0.1,{{ include "bramble.eachPod" (list . "HOST") }}
             - --tokens=/tokens/tokens.json
+            {{- if eq $scheme "https" }}
+            - --tls-cert=/tls/tls.crt
+            - --tls-key=/tls/tls.key
+            {{- end }}
             {{- range .Values.gateway.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -152,11 +172,11 @@ spec:
           ports:
             - { name: gateway, containerPort: 7780 }
           readinessProbe:
-            httpGet: { path: /v1/ready, port: gateway }
+            httpGet: { path: /v1/ready, port: gateway, scheme: {{ upper $scheme }} }
             periodSeconds: 3
             timeoutSeconds: 3
           livenessProbe:
-            httpGet: { path: /v1/status, port: gateway }
+            httpGet: { path: /v1/status, port: gateway, scheme: {{ upper $scheme }} }
             periodSeconds: 30
             timeoutSeconds: 10
           # Keeps serving until the Service no longer routes to this pod.
@@ -167,7 +187,19 @@ spec:
           volumeMounts:
             - { name: gateway-key, mountPath: /keys/gateway, readOnly: true }
             - { name: tokens, mountPath: /tokens, readOnly: true }
+            {{- if eq $scheme "https" }}
+            - { name: tls, mountPath: /tls, readOnly: true }
+            {{- end }}
       volumes:
+        {{- if eq $scheme "https" }}
+        - name: tls
+          secret:
+            secretName: {{ quote .Values.gateway.tls.existingSecret }}
+            defaultMode: 288 # 0440
+            items:
+              - { key: tls.crt, path: tls.crt }
+              - { key: tls.key, path: tls.key }
+        {{- end }}
         - name: cluster-key
           secret:
             secretName: {{ include "bramble.secretName" . | quote }}
