@@ -23,7 +23,7 @@ Builds the Linux binaries, their Debian packages and the container image in dist
   --all             all files of a release, in dist/bramble-VERSION/
   --strict          fail instead of skipping a file; npm run release is --all --strict
 
-With --all, BRAMBLE_IMAGE_REPOSITORY names the repository from which the chart pulls the image.
+With --all, BRAMBLE_IMAGE_REPOSITORY names the repository from which the chart and the Compose file pull the image.
 `;
 
 function fail(message: string, code: number): never {

@@ -16,12 +16,12 @@ const PURPOSES: readonly (readonly [RegExp, string])[] = [
   [/linux-arm64$/, `Any 64-bit Linux on ARM with glibc 2.28 or later: ${INSTALL_COMMAND}.`],
   [/linux-x64$/, `Any 64-bit Linux on a PC with glibc 2.28 or later, WSL2 included: ${INSTALL_COMMAND}.`],
   [/macos-arm64$/, `Macs with Apple silicon, macOS 13.5 or later: ${INSTALL_COMMAND}. ${UNTESTED_NOTE}`],
-  [/macos-x64$/, `Macs with an Intel processor, macOS 13.5 or later: ${INSTALL_COMMAND}. ${UNTESTED_NOTE}`],
   [
     /windows-x64\.exe$/,
-    `Windows 10 or later: the client’s commands. Server and lab run in WSL2. ${UNTESTED_NOTE}`,
+    'Windows 10 or later: the client’s commands. Server and lab run in WSL2. Tested only under Wine.',
   ],
   [/-image\.tar$/, 'The container image for amd64 and arm64, as an OCI archive.'],
+  [/-compose-.*\.tar\.gz$/, 'The Compose file: `tar -xf FILE`, then `docker compose up -d` in its folder.'],
   [/-chart-.*\.tgz$/, 'The Helm chart: `helm install bramble ./FILE`.'],
   [/\.tgz$/, 'The library and the command for Node 20 or later: `npm install ./FILE`.'],
   [/\.whl$/, 'The client for Python 3.9 or later: `pip install ./FILE`.'],
@@ -47,7 +47,7 @@ export function releasePage({ version, commit }: Identity, files: readonly strin
     '',
     ...(hasMacOS
       ? [
-          'The macOS binaries are signed ad hoc, without an Apple certificate. macOS blocks one that a browser downloaded until you run `xattr -d com.apple.quarantine FILE`.',
+          'On an Intel Mac, install the npm package, since Node does not support single binaries there. The macOS binary is signed ad hoc, without an Apple certificate. macOS blocks a browser’s download until you run `xattr -d com.apple.quarantine FILE`.',
           '',
         ]
       : []),

@@ -2,6 +2,7 @@
 
 import { copyFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { composeName, packageCompose } from '../compose/archive.ts';
 import { basePackages } from '../container/base.ts';
 import { buildImage, canBuildImage, imageName } from '../container/image.ts';
 import { chartName, packageChart } from '../helm/chart.ts';
@@ -83,7 +84,7 @@ export function imageStep(architectures: readonly Architecture[]): Step {
   };
 }
 
-/** `image` is the repository from which the chart pulls by default. */
+/** `image` is the repository from which the chart and the Compose file pull by default. */
 export function packageSteps(image: string | undefined): Step[] {
   return [
     {
@@ -103,6 +104,14 @@ export function packageSteps(image: string | undefined): Step[] {
       run: async ({ identity, folder }) => [
         { name: buildCollection(folder, identity.version), components: [] },
       ],
+    },
+    {
+      name: 'the Compose file',
+      async run({ identity: { version }, folder }) {
+        const name = composeName(version);
+        packageCompose({ version, image, outfile: join(folder, name) });
+        return [{ name, components: [] }];
+      },
     },
     {
       name: 'the Helm chart',

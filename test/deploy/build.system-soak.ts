@@ -96,24 +96,19 @@ test.serial(
     const identity = identityOfCheckout();
     const { assets } = await splitProgram(identity);
     const bundle = Buffer.from(assets['stdin.js']!);
-    // The CPU types are from Apple's machine.h.
-    for (const [target, processor] of [
-      ['macos-arm64', 0x0100000c],
-      ['macos-x64', 0x01000007],
-    ] as const) {
-      const program = readFileSync(await builtProgram(target, identity));
-      t.is(program.readUInt32LE(4), processor);
-      t.is(signatureProblem(program), null);
-      // Search for a whole chunk. A single word may be split, since esbuild breaks long lines inside strings too.
-      const at = program.indexOf(bundle);
-      t.not(at, -1, `the binary for ${target} holds the program`);
-      program.writeUInt8(program.readUInt8(at) ^ 1, at);
-      t.regex(signatureProblem(program) ?? '', /^page \d+ does not match its hash$/);
-    }
-    const program = readFileSync(await builtProgram('windows-x64', identity));
-    const header = program.readUInt32LE(0x3c);
-    t.is(program.toString('latin1', header, header + 4), 'PE\0\0');
-    t.true(program.includes(Buffer.from(bundle)));
+    const program = readFileSync(await builtProgram('macos-arm64', identity));
+    // The CPU type is from Apple's machine.h.
+    t.is(program.readUInt32LE(4), 0x0100000c);
+    t.is(signatureProblem(program), null);
+    // Search for a whole chunk. A single word may be split, since esbuild breaks long lines inside strings too.
+    const at = program.indexOf(bundle);
+    t.not(at, -1, 'the binary holds the program');
+    program.writeUInt8(program.readUInt8(at) ^ 1, at);
+    t.regex(signatureProblem(program) ?? '', /^page \d+ does not match its hash$/);
+    const exe = readFileSync(await builtProgram('windows-x64', identity));
+    const header = exe.readUInt32LE(0x3c);
+    t.is(exe.toString('latin1', header, header + 4), 'PE\0\0');
+    t.true(exe.includes(Buffer.from(bundle)));
   },
 );
 

@@ -12,9 +12,12 @@ test('releasePage: describes each file, and marks those that were never run on t
   ];
   const page = releasePage(IDENTITY, files);
   for (const file of files) t.regex(page, new RegExp(`^\\| \`${file}\` \\| .+ \\|$`, 'm'));
-  t.regex(page, /windows-x64\.exe` \|.* Never run on this platform/);
+  t.regex(page, /windows-x64\.exe` \|.* Tested only under Wine/);
   t.notRegex(page, /linux-x64` \|.* Never run/);
   t.notRegex(page, /quarantine/);
-  t.regex(releasePage(IDENTITY, ['bramble-macos-arm64']), /quarantine/);
+  t.regex(
+    releasePage(IDENTITY, ['bramble-macos-arm64']),
+    /Never run on this platform.*Intel Mac, install the npm package.*quarantine/s,
+  );
   t.throws(() => releasePage(IDENTITY, ['notes.txt']), { message: /no description for notes\.txt/ });
 });

@@ -24,11 +24,9 @@ const CHART = `bramble-chart-${version}.tgz`;
 const COLLECTION = `bramble-cluster-${version}.tar.gz`;
 const WHEEL = `bramble_client-${version}-py3-none-any.whl`;
 const ARTIFACTS = [
-  ...['linux-arm64', 'linux-x64', 'macos-arm64', 'macos-x64', 'windows-x64.exe'].map(
-    (each) => `bramble-${each}`,
-  ),
+  ...['linux-arm64', 'linux-x64', 'macos-arm64', 'windows-x64.exe'].map((each) => `bramble-${each}`),
   ...['amd64', 'arm64'].map((architecture) => `bramble_${version}_${architecture}.deb`),
-  ...[`bramble-${version}.tgz`, WHEEL, COLLECTION, IMAGE, CHART],
+  ...[`bramble-${version}.tgz`, WHEEL, COLLECTION, IMAGE, CHART, `bramble-compose-${version}.tar.gz`],
 ];
 
 const undos: (() => Promise<void> | void)[] = [];
