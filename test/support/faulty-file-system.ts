@@ -267,6 +267,7 @@ export class FaultyFileSystem implements FileSystem {
 
   #make(path: string, operation: string, node: () => Node): void {
     if (this.#names.has(path)) throw fileError('EEXIST', operation, path);
+    this.#need(parentOf(path), operation);
     this.#names.set(path, node());
   }
 
