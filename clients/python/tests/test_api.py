@@ -172,3 +172,16 @@ def test_writes_use_no_idempotency_keys(relay: Relay, name: str) -> None:
     assert [client.add(name) for _ in range(3)] == [1, 2, 3]
     eventually(lambda: b"sequence=3" in relay.requests)
     assert b"Idempotency-Key" not in relay.requests
+
+
+@pytest.mark.current
+def test_keys_come_in_pages_with_whole_values(client: bramble.Client, name: str) -> None:
+    values = ["", "grün", "x" * 199 + "\U0001f600", "y" * 60_000, *map(str, range(1100))]
+    writes = [bramble.Put(f"{name}/{at:04} +&", value) for at, value in enumerate(values)]
+    for at in range(0, len(writes), 100):
+        client.transaction(writes[at : at + 100])
+    first = client.entries(name, limit=1050)
+    rest = client.entries(name, after=list(first)[-1], limit=1050)
+    assert (len(first), {**first, **rest}) == (1050, client.entries(name))
+    assert list(client.keys(name, limit=4).values()) == values[:4]
+    assert client.keys(name, after=list(rest)[-1]) == {}

@@ -165,6 +165,36 @@ test('calls that queued behind a hung run do not run their past periods', async 
   });
 });
 
+test('a call outlasts an outage at its start, but only until its period is over', async (t) => {
+  await inCluster(async ({ cluster, pause }) => {
+    const node = startNode(cluster, 'pi1');
+    void pause(100_000).then(node.cutOff());
+    let outages = 0;
+    const call = (name: string, everyMs: number) =>
+      outcome(node.client.jobs.once(name, { everyMs, onOutage: () => outages++ }, () => {}));
+    t.deepEqual(await Promise.all([call('poll', 60_000), call('backup', DAILY.everyMs)]), [
+      'UnreachableError',
+      'ran 1',
+    ]);
+    t.is(outages, 2);
+  });
+});
+
+test('stop and the time limit fail a run, whereas signal only ends the wait', async (t) => {
+  await inCluster(async ({ cluster }) => {
+    const { jobs } = startNode(cluster, 'pi1').client;
+    const abortDuringRun = (option: 'stop' | 'signal'): Promise<string> => {
+      const controller = new AbortController();
+      return outcome(
+        jobs.once('backup', { ...DAILY, [option]: controller.signal }, () => controller.abort()),
+      );
+    };
+    t.is(await abortDuringRun('stop'), 'AbortError');
+    t.is(await outcome(jobs.once('backup', { ...DAILY, timeLimitMs: 5_000 }, forever)), 'TimeLimitError');
+    t.is(await abortDuringRun('signal'), 'ran 3');
+  });
+});
+
 test('invalid options and values written by other programs are refused by name', async (t) => {
   await inCluster(async ({ cluster }) => {
     const { jobs, kv } = startNode(cluster, 'pi1').client;
@@ -174,6 +204,9 @@ test('invalid options and values written by other programs are refused by name',
       [{ everyMs: 1_500 }, /everyMs is 1500/],
       [{ ...DAILY, timeZone: 'Mars/Olympus' }, /timeZone is "Mars\/Olympus"/],
       [{ ...DAILY, atMostOnce: true, attempts: 2 }, /attempts is 2/],
+      [{ everyMonths: 13 }, /everyMonths is 13/],
+      [{ ...DAILY, everyMonths: 1 }, /mutually exclusive/],
+      [{ ...DAILY, timeLimitMs: 0 }, /timeLimitMs is 0/],
       [DAILY, /no recipe wrote/],
     ];
     for (const [options, message] of cases)
