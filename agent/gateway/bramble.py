@@ -2490,6 +2490,9 @@ def _stream_of(response: Response) -> Response:
 # ----------------------------------------------------------------------------------------------------------------------
 # Turns event streams into the records of a log and the changes of keys.
 
+_READY_S = 5.0
+
+
 class LogFollower:
     def __init__(
         self, operations: Operations, log: str, after: str | int | None, last: int | None, start: int | None
@@ -2531,6 +2534,7 @@ class KeyWatcher:
         # For each key that the caller knows, a fingerprint of its last change.
         self._known: dict[str, tuple[int | None, int] | None] = dict.fromkeys(known)
         self._knows_all = since is None
+        self._is_starting = True
         self._unconfirmed: set[str] = set()
         self._deletions: collections.deque[Change] = collections.deque()
         # The values that `next_latest` returned before the stream reached them.
@@ -2542,6 +2546,7 @@ class KeyWatcher:
         while not self._deletions:
             event = await self.stream.next()
             if event.name == "message" and event.data:
+                self._is_starting = False
                 data = json.loads(event.data)
                 change = Change(data["key"], data["value"], data["revision"])
                 if self._remember(change):
@@ -2549,6 +2554,9 @@ class KeyWatcher:
             elif event.name == "reset":
                 self.stream.last_id = None
                 self._unconfirmed = set(self._known)
+            elif event.name == "comment" and self._is_starting:
+                self._is_starting = False
+                await self._report_outage()
             if event.name in ("reset", "comment") and self._unconfirmed:
                 with contextlib.suppress(Unavailable):
                     await self._find_deletions()
@@ -2568,6 +2576,15 @@ class KeyWatcher:
                 self._ahead[change.key] = current
             if current != returned:
                 return current
+
+    async def _report_outage(self) -> None:
+        """A gateway accepts a watch while its cluster is down, which looks like a prefix without keys."""
+        request = Request("GET", "/v1/ready", attempt_timeout=_READY_S, is_transient=lambda _: False)
+        try:
+            await self._operations._gateways.send(request, Response.json)
+        except Error as error:
+            if error.status == 503:
+                logger.warning("Waiting for the cluster: %s", error)
 
     def _remember(self, change: Change) -> bool:
         """Returns False if the caller has the change already."""

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import itertools
 import json
+import socket
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from support import WAIT_TIMEOUT_S, FakeGateway, Relay, eventually, free_port, problem, response
+from support import WAIT_TIMEOUT_S, FakeGateway, Relay, Service, eventually, free_port, problem, response
 
 import bramble
 
@@ -101,3 +103,18 @@ def test_a_watcher_resumes_from_a_revision(client: bramble.Client, name: str) ->
     revision = client.put(f"{name}/a", "v")
     client.delete(f"{name}/a")
     assert next(client.watch(name, since=revision, known=[f"{name}/a"]))[:2] == (f"{name}/a", None)
+
+
+@pytest.mark.current
+def test_a_watch_reports_that_its_gateway_has_no_cluster(caplog: pytest.LogCaptureFixture) -> None:
+    stop = threading.Event()
+    with socket.socket(type=socket.SOCK_DGRAM) as silent, ThreadPoolExecutor() as pool:
+        silent.bind(("127.0.0.1", 0))
+        with Service(
+            "gateway", "--servers", f"127.0.0.1:{silent.getsockname()[1]}", "--listen", "127.0.0.1:0"
+        ) as gateway:
+            pool.submit(list, bramble.Client(gateway.address).watch(stop=stop))
+            try:
+                eventually(lambda: "Waiting for the cluster" in caplog.text)
+            finally:
+                stop.set()

@@ -9,10 +9,13 @@ import json
 from collections.abc import Iterable
 
 from ._arguments import path_of, with_query
-from ._errors import Unavailable
+from ._errors import Error, Unavailable
 from ._events import EventStream
+from ._gateways import Request, Response, logger
 from ._operations import Operations
 from ._results import Change, Record, record_from
+
+_READY_S = 5.0
 
 
 class LogFollower:
@@ -56,6 +59,7 @@ class KeyWatcher:
         # For each key that the caller knows, a fingerprint of its last change.
         self._known: dict[str, tuple[int | None, int] | None] = dict.fromkeys(known)
         self._knows_all = since is None
+        self._is_starting = True
         self._unconfirmed: set[str] = set()
         self._deletions: collections.deque[Change] = collections.deque()
         # The values that `next_latest` returned before the stream reached them.
@@ -67,6 +71,7 @@ class KeyWatcher:
         while not self._deletions:
             event = await self.stream.next()
             if event.name == "message" and event.data:
+                self._is_starting = False
                 data = json.loads(event.data)
                 change = Change(data["key"], data["value"], data["revision"])
                 if self._remember(change):
@@ -74,6 +79,9 @@ class KeyWatcher:
             elif event.name == "reset":
                 self.stream.last_id = None
                 self._unconfirmed = set(self._known)
+            elif event.name == "comment" and self._is_starting:
+                self._is_starting = False
+                await self._report_outage()
             if event.name in ("reset", "comment") and self._unconfirmed:
                 with contextlib.suppress(Unavailable):
                     await self._find_deletions()
@@ -93,6 +101,15 @@ class KeyWatcher:
                 self._ahead[change.key] = current
             if current != returned:
                 return current
+
+    async def _report_outage(self) -> None:
+        """A gateway accepts a watch while its cluster is down, which looks like a prefix without keys."""
+        request = Request("GET", "/v1/ready", attempt_timeout=_READY_S, is_transient=lambda _: False)
+        try:
+            await self._operations._gateways.send(request, Response.json)
+        except Error as error:
+            if error.status == 503:
+                logger.warning("Waiting for the cluster: %s", error)
 
     def _remember(self, change: Change) -> bool:
         """Returns False if the caller has the change already."""
