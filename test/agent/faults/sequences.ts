@@ -176,6 +176,9 @@ class Sequence {
         linksOf(cluster).some(({ from, to }) => actsOn(part, from, to) && actsOn(other, from, to)),
     );
     const mixesDuplicates = meets((_, other) => [kind, other.kind].includes('duplicate'));
+    // Clearing one of three such faults can leave two that netem cannot combine, which the model does not describe.
+    const isCrowded = meets((part) => this.#parts.filter((other) => other.node === part.node).length > 1);
+    if (mixesDuplicates && isCrowded && ttlSeconds >= 60) return this.#add(2);
     this.log.push(`add to ${cluster.options.port}: ${Object.values(body).map(String).join(' ')}`);
     const added = await cluster.add(body, this.#random.pick(cluster.options.agents)).catch((error: Error) => {
       const isDue =
