@@ -28,7 +28,8 @@ cmdline="$cmdline sysctl.vm.dirty_writeback_centisecs=0"
 
 echo "kill -KILL $$" >"$boot/cut-power"
 # The machine `virt` with a Pi 4's processor. The host keeps every completed write when QEMU is killed, so it need not sync.
-exec qemu-system-aarch64 -machine virt -cpu cortex-a72 -m 2G -accel tcg,tb-size=1024 \
+# While the board computes, its clock counts instructions, 1 ns each. Its timers and watchdogs then see a Pi's speed.
+exec qemu-system-aarch64 -machine virt -cpu cortex-a72 -m 2G -accel tcg,tb-size=1024 -icount shift=0 \
   -nodefaults -display none -no-reboot -serial stdio \
   -kernel "$boot/kernel8.img" -initrd "$boot/initramfs8" -append "$cmdline" \
   -drive "file=$card,if=virtio,format=raw,cache=unsafe" -device virtio-rng-pci \
