@@ -73,7 +73,10 @@ for (const command of WSGI_SERVERS) {
   test.serial(`${command}: the recipes work, and a crashed worker's lock is released`, async (t) => {
     const { model, client, start, expectTasks } = await setUp(t);
     const address = `127.0.0.1:${await freePort()}`;
-    const where = command.startsWith('gunicorn') ? `--bind ${address}` : `--http-socket ${address} --module`;
+    // A worker that is still starting can miss the final signal.
+    const where = command.startsWith('gunicorn')
+      ? `--graceful-timeout 3 --bind ${address}`
+      : `--worker-reload-mercy 3 --http-socket ${address} --module`;
     const running = start(`${command} --workers 2 ${where} worker_app`);
     const get = (path: string): Promise<boolean> =>
       fetch(`http://${address}${path}`, { headers: { connection: 'close' } }).then(

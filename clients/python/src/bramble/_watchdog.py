@@ -165,7 +165,8 @@ class Watchdog:
         try:
             # A program that closed all its descriptors may have reused the number.
             if pipe is not None and os.fstat(pipe.writer).st_ino == pipe.inode:
-                os.write(pipe.writer, line.encode())
+                # eventlet replaces os.write with one that waits, and that fails if two greenlets call it together.
+                os.writev(pipe.writer, [line.encode()])
         except OSError as error:
             if is_from_signal_handler(error):
                 raise
