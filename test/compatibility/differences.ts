@@ -83,6 +83,14 @@ export const DIFFERENCES: readonly Difference[] = [
     edits: [['/^id: (\\S+)$/m.exec(text)', '/^id: (\\S+)\\ndata/m.exec(text)']],
   },
   {
+    reason: 'A restore renumbers revisions and drops their history, because it used to issue revisions twice. A watch then reports the deletion of the keys that it names.',
+    releases: ['f2b6ee89'],
+    edits: [
+      ["{ since: 0 })) if (values.push(value) === 2)", "{ since: 1, keys: ['bound'] })) if (values.push(value))"],
+      ["['', null], 'who watches", "[null], 'who watches"],
+    ],
+  },
+  {
     reason: 'connect() without options used to be refused, and now reads the environment.',
     releases: BEFORE_0_9,
     edits: [['[undefined as never, /the options are undefined', '[null as never, /the options are null']],
