@@ -1,0 +1,56 @@
+// The npm package and the Python client on the oldest and newest runtime that the manual lists.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { buildNpmPackage } from '../../deploy/build/foreign-packages.ts';
+import { identityOfCheckout } from '../../deploy/build/identity.ts';
+import { condaProgram } from '../support/conda.ts';
+import { output } from '../support/containers/network.ts';
+import { startProgram, temporaryFolder } from '../support/processes.ts';
+import { PYTHON_PACKAGE } from '../support/python.ts';
+
+const PROGRAM = `require('./package').connect().then(async (client) => {
+  console.log(process.version, (await client.lock('inner')).token > 0);
+  await client.close();
+});`;
+
+test.serial('Node 20 and 26 run the npm package’s server, lock command and library', async (t) => {
+  const folder = temporaryFolder(t);
+  await output(t, 'tar', [
+    '-C',
+    folder,
+    '-xf',
+    join(folder, buildNpmPackage(folder, identityOfCheckout().version)),
+  ]);
+  writeFileSync(join(folder, 'use.cjs'), PROGRAM);
+  for (const version of ['20', '26']) {
+    const node = await condaProgram(`nodejs=${version}`, 'node');
+    const environment: Record<string, string> = { BRAMBLE_INSECURE: '1' };
+    const bramble = (...args: string[]) =>
+      startProgram(t, node, ['package/bin/bramble.cjs', ...args], { folder, environment });
+    const { address } = JSON.parse(
+      await bramble('server', '--listen', '127.0.0.1:0', '--data', version).line(/"listening"/),
+    );
+    environment.BRAMBLE_SERVERS = address.replace('127.0.0.1', 'localhost');
+    const holder = bramble('lock', 'outer', '--', node, 'use.cjs');
+    t.like(await holder.ended, { code: 0, stderr: '' });
+    t.regex(holder.stdout, new RegExp(`^v${version}\\.\\S+ true\n$`));
+  }
+});
+
+for (const version of ['3.9', '3.14'])
+  test.serial(`Python ${version} passes the client’s tests`, async (t) => {
+    const python = await condaProgram([`python=${version}`, 'pytest'], 'python');
+    const { code, stdout, stderr } = await startProgram(
+      t,
+      python,
+      ['-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider'],
+      {
+        folder: PYTHON_PACKAGE,
+        environment: { BRAMBLE_TEST_NODE: process.execPath },
+      },
+    ).ended;
+    t.is(code, 0, `${stdout}${stderr}`);
+    t.log(stdout.toString().trim().split('\n').at(-1));
+  });
