@@ -83,12 +83,37 @@ export const DIFFERENCES: readonly Difference[] = [
     edits: [['/^id: (\\S+)$/m.exec(text)', '/^id: (\\S+)\\ndata/m.exec(text)']],
   },
   {
-    reason: 'A restore renumbers revisions and drops their history, because it used to issue revisions twice. A watch then reports the deletion of the keys that it names.',
+    reason:
+      'A restore renumbers revisions and drops their history, because it used to issue revisions twice. A watch then reports the deletion of the keys that it names.',
     releases: ['f2b6ee89'],
     edits: [
-      ["{ since: 0 })) if (values.push(value) === 2)", "{ since: 1, keys: ['bound'] })) if (values.push(value))"],
+      [
+        '{ since: 0 })) if (values.push(value) === 2)',
+        "{ since: 1, keys: ['bound'] })) if (values.push(value))",
+      ],
       ["['', null], 'who watches", "[null], 'who watches"],
     ],
+  },
+  {
+    reason:
+      'An ended fault left the metrics after two scrapes, so that one scraper could hide it from another.',
+    releases: [...BEFORE_0_9, 'c07638f2'],
+    edits: [
+      ["t.regex((await values())?.[0] ?? '', / 0$/)", "t.notRegex((await values())?.[0] ?? '', / 1$/)"],
+      ["t.is(await values(), null, 'after two scrapes it is forgotten');", ''],
+    ],
+  },
+  {
+    reason:
+      'consume recorded a record as done although SIGTERM had interrupted its command. It is now redelivered.',
+    releases: ['c07638f2'],
+    edits: [['b +c +1 +1 +ok', 'b +c +0 +2 +ok']],
+  },
+  {
+    reason: 'This test imports a private module of the Python package.',
+    releases: ['c07638f2'],
+    // Skipped, since the promise covers only public names.
+    edits: [[/test\((\s*'Python and TypeScript compute)/g, 'test.skip($1']],
   },
   {
     reason: 'connect() without options used to be refused, and now reads the environment.',
