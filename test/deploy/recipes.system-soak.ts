@@ -1,4 +1,4 @@
-// The failover template under systemd and `bramble once` under Debian's cron, on three nodes with the package.
+// The failover template under systemd and `bramble once` under cron and a timer, on three nodes with the package.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -17,12 +17,22 @@ const INSTALL_CRON_JOB = String.raw`cat >/usr/local/bin/report <<'END'
 echo "$1 attempt $BRAMBLE_ATTEMPT" >>/var/tmp/runs
 [ "$BRAMBLE_ATTEMPT" != 1 ]
 END
-chmod +x /usr/local/bin/report; touch /var/tmp/runs
+chmod +x /usr/local/bin/report; touch /var/tmp/runs; mkdir -p /etc/cron.d
 cat >/etc/cron.d/report <<'END'
 BRAMBLE_KEY_FILE=/etc/bramble/client.key
 * * * * * root m=$(date +\%R); out=$(bramble once report --every 1m -- /usr/local/bin/report $m 2>&1); echo "$m exit $? [$out]" >>/var/tmp/runs
 END
 apt-get install --yes --quiet=2 --no-install-recommends cron; systemctl start cron`;
+
+/** The job's first attempt lasts until it is stopped, and then exits with 0. */
+const INSTALL_TIMER = `cat >/usr/local/bin/invoices <<'END'
+#!/bin/sh
+trap 'exit 0' TERM
+echo "$BRAMBLE_ATTEMPT" >>/var/tmp/attempts
+[ "$BRAMBLE_ATTEMPT" != 1 ] || { sleep 600 & wait; }
+END
+chmod +x /usr/local/bin/invoices; touch /var/tmp/attempts
+systemd-run --unit=invoices --on-calendar='*:*:0/5' --timer-property=AccuracySec=1ms --setenv=${CLIENT} once invoices --every 1mo -- /usr/local/bin/invoices`;
 
 const undos: (() => Promise<void> | void)[] = [];
 let bed: Bed;
@@ -147,6 +157,22 @@ test.serial('cron: one node fails, a second repeats the job, and the third skips
   t.is(repeated, 'attempt 2, exit 0 []');
   t.is(skipped, 'exit 0 []');
 });
+
+test.serial(
+  'a systemd timer: a job that exits with 0 when its unit stops is repeated by another node',
+  async (t) => {
+    await onAll(INSTALL_TIMER);
+    const attempts = (): Promise<string[]> => onAll('cat /var/tmp/attempts');
+    await eventually(async () => (await attempts()).includes('1\n'), 'the first attempt runs');
+    await bed.on(nodes[(await attempts()).indexOf('1\n')]!, 'systemctl stop invoices.timer invoices.service');
+    await eventually(
+      async () => /1mo .* succeeded/.test(await bed.on(nodes[0]!, `${CLIENT} once list invoices`)),
+      'the job has succeeded',
+    );
+    await onAll('systemctl stop invoices.timer; true');
+    t.deepEqual((await attempts()).sort(), ['', '1\n', '2\n']);
+  },
+);
 
 test.serial('the template: the service survives a 10 s outage of all servers', async (t) => {
   const active = await activeNode();
