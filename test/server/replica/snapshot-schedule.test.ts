@@ -38,6 +38,12 @@ test('SnapshotSchedule: a log that is slow to replay is due, however few entries
   t.deepEqual([schedule.isDue(10, REPLAY_COST_MAX - 1), schedule.isDue(10, REPLAY_COST_MAX)], [false, true]);
 });
 
+test('SnapshotSchedule: beside many items, half that work is enough', (t) => {
+  const { schedule, extent } = scheduleFor(200 * MB);
+  schedule.measured({ ...extent, items: 500_000 }, 230 * MB);
+  t.true(schedule.isDue(10, REPLAY_COST_MAX / 2));
+});
+
 test('SnapshotSchedule: a nearly full disk reclaims deleted records, whatever the size of the state', (t) => {
   const { schedule, storage } = scheduleFor(200 * MB);
   storage.replacedBytes = 100 * MB;

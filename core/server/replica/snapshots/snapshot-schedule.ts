@@ -117,7 +117,9 @@ export class SnapshotSchedule {
     const now = clock.now();
     const isFull = isNearlyFull(room);
     const hasMuchGarbage = replacedBytes >= SNAPSHOT_AFTER_BYTES;
-    const isSlowToReplay = replayCost >= REPLAY_COST_MAX;
+    // Beside many items, garbage collections make a replay take about twice as long.
+    const slowdown = this.#measured.items > LARGE_STATE_ITEMS ? 2 : 1;
+    const isSlowToReplay = slowdown * replayCost >= REPLAY_COST_MAX;
     const isOverThreshold = hasMuchGarbage || isSlowToReplay || this.#isLong(entries);
     if ((!isFull && !isOverThreshold) || (entries <= 0 && replacedBytes === 0)) return false;
     const lastAttempt = this.#lastAttempt;
