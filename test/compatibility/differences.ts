@@ -127,6 +127,7 @@ export const DIFFERENCES: readonly Difference[] = [
       ["['schlüssel', 'v', 'bad-key'],", ''],
       ['repeat(VALUE_BYTES_MAX + 1)', 'repeat(65_537)'],
       ['repeat(2_049)', 'repeat(65_537)'],
+      ['repeat(VALUE_BYTES_MAX / 2)}v', 'repeat(32_768)}v'],
     ],
   },
   {
