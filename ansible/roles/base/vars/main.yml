@@ -11,6 +11,6 @@ base_journal_settings: >-
 base_firewall_sources: "{{ [bramble_firewall_sources | default([])] | flatten | join(' ') | regex_findall('[A-Za-z0-9._:/-]+') }}"
 
 # How apt, its Python library and dpkg report a lock that another program holds.
-base_apt_busy: Could not get lock|Failed to lock|locked by another process
+base_apt_busy: Could not get lock|Failed to lock|locked by .+ process
 # At five seconds each, the retries last at least 15 minutes.
 base_apt_retries: 180
