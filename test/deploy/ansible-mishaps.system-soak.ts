@@ -16,9 +16,9 @@ const deployment = new Deployment(scope, bed);
 const BUSY_APT = `import fcntl, os, subprocess, sys
 locks = [open(path, "w") for path in ("/var/lib/dpkg/lock-frontend", "/var/lib/apt/lists/lock")]
 for lock in locks: fcntl.lockf(lock, fcntl.LOCK_EX)
-journal = subprocess.Popen(["journalctl", "--follow", "--lines=0", "--all"], stdout=subprocess.PIPE, text=True)
+journal = subprocess.Popen(["journalctl", "--follow", "--lines=0", "--all", "--output=cat"], stdout=subprocess.PIPE, text=True)
 os.system("systemd-notify --ready")
-attempts = (line for line in journal.stdout if "Invoked with" in line and sys.argv[1] in line)
+attempts = (line for line in journal.stdout if line.startswith("Invoked with") and sys.argv[1] in line)
 next(attempts), next(attempts)`;
 
 /** `argument` is a part of the waiting task's arguments. */
