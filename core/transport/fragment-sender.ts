@@ -259,7 +259,6 @@ export class FragmentSender {
     transfer.stalls = 0;
     this.#lastAckAt = nowMs;
     this.#timerStartedAt = nowMs;
-    this.#backoff = 1;
     this.timeouts = 0;
     this.#removeAcknowledged(nowMs);
     this.#findLost();
@@ -283,6 +282,9 @@ export class FragmentSender {
   }
 
   #measure(sampleMs: number): void {
+    // Only a sample ends the backoff (RFC 6298, section 5). With a timeout below the round trip, every fragment would be
+    // retransmitted, and none would ever give a sample.
+    this.#backoff = 1;
     this.#minRoundTripMs = Math.min(this.#minRoundTripMs, sampleMs);
     if (this.#roundTripMs === null) {
       this.#roundTripMs = sampleMs;
