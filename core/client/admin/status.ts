@@ -99,7 +99,13 @@ async function firstResponse(exchanges: readonly Exchange[]): Promise<readonly [
   return best[0] ?? best[1] ?? (outcomes[0] as (typeof outcomes)[0]);
 }
 
-/** Queries each server. After the first response, waits at most STATUS_GRACE_MS for the others. */
+/** How long to wait for further servers. A distant one needs round trips for the handshake and for the response. */
+function graceMs(status: ServerStatus | null | undefined): number {
+  const linkMs = status?.metrics.find(({ name }) => name === 'slowest_link_ms')?.value ?? 0;
+  return STATUS_GRACE_MS + Math.floor((4 * linkMs) / 100) * 100;
+}
+
+/** Queries each server. After the first response, waits only a grace period for the others. */
 async function queryEach(
   channel: Channel,
   { errorContext, body, servers, timeoutMs }: Query,
@@ -117,7 +123,7 @@ async function queryEach(
       const sentAt = exchange.sentAt(outcome.attempt);
       const roundTripMs = sentAt === null ? null : clock.now() - sentAt;
       results[index] = { address, body: outcome.body, roundTripMs, problem: null };
-      graceTimer ??= clock.after(STATUS_GRACE_MS, () => {
+      graceTimer ??= clock.after(graceMs(toView(results[index]).status), () => {
         for (const unanswered of exchanges.flat()) {
           // The server may have restarted, so force a new handshake. A caller that polls with short deadlines would
           // otherwise never detect the restart.
@@ -208,7 +214,7 @@ export async function statusOfAll(
   const otherResults = await queryEach(channel, {
     ...query,
     servers: others.map(({ address }) => [address]),
-    timeoutMs: Math.min(timeoutMs, STATUS_GRACE_MS),
+    timeoutMs: Math.min(timeoutMs, Math.max(...views.map((view) => graceMs(view.status)))),
   });
   return mergeStatus([...views, ...otherResults.map(toView)]);
 }

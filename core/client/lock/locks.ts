@@ -330,7 +330,7 @@ export class Locks {
       if (renewed === 'unanswered' && this.#channel.clock.now() >= giveUpAt) {
         handle.discard();
         throw new UnknownOutcomeError(
-          `${errorContext.action}: granted with token ${handle.token}, but not confirmed within ${timeoutMs} ms; the client is releasing it`,
+          `${errorContext.action}: granted with token ${handle.token}, but not confirmed within ${timeoutMs} ms; the client is releasing it. A slow cluster needs a longer TTL: see bramble status`,
         );
       }
     }

@@ -14,7 +14,7 @@ import { adaptiveBackoff } from './backoff.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 
-/** The minimum interval between member list requests, and their timeout. */
+/** The minimum interval between member list requests, and their timeout in addition to two round trips. */
 const MEMBER_LIST_INTERVAL_MS = 1_000;
 
 export interface ChannelOptions {
@@ -125,7 +125,9 @@ export class Channel {
       body: { type: 'status' },
       pinned,
       backoff,
-      timeoutMs: MEMBER_LIST_INTERVAL_MS,
+      timeoutMs:
+        MEMBER_LIST_INTERVAL_MS +
+        2 * (this.tracker.estimate(pinned).smoothedMs ?? this.tracker.timeoutMs(pinned)),
     });
     void outcome.then((result) => {
       if (result.type !== 'response' || result.body.type !== 'status') return;

@@ -258,7 +258,10 @@ export class RetryPolicy {
       this.#unansweredAtServer = ROTATE_AFTER_TIMEOUTS;
     // The fixed delays of the 'coursework' profile are so long that the first timeout triggers the check for a restart.
     const suspectAfter = this.#backoff.triesMax === null ? SUSPECT_AFTER_TIMEOUTS : 1;
-    if (this.#unansweredAtServer >= suspectAfter) endpoint.suspect(this.#server);
+    // During an outage every timeout rotates, which restarts the count at a server even if it is the only one.
+    const isSameServer = this.#attempts.get(this.#attempts.count - 1)?.to === this.#server;
+    if ((isSameServer ? this.#unanswered : this.#unansweredAtServer) >= suspectAfter)
+      endpoint.suspect(this.#server);
     const hasEverResponded = tracker.estimate(this.#server).smoothedMs !== null;
     const mustRotate =
       !hasEverResponded || tracker.failedRounds > 0 || this.#unansweredAtServer >= ROTATE_AFTER_TIMEOUTS;
@@ -363,8 +366,11 @@ export class RetryPolicy {
     const isWrite = sequence > 0 || RESPONSE_TYPES[body.type] === 'changed';
     if (!isRetriable)
       return fail({ type: 'refused', code, reason, isIndefinite: isWrite && this.isIndefinite });
-    // The refusal of an older attempt says nothing about the current server. It matters only after an outage.
-    if (attempt < this.#attempts.count && this.#ports.tracker.failedRounds === 0) return IGNORE;
+    // The refusal of an older attempt says nothing about the current server, and matters only after an outage. But if
+    // the round trip exceeds the longest retransmission timeout, the latest attempt is never the one that is refused.
+    const { clock, tracker } = this.#ports;
+    const isSlowServer = refused?.to === this.#server && clock.now() - refused.sentAt >= RESEND_CEILING_MS;
+    if (attempt < this.#attempts.count && tracker.failedRounds === 0 && !isSlowServer) return IGNORE;
     return this.#redirectOrBackOff(refusal, refused);
   }
 
