@@ -19,6 +19,7 @@ import { drawProfile } from './clients/client-profile.ts';
 import { Recorder } from './clients/recorder.ts';
 import { Semaphore } from './clients/semaphore.ts';
 import { Extras } from './extras.ts';
+import { dropActivityDuringBacklog } from './faults/backlog.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { drawFaults, FALLBACK_FAULTS, type Fault, type FaultKind } from './faults/schedule.ts';
 import { awaitConvergence, checkLiveness, createLogs, HEALING_MS_MAX, RunAborted } from './progress.ts';
@@ -170,6 +171,7 @@ export class Simulation {
             this.#invariants.sent(server.server.inside.raft, message);
             this.#nemesis?.sent(server, message);
           });
+          dropActivityDuringBacklog(endpoint, this.#network);
           this.#guarantees.watchResponses(server.node, endpoint, {
             inside: () => server.server?.inside ?? null,
             servers: () => this.#servers.flatMap((each) => each.server?.inside ?? []),

@@ -53,7 +53,7 @@ export const LOG_MARKS_PER_AGE = 4;
 export const LOG_MARKS_MAX = 2 * LOG_MARKS_PER_AGE + 3;
 /**
  * While a log with an age limit has records, the leader commits the cluster time this often, or once per mark interval.
- * A leader change adds at most that much to a record's lifetime.
+ * A restart of all servers adds at most that much to a record's lifetime.
  */
 export const TIME_ENTRY_INTERVAL_MS = 3_600_000;
 /** The maximum number of keys in a cluster. */
@@ -64,6 +64,8 @@ export const VALUES_BYTES_MAX = 205_000_000;
 export const SESSIONS_MAX = 10_000;
 /** The maximum number of named leases. From cluster version 5 they do not count as sessions. */
 export const LEASES_MAX = 10_000;
+/** The size of a server's table of session activity. A follower's may include sessions that have ended. */
+export const ACTIVITY_SESSIONS_MAX = 2 * (SESSIONS_MAX + LEASES_MAX);
 /** Below version 5 a lease is a session, and the leader keeps this many sessions free of leases. */
 export const SESSIONS_RESERVED = 500;
 /** How many locks one session may hold or await. A lock exists only while it is held or awaited. */
@@ -163,17 +165,23 @@ export const TTL_DEFAULT_MS = 2_000;
 /** The longest TTL of a lock. */
 export const TTL_MAX_MS = 3_600_000;
 /**
- * The published limit on the time without a leader. docs/internals/protocol.md derives it from the ceiling of
+ * The published limit on a healthy cluster's time without a leader. docs/internals/protocol.md derives it from the ceiling of
  * the election timeout.
  */
 export const FAILOVER_BOUND_MS = 1_000;
 /**
- * The bounds of the election timeout. With a shorter one, a busy event loop alone would depose leaders. With a longer
- * one, failover would take too long.
+ * The bounds of the election timeout in a healthy cluster. With a shorter one, a busy event loop alone would depose
+ * leaders. With a longer one, failover would take too long.
  */
 export const ELECTION_TIMEOUT_FLOOR_MS = 150;
 export const ELECTION_TIMEOUT_CEILING_MS = 500;
-/** A candidate waits at most this long for votes to be written, however slow the disks are. */
+/** A majority serves with round trips between its servers up to this time. */
+export const ROUND_TRIP_MS_MAX = 2_000;
+/** A majority serves with disk syncs up to this time. */
+export const SYNC_MS_MAX = 3_000;
+/** Where the election timeout's backoff ends: twice the time of a vote with the slowest links and disks. */
+export const ELECTION_TIMEOUT_MS_MAX = 2 * (ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX);
+/** What a candidate allows at most for votes to be written, before any backoff. Later votes still count. */
 export const VOTE_WRITE_MS_MAX = 1_000;
 /**
  * Holders renew every ttl / 4, and waiting acquires are resent as often. `bramble lock` needs ttl / 8 to kill its job.
@@ -290,7 +298,7 @@ export const FRAGMENT_BURST_MAX = 16;
  */
 export const RESEND_START_MS = 200;
 export const RESEND_MIN_MS = 60;
-export const RESEND_MAX_MS = 2_000;
+export const RESEND_MAX_MS = 1.5 * ROUND_TRIP_MS_MAX;
 /** A transfer is abandoned if no fragment was acknowledged for this time. */
 export const TRANSFER_STALL_MS = 10_000;
 /**

@@ -21,6 +21,8 @@ export interface Timing {
    * fsync p99, because each voter syncs its vote to the disk.
    */
   readonly voteWriteMs: number;
+  /** Repeated stalls raise a leader's election timeout up to this time. Beyond it, a failover is quicker. */
+  readonly stallMsMax: number;
 }
 
 export interface RaftStart {

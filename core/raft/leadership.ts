@@ -18,7 +18,8 @@ import {
   type Member,
   votersOf,
 } from './configuration.ts';
-import type { ProposeRefusal, Ready, Timing, TransferRefusal } from './interface.ts';
+import type { ElectionTimer } from './election-timer.ts';
+import type { ProposeRefusal, Ready, TransferRefusal } from './interface.ts';
 import type { LocalLog } from './local-log.ts';
 import type { RaftLog } from './log.ts';
 import type { RaftBody, RaftMessage } from './messages.ts';
@@ -26,6 +27,7 @@ import type { Progress } from './progress.ts';
 import { majority, quorumIndex } from './quorum.ts';
 import { type Confirmation, ReadIndex } from './read-index.ts';
 import { Replication } from './replication.ts';
+import { Stalls } from './stalls.ts';
 import type { Transfers } from './transfer.ts';
 import type { EntryType, LogEntry, ServerId } from './types.ts';
 
@@ -38,11 +40,10 @@ const LATE_ROUND_TRIPS = 3;
 const FAST_ROUNDS_PER_HEARTBEAT = 4;
 /** A voter that is unresponsive for more than this many election timeouts counts as down rather than slow. */
 const DOWN_AFTER_TIMEOUTS = 4;
-/**
- * How many of its own pauses the leader remembers. They are at least a third of an election timeout apart, and the
- * longest timeout is only a few times the shortest, so ten cover the period that the quorum check examines.
- */
+/** How many of its own pauses the leader remembers. Ten heartbeat intervals cover a healthy cluster's quorum check. */
 const PAUSES_KEPT = 10;
+/** A gap of more than this many heartbeat intervals is a stall. */
+const STALL_HEARTBEATS = 1.5;
 
 export interface LeadershipPorts {
   readonly self: ServerId;
@@ -50,7 +51,7 @@ export interface LeadershipPorts {
   readonly local: LocalLog;
   readonly transfers: Transfers;
   readonly term: () => number;
-  readonly timing: () => Timing;
+  readonly timer: Pick<ElectionTimer, 'timing' | 'ownTimeoutMs'>;
   readonly send: (to: string, body: RaftBody) => void;
   /** Ends this leadership. The term continues without a leader. */
   readonly stepDown: (now: number) => void;
@@ -60,6 +61,11 @@ export class Leadership {
   readonly #ports: LeadershipPorts;
   readonly #followers: Replication;
   readonly #reads = new ReadIndex();
+  readonly #stalls = new Stalls();
+  /** What the stalls required of the election timeout at the last tick. */
+  #stallTimeoutMs = 0;
+  /** How long a majority had not replied at the last tick. */
+  #quorumSilenceMs = 0;
   #heartbeatAt = 0;
   #fastRoundAt = 0;
   /**
@@ -76,13 +82,13 @@ export class Leadership {
 
   constructor(ports: LeadershipPorts) {
     this.#ports = ports;
-    const { log, self, send, local, timing } = ports;
+    const { log, self, send, local, timer } = ports;
     this.#followers = new Replication({
       log,
       self,
       send,
       commitIndex: () => local.commitIndex,
-      timing,
+      timing: () => timer.timing,
     });
   }
 
@@ -97,6 +103,7 @@ export class Leadership {
     // term (Raft §5.4.2).
     this.#append('no-op', new Uint8Array());
     this.#heartbeatAt = now;
+    this.#recentTimeouts = [];
     this.#beginRound(now);
   }
 
@@ -122,6 +129,12 @@ export class Leadership {
     return this.#reads.isAcknowledged ? this.#heartbeatAt : this.#fastRoundAt;
   }
 
+  /** The election timeout that this leader announces, and uses for its quorum check. */
+  get timeoutMs(): number {
+    const { ownTimeoutMs, timing } = this.#ports.timer;
+    return Math.max(ownTimeoutMs, Math.min(this.#stallTimeoutMs, timing.stallMsMax));
+  }
+
   get retransmitAt(): number {
     return this.#followers.retransmitAt;
   }
@@ -144,7 +157,7 @@ export class Leadership {
 
   /** Returns the index up to which no responsive member needs the log, but at most `index`. */
   neededFrom(index: number, now: number): number {
-    const { electionTimeoutMs } = this.#ports.timing();
+    const electionTimeoutMs = this.timeoutMs;
     let neededIndex = index;
     for (const { matchIndex, nextIndex, state, heardAt } of this.#followers.members()) {
       if (state === 'snapshot') neededIndex = Math.min(neededIndex, nextIndex - 1);
@@ -199,15 +212,20 @@ export class Leadership {
    * Runs the quorum check on every round. Rounds for reads run it too, so a steady stream of reads cannot postpone it.
    */
   tick(now: number, roundIsDue = now >= this.heartbeatAt): void {
-    const { transfers, timing } = this.#ports;
+    const { transfers } = this.#ports;
+    this.#stallTimeoutMs = this.#stalls.timeoutMs(now);
     // If this server was paused, the round is overdue and followers had nothing to reply to. So their silence counts
     // only until the round was due.
     const checkAt = Math.min(now, this.#heartbeatAt);
     if (!this.#hasQuorum(checkAt)) return this.#resign(now);
     const { current } = transfers;
-    if (current !== null && now - current.startedAt > timing().electionTimeoutMs) transfers.cancel();
+    if (current !== null && now > current.deadline) transfers.cancel();
     this.#promoteLearners(now);
-    if (roundIsDue) this.#beginRound(now);
+    if (!roundIsDue) return;
+    // The request may be lost, or arrive while the target's disk is busy.
+    if (transfers.current !== null && now >= this.#heartbeatAt) transfers.current.sent = false;
+    this.#sendTransfer();
+    this.#beginRound(now);
   }
 
   /**
@@ -221,7 +239,7 @@ export class Leadership {
   #hasQuorum(now: number): boolean {
     // After the election timeout decreases, the latest rounds and their replies still follow the longer one.
     const longestTimeoutMs = this.#recentTimeouts.find(({ until }) => now < until)?.timeoutMs ?? 0;
-    const electionTimeoutMs = Math.max(this.#ports.timing().electionTimeoutMs, longestTimeoutMs);
+    const electionTimeoutMs = Math.max(this.timeoutMs, longestTimeoutMs);
     const silencesMs = votersOf(this.#configuration)
       .map(({ node }) => {
         const progress = this.#followers.get(node);
@@ -232,7 +250,19 @@ export class Leadership {
     const quorumSize = majority(silencesMs.length);
     const nextSilenceMs = silencesMs[quorumSize] ?? Number.POSITIVE_INFINITY;
     const timeoutsAllowed = nextSilenceMs > DOWN_AFTER_TIMEOUTS * electionTimeoutMs ? 2 : 1;
-    return (silencesMs[quorumSize - 1] as number) <= timeoutsAllowed * electionTimeoutMs;
+    const silenceMs = silencesMs[quorumSize - 1] as number;
+    if (silenceMs < this.#quorumSilenceMs) this.#recordStall(this.#quorumSilenceMs, now);
+    this.#quorumSilenceMs = silenceMs;
+    return silenceMs <= timeoutsAllowed * electionTimeoutMs;
+  }
+
+  #recordStall(forMs: number, now: number): void {
+    if (forMs > STALL_HEARTBEATS * this.#ports.timer.timing.heartbeatMs) this.#stalls.record(forMs, now);
+  }
+
+  /** A pause that no permitted timeout would outlast is no reason for a longer one. */
+  recordPause(forMs: number, now: number): void {
+    if (forMs < this.#ports.timer.timing.stallMsMax) this.#recordStall(forMs, now);
   }
 
   /** The time since a member's last reply, excluding this server's own pauses. */
@@ -247,6 +277,8 @@ export class Leadership {
    * the most up-to-date voter, which saves an election timeout (dissertation §3.10).
    */
   #resign(now: number): void {
+    this.#recordStall(this.#quorumSilenceMs, now);
+    this.#quorumSilenceMs = 0;
     const voters = [...this.#followers.members()].filter((progress) => progress.member.voter);
     const [successor] = voters.sort((a, b) => b.matchIndex - a.matchIndex);
     if (successor !== undefined) this.transferTo(successor.member.node, now, { atOnce: true });
@@ -254,8 +286,9 @@ export class Leadership {
   }
 
   #beginRound(now: number): void {
-    const { local, transfers, timing, send } = this.#ports;
-    const { heartbeatMs, electionTimeoutMs } = timing();
+    const { local, transfers, timer, send } = this.#ports;
+    const { heartbeatMs } = timer.timing;
+    const electionTimeoutMs = this.timeoutMs;
     if (now > this.#heartbeatAt) {
       const pause = { from: this.#heartbeatAt, until: now };
       this.#pauses = [...this.#pauses, pause].slice(-PAUSES_KEPT);
@@ -294,16 +327,19 @@ export class Leadership {
     this.#confirmed.push(...this.#reads.confirmed(quorumIndex(rounds)));
   }
 
-  /** Promotes a learner that has caught up within one election timeout, is responsive, and has a healthy disk. */
+  /**
+   * Promotes a learner that is responsive, has a healthy disk, and has caught up within one election timeout more than
+   * its link and disk need for any entry.
+   */
   #promoteLearners(now: number): void {
-    const { electionTimeoutMs } = this.#ports.timing();
+    const electionTimeoutMs = this.timeoutMs;
     for (const progress of this.#followers.members()) {
       if (progress.member.voter || progress.matchIndex < progress.roundTarget) continue;
-      progress.caughtUp = now - progress.roundStartedAt <= electionTimeoutMs;
+      progress.caughtUp = now - progress.roundStartedAt <= electionTimeoutMs + progress.writeMs;
       progress.roundTarget = this.#ports.log.lastIndex;
       progress.roundStartedAt = now;
       const isResponsive = now - progress.heardAt <= electionTimeoutMs && progress.repliedRound > 0;
-      const isHealthy = progress.disk.roomy && progress.disk.stalledMs < electionTimeoutMs;
+      const isHealthy = progress.disk.roomy && progress.disk.stalledMs < electionTimeoutMs + progress.syncMs;
       if (!progress.caughtUp || !isResponsive || !isHealthy) continue;
       const members = this.#configuration.members.map(
         (member): Member => (member.node === progress.member.node ? { ...member, voter: true } : member),
@@ -348,14 +384,12 @@ export class Leadership {
     now: number,
   ): void {
     const sentAt = this.#reads.roundSentAt(body.round);
-    if (sentAt !== null && body.round > progress.repliedRound) {
+    if (body.round > progress.repliedRound && body.round <= this.#reads.round) {
       progress.repliedRound = body.round;
-      // Use the round's send time, since the reply may have been delayed. This only affects when the leader steps down.
-      progress.heardAt = Math.max(progress.heardAt, sentAt);
-      progress.reportedAt = sentAt;
+      progress.heardAt = now;
       progress.disk = body.disk;
       progress.versionMax = body.versionMax;
-      progress.measured(now - sentAt);
+      if (sentAt !== null) progress.measured(sentAt, now);
       this.#confirmReads();
     }
     this.#followers.onReceived(progress, body.receivedIndex, now);
@@ -394,7 +428,10 @@ export class Leadership {
     const { self, transfers } = this.#ports;
     if (transfers.current !== null) return 'transferring';
     if (node === self.node || findMember(this.#configuration, node)?.voter !== true) return 'not-a-voter';
-    transfers.begin({ node, startedAt: now, atOnce });
+    // The target writes twice: the entries that it lacks, and its own vote.
+    const progress = this.#followers.get(node);
+    const writeMs = progress !== null && now - progress.heardAt <= this.timeoutMs ? progress.writeMs : 0;
+    transfers.begin({ node, deadline: now + this.timeoutMs + 2 * writeMs, atOnce });
     this.#sendTransfer();
     return null;
   }
@@ -414,7 +451,7 @@ export class Leadership {
   /** Sends each member the entries that it lacks. Starts a heartbeat round if a read is waiting for one. */
   replicate(now: number): void {
     this.#followers.sync(now);
-    if (this.#reads.wantsRound(now, this.#ports.timing().heartbeatMs)) this.tick(now, true);
+    if (this.#reads.wantsRound(now, this.#ports.timer.timing.heartbeatMs)) this.tick(now, true);
     this.#snapshots.push(...this.#followers.replicate(now));
   }
 

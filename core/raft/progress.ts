@@ -7,7 +7,7 @@
  * - snapshot: the entries that the member needs are compacted. The server sends it a snapshot.
  */
 
-import { PEER_RESEND_FLOOR_MS, RESEND_CEILING_MS } from '../base/limits.ts';
+import { PEER_RESEND_FLOOR_MS, RESEND_CEILING_MS, SYNC_MS_MAX } from '../base/limits.ts';
 import { RoundTripEstimate } from '../base/round-trip.ts';
 import type { Member } from './configuration.ts';
 import type { DiskReport } from './messages.ts';
@@ -33,8 +33,10 @@ export class Progress {
   nextIndex: number;
   /** The latest heartbeat round that the member acknowledged. */
   repliedRound = 0;
-  /** The send time of the latest round or entry that the member acknowledged. */
+  /** When the member's latest acknowledgement arrived. A distant member is thus as responsive as a near one. */
   heardAt: number;
+  /** The send time of the latest round or entry that the member acknowledged. It followed this leader after that time. */
+  followedAt = Number.NEGATIVE_INFINITY;
   /** The smoothed round trip of heartbeat rounds, in milliseconds; 0 before the first. */
   roundTripMs = 0;
   /** The send time of the latest heartbeat that the member acknowledged. `disk` and `versionMax` are no older. */
@@ -74,6 +76,16 @@ export class Progress {
     this.heardAt = at.now;
     this.roundTarget = at.nextIndex - 1;
     this.roundStartedAt = at.now;
+  }
+
+  /** How long a sync may take on the member's disk. A longer one was a stall, and predicts nothing. */
+  get syncMs(): number {
+    return Math.min(this.disk.syncP99Ms, SYNC_MS_MAX);
+  }
+
+  /** How long the member may take to acknowledge an entry, which can arrive just after a sync has begun. */
+  get writeMs(): number {
+    return this.roundTripMs + 2 * this.syncMs;
   }
 
   get windowOpen(): boolean {
@@ -130,7 +142,8 @@ export class Progress {
       this.#inflightBytes -= newest.bytes;
     }
     if (newest !== null) {
-      this.heardAt = Math.max(this.heardAt, newest.sentAt);
+      this.heardAt = now;
+      this.followedAt = Math.max(this.followedAt, newest.sentAt);
       // After a retransmission the acknowledgement is ambiguous and the member's disk may have slowed, so double the
       // timeout. Only entries that were sent once are sampled (RFC 6298, section 5.7).
       if (this.#retransmits > 0) this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX);
@@ -177,8 +190,11 @@ export class Progress {
     this.#become('snapshot');
   }
 
-  /** Adds a measured round trip, smoothed as in TCP (RFC 6298). */
-  measured(roundTripMs: number): void {
+  /** Records the reply to a heartbeat round. Its round trip is smoothed as in TCP (RFC 6298). */
+  measured(sentAt: number, now: number): void {
+    const roundTripMs = now - sentAt;
+    this.reportedAt = sentAt;
+    this.followedAt = Math.max(this.followedAt, sentAt);
     this.roundTripMs = this.roundTripMs === 0 ? roundTripMs : this.roundTripMs * 0.875 + roundTripMs * 0.125;
   }
 

@@ -16,8 +16,8 @@
 
 import { assert, unreachable } from '../base/assert.ts';
 import { SNAPSHOT_AFTER_BYTES } from '../base/limits.ts';
-import type { Entropy } from '../base/ports.ts';
 import { type Configuration, isVoter, votersOf } from './configuration.ts';
+import { ElectionTimer } from './election-timer.ts';
 import type {
   Outgoing,
   Persisted,
@@ -49,17 +49,17 @@ export class Raft {
   readonly self: ServerId;
   readonly versionMax: number;
   readonly #local: LocalLog;
-  readonly #entropy: Pick<Entropy, 'fraction'>;
-  #timing: Timing;
+  readonly #timer: ElectionTimer;
   #role: Role = 'follower';
   #term: number;
   #votedFor: string | null;
   #leader: string | null = null;
   #leaderHeardAt = Number.NEGATIVE_INFINITY;
-  #electionAt: number;
-  /** The election timeout of this term's leader; 0 while it is unknown. */
-  #leaderTimeoutMs = 0;
-  #votes = new Set<string>();
+  #preVotes = new Set<string>();
+  /** This server's campaign in the current term. It outlasts the candidate's timeout, so that late votes count. */
+  #election: { readonly votes: Set<string>; readonly transfer: number } | null = null;
+  /** The last term in which this server gave up its pre-vote for another server's. */
+  #yieldedInTerm = -1;
   /** The latest heartbeat round that this server has not replied to; 0 if there is none. */
   #pendingRound = 0;
 
@@ -86,26 +86,24 @@ export class Raft {
     this.#snapshotIndex = start.snapshotIndex;
     this.self = start.self;
     this.versionMax = start.versionMax;
+    this.#timer = new ElectionTimer(start.timing, start.entropy);
     this.#leadership = new Leadership({
       self: this.self,
       log: this.log,
       local: this.#local,
       transfers: this.#transfers,
       term: () => this.#term,
-      timing: () => this.#timing,
+      timer: this.#timer,
       send: (to, body) => this.#send(to, body, this.#term),
       stepDown: (now) => this.#becomeFollower(this.#term, null, now),
     });
-    this.#entropy = start.entropy;
-    this.#timing = start.timing;
     this.#term = start.hardState.term;
     this.#votedFor = start.hardState.votedFor;
     this.#durableTerm = this.#term;
     this.#writtenCommitIndex = this.commitIndex;
-    this.#electionAt = start.now;
     // The only voter of a cluster has no leader to wait for, so it campaigns at once.
     if (votersOf(this.log.configuration).length > 1 || !isVoter(this.log.configuration, this.self)) {
-      this.#resetElection(start.now);
+      this.#timer.restart(start.now);
     }
     assert(
       this.#term >= this.log.lastTerm,
@@ -176,7 +174,23 @@ export class Raft {
 
   /** When `tick` must be called next. */
   get nextTickAt(): number {
-    return this.#role === 'leader' ? this.#leadership.heartbeatAt : this.#electionAt;
+    if (this.#role === 'leader') return this.#leadership.heartbeatAt;
+    const electionAt = this.#timer.dueAt(this.#role === 'candidate');
+    return this.#role === 'follower' ? electionAt : Math.min(electionAt, this.#timer.retransmitAt);
+  }
+
+  /** The election timeout in effect, including any backoff. */
+  get electionTimeoutMs(): number {
+    return this.#role === 'leader' ? this.#leadership.timeoutMs : this.#timer.timeoutMs;
+  }
+
+  get isTermDurable(): boolean {
+    return this.#durableTerm === this.#term;
+  }
+
+  /** Whether this server knows a leader that has committed an entry of its own term. */
+  get hasServingLeader(): boolean {
+    return this.#leader !== null && this.log.term(this.commitIndex) === this.#term;
   }
 
   /** When `ready` next has a retransmission; Infinity if nothing is in flight. */
@@ -192,7 +206,12 @@ export class Raft {
   // --- settings ------------------------------------------------------------------------------------------------------
 
   setTiming(timing: Timing): void {
-    this.#timing = timing;
+    this.#timer.timing = timing;
+  }
+
+  /** Records that this process did not run for a while. */
+  recordPause(forMs: number, now: number): void {
+    this.#leadership.recordPause(forMs, now);
   }
 
   /** Sets what this server reports to the leader about its own disk, and whether it may campaign. */
@@ -239,42 +258,39 @@ export class Raft {
   /** Runs elections, heartbeats and the leader's quorum check when they are due. */
   tick(now: number): void {
     if (this.#role === 'leader') this.#leadership.tick(now);
-    else if (now >= this.#electionAt) this.#tickElection(now);
+    else if (now >= this.#timer.dueAt(this.#role === 'candidate')) this.#tickElection(now);
+    else if (now >= this.nextTickAt) this.#requestVotes(now);
   }
 
   #tickElection(now: number): void {
-    this.#resetElection(now);
-    if (!this.#isEligible || !this.#mayCampaign) return;
+    this.#timer.restart(now);
+    // Until the term is durable, this server's vote has not even been sent, so the election cannot have failed.
+    if (!this.#isEligible || !this.#mayCampaign || !this.isTermDurable) return;
     this.#leader = null;
+    this.#timer.forgetLeader();
     this.#role = 'pre-candidate';
-    this.#votes = new Set();
-    const voters = votersOf(this.configuration);
-    if (isVoter(this.configuration, this.self)) {
-      if (voters.length === 1) return this.#campaign(now, 0);
-      this.#votes.add(this.self.node);
-    }
+    this.#preVotes = new Set();
+    if (this.#isMajorityWith(this.#preVotes, this.self)) this.#campaign(now, 0);
+    else this.#requestVotes(now);
+  }
+
+  /** Requests the votes or pre-votes that this server lacks. */
+  #requestVotes(now: number): void {
+    this.#timer.requested(now);
     const { lastIndex, lastTerm } = this.log;
-    for (const voter of voters) {
-      this.#send(voter.node, { type: 'pre-vote', lastIndex, lastTerm }, this.#term + 1);
+    const { votes = this.#preVotes, transfer = 0 } = (this.#role === 'candidate' && this.#election) || {};
+    for (const { node } of votersOf(this.configuration)) {
+      if (votes.has(node)) continue;
+      if (this.#role === 'candidate')
+        this.#send(node, { type: 'vote', lastIndex, lastTerm, transfer }, this.#term);
+      else this.#send(node, { type: 'pre-vote', lastIndex, lastTerm }, this.#term + 1);
     }
-  }
-
-  /** This server's own election timeout, or the leader's if that is longer. */
-  get #electionTimeoutMs(): number {
-    return Math.max(this.#timing.electionTimeoutMs, this.#leaderTimeoutMs);
-  }
-
-  #resetElection(now: number): void {
-    const { voteWriteMs } = this.#timing;
-    const electionTimeoutMs = this.#electionTimeoutMs;
-    const waitMs = this.#role === 'candidate' ? electionTimeoutMs + voteWriteMs : electionTimeoutMs;
-    this.#electionAt = now + waitMs + this.#entropy.fraction() * electionTimeoutMs;
   }
 
   /** Whether a leader was in contact so recently that this server must not vote for another (dissertation §4.2.3). */
   #leaderIsAlive(now: number): boolean {
     if (this.#role === 'leader') return true;
-    return this.#leader !== null && now - this.#leaderHeardAt < this.#electionTimeoutMs;
+    return this.#leader !== null && now - this.#leaderHeardAt < this.#timer.timeoutMs;
   }
 
   /**
@@ -295,21 +311,20 @@ export class Raft {
     assert(this.#isEligible, () => `${serverKey(this.self)} is not a voter`);
     this.#role = 'candidate';
     this.#leader = null;
-    this.#leaderTimeoutMs = 0;
+    this.#timer.leaderTimeoutMs = 0;
     this.#setTerm(this.#term + 1);
     this.#votedFor = serverKey(this.self);
-    this.#votes = new Set();
-    this.#resetElection(now);
-    const { lastIndex, lastTerm } = this.log;
-    for (const voter of votersOf(this.configuration)) {
-      this.#send(voter.node, { type: 'vote', lastIndex, lastTerm, transfer }, this.#term);
-    }
+    this.#election = { votes: new Set(), transfer };
+    this.#timer.restart(now);
+    this.#requestVotes(now);
   }
 
   #setTerm(term: number): void {
     assert(term > this.#term, () => `the new term ${term} is not above the current term ${this.#term}`);
     this.#term = term;
     this.#votedFor = null;
+    this.#election = null;
+    this.#timer.termsWithoutCommit += 1;
     this.#hardStateChanged = true;
     this.#pendingRound = 0;
     this.#transfers.forget();
@@ -321,7 +336,7 @@ export class Raft {
     if (this.#role === 'leader') this.#leadership.end();
     this.#role = 'follower';
     this.#leader = leader;
-    this.#resetElection(now);
+    this.#timer.restart(now);
   }
 
   #becomeLeader(now: number): void {
@@ -330,17 +345,19 @@ export class Raft {
       () => `cannot lead term ${this.#term}: the durable term is ${this.#durableTerm}`,
     );
     this.#role = 'leader';
+    this.#election = null;
     this.#leader = this.self.node;
     this.#leadership.begin(now);
   }
 
+  /** Adds a vote or pre-vote. It counts only if the sender's storage id is the one in the configuration. */
+  #isMajorityWith(votes: Set<string>, from: ServerId): boolean {
+    if (!isVoter(this.configuration, from)) return false;
+    return votes.add(from.node).size >= majority(votersOf(this.configuration).length);
+  }
+
   #countVote(from: ServerId, now: number): void {
-    // A vote counts only if the sender's storage id is the one in the configuration.
-    if (!isVoter(this.configuration, from)) return;
-    this.#votes.add(from.node);
-    if (this.#votes.size < majority(votersOf(this.configuration).length)) return;
-    if (this.#role === 'pre-candidate') this.#campaign(now, 0);
-    else if (this.#role === 'candidate') this.#becomeLeader(now);
+    if (this.#election !== null && this.#isMajorityWith(this.#election.votes, from)) this.#becomeLeader(now);
   }
 
   // --- messages ------------------------------------------------------------------------------------------------------
@@ -355,21 +372,19 @@ export class Raft {
       case 'pre-vote':
         return this.#onPreVote(message, body, now);
       case 'pre-vote-reply':
-        if (this.#role === 'pre-candidate' && body.granted && message.term === this.#term + 1) {
-          this.#countVote(from, now);
-        }
+        if (this.#role !== 'pre-candidate' || !body.granted || message.term !== this.#term + 1) return;
+        if (this.#isMajorityWith(this.#preVotes, from)) this.#campaign(now, 0);
         return;
       case 'vote':
         return this.#onVote(from, body, now);
       case 'vote-reply':
-        if (this.#role === 'candidate' && body.granted) this.#countVote(from, now);
+        if (body.granted) this.#countVote(from, now);
         return;
       case 'append':
         this.#onLeaderContact(from, now);
         return this.#send(from.node, this.#local.receive(body), this.#term);
       case 'heartbeat': {
-        // Set first, because `#onLeaderContact` uses it to reset the election timer.
-        this.#leaderTimeoutMs = body.electionTimeoutMs;
+        this.#timer.leaderTimeoutMs = body.electionTimeoutMs;
         this.#onLeaderContact(from, now);
         this.#transfers.recordAborted(body.transfersOver);
         this.#local.commitReceived(body.commitIndex);
@@ -457,6 +472,12 @@ export class Raft {
       this.log.isUpToDate(body.lastIndex, body.lastTerm);
     const term = granted ? message.term : this.#term;
     this.#send(message.from.node, { type: 'pre-vote-reply', granted }, term);
+    // On slow links the pre-votes of n1 and n2 often cross, and their campaigns would split the vote. So n2 yields. It
+    // does so only once per term, because n1 may be unable to win.
+    const isRival = granted && this.#role === 'pre-candidate' && message.from.node < this.self.node;
+    if (!isRival || this.#yieldedInTerm === this.#term) return;
+    this.#yieldedInTerm = this.#term;
+    this.#becomeFollower(this.#term, null, now);
   }
 
   #onVote(from: ServerId, body: Extract<RaftBody, { type: 'vote' }>, now: number): void {
@@ -469,7 +490,7 @@ export class Raft {
         this.#hardStateChanged = true;
       }
       // Granting a vote resets the election timer, even if the request's higher term has just reset it too.
-      this.#resetElection(now);
+      this.#timer.restart(now);
     }
     this.#send(from.node, { type: 'vote-reply', granted }, this.#term);
   }
@@ -484,9 +505,10 @@ export class Raft {
       () => `two leaders in term ${this.#term}: ${this.#leader} and ${from.node}`,
     );
     this.#role = 'follower';
+    this.#election = null;
     this.#leader = from.node;
     this.#leaderHeardAt = now;
-    this.#resetElection(now);
+    this.#timer.restart(now);
   }
 
   // --- snapshots -----------------------------------------------------------------------------------------------------
@@ -583,6 +605,7 @@ export class Raft {
 
   /** Returns all pending work. Each entry is returned once for persisting and once for applying. */
   ready(now: number): Ready {
+    if (this.hasServingLeader) this.#timer.termsWithoutCommit = 0;
     this.#followTransfer(now);
     if (this.#role === 'leader') this.#leadership.replicate(now);
     if (this.log.snapshotIndex < this.#snapshotIndex && !this.#leadership.isAwaited(this.#snapshotIndex, now))
@@ -605,11 +628,13 @@ export class Raft {
 
   /** Records a durable write. */
   persisted(write: Persisted, now: number): void {
+    // The votes and requests that waited for this write leave only now.
+    if (write.term > this.#durableTerm && this.#leader === null) this.#timer.restart(now);
     this.#durableTerm = Math.max(this.#durableTerm, write.term);
     this.#local.persisted(write);
     this.#replyToHeartbeat();
     // A candidate's own vote counts once it is durable.
-    if (this.#role === 'candidate' && this.#durableTerm === this.#term) this.#countVote(this.self, now);
+    if (this.isTermDurable) this.#countVote(this.self, now);
     if (this.#role === 'leader') this.#leadership.advanceCommit(now);
   }
 }

@@ -13,6 +13,8 @@ export interface Confirmation {
 }
 
 const ROUNDS_REMEMBERED = 256;
+/** Reads may start thousands of rounds before a distant member replies, so one round in this many is kept longer. */
+const SAMPLED_EVERY = 64;
 
 export class ReadIndex {
   #round = 0;
@@ -48,7 +50,8 @@ export class ReadIndex {
   beginRound(now: number): number {
     this.#round += 1;
     this.#sentAt.set(this.#round, now);
-    this.#sentAt.delete(this.#round - ROUNDS_REMEMBERED);
+    const stride = this.#round % SAMPLED_EVERY === 0 ? SAMPLED_EVERY : 1;
+    this.#sentAt.delete(this.#round - stride * ROUNDS_REMEMBERED);
     return this.#round;
   }
 

@@ -20,8 +20,8 @@ import type { LogEntry, ServerId } from './types.ts';
 export const APPEND_BYTES_MAX = 512 * 1024;
 const APPEND_ENTRIES_MAX = 1_024;
 /**
- * Entries are presumed lost after two heartbeat intervals without a reply, plus 1 ms for each of this many bytes in
- * flight.
+ * Entries are presumed lost after a round trip and two heartbeat intervals without a reply, plus 1 ms for each of this
+ * many bytes in flight.
  */
 const RESEND_BYTES_PER_MS = 1_000;
 /** Entries are retransmitted speculatively only up to this size, which fits one datagram. */
@@ -188,7 +188,9 @@ export class Replication {
         this.#sendAppend(progress, matchIndex, []);
       return;
     }
-    if (now - oldestSentAt <= this.#lossTimeoutMs(progress)) return;
+    // Entries that the member has received only wait for its disk, so their age says nothing about later ones.
+    const sentAt = progress.inflightContaining(receivedIndex + 1)?.sentAt ?? oldestSentAt;
+    if (now - sentAt <= this.#lossTimeoutMs(progress)) return;
     const last = progress.nextIndex - 1;
     if (receivedIndex < last) return progress.resendFrom(receivedIndex + 1);
     // The member has every entry, but its acknowledgement was lost. An empty append requests another.
@@ -196,7 +198,11 @@ export class Replication {
   }
 
   #lossTimeoutMs(progress: Progress): number {
-    return 2 * this.#ports.timing().heartbeatMs + progress.inflightBytes / RESEND_BYTES_PER_MS;
+    return (
+      progress.roundTripMs +
+      2 * this.#ports.timing().heartbeatMs +
+      progress.inflightBytes / RESEND_BYTES_PER_MS
+    );
   }
 
   /** Returns entries from `low` on, below `high`, that fit one message. */

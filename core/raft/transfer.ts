@@ -8,7 +8,8 @@
 interface Transfer {
   readonly node: string;
   readonly number: number;
-  readonly startedAt: number;
+  /** When the leader aborts the transfer. */
+  readonly deadline: number;
   /** If true, the target campaigns before it has the whole log. A leader uses this when its own disk has stalled. */
   readonly atOnce: boolean;
   sent: boolean;
@@ -26,7 +27,7 @@ export class Transfers {
     return this.#abortedUpTo;
   }
 
-  begin(transfer: Pick<Transfer, 'node' | 'startedAt' | 'atOnce'>): void {
+  begin(transfer: Pick<Transfer, 'node' | 'deadline' | 'atOnce'>): void {
     this.#lastNumber += 1;
     this.current = { ...transfer, number: this.#lastNumber, sent: false };
   }

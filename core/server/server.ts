@@ -121,6 +121,9 @@ export class Server implements EventLoop, StatusSource {
       samples: [
         ...this.#telemetry.metrics(),
         ...peers.metrics(),
+        ['election_timeout_ms', raft.electionTimeoutMs],
+        ['slowest_link_ms', peers.slowestLinkMs],
+        ['lasting_sync_ms', this.#replica.syncMs],
         ['cluster_version', raft.configuration.version],
         ['cluster_version_max', raft.versionMax],
         ...(processMetrics?.() ?? []),

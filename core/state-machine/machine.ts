@@ -294,7 +294,7 @@ export class Machine {
   }
 
   /** Read access to the logs' retention. */
-  get keeps(): Pick<RetentionTable, 'get' | 'names' | 'agedBefore'> {
+  get keeps(): Pick<RetentionTable, 'has' | 'nextAgedAtMs' | 'get' | 'names' | 'agedBefore'> {
     return this.#logs.retention;
   }
 

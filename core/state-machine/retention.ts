@@ -86,6 +86,14 @@ export class RetentionTable {
     return [...current.marks, current.newest].findLast((mark) => mark.timeMs <= cutoffMs)?.before ?? 0;
   }
 
+  /** When `agedBefore` will exceed the offset `start`; Infinity if no record from there on has an age limit. */
+  nextAgedAtMs(log: string, start: number): number {
+    const current = this.#byLog.get(log);
+    if (current?.keep.ageMs === undefined) return Number.POSITIVE_INFINITY;
+    const mark = [...current.marks, current.newest].find(({ before }) => before > start);
+    return (mark?.timeMs ?? Number.POSITIVE_INFINITY) + current.keep.ageMs;
+  }
+
   image(): RetentionImage[] {
     return [...this.#byLog.values()].sort((a, b) => (a.log < b.log ? -1 : 1));
   }

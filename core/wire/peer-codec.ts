@@ -3,7 +3,13 @@
 import { unreachable } from '../base/assert.ts';
 import type { ByteSource } from '../base/byte-streams.ts';
 import { concatBytes, type Decoded, decode, type Reader, Writer } from '../base/bytes.ts';
-import { ADDRESS_BYTES_MAX, LOGS_MAX, MESSAGE_BYTES_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
+import {
+  ACTIVITY_SESSIONS_MAX,
+  ADDRESS_BYTES_MAX,
+  LOGS_MAX,
+  MESSAGE_BYTES_MAX,
+  PAGE_RECORDS_MAX,
+} from '../base/limits.ts';
 import type { ServerId } from '../raft/types.ts';
 import type { LogInfo } from '../state-machine/commands.ts';
 import { MESSAGE_FAMILIES } from './families.ts';
@@ -23,6 +29,8 @@ const TAGS = {
   'no-member': 10,
   committed: 11,
   room: 12,
+  'activity-fetch': 13,
+  activity: 14,
   probe: 16,
   probed: 17,
 } as const satisfies Record<PeerMessage['type'], number>;
@@ -79,6 +87,16 @@ export function encodePeerMessage(message: PeerMessage): Uint8Array {
     case 'committed':
       writer.varint(message.index).varint(message.entryTerm);
       break;
+    case 'activity-fetch':
+      writer.varint(message.term).varint(message.ofTerm).varint(message.after);
+      break;
+    case 'activity':
+      writer.varint(message.term).varint(message.ofTerm).varint(message.after).varint(message.upTo);
+      writer.varint(message.round).varint(message.heardRound).varint(message.index);
+      writer.list(message.sessions, ({ session, renewedAgoMs, contactAgoMs }) =>
+        writer.varint(session).varint(renewedAgoMs).varint(contactAgoMs),
+      );
+      break;
     default:
       unreachable(message);
   }
@@ -117,6 +135,31 @@ function readBody(reader: Reader, tag: number, from: ServerId): PeerMessage {
       return { type: 'no-member', from, seenAt: reader.text(ADDRESS_BYTES_MAX) };
     case TAGS.room:
       return { type: 'room', from, index: reader.varint(), bytes: reader.varint() };
+    case TAGS['activity-fetch']:
+      return {
+        type: 'activity-fetch',
+        from,
+        term: reader.varint(),
+        ofTerm: reader.varint(),
+        after: reader.varint(),
+      };
+    case TAGS.activity:
+      return {
+        type: 'activity',
+        from,
+        term: reader.varint(),
+        ofTerm: reader.varint(),
+        after: reader.varint(),
+        upTo: reader.varint(),
+        round: reader.varint(),
+        heardRound: reader.varint(),
+        index: reader.varint(),
+        sessions: reader.list(ACTIVITY_SESSIONS_MAX, () => ({
+          session: reader.varint(),
+          renewedAgoMs: reader.varint(),
+          contactAgoMs: reader.varint(),
+        })),
+      };
     default:
       return readTransfer(reader, tag, from);
   }

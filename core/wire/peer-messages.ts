@@ -1,11 +1,45 @@
 /**
- * The types of non-Raft messages between servers: discovery during bootstrap, join requests and snapshot transfer.
- * peer-codec.ts defines their encoding.
+ * The types of non-Raft messages between servers: discovery during bootstrap, join requests, session activity and
+ * snapshot transfer. peer-codec.ts defines their encoding.
  */
 
 import type { ServerId } from '../raft/types.ts';
 
+/** How long ago a session last renewed or acquired a lock, and last sent any request. */
+export interface SessionAges {
+  readonly session: number;
+  readonly renewedAgoMs: number;
+  readonly contactAgoMs: number;
+}
+
 export type PeerMessage =
+  /**
+   * Requests the changes after number `after` of the session activity that the leader of `ofTerm` recorded. A follower
+   * sends it to subscribe and to acknowledge, and a new leader to inherit. Earlier releases drop it as malformed.
+   */
+  | {
+      readonly type: 'activity-fetch';
+      readonly from: ServerId;
+      readonly term: number;
+      readonly ofTerm: number;
+      readonly after: number;
+    }
+  /**
+   * The changes in (after, upTo], which complete the activity up to heartbeat `round` and the Raft entry at `index`.
+   * `round` is 0 if the sender has no replica. `heardRound` is the last round of `ofTerm` that the sender has seen.
+   */
+  | {
+      readonly type: 'activity';
+      readonly from: ServerId;
+      readonly term: number;
+      readonly ofTerm: number;
+      readonly after: number;
+      readonly upTo: number;
+      readonly round: number;
+      readonly heardRound: number;
+      readonly index: number;
+      readonly sessions: readonly SessionAges[];
+    }
   /** Measures the round-trip time. The response echoes `number`. */
   | { readonly type: 'probe'; readonly from: ServerId; readonly number: number }
   | { readonly type: 'probed'; readonly from: ServerId; readonly number: number }

@@ -53,11 +53,15 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
   let transferDueSince = 0;
   let queuedResponses = 0;
   let wasCampaigning = false;
+  /** Each doubles the stall that the leader tolerates. */
+  let immediateTransfers = 0;
   let transferredAt = Number.NEGATIVE_INFINITY;
   raft.transferTo = (to, now, options) => {
     transferredAt = now;
+    if (options.atOnce) immediateTransfers += 1;
     // A leader transfers immediately only if its own disk is stalled.
-    if (options.atOnce && (raft.progress(to)?.disk.stalledMs ?? 0) >= STALL_LIMIT_MS)
+    const { disk, syncMs = 0 } = raft.progress(to) ?? {};
+    if (options.atOnce && (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS + syncMs)
       fail(`${node} transfers leadership to ${to}, whose disk is stalled as well`);
     return transferTo(to, now, options);
   };
@@ -95,7 +99,7 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
       fail(`${node} campaigns although its disk is stalled`);
     wasCampaigning = isCampaigning;
     if (!isStillLeader || !isFull()) fullSince = now;
-    const isStalled = now - writePendingSince > STALL_LIMIT_MS;
+    const isStalled = now - writePendingSince > STALL_LIMIT_MS * 2 ** immediateTransfers;
     if (!isStillLeader || !(isStalled || fullSince < now) || !hasSuccessor(raft, now)) transferDueSince = now;
     if (now - transferDueSince > DETECTION_MS && now - transferredAt > TRANSFER_RETRY_MS)
       fail(`${node} does not transfer leadership although its disk is ${isStalled ? 'stalled' : 'full'}`);
@@ -115,6 +119,10 @@ function hasSuccessor(raft: Raft, now: number): boolean {
   return votersOf(raft.configuration).some(({ node }) => {
     const progress = raft.progress(node);
     if (progress === null || now - progress.heardAt > SAMPLE_GAP_MS_MAX) return false;
-    return progress.repliedRound > 0 && progress.disk.roomy && progress.disk.stalledMs < STALL_LIMIT_MS / 2;
+    return (
+      progress.repliedRound > 0 &&
+      progress.disk.roomy &&
+      Math.max(progress.disk.stalledMs + progress.roundTripMs, progress.syncMs) < STALL_LIMIT_MS / 2
+    );
   });
 }

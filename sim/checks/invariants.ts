@@ -24,10 +24,13 @@ import type { HardState, LogEntry } from '../../core/raft/types.ts';
 import type { NewSnapshot, Recovered } from '../../core/storage/interface.ts';
 
 /**
- * The maximum duration of a learner's last catch-up round (Raft dissertation §4.2.1): the longest election timeout,
- * plus a margin for clock drift.
+ * The maximum duration of a learner's last catch-up round (Raft dissertation §4.2.1): an election timeout and one
+ * write, plus a margin for clock drift.
  */
-const CATCH_UP_ROUND_MS_MAX = ELECTION_TIMEOUT_CEILING_MS * 1.1;
+function catchUpRoundMsMax(raft: Raft): number {
+  const writesMs = raft.configuration.members.map(({ node }) => raft.progress(node)?.writeMs ?? 0);
+  return 1.1 * (Math.max(ELECTION_TIMEOUT_CEILING_MS, raft.electionTimeoutMs) + Math.max(...writesMs));
+}
 
 /** The state of one server incarnation at the last check. */
 interface LastObservedState {
@@ -286,7 +289,7 @@ export class Invariants {
           node,
           raft,
           index,
-          view.lastIndexHistory.findLast(({ at }) => at < now - CATCH_UP_ROUND_MS_MAX),
+          view.lastIndexHistory.findLast(({ at }) => at < now - catchUpRoundMsMax(raft)),
         );
       const key = `${term}/${index}`;
       const checksum = crc32c(entry?.data ?? new Uint8Array()) * 64 + ((log.term(index - 1) ?? 0) % 64);
@@ -326,8 +329,8 @@ export class Invariants {
     const before = log.configurationAt(index - 1);
     for (const { node: member, storageId } of votersOf(log.configurationAt(index))) {
       const isPromoted = findMember(before, member)?.voter === false;
-      const disk = raft.progress(member)?.disk;
-      if (isPromoted && (disk?.roomy === false || (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS))
+      const { disk, syncMs = 0 } = raft.progress(member) ?? {};
+      if (isPromoted && (disk?.roomy === false || (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS + syncMs))
         this.#fail(`${node} promotes ${member}, which reports a full or stalled disk`);
       const requiredIndex = Math.min(earlier?.lastIndex ?? 0, commitIndex);
       if (

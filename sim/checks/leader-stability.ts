@@ -113,7 +113,7 @@ function hasQuorumContact(raft: Raft, now: number): boolean {
   const voters = votersOf(raft.configuration);
   const contact = voters.filter(({ node }) => {
     const progress = raft.progress(node);
-    return progress === null || now - progress.heardAt <= ELECTION_TIMEOUT_CEILING_MS;
+    return progress === null || now - progress.heardAt <= 2 * raft.electionTimeoutMs;
   });
   return contact.length >= majority(Math.max(1, voters.length));
 }

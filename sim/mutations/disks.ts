@@ -137,8 +137,11 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'leadership is transferred to another server with a stalled disk',
     file: 'core/server/replica/policy.ts',
-    from: 'if (progress.disk.stalledMs >= this.#stallLimitMs || (options.needsRoom && !progress.disk.roomy))',
+    from: 'if (isStalled || (options.needsRoom && !progress.disk.roomy))',
     to: 'if (options.needsRoom && !progress.disk.roomy)',
+    also: [
+      { file: 'core/server/replica/policy.ts', from: 'options.accepts?.(progress) === false', to: 'false' },
+    ],
     within: 2_000,
     first: 1_374,
   },

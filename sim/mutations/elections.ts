@@ -69,7 +69,7 @@ export const ELECTIONS: readonly Mutation[] = [
   {
     title: 'a leadership transfer never times out',
     file: 'core/raft/leadership.ts',
-    from: 'if (current !== null && now - current.startedAt > timing().electionTimeoutMs) transfers.cancel();',
+    from: 'if (current !== null && now > current.deadline) transfers.cancel();',
     to: '',
     within: 1_000,
     kinds: ['transfer', 'stalled-disk'],

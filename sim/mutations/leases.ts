@@ -85,8 +85,8 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a new leader gives leases half their TTL',
     file: 'core/server/service/leases/lease-table.ts',
-    from: 'this.#inherited.since + grant.ttlMs',
-    to: 'this.#inherited.since + grant.ttlMs / 2',
+    from: 'startedAt + grant.ttlMs',
+    to: 'startedAt + grant.ttlMs / 2',
     within: 1_000,
   },
   {
@@ -145,7 +145,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a shared acquire is blocked by a crashed exclusive waiter',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'else joinableLocks.push(lock);',
+    from: 'joinableLocks.push(lock);',
     to: '',
     within: 100,
     ...LONG,
@@ -193,8 +193,8 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a lock is revoked on behalf of an unresponsive waiter',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'else if (isWanted() && expired.length',
-    to: 'else if (expired.length',
+    from: 'isWanted ? expired : null',
+    to: 'expired',
     within: 100,
     ...LONG,
   },
@@ -217,7 +217,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a session expires before its lease',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'if (this.leases.hasUnexpiredLease(session, now)) return false;',
+    from: 'if (leasedUntil !== null) return leasedUntil;',
     to: '',
     within: 100,
     ...LONG,
@@ -225,7 +225,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a session never expires',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'this.endSession(session, alreadyListed);',
+    from: 'if (livesUntil < now) this.endSession(session, alreadyListed);',
     to: '',
     within: 100,
     ...LONG,
@@ -240,9 +240,9 @@ export const LEASES: readonly Mutation[] = [
   },
   {
     title: 'a key watcher is not notified',
-    file: 'core/server/service/reads/reads.ts',
-    from: 'if (effects.kvChanges.length > 0) this.#wake(KEYS_TOPIC);',
-    to: '',
+    file: 'core/server/service/reads/long-polls.ts',
+    from: 'this.#wake(parked, revision - 1);',
+    to: ';',
     within: 1_000,
     ...WATCHER,
   },

@@ -8,7 +8,7 @@ import type { RaftMessage } from '#core/raft/messages.ts';
 import { Raft } from '#core/raft/raft.ts';
 import type { HardState, LogEntry } from '#core/raft/types.ts';
 
-const TIMING = { electionTimeoutMs: 150, heartbeatMs: 50, voteWriteMs: 10 };
+const TIMING = { electionTimeoutMs: 150, heartbeatMs: 50, voteWriteMs: 10, stallMsMax: 0 };
 
 interface Write {
   readonly hardState: HardState | null;

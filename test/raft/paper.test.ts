@@ -61,7 +61,7 @@ test('§5.2: an election in the next term resolves a split vote', (t) => {
   const stage = new Stage(['a', 'b', 'c', 'd']);
   stage.now += 2 * T + 1;
   for (const name of ['a', 'b']) stage.tick(name);
-  stage.settle('* pre-vote');
+  for (const path of ['a>c', 'a>d', 'b>c', 'b>d']) stage.settle(`${path} pre-vote`);
   stage.settle('* pre-vote-reply');
   stage.settle('a>c vote');
   stage.settle('b>d vote');
@@ -358,7 +358,9 @@ test('diss. 6.2: a leader steps down after T without a quorum, but after its own
 test('diss. 6.2: when T shrinks, the leader checks its last rounds against the old, longer T', (t) => {
   const stage = new Stage(ABC);
   const setT = (electionTimeoutMs: number) =>
-    stage.raft('a').setTiming({ electionTimeoutMs, heartbeatMs: electionTimeoutMs / 3, voteWriteMs: 0 });
+    stage
+      .raft('a')
+      .setTiming({ electionTimeoutMs, heartbeatMs: electionTimeoutMs / 3, voteWriteMs: 0, stallMsMax: 0 });
   const round = () => {
     stage.now = stage.raft('a').nextTickAt;
     stage.tick('a');
@@ -384,7 +386,9 @@ test('diss. 6.2: a leader keeps leading when T shrinks a little several times, a
     stage.elect('a');
     for (let part = 0; part <= few; part++) {
       const electionTimeoutMs = part < few ? 4 * T - part : T;
-      stage.raft('a').setTiming({ electionTimeoutMs, heartbeatMs: electionTimeoutMs / 3, voteWriteMs: 0 });
+      stage
+        .raft('a')
+        .setTiming({ electionTimeoutMs, heartbeatMs: electionTimeoutMs / 3, voteWriteMs: 0, stallMsMax: 0 });
       stage.now = stage.raft('a').nextTickAt;
       stage.tick('a');
       t.is(stage.raft('a').role, 'leader', `after ${few}`);
@@ -396,7 +400,9 @@ test('diss. 6.2: a leader keeps leading when T shrinks a little several times, a
 test('diss. 6.2: a follower uses the election timeout from its leader’s last heartbeat', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
-  stage.raft('a').setTiming({ electionTimeoutMs: 4 * T, heartbeatMs: (4 * T) / 3, voteWriteMs: 0 });
+  stage
+    .raft('a')
+    .setTiming({ electionTimeoutMs: 4 * T, heartbeatMs: (4 * T) / 3, voteWriteMs: 0, stallMsMax: 0 });
   stage.now = stage.raft('a').nextTickAt;
   stage.tick('a');
   stage.settle();

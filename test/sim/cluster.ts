@@ -93,7 +93,10 @@ export class Cluster {
   }
 
   /** Starts a client on its own host, with `run` as its workload. */
-  client(run: (client: Client) => Promise<void>, servers = this.addresses): { readonly isDone: boolean } {
+  client(
+    run: (client: Client) => Promise<void>,
+    servers = this.addresses,
+  ): { readonly isDone: boolean; readonly life: Life } {
     const { events, prng, network } = this;
     const host = `client-${++this.#clients}`;
     const life = new Life(host);
@@ -105,11 +108,11 @@ export class Cluster {
       logger: SILENT_LOGGER,
       crypto: simulatedCrypto,
       role: 'client' as const,
-      socket: network.bind(`10.1.0.${this.#clients}:10000`, host, life),
+      socket: network.bind(`10.1.${this.#clients >> 8}.${this.#clients & 255}:10000`, host, life),
       keys: clientKeyRing(simulatedCrypto, this.key),
     });
     const client = new Client({ endpoint, clock, entropy, servers });
-    const running = { isDone: false };
+    const running = { isDone: false, life };
     events.soon(life, () => {
       void run(client).then(() => {
         running.isDone = true;

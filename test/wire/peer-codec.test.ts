@@ -41,6 +41,19 @@ const peerMessages: readonly PeerMessage[] = [
   },
   { type: 'snapshot-result', from, index: 9, installed: false },
   { type: 'committed', from, index: 9, entryTerm: 3 },
+  { type: 'activity-fetch', from, term: 4, ofTerm: 3, after: 7 },
+  {
+    type: 'activity',
+    from,
+    term: 4,
+    ofTerm: 3,
+    after: 7,
+    upTo: 9,
+    round: 20,
+    heardRound: 21,
+    index: 5,
+    sessions: [{ session: 2, renewedAgoMs: 900, contactAgoMs: 40 }],
+  },
   { type: 'room', from, index: 9, bytes: 70_000 },
 ];
 

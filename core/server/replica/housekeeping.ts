@@ -12,7 +12,9 @@ import type { PeerService } from './peers/peer-service.ts';
 import type { Peers } from './peers/peers.ts';
 import type { Policy } from './policy.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
+import { SyncLatency } from './sync-latency.ts';
 import type { Ticker } from './ticker.ts';
+import type { Activity } from './time/activity.ts';
 import { timingFor } from './timing.ts';
 
 const INTERVAL_MS = 100;
@@ -27,11 +29,13 @@ export interface HousekeepingOptions {
   readonly snapshots: Snapshots;
   readonly membership: Membership;
   readonly peerService: PeerService;
+  readonly activity: Activity;
   readonly clock: Clock;
   readonly replica: ReadyProcessor;
 }
 
 export class Housekeeping {
+  readonly syncLatency = new SyncLatency();
   readonly #options: HousekeepingOptions;
   #timer: Timer | null = null;
 
@@ -43,20 +47,26 @@ export class Housekeeping {
   run(): void {
     const { raft, storage, ticker, peers, policy, snapshots, membership, peerService, clock, replica } =
       this.#options;
-    const { syncP99Ms } = storage;
-    const roundTripMs = Math.max(raft.roundTripMs, peers.roundTripFloorMs);
-    raft.setTiming(timingFor({ roundTripMs, loopLagMs: ticker.lagMs, syncP99Ms }));
+    this.syncLatency.sample(storage.counters);
+    const syncP99Ms = this.syncLatency.worstMs;
+    const { roundTripMs } = raft;
+    raft.setTiming(timingFor({ roundTripMs, linkMs: peers.linkMs, loopLagMs: ticker.lagMs, syncP99Ms }));
     policy.reportDisk(syncP99Ms, !snapshots.installing);
     policy.tick();
     this.#options.diskAdmission.tick();
     snapshots.tick();
     membership.tick();
+    this.#options.activity.tick();
     peers.probe();
     peers.suspectRestarts();
     peerService.requestJoin();
     peerService.updateMovedAddresses();
     replica.processReady();
-    this.#timer = clock.after(INTERVAL_MS, () => this.run());
+    const dueAt = clock.now() + INTERVAL_MS;
+    this.#timer = clock.after(INTERVAL_MS, () => {
+      raft.recordPause(clock.now() - dueAt, clock.now());
+      this.run();
+    });
   }
 
   stop(): void {

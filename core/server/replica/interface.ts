@@ -5,6 +5,7 @@ import type { Configuration } from '../../raft/configuration.ts';
 import type { LogSnapshot } from '../../raft/log.ts';
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
+import type { SessionAges } from '../../wire/peer-messages.ts';
 import type { ConfirmCallback } from './confirmations.ts';
 
 /** What the service reads from the replica. Implemented by `Replica`. */
@@ -44,6 +45,10 @@ export interface Proposer {
 export interface ReplicaListener {
   /** This server is the leader, and has applied the first entry of its term at `index`. */
   onLeading(index: number): void;
+  /** This leader has learned how long each session had been idle under its predecessors. */
+  onInherited(sessions: readonly SessionAges[]): void;
+  /** A snapshot has replaced the applied state. */
+  onReplaced(): void;
   onApplied(index: number, term: number, command: Command, effects: Effects): void;
   /** A no-op or configuration entry was applied. */
   onNonCommandApplied(): void;
@@ -84,4 +89,16 @@ export interface SnapshotHost extends ReadyProcessor, Pick<ReplicatedState, 'mac
   replace(snapshot: LeaderSnapshot): void;
   /** Drops the state machine's large tables, to free memory for the leader's snapshot. */
   dropTables(): void;
+}
+
+/** Records what sessions do, for the next leader. Implemented by `Activity`. */
+export interface ActivityRecorder {
+  /** Call this before requesting the confirmation of a renewal, so that the confirming heartbeat round reports it. */
+  recordRenewal(session: number): void;
+  recordContact(session: number): void;
+}
+
+/** What `Activity` needs from the replica. Implemented by `Replica`. */
+export interface ActivityHost extends Pick<ReplicatedState, 'machine' | 'appliedIndex'> {
+  inherit(sessions: readonly SessionAges[]): void;
 }

@@ -5,9 +5,10 @@
  * It transfers leadership only to a voter with a healthier disk, since a slow leader is better than none.
  */
 
-import { ELECTION_TIMEOUT_FLOOR_MS, STALL_LIMIT_MS } from '../../base/limits.ts';
+import { ELECTION_TIMEOUT_FLOOR_MS, STALL_LIMIT_MS, SYNC_MS_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import { type Configuration, findMember, isVoter, type Member, votersOf } from '../../raft/configuration.ts';
+import type { Progress } from '../../raft/progress.ts';
 import { majority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
@@ -16,6 +17,8 @@ import type { PauseAwareClock } from '../pause-aware-clock.ts';
 
 /** The minimum time between two transfer attempts. */
 const TRANSFER_RETRY_MS = 5_000;
+/** Each transfer for a stalled disk doubles the stall that this server needs for another one, for this long. */
+const STALL_BACKOFF_MS = 300_000;
 /** A join request expires after this time. A joining server sends one every second. */
 const JOIN_REQUEST_TTL_MS = 5_000;
 /** A member that replied within this time is alive, so a join request with its name comes from a different server. */
@@ -45,6 +48,8 @@ export class Policy {
   readonly #duplicateNames = new Map<string, string>();
   #lastTransferAt = Number.NEGATIVE_INFINITY;
   #stepDownAt: number | null = null;
+  /** When this server recently gave up its leadership because its disk was stalled. */
+  #stallTransfersAt: readonly number[] = [];
 
   constructor(options: PolicyOptions) {
     this.#options = options;
@@ -97,7 +102,7 @@ export class Policy {
     for (const { node, voter } of raft.configuration.members) {
       if (!voter) continue;
       voters += 1;
-      if (node === self.node || (raft.progress(node)?.heardAt ?? since) > since) responsiveVoters += 1;
+      if (node === self.node || (raft.progress(node)?.followedAt ?? since) > since) responsiveVoters += 1;
     }
     return responsiveVoters >= majority(voters);
   }
@@ -125,7 +130,9 @@ export class Policy {
       return;
     }
     if ((!stalled && storage.space === 'ok') || now - this.#lastTransferAt < TRANSFER_RETRY_MS) return;
-    const best = this.bestSuccessor({ needsRoom: !stalled });
+    const best =
+      (stalled ? this.#successorWithFasterDisk(stalledMs, now) : null) ??
+      (storage.space === 'ok' ? null : this.bestSuccessor({ needsRoom: true }));
     // Do not start the retry interval while another transfer is in progress: if that one fails, this must retry soon.
     if (best === null || (raft.transferring && !stalled)) return;
     this.#lastTransferAt = now;
@@ -133,7 +140,25 @@ export class Policy {
     logger.log('warn', `transferring leadership to ${best}`, { because });
     if (!stalled) this.#options.onLeaving?.();
     raft.transferTo(best, now, { atOnce: stalled });
-    if (stalled) this.#stepDownAt = now + 500;
+    if (!stalled) return;
+    this.#stepDownAt = now + 500 + (raft.progress(best)?.writeMs ?? 0);
+    this.#stallTransfersAt = [...this.#stallTransfersAt, now];
+  }
+
+  /**
+   * A voter whose disk is at least twice as fast as this stalled one, or null. If all disks are slow, each leader would
+   * otherwise hand over before its first commit. Reports can mislead, so repeated transfers also back off.
+   */
+  #successorWithFasterDisk(stalledMs: number, now: number): string | null {
+    this.#stallTransfersAt = this.#stallTransfersAt.filter((at) => now - at < STALL_BACKOFF_MS);
+    if (stalledMs < Math.min(this.#stallLimitMs * 2 ** this.#stallTransfersAt.length, 2 * SYNC_MS_MAX))
+      return null;
+    return this.bestSuccessor({
+      needsRoom: false,
+      // A report is a round trip old, so the voter's disk may have stalled that much longer.
+      accepts: ({ syncMs, disk, roundTripMs }) =>
+        stalledMs > 2 * Math.max(syncMs, disk.stalledMs + roundTripMs),
+    });
   }
 
   /**
@@ -158,15 +183,19 @@ export class Policy {
   }
 
   /** The responsive voter with a healthy disk and the longest durable log, or null. */
-  bestSuccessor(options: { readonly needsRoom: boolean }): string | null {
+  bestSuccessor(options: {
+    readonly needsRoom: boolean;
+    readonly accepts?: (progress: Progress) => boolean;
+  }): string | null {
     const { raft, self, pauseAwareClock } = this.#options;
     let best: { readonly node: string; readonly matchIndex: number } | null = null;
     for (const voter of votersOf(raft.configuration)) {
       const progress = raft.progress(voter.node);
       if (voter.node === self.node || progress === null || pauseAwareClock.since(progress.heardAt) > 500)
         continue;
-      if (progress.disk.stalledMs >= this.#stallLimitMs || (options.needsRoom && !progress.disk.roomy))
-        continue;
+      const isStalled = progress.disk.stalledMs >= this.#stallLimitMs + progress.syncMs;
+      if (isStalled || (options.needsRoom && !progress.disk.roomy)) continue;
+      if (options.accepts?.(progress) === false) continue;
       if (best === null || progress.matchIndex > best.matchIndex) {
         best = { node: voter.node, matchIndex: progress.matchIndex };
       }

@@ -20,6 +20,7 @@ import type { Machine } from '../../state-machine/machine.ts';
 import type { Durable } from '../../storage/interface.ts';
 import type { Remote } from '../../transport/interface.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
+import type { SessionAges } from '../../wire/peer-messages.ts';
 import type { Counters } from '../counters.ts';
 import type { PauseAwareClock } from '../pause-aware-clock.ts';
 import type { ServerOptions } from '../server-options.ts';
@@ -30,6 +31,7 @@ import { DiskAdmission } from './disk-admission.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { recoveredRaft, snapshotMachine } from './initial-state.ts';
 import type {
+  ActivityHost,
   EventLoop,
   LeaderSnapshot,
   ReadyProcessor,
@@ -47,6 +49,8 @@ import { transferBeforeShutdown } from './shutdown-transfer.ts';
 import { withoutTables } from './snapshots/incoming-state.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import { Ticker } from './ticker.ts';
+import { Activity } from './time/activity.ts';
+import { ServingClock } from './time/serving-clock.ts';
 import { TraceBuffer } from './trace-buffer.ts';
 
 export interface ReplicaOptions {
@@ -57,7 +61,7 @@ export interface ReplicaOptions {
   readonly loop: EventLoop;
 }
 
-export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
+export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, ActivityHost {
   readonly raft: Raft;
   readonly peers: Peers;
   readonly membership: Membership;
@@ -66,6 +70,8 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
   readonly trace: TraceBuffer;
   readonly diskAdmission: DiskAdmission;
   readonly proposals: Proposals;
+  readonly servingClock: ServingClock;
+  readonly activity: Activity;
   readonly #options: ReplicaOptions;
   readonly #self: ServerId;
   readonly #peerService: PeerService;
@@ -115,20 +121,11 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       configuration: () => raft.configuration,
       resolveHost: server.resolveHost ?? (() => null),
     });
-    const { stallLimitMs } = server;
-    const onLeaving = (): void => this.#listener?.onLeaving();
-    const stallLimitOption = stallLimitMs === undefined ? {} : { stallLimitMs };
-    this.policy = new Policy({
-      self,
-      raft,
-      storage,
-      clock,
-      pauseAwareClock,
-      logger,
-      onLeaving,
-      ...stallLimitOption,
-    });
-    const { policy } = this;
+    const policy = this.#makePolicy();
+    this.policy = policy;
+    const servingClock = new ServingClock(pauseAwareClock);
+    this.servingClock = servingClock;
+    this.activity = new Activity({ raft, replica: this, peers: this.peers, clock, servingClock });
     this.membership = new Membership({ self: node, raft, policy, clock, pauseAwareClock, logger });
     const diskAdmission = new DiskAdmission({ self, raft, storage, clock, replica: this, peers: this.peers });
     this.diskAdmission = diskAdmission;
@@ -158,6 +155,20 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     storage.onDurable((durable) => this.#onDurable(durable));
   }
 
+  #makePolicy(): Policy {
+    const { storage, clock, logger, stallLimitMs } = this.#options.server;
+    return new Policy({
+      self: this.#self,
+      raft: this.raft,
+      storage,
+      clock,
+      pauseAwareClock: this.#options.pauseAwareClock,
+      logger,
+      onLeaving: () => this.#listener?.onLeaving(),
+      ...(stallLimitMs === undefined ? {} : { stallLimitMs }),
+    });
+  }
+
   #makeHousekeeping(): Housekeeping {
     const { storage, clock } = this.#options.server;
     const { raft, policy, peers, snapshots, membership } = this;
@@ -172,6 +183,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       snapshots,
       membership,
       peerService: this.#peerService,
+      activity: this.activity,
       replica: this,
     });
   }
@@ -207,6 +219,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       policy: this.policy,
       diskAdmission: this.diskAdmission,
       snapshots: this.snapshots,
+      activity: this.activity,
       trace: this.trace,
       endpoint: server.endpoint,
       clock: server.clock,
@@ -244,6 +257,11 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     return this.#ticker.lagMs;
   }
 
+  /** How long the disk's syncs take, disregarding a single slow one. */
+  get syncMs(): number {
+    return this.#housekeeping.syncLatency.lastingMs;
+  }
+
   get isStopping(): boolean {
     return this.#isStopping;
   }
@@ -274,6 +292,8 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
       const now = server.clock.now();
       const ready = this.raft.ready(now);
       this.trace.observeState(now);
+      this.servingClock.setRunning(this.raft.hasServingLeader);
+      this.activity.accompany(ready.messages);
       this.#outbox.put(ready);
       for (const entry of ready.committed) if (!this.#hasEnded) this.#apply(entry);
       this.#confirmations.settle(ready);
@@ -311,6 +331,12 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     this.#machine = machine;
     this.#appliedIndex = snapshot.index;
     this.raft.install(snapshot);
+    this.activity.skipped();
+    this.#listener?.onReplaced();
+  }
+
+  inherit(sessions: readonly SessionAges[]): void {
+    this.#listener?.onInherited(sessions);
   }
 
   dropTables(): void {
@@ -344,11 +370,13 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost {
     this.#appliedIndex = index;
     server.storage.applyFiles(effects.files, index);
     for (const { value } of effects.kvChanges) this.#valueBytesWritten += value?.length ?? 0;
+    this.activity.applied(command, effects);
     this.#listener?.onApplied(index, term, command, effects);
   }
 
   #startLeading(index: number): void {
     this.#listener?.onLeading(index);
+    this.activity.startLeading(index);
     if (this.#machine.index === 0) this.proposals.bootstrap(this.#options.server.files);
   }
 

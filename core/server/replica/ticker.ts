@@ -29,13 +29,15 @@ export class Ticker {
   /** Call this when the due time may have changed. */
   schedule(): void {
     const at = this.#options.nextAt();
-    if (this.#timer !== null && Math.abs(at - this.#timerAt) < 1) return;
+    if (this.#timer !== null && (at === this.#timerAt || Math.abs(at - this.#timerAt) < 1)) return;
     const clock = this.#clock;
+    // A shorter timeout can move the due time into the past, which is no lag of the event loop.
+    const expectedAt = Math.max(at, clock.now());
     this.#timer?.cancel();
     this.#timerAt = at;
     this.#timer = clock.after(Math.max(1, at - clock.now()), () => {
       this.#timer = null;
-      this.#lag.add(Math.max(0, clock.now() - at));
+      this.#lag.add(Math.max(0, clock.now() - expectedAt));
       // Run one more turn before the tick. If the event loop was blocked, heartbeats may be waiting, and Raft must see
       // them before it starts an election.
       clock.soon(this.#options.tick);

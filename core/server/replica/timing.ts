@@ -1,36 +1,38 @@
 /**
- * The election timeout T, computed from what the server measures (docs/internals/protocol.md, "Failover time").
+ * The timeouts that follow from what the server measures (docs/internals/protocol.md, "Failover time"). They make a
+ * cluster fast, but its progress does not depend on them: Raft backs off if they prove too short.
  *
- *   T = clamp(10 × smoothed round trip to the nearest majority + 2 × loop lag's p99, 150 ms, 500 ms); heartbeats every T / 3
- *
- * T does not depend on the disk, since heartbeats do not wait for disks. Votes do wait for them. So before a candidate
- * campaigns again, it waits 2 × fsync p99 longer, but at most VOTE_WRITE_MS_MAX.
+ * The election timeout does not depend on the disk, since heartbeats do not wait for disks. Votes do wait for them.
  */
 
 import {
   ELECTION_TIMEOUT_CEILING_MS,
   ELECTION_TIMEOUT_FLOOR_MS,
+  ELECTION_TIMEOUT_MS_MAX,
+  FAILOVER_BOUND_MS,
   VOTE_WRITE_MS_MAX,
 } from '../../base/limits.ts';
 import type { Timing } from '../../raft/interface.ts';
 
 export interface Measurements {
-  /** The smoothed round-trip time to the nearest majority; 0 before the first measurement. */
+  /** A leader's smoothed round-trip time to the nearest majority, which includes pauses; 0 on other servers. */
   readonly roundTripMs: number;
+  /** The round-trip time of the links to the nearest responsive majority; 0 if it is unknown. */
+  readonly linkMs: number;
   readonly loopLagMs: number;
   readonly syncP99Ms: number;
 }
 
-export function timingFor(measured: Measurements): Timing {
-  const unclampedMs = 10 * measured.roundTripMs + 2 * measured.loopLagMs;
-  const electionTimeoutMs = Math.min(
-    Math.max(unclampedMs, ELECTION_TIMEOUT_FLOOR_MS),
-    ELECTION_TIMEOUT_CEILING_MS,
-  );
+export function timingFor({ roundTripMs, linkMs, loopLagMs, syncP99Ms }: Measurements): Timing {
+  // Ten round trips keep a leader in office through jitter, but about three suffice for an election.
+  const unclampedMs = 10 * Math.max(roundTripMs, linkMs / 3) + 2 * loopLagMs;
+  const clampedMs = Math.min(Math.max(unclampedMs, ELECTION_TIMEOUT_FLOOR_MS), ELECTION_TIMEOUT_CEILING_MS);
   return {
-    electionTimeoutMs,
-    heartbeatMs: electionTimeoutMs / 3,
-    voteWriteMs: Math.min(2 * measured.syncP99Ms, VOTE_WRITE_MS_MAX),
+    electionTimeoutMs: Math.min(Math.max(clampedMs, 2 * linkMs), ELECTION_TIMEOUT_MS_MAX),
+    // A longer timeout spans more heartbeats instead of slowing them, so that it also tolerates more packet loss.
+    heartbeatMs: clampedMs / 3,
+    voteWriteMs: Math.min(2 * syncP99Ms, VOTE_WRITE_MS_MAX),
+    stallMsMax: Math.min(FAILOVER_BOUND_MS + 10 * linkMs + 3 * syncP99Ms, ELECTION_TIMEOUT_MS_MAX),
   };
 }
 

@@ -9,6 +9,7 @@
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Remote } from '../../transport/interface.ts';
 import { requestHead } from '../../wire/message-head.ts';
+import type { SessionAges } from '../../wire/peer-messages.ts';
 import type { Counters } from '../counters.ts';
 import type { PauseAwareClock } from '../pause-aware-clock.ts';
 import type { ReplicaListener } from '../replica/interface.ts';
@@ -61,7 +62,7 @@ export class Service implements ReplicaListener {
   readonly serving: Serving;
   readonly deferredReleases: DeferredReleases;
   readonly #options: ServiceOptions;
-  readonly #memory = new SessionMemory();
+  readonly #memory: SessionMemory;
   readonly #names = new ClientNames();
   readonly #incidents: Incidents;
   readonly #time: ClusterTime;
@@ -80,9 +81,11 @@ export class Service implements ReplicaListener {
     const { server, replica, counters, telemetry, pauseAwareClock } = options;
     const { storage, clock, logger, endpoint, node: self } = server;
     const { raft, policy, peers, proposals, diskAdmission, membership, snapshots } = replica;
-    const memory = this.#memory;
+    const memory = new SessionMemory(replica.activity);
+    this.#memory = memory;
     const names = this.#names;
-    const time = new ClusterTime(pauseAwareClock);
+    const time = new ClusterTime(replica.servingClock);
+    time.begin(replica.machine.timeMs);
     const deferredReleases = new DeferredReleases({ replica, proposals, policy, clock: pauseAwareClock });
     const leaseKeeper = new LeaseKeeper({ replica, proposer: deferredReleases, memory, pauseAwareClock });
     const serving = new Serving({
@@ -128,16 +131,8 @@ export class Service implements ReplicaListener {
     this.#timekeeper = new Timekeeper({ ...backgroundTaskOptions, time });
     this.#compactor = new Compactor({ ...backgroundTaskOptions, diskAdmission });
     this.#requests = this.#makeRouter();
-    serving.register([
-      deferredReleases,
-      this.reads,
-      this.#requests,
-      this.#trimmer,
-      this.#timekeeper,
-      this.#compactor,
-      membership,
-      snapshots,
-    ]);
+    const tasks = [this.#trimmer, this.#timekeeper, this.#compactor, membership, snapshots, replica.activity];
+    serving.register([deferredReleases, this.reads, this.#requests, ...tasks]);
   }
 
   #makeRouter(): ClientService {
@@ -194,16 +189,25 @@ export class Service implements ReplicaListener {
 
   onLeading(index: number): void {
     const { machine } = this.#options.replica;
-    this.#time.begin(machine.timeMs);
     this.#names.retain((session) => machine.hasSession(session));
     this.serving.begin(index);
     this.#trimmer.startServing();
     this.#compactor.startServing();
+    this.#timekeeper.checkpoint();
     this.#timekeeper.schedule();
+  }
+
+  onInherited(sessions: readonly SessionAges[]): void {
+    this.leaseKeeper.inherit(sessions);
+  }
+
+  onReplaced(): void {
+    this.#time.begin(this.#options.replica.machine.timeMs);
   }
 
   onApplied(index: number, term: number, command: Command, effects: Effects): void {
     const serving = this.serving.term;
+    if (term !== serving && 'timeMs' in command) this.#time.begin(this.#options.replica.machine.timeMs);
     if (serving !== 0) {
       const { telemetry, server } = this.#options;
       if (term === serving) telemetry.committed();
@@ -211,6 +215,7 @@ export class Service implements ReplicaListener {
       this.#names.applied(effects);
       this.#requests.applied(index, command, effects);
       this.leaseKeeper.applied(effects);
+      this.#trimmer.applied(effects);
       this.deferredReleases.applied(index, command);
       this.#timekeeper.schedule();
       for (const { lock, token, cause } of effects.ended)
@@ -230,6 +235,7 @@ export class Service implements ReplicaListener {
 
   onLeaving(): void {
     this.deferredReleases.flush();
+    if (this.serving.leadership.serving) this.#timekeeper.checkpoint();
   }
 
   stop(): void {

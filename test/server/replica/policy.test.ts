@@ -37,7 +37,14 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
       if (disk === undefined) return null;
       const { matchIndex, silentMs = 0 } = disk;
       // The leader was just elected, so no member has replied yet.
-      return { heardAt: clock.now() - silentMs, repliedRound: 0, matchIndex, disk };
+      return {
+        heardAt: clock.now() - silentMs,
+        repliedRound: 0,
+        matchIndex,
+        disk,
+        roundTripMs: 0,
+        syncMs: 0,
+      };
     },
     proposeConfiguration: (next: Configuration) => proposed.push(votersOf(next).map(({ node }) => node)),
     transferTo: (node: string) => void transfers.push(node),

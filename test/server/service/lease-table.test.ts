@@ -28,8 +28,14 @@ test('LeaseTable: a session lasts at least until its last lease expires', (t) =>
   const { leases, grants } = inherited();
   grants.push({ ...GRANT, token: 2, ttlMs: 60_000 });
   leases.start(grants[1] as Grant, 2_000);
-  t.deepEqual([leases.hasUnexpiredLease(1, 61_999), leases.hasUnexpiredLease(1, 62_000)], [true, false]);
+  t.deepEqual(
+    [leases.unexpiredUntil(1, 61_999) !== null, leases.unexpiredUntil(1, 62_000) !== null],
+    [true, false],
+  );
   grants.pop();
   leases.end(2);
-  t.deepEqual([leases.hasUnexpiredLease(1, 2_999), leases.hasUnexpiredLease(1, 3_000)], [true, false]);
+  t.deepEqual(
+    [leases.unexpiredUntil(1, 2_999) !== null, leases.unexpiredUntil(1, 3_000) !== null],
+    [true, false],
+  );
 });

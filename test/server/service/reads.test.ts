@@ -64,10 +64,11 @@ test('Reads: the server completes a watch at its timeout, however often other ke
 });
 
 test('Reads: a watch on unchanged keys still works after other keys have pushed its revision out of the history', (t) => {
-  const { responses, put } = watched();
+  const { clock, responses, put } = watched();
   for (let count = 1; count <= KV_CHANGES_KEPT + 1; count++) put('other');
   t.deepEqual(responses, []);
   put('mine/a');
+  clock.settle();
   t.like(responses[0], { type: 'kv-changes', changes: [{ key: 'mine/a' }], revision: KV_CHANGES_KEPT + 2 });
 });
 

@@ -43,7 +43,7 @@ function trimming() {
       propose: (command) => {
         proposed.push(command);
         if (disk.isStalled) return { index: driver.index + 1 };
-        driver.apply(command);
+        trimmer.applied(driver.apply(command));
         return { index: driver.index };
       },
     },
@@ -56,6 +56,7 @@ function trimming() {
   };
   const append = (count: number): void => {
     for (let appended = 0; appended < count; appended++) driver.append(session, 'l', RECORD);
+    trimmer.applied({ changedLogs: ['l'] });
   };
   const lead = (): void => {
     time.begin(driver.machine.timeMs);

@@ -122,9 +122,11 @@ export class Membership {
     return this.#options.pauseAwareClock.since(this.#reportedAt(node)) < RESPONSIVE_MS;
   }
 
-  /** The send time of the latest heartbeat that this member acknowledged, on the real clock. */
+  /** When the reply to the latest heartbeat that this member acknowledged was due, on the real clock. */
   #reportedAt(node: string): number {
-    return this.#options.raft.progress(node)?.reportedAt ?? Number.NEGATIVE_INFINITY;
+    const { reportedAt = Number.NEGATIVE_INFINITY, roundTripMs = 0 } =
+      this.#options.raft.progress(node) ?? {};
+    return reportedAt + roundTripMs;
   }
 
   #propose(next: Configuration, done: ChangeCallback): void {

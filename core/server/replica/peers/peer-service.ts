@@ -21,6 +21,7 @@ import type { PauseAwareClock } from '../../pause-aware-clock.ts';
 import type { DiskAdmission } from '../disk-admission.ts';
 import { type Policy, withMember } from '../policy.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
+import type { Activity } from '../time/activity.ts';
 import type { TraceBuffer } from '../trace-buffer.ts';
 import type { Peers } from './peers.ts';
 
@@ -45,6 +46,7 @@ export interface PeerServiceOptions {
   readonly policy: Policy;
   readonly diskAdmission: DiskAdmission;
   readonly snapshots: Snapshots;
+  readonly activity: Activity;
   readonly trace: TraceBuffer;
   readonly endpoint: Endpoint;
   readonly clock: Clock;
@@ -91,6 +93,8 @@ export class PeerService {
     if (body.type === 'append' && snapshots.installing) return;
     const accepted = body.type === 'append' ? this.#options.diskAdmission.limitToFreeSpace(body) : body;
     raft.step(accepted === body ? decoded.value : { ...decoded.value, body: accepted }, now);
+    if (body.type === 'heartbeat' && decoded.value.term === raft.term && raft.leader === from.node)
+      this.#options.activity.recordHeartbeat(body.round);
     trace.observeState(now);
   }
 
@@ -121,6 +125,9 @@ export class PeerService {
           heardAt: clock.now(),
         });
         return this.#onJoinRequest(remote, value.from, message);
+      case 'activity':
+      case 'activity-fetch':
+        return this.#options.activity.receive(value);
       case 'room':
         return this.#options.diskAdmission.recordSpaceReport(value);
       case 'no-member':

@@ -47,10 +47,13 @@ interface Probe {
   roundTripMs: number | null;
   /** The most recent round-trip times. */
   readonly recentMs: number[];
+  repliedAt?: number;
 }
 
-/** Only replies to this many recent probes count. A slower link is treated as down. */
-const PROBES_KEPT = 16;
+/** Only replies to this many recent probes count: those of about two minutes. */
+const PROBES_KEPT = 512;
+/** A member that has sent nothing for this long cannot help with an election, however near it was. */
+const DOWN_AFTER_MS = 4 * PROBE_EVERY_MS;
 const ROUND_TRIP_SMOOTHING = 1 / 8;
 /** The number of round-trip times kept for each member: two seconds' worth of probes. */
 const RECENT_PROBES = 8;
@@ -244,11 +247,14 @@ export class Peers {
     const sentAt = probe?.sentAt.get(number);
     if (probe === undefined || sentAt === undefined) return;
     probe.sentAt.delete(number);
-    const sample = this.#options.clock.now() - sentAt;
+    probe.repliedAt = this.#options.clock.now();
+    const sample = probe.repliedAt - sentAt;
     probe.recentMs.push(sample);
     if (probe.recentMs.length > RECENT_PROBES) probe.recentMs.shift();
-    // This probe was delayed by a pause or partition, so it does not measure the link.
-    if (sentAt < (this.#resumedAt.get(node) ?? Number.NEGATIVE_INFINITY)) return;
+    // The replies that a pause or partition has delayed arrive together, and do not measure the link. Those on a slow
+    // link keep arriving late.
+    const resumedAt = this.#resumedAt.get(node) ?? Number.NEGATIVE_INFINITY;
+    if (sentAt < resumedAt && probe.repliedAt < resumedAt + DOWN_AFTER_MS) return;
     probe.roundTripMs =
       probe.roundTripMs === null
         ? sample
@@ -256,22 +262,28 @@ export class Peers {
   }
 
   /**
-   * A lower bound on the round-trip time from which the election timeout is computed. It matters until this server has
-   * measured round trips as a leader. Returns 0 before the first measurement.
-   *
-   * The bound is a third of the probe round trip to a majority: the timeout is normally ten round trips, but three
-   * suffice for an election. Only each member's fastest recent probe counts, since slower ones indicate a pause.
+   * The round-trip times to the responsive voters, shortest first. Only each one's fastest recent probe counts, since
+   * slower ones indicate a pause.
    */
-  get roundTripFloorMs(): number {
-    const { self, configuration } = this.#options;
-    const voters = votersOf(configuration());
-    // This server has not received a configuration yet.
-    if (voters.length === 0) return 0;
-    const roundTrips = voters.map(({ node }) =>
-      node === self.node ? 0 : Math.min(...(this.#probes.get(node)?.recentMs ?? [])),
-    );
-    const roundTripMs = roundTrips.sort((a, b) => a - b)[majority(voters.length) - 1] as number;
-    return Number.isFinite(roundTripMs) ? roundTripMs / 3 : 0;
+  #linksMs(): number[] {
+    const { self, configuration, clock } = this.#options;
+    const since = clock.now() - DOWN_AFTER_MS;
+    return votersOf(configuration())
+      .filter(({ node }) => node === self.node || (this.#lastContactAt.get(node) ?? since) > since)
+      .map(({ node }) => (node === self.node ? 0 : Math.min(...(this.#probes.get(node)?.recentMs ?? []))))
+      .filter(Number.isFinite)
+      .sort((a, b) => a - b);
+  }
+
+  /** The round-trip time to the nearest responsive majority; 0 if there is none. */
+  get linkMs(): number {
+    const voters = votersOf(this.#options.configuration()).length;
+    return voters === 0 ? 0 : (this.#linksMs()[majority(voters) - 1] ?? 0);
+  }
+
+  /** The round-trip time to the most distant responsive voter, which a failover may need. */
+  get slowestLinkMs(): number {
+    return this.#linksMs().at(-1) ?? 0;
   }
 
   /** Link metrics for each member. */
@@ -282,12 +294,14 @@ export class Peers {
       const link = endpoint.watch(address, source);
       const path = endpoint.pathInfo(address);
       const lastContactAt = this.#lastContactAt.get(node);
-      const roundTripMs = this.#probes.get(node)?.roundTripMs ?? null;
+      const { roundTripMs = null, repliedAt = 0 } = this.#probes.get(node) ?? {};
+      // The member is heard but does not reply, so the last measurement no longer describes the link.
+      const isStale = (lastContactAt ?? 0) - repliedAt > RECENT_PROBES * PROBE_EVERY_MS;
       return [
         ...(lastContactAt === undefined
           ? []
           : [[`peer_silent_ms.${node}`, clock.now() - lastContactAt] as const]),
-        ...(roundTripMs === null ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
+        ...(roundTripMs === null || isStale ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
         ...(path === null ? [] : pathMetrics(node, path)),
         // The address is part of the name, because older clients could not decode a new status field.
         ...(source === undefined ? [] : [[`peer_source.${node}.${source}`, 1] as const]),

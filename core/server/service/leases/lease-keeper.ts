@@ -4,10 +4,13 @@
  *
  * The leader checks for expiry only after it has processed the requests already received, even if its event loop was
  * blocked. A renewal that waits in the socket buffer counts as on time.
+ *
+ * Each lock and session has a time before which it cannot expire, and is not looked at until then.
  */
 
 import { critical } from '../../../base/assert.ts';
 import { ChurnMap } from '../../../base/churn.ts';
+import { Deadlines } from '../../../base/deadlines.ts';
 import { COMMAND_LIST_MAX, SESSION_TIMEOUT_MS, WAITER_SILENT_INTERVALS } from '../../../base/limits.ts';
 import type { Timer } from '../../../base/ports.ts';
 import type {
@@ -21,14 +24,18 @@ import type {
 } from '../../../state-machine/commands.ts';
 import { isCompatibleWith } from '../../../state-machine/lock-records.ts';
 import { isLease } from '../../../state-machine/sessions.ts';
+import type { SessionAges } from '../../../wire/peer-messages.ts';
 import { CLIENT_RETRY_MS_MAX, type PauseAwareClock } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
+import { CONTACT_RESOLUTION_MS } from '../../replica/time/activity.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
-import { isFinishedLease } from './lease-sessions.ts';
+import { grantOrWaiterOf, isFinishedLease } from './lease-sessions.ts';
 import { LeaseTable } from './lease-table.ts';
 
 /** How often the leader checks for expired sessions. */
 const SESSION_SWEEP_MS = 1_000;
+/** How many locks or sessions one turn of the event loop checks, so that heartbeats are not delayed. */
+const CHECKS_PER_TURN_MAX = 512;
 /** How soon the leader checks an expired lease again if it could not revoke the lease yet. */
 const RECHECK_MS = 100;
 /**
@@ -59,6 +66,10 @@ export class LeaseKeeper {
   readonly #pendingEndsByToken = new ChurnMap<number, number>();
   /** The index of the last entry that skipped silent waiters. The next such entry waits until it is applied. */
   #skipEntryIndex = 0;
+  /** When to check each wanted lock, each grant with ephemeral keys (by fencing token), and each session. */
+  readonly #lockChecks = new Deadlines<string>();
+  readonly #ephemeralChecks = new Deadlines<number>();
+  readonly #sessionChecks = new Deadlines<number>();
   #serving = false;
   #expiryTimer: Timer | null = null;
   #expiryCheckAt = Number.POSITIVE_INFINITY;
@@ -86,13 +97,34 @@ export class LeaseKeeper {
     memory.restart(now);
     for (const [lock, length] of machine.queueLengths()) this.#waiterCounts.set(lock, length);
     this.#serving = true;
-    this.#scheduleExpiryCheck(now + RECHECK_MS);
-    this.#scheduleSweep();
+    this.#checkAllAt(now + RECHECK_MS);
+    this.#scheduleSweep(SESSION_SWEEP_MS);
+  }
+
+  /** Counts the time for which each session was idle under earlier leaders. */
+  inherit(sessions: readonly SessionAges[]): void {
+    const { pauseAwareClock, memory } = this.#options;
+    const now = pauseAwareClock.now();
+    for (const { session, renewedAgoMs, contactAgoMs } of sessions) {
+      this.leases.inherit(session, now - renewedAgoMs);
+      memory.inherit(session, now - contactAgoMs + CONTACT_RESOLUTION_MS);
+    }
+    this.#checkAllAt(now + RECHECK_MS);
+    this.#scheduleSweep(RECHECK_MS);
+  }
+
+  #checkAllAt(at: number): void {
+    const { machine } = this.#options.replica;
+    for (const lock of this.#waiterCounts.keys()) this.#lockChecks.add(lock, at);
+    for (const token of machine.kv.ephemeralKeyTokens()) this.#ephemeralChecks.add(token, at);
+    for (const session of machine.sessions()) this.#sessionChecks.add(session, 0);
+    this.#scheduleExpiryCheck();
   }
 
   stopServing(): void {
     this.#serving = false;
-    this.leases.clear();
+    for (const table of [this.leases, this.#lockChecks, this.#ephemeralChecks, this.#sessionChecks])
+      table.clear();
     this.#expiryTimer?.cancel();
     this.#sweepTimer?.cancel();
     this.#expiryTimer = null;
@@ -110,6 +142,7 @@ export class LeaseKeeper {
     const count = (this.#waiterCounts.get(lock) ?? 0) + change;
     if (count === 0) this.#waiterCounts.delete(lock);
     else this.#waiterCounts.set(lock, count);
+    if (count === 0 && !this.#triedLocks.has(lock)) this.#lockChecks.delete(lock);
   }
 
   /** Updates leases, waiter counts and sessions from the effects of an applied command. */
@@ -117,7 +150,11 @@ export class LeaseKeeper {
     if (!this.#serving) return;
     for (const waiter of effects.queued) this.#countWaiter(waiter.lock, 1);
     for (const waiter of effects.dequeued) this.#countWaiter(waiter.lock, -1);
-    for (const { token, cause } of effects.ended) {
+    if (effects.opened !== null) this.#sessionChecks.add(effects.opened.session, 0);
+    for (const { session } of effects.dequeued) this.#sessionChecks.add(session, 0);
+    for (const { token, session, cause } of effects.ended) {
+      this.#sessionChecks.add(session, 0);
+      this.#ephemeralChecks.delete(token);
       if (cause !== 'released') this.leases.closeGroupOf(token);
       this.leases.end(token);
       this.#pendingEndsByToken.delete(token);
@@ -125,21 +162,23 @@ export class LeaseKeeper {
     for (const session of effects.endedSessions) {
       this.#options.memory.end(session);
       this.leases.closeGroup(session);
+      this.#sessionChecks.delete(session);
     }
-    for (const token of effects.bound)
-      this.#scheduleExpiryCheck(this.leases.get(token)?.expiresAt ?? this.#options.pauseAwareClock.now());
-    if (effects.queued.length === 0 && effects.granted.length === 0) return;
+    const { queued, dequeued, granted, bound } = effects;
+    if (queued.length + dequeued.length + granted.length + bound.length === 0) return;
     const { pauseAwareClock, memory } = this.#options;
     const now = pauseAwareClock.now();
+    for (const token of bound) this.#ephemeralChecks.add(token, this.leases.get(token)?.expiresAt ?? now);
     for (const grant of effects.granted) {
       this.leases.start(grant, now);
       // The entry that ends the session is in the log already, and will end this grant too.
       if (memory.isEnding(grant.session)) this.markEnding(grant.token, Number.POSITIVE_INFINITY);
     }
     // Check only the locks that changed: scanning all contended locks after each grant is too expensive.
-    const changedLocks = new Set([...effects.queued, ...effects.granted].map(({ lock }) => lock));
+    const changedLocks = new Set([...queued, ...dequeued, ...granted].map(({ lock }) => lock));
     for (const lock of changedLocks)
-      if (this.#waiterCounts.has(lock)) this.#scheduleExpiryCheck(this.#nextCheckAt(lock, now));
+      if (this.#waiterCounts.has(lock)) this.#lockChecks.add(lock, this.#nextCheckAt(lock, now));
+    this.#scheduleExpiryCheck();
   }
 
   /**
@@ -257,7 +296,8 @@ export class LeaseKeeper {
     )
       return false;
     this.#triedLocks.add(lock);
-    this.#scheduleExpiryCheck(now);
+    this.#lockChecks.add(lock, now);
+    this.#scheduleExpiryCheck();
     return true;
   }
 
@@ -281,115 +321,97 @@ export class LeaseKeeper {
     return { cancel: () => timer.cancel() };
   }
 
-  #scheduleExpiryCheck(at: number): void {
+  #scheduleExpiryCheck(): void {
+    const at = Math.min(this.#lockChecks.nextAt, this.#ephemeralChecks.nextAt);
     if (!this.#serving || at >= this.#expiryCheckAt) return;
     this.#expiryTimer?.cancel();
     this.#expiryCheckAt = at;
     this.#expiryTimer = this.#at(at, () => this.#checkExpiry());
   }
 
-  #scheduleSweep(): void {
-    this.#sweepTimer = this.#at(this.#options.pauseAwareClock.now() + SESSION_SWEEP_MS, () =>
-      this.#sweepSessions(),
-    );
-  }
-
   #checkExpiry(): void {
     this.#expiryCheckAt = Number.POSITIVE_INFINITY;
     if (!this.#serving) return;
-    const machine = this.#options.replica.machine;
     const { pauseAwareClock, replica } = this.#options;
     const now = pauseAwareClock.now();
-    let nextCheckAt = Number.POSITIVE_INFINITY;
-    const expired: { lock: string; token: number }[] = [];
+    const expired = new Map<number, Grant>();
     const joinableLocks: string[] = [];
-    const triedLocks = [...this.#triedLocks].filter((lock) => !this.#waiterCounts.has(lock));
-    for (const lock of [...this.#waiterCounts.keys(), ...triedLocks]) {
-      // Computed once for each lock, since thousands may share it and thousands may wait.
-      let isWantedCached: boolean | null = null;
-      const isWanted = (): boolean => {
-        isWantedCached ??= this.#triedLocks.has(lock) || this.#hasLiveWaiter(lock, now);
-        return isWantedCached;
-      };
-      const joinableAt = this.#joinableAt(lock, now);
-      if (joinableAt > now) nextCheckAt = Math.min(nextCheckAt, joinableAt);
-      else joinableLocks.push(lock);
-      for (const grant of machine.grants(lock)) {
-        const expiresAt = this.leases.get(grant.token)?.expiresAt ?? Number.POSITIVE_INFINITY;
-        if (expiresAt > now) nextCheckAt = Math.min(nextCheckAt, expiresAt);
-        else if (this.#pendingEndsByToken.has(grant.token))
-          nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
-        else if (isWanted() && expired.length < COMMAND_LIST_MAX) {
-          expired.push({ lock, token: grant.token });
-        } else nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
+    for (const lock of this.#lockChecks.takeDue(now, CHECKS_PER_TURN_MAX)) {
+      let nextCheckAt = this.#joinableAt(lock, now);
+      if (nextCheckAt <= now) {
+        joinableLocks.push(lock);
+        nextCheckAt = now + RECHECK_MS;
       }
+      const isWanted = this.#triedLocks.delete(lock) || this.#hasLiveWaiter(lock, now);
+      for (const grant of replica.machine.grants(lock))
+        nextCheckAt = Math.min(nextCheckAt, this.#checkGrant(grant, now, isWanted ? expired : null));
+      if (this.#waiterCounts.has(lock)) this.#lockChecks.add(lock, nextCheckAt);
     }
-    this.#triedLocks.clear();
-    nextCheckAt = Math.min(nextCheckAt, this.#collectEphemeralExpiries(now, expired));
-    if (expired.length > 0) {
-      const silent = this.silentWaiters(new Set(expired.map((grant) => grant.lock)));
-      const index = this.#propose({ type: 'expire', term: replica.term, grants: expired, silent });
-      if (index === null) nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
-      else for (const { token } of expired) this.markEnding(token, Number.POSITIVE_INFINITY);
+    // A grant with ephemeral keys is revoked even if its lock has no waiter.
+    for (const token of this.#ephemeralChecks.takeDue(now, CHECKS_PER_TURN_MAX)) {
+      const grant = replica.machine.grant(token);
+      if (grant !== null && replica.machine.kv.hasEphemeralKeys(token))
+        this.#ephemeralChecks.add(token, this.#checkGrant(grant, now, expired));
     }
-    if (joinableLocks.length > 0) {
-      nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
-      if (machine.index >= this.#skipEntryIndex)
-        this.#skipEntryIndex =
-          this.#propose({ type: 'pass-over', silent: this.silentWaiters(joinableLocks) }) ?? 0;
+    if (expired.size > 0) {
+      const grants = Array.from(expired.values(), ({ lock, token }) => ({ lock, token }));
+      const silent = this.silentWaiters(new Set(grants.map(({ lock }) => lock)));
+      const index = this.#propose({ type: 'expire', term: replica.term, grants, silent });
+      if (index !== null) for (const { token } of grants) this.markEnding(token, Number.POSITIVE_INFINITY);
     }
-    if (nextCheckAt !== Number.POSITIVE_INFINITY) this.#scheduleExpiryCheck(nextCheckAt);
+    if (joinableLocks.length > 0 && replica.machine.index >= this.#skipEntryIndex)
+      this.#skipEntryIndex =
+        this.#propose({ type: 'pass-over', silent: this.silentWaiters(joinableLocks) }) ?? 0;
+    this.#scheduleExpiryCheck();
+  }
+
+  /** Adds the grant to `toRevoke` if its lease has expired. Returns when to check it again. */
+  #checkGrant(grant: Grant, now: number, toRevoke: Map<number, Grant> | null): number {
+    const { expiresAt = Number.POSITIVE_INFINITY } = this.leases.get(grant.token) ?? {};
+    if (expiresAt > now) return expiresAt;
+    if (toRevoke !== null && toRevoke.size < COMMAND_LIST_MAX && !this.#pendingEndsByToken.has(grant.token))
+      toRevoke.set(grant.token, grant);
+    return now + RECHECK_MS;
   }
 
   /**
-   * Adds expired grants with ephemeral keys to `expired`: they are revoked even if the lock has no waiter. Returns the
-   * time of the next check.
+   * Thousands of sessions that share a lock may expire at once. Listing all its waiters in each entry would take
+   * gigabytes, so the turns of one sweep share `alreadyListed`.
    */
-  #collectEphemeralExpiries(now: number, expired: { lock: string; token: number }[]): number {
-    const machine = this.#options.replica.machine;
-    const expiredTokens = new Set(expired.map(({ token }) => token));
-    let nextCheckAt = Number.POSITIVE_INFINITY;
-    for (const token of machine.kv.ephemeralKeyTokens()) {
-      const { expiresAt = now } = this.leases.get(token) ?? {};
-      const grant = machine.grant(token);
-      if (grant === null || expiredTokens.has(token)) continue;
-      if (expiresAt > now) nextCheckAt = Math.min(nextCheckAt, expiresAt);
-      else if (this.#pendingEndsByToken.has(token) || expired.length >= COMMAND_LIST_MAX)
-        nextCheckAt = Math.min(nextCheckAt, now + RECHECK_MS);
-      else expired.push({ lock: grant.lock, token });
-    }
-    return nextCheckAt;
+  #scheduleSweep(delayMs: number, alreadyListed = new Set<string | Waiter>()): void {
+    this.#sweepTimer?.cancel();
+    this.#sweepTimer = this.#at(this.#options.pauseAwareClock.now() + delayMs, () =>
+      this.#sweepSessions(alreadyListed),
+    );
   }
 
-  #sweepSessions(): void {
+  #sweepSessions(alreadyListed: Set<string | Waiter>): void {
     if (!this.#serving) return;
-    const machine = this.#options.replica.machine;
-    const { memory, pauseAwareClock } = this.#options;
-    const now = pauseAwareClock.now();
-    // Thousands of sessions that share a lock may expire at once. Listing all its waiters in each entry would take
-    // gigabytes, so each waiter is listed only once.
-    const alreadyListed = new Set<string | Waiter>();
-    for (const session of machine.sessions()) {
-      if (memory.isEnding(session) || !this.#isExpired(session, now)) continue;
-      this.endSession(session, alreadyListed);
+    const now = this.#options.pauseAwareClock.now();
+    for (const session of this.#sessionChecks.takeDue(now, CHECKS_PER_TURN_MAX)) {
+      const livesUntil = this.#livesUntil(session, now);
+      if (livesUntil < now) this.endSession(session, alreadyListed);
+      this.#sessionChecks.add(session, Math.max(livesUntil, now + SESSION_SWEEP_MS / 2));
     }
-    this.#scheduleSweep();
+    if (this.#sessionChecks.nextAt <= now) this.#scheduleSweep(0, alreadyListed);
+    else this.#scheduleSweep(SESSION_SWEEP_MS);
   }
 
   /**
-   * Whether a session has expired. The session of a named lease expires with its lease or its wait. Other sessions last
-   * until SESSION_TIMEOUT_MS, since the client may reconnect.
+   * A time until which a session lasts at least; it has expired if that time has passed. The session of a named lease
+   * expires with its lease or its wait. Other sessions last until SESSION_TIMEOUT_MS, since the client may reconnect.
    */
-  #isExpired(session: number, now: number): boolean {
+  #livesUntil(session: number, now: number): number {
     const { replica, memory } = this.#options;
-    const isSilent = now - memory.lastContactAt(session) > SESSION_TIMEOUT_MS;
-    if (!isSilent && !isLease(replica.machine.profileOf(session))) return false;
-    if (this.leases.hasUnexpiredLease(session, now)) return false;
-    if (isSilent) return true;
-    if (isFinishedLease(replica.machine, session)) return true;
-    const { grants = [], waiters = [] } = replica.machine.session(session) ?? {};
-    if (grants.length > 0) return !grants.some(({ token }) => this.#pendingEndsByToken.has(token));
-    return waiters.length > 0 && waiters.every((waiter) => this.isSilent(waiter, now));
+    const timeoutAt = memory.lastContactAt(session) + SESSION_TIMEOUT_MS;
+    if (timeoutAt >= now && !isLease(replica.machine.profileOf(session))) return timeoutAt;
+    const leasedUntil = this.leases.unexpiredUntil(session, now);
+    if (leasedUntil !== null) return leasedUntil;
+    if (timeoutAt < now || isFinishedLease(replica.machine, session)) return Number.NEGATIVE_INFINITY;
+    const claim = grantOrWaiterOf(replica.machine, session);
+    if (claim === null) return now;
+    if ('token' in claim) return this.#pendingEndsByToken.has(claim.token) ? now : Number.NEGATIVE_INFINITY;
+    return Math.min(timeoutAt, this.#silentAfter(claim));
   }
 
   /** Proposes ending a session, unless already proposed. Its grants can then no longer be renewed. */

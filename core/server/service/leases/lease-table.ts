@@ -1,6 +1,6 @@
 /**
  * The expiry time of each grant's lease, on the leader's monotonic clock. It is never persisted: a new leader restarts
- * every lease.
+ * every lease, and shortens it again once it has inherited its session's last renewal.
  *
  * Expiry alone changes nothing. The holder keeps the lock until a log entry revokes it, and the leader proposes that
  * entry only if another client wants the lock.
@@ -35,6 +35,8 @@ export class LeaseTable {
    * could take seconds.
    */
   #inherited = { token: 0, since: 0 };
+  /** By session: its last renewal or grant under an earlier leader, if this leader knows it. */
+  readonly #renewedEarlierAt = new Map<number, number>();
   #isServing = false;
   /** The open group of each session, and by token the group, open or closed, that a lease joined last. */
   readonly #groups = new ChurnMap<number, Group>();
@@ -56,6 +58,10 @@ export class LeaseTable {
     this.#inherited = { token: this.#machine().tokensIssued, since: now };
   }
 
+  inherit(session: number, renewedAt: number): void {
+    if (renewedAt < this.#inherited.since) this.#renewedEarlierAt.set(session, renewedAt);
+  }
+
   get(token: number): Lease | null {
     const own = this.#ownLease(token);
     const membership = this.#memberships.get(token);
@@ -67,7 +73,9 @@ export class LeaseTable {
     const expiresAt = this.#expiresAt.get(token);
     if (expiresAt !== undefined) return { expiresAt };
     const grant = token <= this.#inherited.token ? this.#machine().grant(token) : null;
-    return grant && { expiresAt: this.#inherited.since + grant.ttlMs };
+    if (grant === null) return null;
+    const startedAt = this.#renewedEarlierAt.get(grant.session) ?? this.#inherited.since;
+    return { expiresAt: startedAt + grant.ttlMs };
   }
 
   /** Starts a grant's lease with its full TTL. A reentrant acquire restarts the lease. */
@@ -128,15 +136,18 @@ export class LeaseTable {
     this.#memberships.delete(token);
   }
 
-  /** Whether the session has a lease that is unexpired at `now`. */
-  hasUnexpiredLease(session: number, now: number): boolean {
-    for (const { token } of this.#machine().grantsOf(session))
-      if ((this.get(token)?.expiresAt ?? now) > now) return true;
-    return false;
+  /** The expiry time of one unexpired lease of the session; null if it has none. */
+  unexpiredUntil(session: number, now: number): number | null {
+    for (const { token } of this.#machine().grantsOf(session)) {
+      const { expiresAt = now } = this.get(token) ?? {};
+      if (expiresAt > now) return expiresAt;
+    }
+    return null;
   }
 
   clear(): void {
     this.#expiresAt.clear();
+    this.#renewedEarlierAt.clear();
     this.#groups.clear();
     this.#memberships.clear();
     this.#inherited = { token: 0, since: 0 };

@@ -10,13 +10,12 @@ import { critical, unreachable } from '../../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import { DamageError } from '../../../base/errors.ts';
 import {
-  LONG_POLL_MS_MAX,
   LONG_POLLS_MAX,
   PAGE_BYTES_MAX,
   PAGE_RECORDS_MAX,
   SEND_QUEUE_BYTES_PER_REMOTE,
 } from '../../../base/limits.ts';
-import type { Clock, Logger, Timer } from '../../../base/ports.ts';
+import type { Clock, Logger } from '../../../base/ports.ts';
 import type { Effects } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { Storage } from '../../../storage/interface.ts';
@@ -33,6 +32,7 @@ import type { SessionMemory } from '../sessions/session-memory.ts';
 import type { DeferredReleases } from '../writes/deferred-releases.ts';
 import { Listings, lifetimesOf, withOwners } from './listings.ts';
 import { listLocks } from './lock-list.ts';
+import { type LongPoll, type LongPollReader, LongPolls } from './long-polls.ts';
 
 /**
  * The memory budget for concurrent file reads: half of one client's send queue. A read counts with the expected size of
@@ -57,20 +57,6 @@ export type ReadBody = Extract<
 >;
 type Respond = (response: ResponseBody) => void;
 
-/** A read that may wait for a change. */
-type LongPoll = Extract<ReadBody, { readonly waitMs: number }>;
-
-interface ParkedRead {
-  readonly caller: Caller;
-  readonly body: LongPoll;
-  respond: Respond;
-  readonly timer: Timer;
-  /** When the long poll times out. */
-  readonly dueAt: number;
-  /** What the read waits for: a change of one log, or of any key. */
-  readonly topic: string;
-}
-
 export interface ReadsOptions {
   readonly replica: ReplicatedState;
   readonly storage: Storage;
@@ -87,16 +73,11 @@ export interface ReadsOptions {
   readonly logger: Logger;
 }
 
-const keyOf = ({ remote, request }: Caller): string => `${remote.boot} ${request}`;
-const KEYS_TOPIC = 'keys';
-const logTopic = (log: string): string => `log ${log}`;
-
-export class Reads {
+export class Reads implements LongPollReader {
   readonly #options: ReadsOptions;
   /** Linearizable reads whose index is not applied yet, in the order of their indexes. */
   #awaitingApply: { readonly index: number; readonly run: () => void }[] = [];
-  readonly #parked = new Map<string, ParkedRead>();
-  readonly #parkedKeysByTopic = new Map<string, Set<string>>();
+  readonly #parked: LongPolls;
   #fileReadBytesInFlight = 0;
   /** File reads that wait for budget, in arrival order. */
   readonly #queuedFileReads: (() => void)[] = [];
@@ -105,6 +86,11 @@ export class Reads {
   constructor(options: ReadsOptions) {
     this.#options = options;
     this.#listings = new Listings(options.clock, options.counters);
+    this.#parked = new LongPolls(options.clock, this);
+  }
+
+  get revision(): number {
+    return this.#options.replica.machine.kv.revision;
   }
 
   get parkedCount(): number {
@@ -112,7 +98,7 @@ export class Reads {
   }
 
   serve(caller: Caller, body: ReadBody, respond: Respond): void {
-    const parked = this.#parked.get(keyOf(caller));
+    const parked = this.#parked.get(caller);
     if (parked !== undefined) {
       parked.respond = respond;
       return respond({ type: 'ack' });
@@ -133,9 +119,7 @@ export class Reads {
     while (this.#awaitingApply.length > 0 && (this.#awaitingApply[0]?.index ?? 0) <= appliedIndex)
       this.#awaitingApply.shift()?.run();
     if (effects !== null && effects.kvChanges.length > 0) this.#listings.limitRetained();
-    if (effects === null || this.#parked.size === 0) return;
-    for (const log of effects.changedLogs) this.#wake(logTopic(log));
-    if (effects.kvChanges.length > 0) this.#wake(KEYS_TOPIC);
+    if (effects !== null) this.#parked.applied(effects);
   }
 
   #run(caller: Caller, body: ReadBody, respond: Respond): void {
@@ -192,7 +176,7 @@ export class Reads {
         ...identityField,
       };
       if (body.waitMs === 0) return respond(empty);
-      return this.#park(caller, { body, respond, topic: logTopic(body.log) }, empty);
+      return this.#park({ caller, body, respond });
     }
     // This client's send queue is full, so the page would be read and dropped on every retry.
     if (caller.remote.isBusy === true) return respond(QUEUE_FULL);
@@ -249,65 +233,23 @@ export class Reads {
     }
     const response: ResponseBody = { type: 'kv-changes', ...found };
     if (found.changes.length > 0 || body.waitMs === 0) return respond(response);
-    // Advance the parked read past the revisions just scanned, so that they are not rescanned and may be compacted.
-    this.#park(
-      caller,
-      { body: { ...body, since: Math.max(body.since, found.revision) }, respond, topic: KEYS_TOPIC },
-      response,
-    );
+    this.#park({ caller, body, respond });
   }
 
-  #park(
-    caller: Caller,
-    read: Pick<ParkedRead, 'body' | 'respond' | 'topic'>,
-    timeoutResponse: ResponseBody,
-  ): void {
-    const key = keyOf(caller);
-    if (this.#parked.size >= LONG_POLLS_MAX) {
-      return read.respond(QUEUE_FULL);
-    }
-    const { clock } = this.#options;
-    const waitMs = Math.min(read.body.waitMs, LONG_POLL_MS_MAX);
-    const timer = clock.after(waitMs, () => this.#unpark(key)?.respond(timeoutResponse));
-    this.#parked.set(key, { ...read, caller, timer, dueAt: clock.now() + waitMs });
-    const keys = this.#parkedKeysByTopic.get(read.topic);
-    if (keys === undefined) this.#parkedKeysByTopic.set(read.topic, new Set([key]));
-    else keys.add(key);
+  #park(poll: LongPoll): void {
+    if (this.#parked.size >= LONG_POLLS_MAX) poll.respond(QUEUE_FULL);
+    else this.#parked.park(poll);
   }
 
-  #unpark(key: string): ParkedRead | null {
-    const parked = this.#parked.get(key);
-    if (parked === undefined) return null;
-    parked.timer.cancel();
-    this.#parked.delete(key);
-    const keys = this.#parkedKeysByTopic.get(parked.topic);
-    keys?.delete(key);
-    if (keys?.size === 0) this.#parkedKeysByTopic.delete(parked.topic);
-    return parked;
-  }
-
-  #wake(topic: string): void {
-    for (const key of [...(this.#parkedKeysByTopic.get(topic) ?? [])]) {
-      const parked = this.#unpark(key);
-      if (parked === null) continue;
-      // If the change does not match, the read is parked again for its remaining time.
-      const waitMs = Math.max(0, parked.dueAt - this.#options.clock.now());
-      // The read needs no new confirmation: it was linearizable when it was parked, and this server has applied more
-      // since.
-      this.#run(parked.caller, { ...parked.body, waitMs }, parked.respond);
-    }
+  /** The read needs no new confirmation: it was linearizable when it was parked, and this server has applied more since. */
+  resume({ caller, body, respond }: LongPoll): void {
+    this.#run(caller, body, respond);
   }
 
   /** Called on loss of leadership or shutdown. Refuses parked reads, so that their clients retry elsewhere. */
   stopServing(): void {
-    for (const key of [...this.#parked.keys()]) {
-      this.#unpark(key)?.respond({
-        type: 'refused',
-        code: CODES.unavailable,
-        reason: 'not-leader',
-        leader: '',
-      });
-    }
+    for (const { respond } of this.#parked.takeAll())
+      respond({ type: 'refused', code: CODES.unavailable, reason: 'not-leader', leader: '' });
     this.#awaitingApply = [];
     this.#listings.closeAll();
   }

@@ -107,7 +107,10 @@ export class ClientService implements LeaderComponent {
       case 'keep-alive':
       case 'introduce':
         if (!sessions.touch(session, caller)) return responder.refuseSession(caller, session);
-        if (body.type === 'introduce') sessions.introduce(session, body.names);
+        // The confirming heartbeat round tells the next leader about the keep-alive.
+        if (body.type === 'keep-alive')
+          return responder.whenConfirmed(caller, () => responder.respond(caller, { type: 'kept-alive' }));
+        sessions.introduce(session, body.names);
         return responder.respond(caller, { type: 'kept-alive' });
       case 'operation':
         return handlers.operations.receive(caller, request, body, () => {
@@ -116,10 +119,10 @@ export class ClientService implements LeaderComponent {
             discard(message);
         });
       case 'renew':
-        if (!sessions.touch(session, caller)) return responder.refuseSession(caller, session);
+        if (!sessions.touchToRenew(session, caller)) return responder.refuseSession(caller, session);
         return handlers.renewals.serve(caller, session, body);
       case 'renew-group':
-        if (!sessions.touch(session, caller)) return responder.refuseSession(caller, session);
+        if (!sessions.touchToRenew(session, caller)) return responder.refuseSession(caller, session);
         return handlers.groupRenewals.serve(caller, session, body);
       case 'lease':
         return handlers.namedLeases.serve(caller, body, request.answeredBelow);

@@ -1,22 +1,25 @@
 /**
- * Cluster time: the total time for which the cluster has had a leader. A leader starts from the last time in the log
- * and advances it with its pause-aware clock. So cluster time never runs faster than real time, needs no wall clock,
- * and advances without writes.
+ * Cluster time: the total time for which the cluster has had a leader. Every server continues from the last time in the
+ * Raft log with its serving clock, so a new leader counts the time under its predecessors too. Cluster time never runs
+ * faster than real time, needs no wall clock, and advances without writes.
  */
 
 import type { Clock } from '../../../base/ports.ts';
 import type { Command } from '../../../state-machine/commands.ts';
 
 export class ClusterTime {
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'now'>;
   #baseMs = 0;
   #since = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, 'now'>) {
     this.#clock = clock;
   }
 
-  /** Called on becoming leader. `baseMs` is the last cluster time in the log. */
+  /**
+   * Continues from a time that another leader has written. That may be a step back: a restarted leader knew less, and
+   * the TTLs that it started count from its time.
+   */
   begin(baseMs: number): void {
     this.#baseMs = baseMs;
     this.#since = this.#clock.now();

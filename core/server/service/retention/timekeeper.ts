@@ -2,8 +2,8 @@
  * Writes the cluster time to the log when something depends on it and no client entry carries it: a key's TTL has
  * elapsed, or a table that is more than half full has expired entries. Otherwise an idle cluster writes nothing.
  *
- * A new leader continues from the last time in the log. So while a key has a TTL, the leader also writes the time after
- * each quarter of the remaining TTL, which bounds how much a failover extends it.
+ * A restarted server knows only the last time in the log. So a leader also writes the time when it begins and when it
+ * leaves, and while a key has a TTL, after each quarter of the remaining TTL.
  */
 
 import { CLIENT_IDS_MAX, FIRST_ANSWERS_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
@@ -13,6 +13,8 @@ import type { ClusterTime } from './cluster-time.ts';
 
 /** The shortest time between two entries that only record the time. */
 const INTERVAL_MS_MIN = 5_000;
+/** A leader change records the time only if a restart would lose more than this. */
+const UNRECORDED_MS_MIN = 250;
 const RETRY_MS = 100;
 const NEVER = Number.POSITIVE_INFINITY;
 
@@ -37,6 +39,17 @@ export class Timekeeper {
   /** Call this when the server begins to serve, and after each entry that it applies as the leader. */
   schedule(): void {
     if (this.#options.replica.appliedIndex >= this.#proposedIndex) this.#wakeAt(this.#dueAtMs());
+  }
+
+  /** Writes the time now, if anything depends on it. */
+  checkpoint(): void {
+    const { replica, time } = this.#options;
+    const { timeMs, keyExpiries, cachedResults, clientIds, keeps } = replica.machine;
+    if (replica.appliedIndex < this.#proposedIndex || time.now() - timeMs < UNRECORDED_MS_MIN) return;
+    const isAging = (name: string): boolean =>
+      keeps.nextAgedAtMs(name, replica.machine.log(name)?.start ?? 0) < NEVER;
+    const hasExpiries = keyExpiries.dueAtMs < NEVER || cachedResults.bytes > 0 || clientIds.size > 0;
+    if (hasExpiries || [...keeps.names()].some(isAging)) this.#write();
   }
 
   stopServing(): void {
@@ -70,10 +83,14 @@ export class Timekeeper {
   }
 
   #wake(): void {
-    const { time, replica, proposer } = this.#options;
     this.#timerAtMs = NEVER;
+    if (this.#dueAtMs() > this.#options.time.now()) this.schedule();
+    else this.#write();
+  }
+
+  #write(): void {
+    const { time, replica, proposer } = this.#options;
     const timeMs = time.now();
-    if (this.#dueAtMs() > timeMs) return this.schedule();
     const proposed = proposer.propose(
       replica.version >= 5 ? { type: 'expire-keys', timeMs } : time.toCommand(),
       false,

@@ -1,25 +1,31 @@
 /**
- * Enforces retention. The leader checks once a second and proposes each trim as an entry, so that all servers trim the
- * same records. A log that exceeds its size limit loses its older half, so that trims are rare.
+ * Enforces retention. Once a second, the leader checks the logs that have changed or whose records are due. It proposes
+ * each trim as an entry, so that all servers trim the same records. A log that exceeds its size limit loses its older
+ * half, so that trims are rare.
  *
  * A trim is computed from the applied state, so none is proposed while a retention change is in flight: it would be
  * applied after that change and delete records that the new limits retain.
  *
- * A new leader knows only the cluster time in the log. So while a log has records with an age limit, the leader writes
- * the time periodically. Otherwise frequent leader changes could keep an idle log's records forever.
+ * A restarted server knows only the cluster time in the log. So while a log has records with an age limit, the leader
+ * writes the time periodically. Otherwise frequent restarts could keep an idle log's records forever.
  */
 
+import { Deadlines } from '../../../base/deadlines.ts';
 import { LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
-import type { Command, LogInfo, Retention } from '../../../state-machine/commands.ts';
+import type { Command, Effects, LogInfo, Retention } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
 
 const CHECK_EVERY_MS = 1_000;
+/** One check visits at most this many logs. The next follows after CHECK_SOON_MS, as does a new leader's first. */
+const LOGS_PER_CHECK_MAX = 1_024;
+const CHECK_SOON_MS = 100;
 
 /** A log's first offset, and the total size of the records before it. */
 interface TrimmedPrefix {
+  readonly id: number;
   readonly start: number;
   readonly bytes: number;
 }
@@ -43,8 +49,10 @@ export class Trimmer {
   #epoch = 0;
   /** The index of the last proposed entry. Until it is applied, another check would propose the same trim. */
   #proposedIndex = 0;
-  /** The trimmed prefixes read by the last check, by log id. */
-  #trimmed = new Map<number, TrimmedPrefix>();
+  /** The trimmed prefixes that were read last, by log. */
+  readonly #trimmed = new Map<string, TrimmedPrefix>();
+  /** When to check each log, in cluster time. */
+  readonly #checks = new Deadlines<string>();
 
   /** The index of the last proposed change of a log's limits, by the log's name, until it is applied. */
   readonly #retentionChanges = new Map<string, number>();
@@ -56,14 +64,23 @@ export class Trimmer {
   startServing(): void {
     this.stopServing();
     this.#proposedIndex = 0;
-    this.#scheduleCheck();
+    for (const name of this.#options.replica.machine.keeps.names()) this.#checks.add(name, 0);
+    this.#scheduleCheck(CHECK_SOON_MS);
   }
 
   stopServing(): void {
     this.#epoch += 1;
     this.#timer?.cancel();
     this.#timer = null;
-    this.#retentionChanges.clear();
+    for (const table of [this.#retentionChanges, this.#trimmed, this.#checks]) table.clear();
+  }
+
+  /** Called for each entry that this server applies as the leader. */
+  applied({ changedLogs }: Pick<Effects, 'changedLogs'>): void {
+    for (const name of changedLogs) {
+      if (this.#options.replica.machine.keeps.has(name)) this.#checks.add(name, this.#options.time.now());
+      else for (const table of [this.#trimmed, this.#checks]) table.delete(name);
+    }
   }
 
   /** Tracks proposed retention changes. */
@@ -79,40 +96,50 @@ export class Trimmer {
       this.#retentionChanges.set(log, index);
   }
 
-  #scheduleCheck(): void {
+  #scheduleCheck(delayMs: number): void {
     const epoch = this.#epoch;
-    this.#timer = this.#options.clock.after(CHECK_EVERY_MS, () => {
-      void this.#check(epoch).then(() => {
-        if (epoch === this.#epoch) this.#scheduleCheck();
+    this.#timer = this.#options.clock.after(delayMs, () => {
+      void this.#check(epoch).then((hasMore) => {
+        if (epoch === this.#epoch) this.#scheduleCheck(hasMore ? CHECK_SOON_MS : CHECK_EVERY_MS);
       });
     });
   }
 
-  async #check(epoch: number): Promise<void> {
+  /** Resolves to true if more logs may be due. */
+  async #check(epoch: number): Promise<boolean> {
     const { replica, time } = this.#options;
-    for (const [name, index] of this.#retentionChanges)
-      if (index <= replica.appliedIndex) this.#retentionChanges.delete(name);
-    if (replica.appliedIndex < this.#proposedIndex) return;
-    const trimmed = this.#trimmed;
-    this.#trimmed = new Map();
-    const unrecordedMs = time.now() - replica.machine.timeMs;
+    for (const [name, index] of this.#retentionChanges) {
+      if (index > replica.appliedIndex) continue;
+      this.#retentionChanges.delete(name);
+      this.#checks.add(name, 0);
+    }
+    if (replica.appliedIndex < this.#proposedIndex) return this.#checks.nextAt <= time.now();
     let isTimeDue = false;
-    for (const name of [...replica.machine.keeps.names()]) {
+    const names = this.#checks.takeDue(time.now(), LOGS_PER_CHECK_MAX);
+    for (const name of names) {
       const log = replica.machine.log(name);
       if (log === null || log.start === log.count) continue;
       const keep = replica.machine.keeps.get(name);
-      const sizeTrimOffset = await this.#sizeTrimOffset(log, keep, trimmed.get(log.id));
-      if (epoch !== this.#epoch) return;
+      const sizeTrimOffset = await this.#sizeTrimOffset(log, keep);
+      if (epoch !== this.#epoch) return false;
       // While the files were read, a client may have changed the limits.
       if (this.#retentionChanges.has(name) || !isSameRetention(keep, replica.machine.keeps.get(name)))
         continue;
       const before = Math.max(replica.machine.keeps.agedBefore(name, time.now()), sizeTrimOffset);
       if (before > log.start) this.#propose({ type: 'trim', log: log.id, before });
-      const { ageMs } = keep;
-      if (ageMs !== undefined)
-        isTimeDue ||= unrecordedMs >= Math.min(ageMs / LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS);
+      // The proposal may have been refused.
+      this.#checks.add(
+        name,
+        before > log.start ? time.now() : replica.machine.keeps.nextAgedAtMs(name, log.start),
+      );
+      if (keep.ageMs === undefined) continue;
+      const timeDueAtMs =
+        replica.machine.timeMs + Math.min(keep.ageMs / LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS);
+      isTimeDue ||= timeDueAtMs <= time.now();
+      this.#checks.add(name, timeDueAtMs);
     }
     if (isTimeDue) this.#propose(time.toCommand());
+    return names.length === LOGS_PER_CHECK_MAX;
   }
 
   #propose(command: Command): void {
@@ -121,19 +148,17 @@ export class Trimmer {
   }
 
   /** Returns 0 if the log is within its size limit, else the offset that trims it to half the limit. */
-  async #sizeTrimOffset(
-    log: LogInfo,
-    { bytes: limitBytes }: Retention,
-    cached: TrimmedPrefix | undefined,
-  ): Promise<number> {
+  async #sizeTrimOffset(log: LogInfo, { bytes: limitBytes }: Retention): Promise<number> {
     if (limitBytes === undefined) return 0;
-    const { id, start, count, bytes } = log;
+    const { id, name, start, count, bytes } = log;
+    const cached = this.#trimmed.get(name);
     const bytesBefore = async (offset: number): Promise<number> =>
       (await this.#options.storage.recordsBefore(id, offset)).bytes;
     try {
       // Without this cache, each check would read one file per log.
-      const trimmed = cached?.start === start ? cached : { start, bytes: await bytesBefore(start) };
-      this.#trimmed.set(id, trimmed);
+      const trimmed =
+        cached?.id === id && cached.start === start ? cached : { id, start, bytes: await bytesBefore(start) };
+      this.#trimmed.set(name, trimmed);
       if (bytes - trimmed.bytes <= limitBytes) return 0;
       let low = start;
       // The newest record is always retained, however large it is.
@@ -146,6 +171,7 @@ export class Trimmer {
       return low;
     } catch {
       // A client may have trimmed or deleted the log meanwhile. Otherwise the next check retries.
+      this.#checks.add(name, this.#options.time.now());
       return 0;
     }
   }

@@ -31,6 +31,13 @@ export class SessionActivity {
     return true;
   }
 
+  /** Like `touch`, for a request that renews leases. */
+  touchToRenew(session: number, caller: Caller): boolean {
+    const isKnown = this.touch(session, caller);
+    if (isKnown) this.#options.memory.recordRenewal(session);
+    return isKnown;
+  }
+
   introduce(session: number, names: readonly ClientName[]): void {
     const dropped = this.#options.names.introduce(session, names);
     if (dropped > 0) this.#options.counters.add('dropped.client-names', dropped);

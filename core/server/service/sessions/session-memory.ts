@@ -1,11 +1,12 @@
 /**
  * The leader's volatile session state: each session's last contact, its pending requests, and where to send their
- * responses. Nothing here is replicated. A new leader sets every session's last contact to the time when it started
- * serving.
+ * responses. A new leader sets every session's last contact to the time when it started serving, until it has inherited
+ * the true one.
  */
 
 import { ChurnMap } from '../../../base/churn.ts';
 import type { Remote } from '../../../transport/interface.ts';
+import type { ActivityRecorder } from '../../replica/interface.ts';
 
 /** A sequenced request that is in the log or in a lock's queue, and the client that sent it. */
 export interface PendingRequest {
@@ -52,7 +53,12 @@ const JOINERS_MAX = 8;
 
 export class SessionMemory {
   readonly #records = new Map<number, SessionRecord>();
+  readonly #activity: ActivityRecorder | undefined;
   #servingSince = 0;
+
+  constructor(activity?: ActivityRecorder) {
+    this.#activity = activity;
+  }
 
   /** The default last contact, for sessions that have not contacted this leader yet. */
   get servingSince(): number {
@@ -88,11 +94,23 @@ export class SessionMemory {
     const record = this.#record(session);
     record.lastContactAt = now;
     record.address = address ?? record.address;
+    this.#activity?.recordContact(session);
+  }
+
+  /** Records a renewal on its arrival, for the next leader. */
+  recordRenewal(session: number): void {
+    this.#activity?.recordRenewal(session);
+  }
+
+  /** Sets a session's last contact with an earlier leader. */
+  inherit(session: number, contactAt: number): void {
+    if (contactAt < this.#servingSince) this.#record(session).lastContactAt = contactAt;
   }
 
   /** Records a request for the session's named lease. It also keeps the lease's waiter alive. */
   recordLeaseRequest(session: number, now: number, from: Remote, isJoin: boolean): void {
     this.recordContact(session, now, from.address);
+    this.recordRenewal(session);
     const record = this.#record(session);
     record.leaseRequestedAt = now;
     if (!isJoin) record.leaseRenewedAt = now;

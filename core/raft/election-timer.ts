@@ -1,0 +1,76 @@
+/**
+ * When a server without a leader campaigns, and how that wait backs off.
+ *
+ * The backoff counts terms, not timeouts. A term begins only after a majority has granted its pre-votes, so a term that
+ * commits nothing shows that the majority is connected but too slow for the timeout. A partitioned server begins no
+ * terms, and is as quick as before when the partition ends.
+ */
+
+import {
+  ELECTION_TIMEOUT_CEILING_MS,
+  ELECTION_TIMEOUT_FLOOR_MS,
+  ELECTION_TIMEOUT_MS_MAX,
+} from '../base/limits.ts';
+import type { Entropy } from '../base/ports.ts';
+import type { Timing } from './interface.ts';
+
+/** A healthy cluster needs one term for a failover, and a second one after a split vote. */
+const TERMS_WITHOUT_BACKOFF = 2;
+/** Requests for votes are retransmitted this often, so that a lost datagram does not cost a long timeout. */
+const RETRANSMIT_MS = 2 * ELECTION_TIMEOUT_FLOOR_MS;
+
+export class ElectionTimer {
+  timing: Timing;
+  /** The election timeout that the leader has announced; 0 while it is unknown. */
+  leaderTimeoutMs = 0;
+  /** The terms that this server has entered since it last saw an entry committed in its own term. */
+  termsWithoutCommit = 0;
+  readonly #entropy: Pick<Entropy, 'fraction'>;
+  #startedAt = Number.NEGATIVE_INFINITY;
+  #fraction = 0;
+  #requestedAt = 0;
+
+  constructor(timing: Timing, entropy: Pick<Entropy, 'fraction'>) {
+    this.timing = timing;
+    this.#entropy = entropy;
+  }
+
+  /** This server's own timeout: the measured one, which doubles with each further term that fails. */
+  get ownTimeoutMs(): number {
+    const { electionTimeoutMs, voteWriteMs } = this.timing;
+    const doublings = this.termsWithoutCommit - TERMS_WITHOUT_BACKOFF;
+    if (doublings <= 0) return electionTimeoutMs;
+    return Math.min((electionTimeoutMs + voteWriteMs) * 2 ** doublings, ELECTION_TIMEOUT_MS_MAX);
+  }
+
+  /** This server's own timeout, or the leader's if that is longer. */
+  get timeoutMs(): number {
+    return Math.max(this.ownTimeoutMs, this.leaderTimeoutMs);
+  }
+
+  restart(now: number): void {
+    this.#startedAt = now;
+    this.#fraction = this.#entropy.fraction();
+  }
+
+  /** The leader has timed out. Its allowance for stalls says nothing about how long an election takes. */
+  forgetLeader(): void {
+    this.leaderTimeoutMs = Math.min(this.leaderTimeoutMs, ELECTION_TIMEOUT_CEILING_MS);
+  }
+
+  /** The deadline follows the current timeout, so a long wait ends early when the cluster becomes fast again. */
+  dueAt(isCandidate: boolean): number {
+    const { timeoutMs } = this;
+    const spreadMs = Math.max(this.ownTimeoutMs, Math.min(timeoutMs, ELECTION_TIMEOUT_CEILING_MS));
+    const waitMs = isCandidate ? timeoutMs + this.timing.voteWriteMs : timeoutMs;
+    return this.#startedAt + waitMs + this.#fraction * spreadMs;
+  }
+
+  requested(now: number): void {
+    this.#requestedAt = now;
+  }
+
+  get retransmitAt(): number {
+    return this.#requestedAt + RETRANSMIT_MS;
+  }
+}

@@ -1,0 +1,6 @@
+// test/server/idle-cost.soak.ts fills each table to its limit.
+
+import test from 'ava';
+import { testIdleCost } from './idle-cost.ts';
+
+testIdleCost(test, 1_000);

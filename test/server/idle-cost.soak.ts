@@ -1,0 +1,4 @@
+import test from 'ava';
+import { testIdleCost } from './idle-cost.ts';
+
+testIdleCost(test, Number.POSITIVE_INFINITY);
