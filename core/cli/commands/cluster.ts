@@ -4,6 +4,7 @@ import type { ClusterStatus } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
 import { columns } from '../io/record-text.ts';
+import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
 import { tableRows, tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import type { Command } from '../parsing/command.ts';
@@ -44,6 +45,7 @@ export const STATUS: Command = {
   summary: 'Show members, leader, term, indexes, health and table usage',
   details: [
     '--json prints one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null if there is no leader.',
+    'If links, disks or stalls make a failover too slow for the default TTL, the command says which TTL a lock needs. --json then adds "slow":{"roundTripMs","syncMs","electionTimeoutMs","neededTtlMs"}.',
     'A table is a part of the replicated state with a size limit. A full table rejects new entries.',
   ],
   positionals: [],
@@ -55,8 +57,9 @@ export const STATUS: Command = {
     return withClient(context, async (client) => {
       const status = await client.status({ everyMember: true });
       const tables = tableUsage(status);
+      const slow = slowness(status);
       if (settings.switch('json')) {
-        await output.json({ ...status, tables });
+        await output.json({ ...status, tables, ...(slow === null ? {} : { slow }) });
         return EXIT.fine;
       }
       const leader = status.leader ?? output.colour('red', 'none');
@@ -72,6 +75,8 @@ export const STATUS: Command = {
           await output.line(`${server.status.node}: ${output.colour('yellow', server.status.health)}`);
         }
       }
+      for (const line of slow === null ? [] : [describeSlowness(slow), adviseTtl(slow)])
+        await output.line(output.colour('yellow', line));
       for (const size of pathSizes(status)) await output.line(describeDatagramSize(size));
       const raiseNotice = describeAvailableRaise(status);
       if (raiseNotice !== null) await output.line(`\`bramble cluster-version raise\` is due: ${raiseNotice}`);

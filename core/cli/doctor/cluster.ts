@@ -1,14 +1,17 @@
 /** Checks that this node's server responds, and that the leader and the other members are reachable from here. */
 
 import { UnreachableError } from '../../base/errors.ts';
+import { ROUND_TRIP_MS_MAX } from '../../base/limits.ts';
 import type { ClusterStatus } from '../../index.ts';
 import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
+import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import { connectableAddress } from '../server/self-check.ts';
 import type { ServerConfig } from '../server/server-config.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 
-const TIMEOUT_MS = 3_000;
+/** A handshake and a request take two round trips. */
+const TIMEOUT_MS = 2.5 * ROUND_TRIP_MS_MAX;
 
 export async function checkCluster(config: ServerConfig, version: string): Promise<readonly Finding[]> {
   const localAddress = connectableAddress(config.listen);
@@ -103,6 +106,8 @@ export function assessCluster(
       'check that its server is running, belongs to this cluster, and is reachable on its UDP port';
     findings.push(warning('members', `${id} (${address}): ${problem}`, remedy));
   }
+  const slow = slowness(status);
+  if (slow !== null) findings.push(warning('latency', describeSlowness(slow), adviseTtl(slow)));
   for (const size of pathSizes(status)) {
     const explanation =
       size.lostBytes === 0 ? '' : ' (a tunnel or DSL link lowers the path MTU; the servers adapt)';
