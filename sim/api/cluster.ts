@@ -39,6 +39,11 @@ export interface Ports {
   readonly servers: readonly string[];
 }
 
+type ClusterPlan = Pick<
+  Plan,
+  'servers' | 'version' | 'upgrade' | 'features' | 'disks' | 'syncMs' | 'snapshotAfterEntries'
+>;
+
 export class Cluster {
   readonly network: Network;
   /** The initial members, followed by a joining server if the plan has membership changes. */
@@ -54,7 +59,7 @@ export class Cluster {
   #version: number;
   #sockets = 0;
 
-  constructor(environment: Environment, plan: Plan) {
+  constructor(environment: Environment, plan: ClusterPlan) {
     const { events, prng, log, fail } = environment;
     this.#environment = environment;
     this.#version = plan.version;

@@ -10,9 +10,8 @@ import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { FILES_LOCK, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import { Prng } from '../../core/base/prng.ts';
 import { convergedMembers } from '../checks/agreement.ts';
-import { Events } from '../world/events.ts';
 import { type Backup, restore, takeBackup } from './backups.ts';
-import { Cluster, type Environment, type Observer } from './cluster.ts';
+import { Cluster, type Environment } from './cluster.ts';
 import { Faults } from './faults.ts';
 import { checkSteps } from './history.ts';
 import {
@@ -33,6 +32,7 @@ import { createLog, drawCreateLog, singleWrite } from './operations/requests.ts'
 import { weightedOperations } from './operations/table.ts';
 import { perform } from './operations/writes.ts';
 import { drawPlan, type Plan } from './plan.ts';
+import { type Counts, runScript, type ScriptOptions, type ScriptRun } from './script.ts';
 import { User } from './user.ts';
 import { type IssuedValues, LOGS, Workload } from './workload.ts';
 
@@ -43,70 +43,24 @@ const RUN_MS_MAX = 590_000;
  */
 const UNKNOWN_OUTCOMES_MAX = 6;
 
-export interface ApiOptions {
-  readonly seed: number;
-  /** Drains the microtask queue. */
-  readonly settle: () => void;
+export interface ApiOptions extends ScriptOptions {
   /** Whether this code was loaded with scaled-down limits. */
   readonly isSmall: boolean;
-  /** Receives the plan, each call and its outcome, the faults, and what the servers log. */
-  readonly log?: ((line: string) => void) | undefined;
-  readonly observer?: Observer | undefined;
 }
 
-/** The coverage of a run. */
-interface Counts {
-  leaders: number;
-  entries: number;
-  operations: number;
-  unknown: number;
-  /** The number of injected faults, by kind. */
-  readonly faults: Record<string, number>;
-}
-
-export interface ApiRun extends Readonly<Counts> {
-  readonly seed: number;
-  /** The first problem, or null. */
-  readonly failure: string | null;
+export interface ApiRun extends ScriptRun {
   readonly plan: Plan;
-  readonly trace: string;
-  readonly simulatedMs: number;
-  readonly events: number;
 }
 
-export function simulateApi({ seed, settle, isSmall, log, observer = {} }: ApiOptions): ApiRun {
+export function simulateApi(options: ApiOptions): ApiRun {
+  const { seed, isSmall, log } = options;
   const prng = new Prng(seed);
-  const events = new Events(settle);
   const plan = drawPlan(prng.fork(), isSmall);
-  const counts: Counts = { leaders: 0, entries: 0, operations: 0, unknown: 0, faults: {} };
-  let failure: string | null = null;
-  let isDone = false;
-  const fail = (problem: string): void => {
-    failure ??= `at ${events.now.toFixed(3)} ms: ${problem}`;
-  };
-  const timestampedLog =
-    log && ((line: string): void => log(`${events.now.toFixed(3).padStart(10)} ${line}`));
   log?.(`${isSmall ? 'small' : 'real'} limits, ${JSON.stringify(plan)}`);
-  events.soon(null, () => {
-    runIncarnations({ events, prng, observer, log: timestampedLog ?? null, fail }, plan, counts).then(
-      () => (isDone = true),
-      (error: Error) => fail(error.constructor === Error ? error.message : `${error.stack}`),
-    );
-  });
-  try {
-    while (!isDone && failure === null) if (!events.step(RUN_MS_MAX)) fail('a call never returns');
-  } catch (error) {
-    fail((error as Error).stack ?? String(error));
-  }
-  return {
-    seed,
-    failure,
-    plan,
-    trace: events.trace,
-    simulatedMs: events.now,
-    events: events.count,
-    ...counts,
-  };
+  const run = runScript({ ...options, prng, runMsMax: RUN_MS_MAX }, (environment, counts) =>
+    runIncarnations(environment, plan, counts),
+  );
+  return { ...run, plan };
 }
 
 /** Runs the original cluster, and then one restored cluster for each restore. */

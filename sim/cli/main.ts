@@ -13,12 +13,12 @@ import { findCommit } from '../../core/cli/commands/version.ts';
 import { DURATION_FORM, parseDuration } from '../../core/cli/parsing/durations.ts';
 import { RECIPE_SEEDS_FROM } from '../run.ts';
 import { playgroundUrl } from './playground.ts';
-import { type SeedReport, Summary, toApiReport, toReport } from './report.ts';
+import { type SeedReport, Summary, toApiReport, toLivenessReport, toReport } from './report.ts';
 import { runApiSeed } from './run-api-seed.ts';
-import { runSeed } from './run-seed.ts';
+import { runLivenessSeed, runSeed } from './run-seed.ts';
 import { shrink } from './shrink.ts';
 
-const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes]
+const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes | --liveness]
 
 Runs four or six servers and several clients on a simulated network, disk and clock, and injects faults drawn from the
 seed. Checks Raft's invariants after every event and the linearizability of the clients' history at the end.
@@ -31,6 +31,7 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
   --api          run the API simulation: random library calls with all options, sizes and cluster versions, on full
                  disks and across restores, checked against a reference model
   --recipes      run elections, log consumers and periodic jobs; the same as adding ${RECIPE_SEEDS_FROM} to the seeds
+  --liveness     require progress while faults last: slow links and disks, a failed minority, frequent leader changes
   --jobs J       number of parallel processes (default: 1)
   --json         print one JSON object per seed
   --log          print server logs and injected faults to stderr
@@ -48,6 +49,7 @@ interface Plan {
   readonly faults: readonly number[] | null;
   readonly releasesOnly: boolean;
   readonly isApi: boolean;
+  readonly isLiveness: boolean;
   readonly shouldShrink: boolean;
   readonly shouldLog: boolean;
 }
@@ -59,6 +61,10 @@ async function* runSeeds(plan: Plan): AsyncGenerator<SeedReport> {
   };
   for (let number = 0; number < count && performance.now() < untilMs; number += step) {
     const seed = first + number;
+    if (plan.isLiveness) {
+      yield toLivenessReport(await runLivenessSeed(seed, shouldLog ? { log } : {}));
+      continue;
+    }
     if (plan.isApi) {
       yield toApiReport(await runApiSeed(seed, shouldLog ? { log } : {}));
       continue;
@@ -107,6 +113,7 @@ function parse() {
       'no-shrink': { type: 'boolean' },
       releases: { type: 'boolean' },
       recipes: { type: 'boolean' },
+      liveness: { type: 'boolean' },
       api: { type: 'boolean' },
       log: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
@@ -155,7 +162,9 @@ async function main(): Promise<number> {
   const shouldLog = values.log === true;
   const releasesOnly = values.releases === true;
   const isApi = values.api === true;
-  const summary = new Summary({ hasMinimums: !releasesOnly && !isApi });
+  const isLiveness = values.liveness === true;
+  const modes = { releasesOnly, isApi, isLiveness };
+  const summary = new Summary({ hasMinimums: !releasesOnly && !isApi && !isLiveness });
   const printReport = (report: SeedReport): void => {
     summary.add(report);
     if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -170,9 +179,7 @@ async function main(): Promise<number> {
   };
   const step = values.step === undefined ? 1 : parseInteger(values.step, 'step');
   if (jobs === 1)
-    await drain(
-      runSeeds({ first, count, step, untilMs, faults, releasesOnly, isApi, shouldShrink, shouldLog }),
-    );
+    await drain(runSeeds({ first, count, step, untilMs, faults, ...modes, shouldShrink, shouldLog }));
   else {
     const sharedArgs = [
       '--json',
@@ -182,6 +189,7 @@ async function main(): Promise<number> {
       ...(values.for === undefined ? [] : ['--for', values.for]),
       ...(releasesOnly ? ['--releases'] : []),
       ...(isApi ? ['--api'] : []),
+      ...(isLiveness ? ['--liveness'] : []),
     ];
     await Promise.all(
       Array.from({ length: jobs }, (_, job) => {
@@ -199,7 +207,7 @@ async function main(): Promise<number> {
 
 /** Formats the playground URL that replays a failing run event by event. */
 function watchLine({ seed, replay }: SeedReport): string {
-  if (/ --(releases|api)$/.test(replay ?? '')) return '';
+  if (/ --(releases|api|liveness)$/.test(replay ?? '')) return '';
   const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;
   const address = playgroundUrl(seed, faults);
   return address === null ? '' : `  watch:  ${address}\n`;

@@ -1,5 +1,6 @@
 /** The simulator's output: one report per run, and a summary with coverage figures. */
 
+import type { ScriptRun } from '../api/script.ts';
 import type { ApiRun } from '../api/simulation.ts';
 import type { Run } from '../run.ts';
 import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '../simulation.ts';
@@ -40,6 +41,11 @@ export function toApiReport({ plan: _, ...run }: ApiRun): SeedReport {
   return { ...run, simulatedMs: Math.round(run.simulatedMs), verdict, replay };
 }
 
+export function toLivenessReport(run: ScriptRun): SeedReport {
+  const replay = run.failure === null ? null : `npm run sim -- --seed ${run.seed} --liveness`;
+  return { ...run, simulatedMs: Math.round(run.simulatedMs), verdict: null, replay };
+}
+
 export class Summary {
   seeds = 0;
   failures = 0;
@@ -69,7 +75,7 @@ export class Summary {
       this.failures += 1;
       return;
     }
-    if (report.verdict !== 'linearizable') this.#inconclusiveCount += 1;
+    if (report.verdict !== null && report.verdict !== 'linearizable') this.#inconclusiveCount += 1;
     this.#leaders += leaders;
     this.#entries += entries;
     this.#leadersMin = Math.min(this.#leadersMin, leaders);

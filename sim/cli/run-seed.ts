@@ -4,6 +4,7 @@
  */
 
 import process from 'node:process';
+import type { ScriptOptions, ScriptRun } from '../api/script.ts';
 import type { Run, RunOptions } from '../run.ts';
 import { simulate } from '../simulation.ts';
 
@@ -42,4 +43,12 @@ export function inMacrotask<T>(run: () => T): Promise<T> {
 
 export function runSeed(seed: number, options: Omit<RunOptions, 'seed' | 'settle'> = {}): Promise<Run> {
   return inMacrotask(() => simulate({ ...options, seed, settle }));
+}
+
+export async function runLivenessSeed(
+  seed: number,
+  options: Pick<ScriptOptions, 'log'> = {},
+): Promise<ScriptRun> {
+  const { simulateLiveness } = await import('../liveness/simulation.ts');
+  return inMacrotask(() => simulateLiveness({ ...options, seed, settle }));
 }

@@ -21,6 +21,7 @@ import { CLIENTS } from './clients.ts';
 import { DISKS } from './disks.ts';
 import { ELECTIONS } from './elections.ts';
 import { LEASES } from './leases.ts';
+import { LIVENESS } from './liveness.ts';
 import { LOGS } from './logs.ts';
 import { MEMBERS } from './members.ts';
 import type { Mutation } from './mutation.ts';
@@ -41,4 +42,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...STATE_MACHINE,
   ...API,
   ...RECIPES,
+  ...LIVENESS,
 ];

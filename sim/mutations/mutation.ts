@@ -15,6 +15,8 @@ export interface Mutation extends Edit {
   readonly also?: readonly Edit[];
   /** True: the seeds are those of the API simulation (`npm run sim -- --api`). */
   readonly isApi?: boolean;
+  /** True: the seeds are those of the liveness simulation (`npm run sim -- --liveness`). */
+  readonly isLiveness?: boolean;
   /**
    * The simulator must detect the mutation within this many seeds. Allow a wide margin, because any code change alters
    * what a seed does.

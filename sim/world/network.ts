@@ -19,6 +19,16 @@ export interface Backlog {
   readonly clearedMs: number;
 }
 
+/** The lasting properties of the path from one host to another, in addition to the network's own. */
+export interface Link {
+  readonly delayMs: number;
+  readonly loss: number;
+  readonly bytesPerMs: number;
+}
+
+/** A link drops the datagrams that would wait longer than this for its bandwidth. */
+const LINK_QUEUE_MS_MAX = 200;
+
 /** A datagram's source and destination. */
 export interface Route {
   readonly from: Address;
@@ -56,6 +66,9 @@ export class Network {
    * no entries.
    */
   readonly backlogs = new Map<string, Backlog>();
+  /** By `from>to`, with the names of the hosts. */
+  readonly links = new Map<string, Link>();
+  readonly #busyUntil = new WeakMap<Link, number>();
 
   constructor(events: Events, prng: Prng) {
     this.#events = events;
@@ -107,15 +120,27 @@ export class Network {
   #send(datagram: Uint8Array, route: Route & { readonly host: string }): void {
     this.sent += 1;
     this.overheard(datagram, route.from, route.to);
-    if (datagram.length > this.datagramBytesMax || this.#shouldDrop(route)) {
+    const linkMs = this.links.size === 0 ? 0 : this.#crossLink(datagram, route);
+    if (linkMs === null || datagram.length > this.datagramBytesMax || this.#shouldDrop(route)) {
       this.onSent?.(datagram, route, null);
       return;
     }
     const { duplicate, corrupt } = this.conditions;
     const isCorrupt = corrupt > 0 && this.#prng.chance(corrupt);
     const second = duplicate > 0 ? datagram.slice() : datagram;
-    this.carry(isCorrupt ? this.#corrupted(datagram) : datagram, route);
-    if (duplicate > 0 && this.#prng.chance(duplicate)) this.carry(second, route);
+    this.carry(isCorrupt ? this.#corrupted(datagram) : datagram, route, linkMs);
+    if (duplicate > 0 && this.#prng.chance(duplicate)) this.carry(second, route, linkMs);
+  }
+
+  /** Returns how long the link delays the datagram, or null if it drops it. */
+  #crossLink({ length }: Uint8Array, { host, to }: Route & { readonly host: string }): number | null {
+    const link = this.links.get(`${host}>${this.#sockets.get(to)?.host}`);
+    if (link === undefined) return 0;
+    const { now } = this.#events;
+    const queuedMs = Math.max(0, (this.#busyUntil.get(link) ?? 0) - now) + length / link.bytesPerMs;
+    if (queuedMs > LINK_QUEUE_MS_MAX) return null;
+    this.#busyUntil.set(link, now + queuedMs);
+    return this.#prng.chance(link.loss) ? null : queuedMs + link.delayMs;
   }
 
   #shouldDrop({ host, to }: Route & { readonly host: string }): boolean {
@@ -144,9 +169,9 @@ export class Network {
   }
 
   /** Delivers a datagram to the process that has the address when the datagram arrives. */
-  carry(datagram: Uint8Array, route: Route): void {
+  carry(datagram: Uint8Array, route: Route, linkMs = 0): void {
     const { from, to } = route;
-    const arrivesAt = this.#arrivesAt(datagram, to);
+    const arrivesAt = this.#arrivesAt(datagram, to) + linkMs;
     this.onSent?.(datagram, route, arrivesAt);
     this.#events.at(arrivesAt, null, () => {
       const socket = this.#sockets.get(to);

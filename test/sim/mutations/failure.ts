@@ -1,11 +1,15 @@
 // Runs one seed in the simulation that should detect a mutation.
 
 import { runApiSeed } from '#sim/cli/run-api-seed.ts';
-import { runSeed } from '#sim/cli/run-seed.ts';
+import { runLivenessSeed, runSeed } from '#sim/cli/run-seed.ts';
 import type { Mutation } from '../../../sim/mutations/mutation.ts';
 
 /** Returns the violation that the seed finds, or null. */
-export async function findFailure(seed: number, { isApi = false, kinds }: Mutation): Promise<string | null> {
+export async function findFailure(
+  seed: number,
+  { isApi = false, isLiveness = false, kinds }: Mutation,
+): Promise<string | null> {
+  if (isLiveness) return (await runLivenessSeed(seed)).failure;
   const { failure } = await (isApi ? runApiSeed(seed) : runSeed(seed, { kinds: kinds ?? null }));
   return failure;
 }

@@ -1,0 +1,87 @@
+/** The cluster of one liveness run, its clients, and the deadlines for their progress. */
+
+import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import { BrambleError } from '../../core/base/errors.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import { Client } from '../../core/client/client.ts';
+import { Cluster, type Environment } from '../api/cluster.ts';
+import type { Counts } from '../api/script.ts';
+import type { Life } from '../world/events.ts';
+
+export const CLIENT_HOST = 'clients';
+export const FAST_SYNC_MS = [0.5, 5] as const;
+export const SNAPSHOT_AFTER_ENTRIES = 40;
+
+export class Stage {
+  readonly environment: Environment;
+  readonly prng: Prng;
+  readonly cluster: Cluster;
+  readonly #counts: Counts;
+
+  constructor(environment: Environment, counts: Counts) {
+    this.environment = environment;
+    this.prng = environment.prng;
+    this.#counts = counts;
+    this.cluster = new Cluster(environment, {
+      servers: this.prng.chance(0.25) ? 5 : 3,
+      version: CLUSTER_VERSION,
+      upgrade: 'done',
+      features: [],
+      disks: 'ample',
+      syncMs: FAST_SYNC_MS,
+      snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES,
+    });
+  }
+
+  get now(): number {
+    return this.environment.events.now;
+  }
+
+  pause(ms: number): Promise<void> {
+    return this.cluster.clock.pause(ms);
+  }
+
+  recordFault(kind: string, details = ''): void {
+    this.#counts.faults[kind] = (this.#counts.faults[kind] ?? 0) + 1;
+    this.environment.log?.(`fault ${kind} ${details}`);
+  }
+
+  /** Starts a client in its own process. By default it knows all servers. */
+  connect(options: { readonly servers?: readonly string[]; readonly timeoutMs?: number } = {}): {
+    client: Client;
+    life: Life;
+  } {
+    const life = this.cluster.newLife(CLIENT_HOST);
+    return { client: new Client({ ...this.cluster.ports(life), ...options }), life };
+  }
+
+  /** Repeats a call until it succeeds, as a program does after a timeout. */
+  async retry<T>(call: () => Promise<T>): Promise<T> {
+    for (; ; await this.pause(100)) {
+      this.#counts.operations += 1;
+      try {
+        return await call();
+      } catch (error) {
+        if (!(error instanceof BrambleError)) throw error;
+        this.environment.log?.(error.message);
+      }
+    }
+  }
+
+  /** Fails the run unless `progress` resolves in time. */
+  async require<T>(what: string, withinMs: number, progress: Promise<T>): Promise<T> {
+    const { fail, log } = this.environment;
+    const startedAt = this.now;
+    const timer = this.cluster.clock.after(withinMs, () =>
+      fail(`not within ${Math.round(withinMs)} ms: ${what}`),
+    );
+    const result = await progress;
+    timer.cancel();
+    log?.(`after ${Math.round(this.now - startedAt)} of ${Math.round(withinMs)} ms: ${what}`);
+    return result;
+  }
+
+  async until(isDone: () => boolean): Promise<void> {
+    while (!isDone()) await this.pause(50);
+  }
+}
