@@ -1,4 +1,4 @@
-// Checks the model of locks by spin, whole or with one rule left out.
+// Checks the models of locks and of their handover by spin, whole or with one rule left out.
 //
 //   node test/model/check.ts          goes through every state, with all rules
 //   node test/model/check.ts RULE     prints the shortest trace to an invariant violation without that rule
@@ -11,10 +11,12 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-const MODEL = fileURLToPath(new URL('./locks.pml', import.meta.url));
+const MODELS = ['locks', 'handover'];
+const fileOf = (model: string): string => fileURLToPath(new URL(`./${model}.pml`, import.meta.url));
 const execute = promisify(execFile);
 
 export interface Rule {
+  readonly model: string;
   readonly name: string;
   readonly number: number;
   readonly text: string;
@@ -31,21 +33,26 @@ export interface Verdict {
 }
 
 /** The model's rules: each `#define` that has a name, a number and a comment of the form `topic: text`. */
-export function rules(): Rule[] {
-  const lines = readFileSync(MODEL, 'utf8').matchAll(
+export function rules(model = 'locks'): Rule[] {
+  const lines = readFileSync(fileOf(model), 'utf8').matchAll(
     /^#define ([A-Z_]+) +(\d+) +\/\* (\w[\w ]+: .*) \*\/$/gm,
   );
-  return [...lines].map(([, name = '', number, text = '']) => ({ name, number: Number(number), text }));
+  return [...lines].map(([, name = '', number, text = '']) => ({
+    model,
+    name,
+    number: Number(number),
+    text,
+  }));
 }
 
 /** Breadth first, so that the first trace found is a shortest one. */
-export async function check(without: Rule | null): Promise<Verdict> {
+export async function check(without: Rule | null, model = without?.model ?? 'locks'): Promise<Verdict> {
   const folder = mkdtempSync(join(tmpdir(), 'bramble-model-'));
   const run = async (command: string, ...args: string[]): Promise<string> =>
     (await execute(command, args, { cwd: folder, maxBuffer: 2 ** 26 })).stdout;
   const setting = `-DWITHOUT=${without?.number ?? 0}`;
   try {
-    await run('spin', '-a', setting, MODEL);
+    await run('spin', '-a', setting, fileOf(model));
     // Optimizing pays off only for the whole search. A search that ends at a violation is quicker than the
     // compiler.
     const effort = without === null ? '-O2' : '-O0';
@@ -55,7 +62,7 @@ export async function check(without: Rule | null): Promise<Verdict> {
     const states = Number(/(\d+) states, stored/.exec(output)?.[1] ?? 0);
     const isWhole = errors === 0 && !output.includes('Search not completed');
     if (errors === 0) return { steps: [], broken: null, states, isWhole };
-    const trace = await run('spin', '-t', '-T', '-k', 'locks.pml.trail', setting, MODEL);
+    const trace = await run('spin', '-t', '-T', '-k', `${model}.pml.trail`, setting, fileOf(model));
     const steps = trace.split('\n').filter((line) => /^(n\d|A|B|time) /.test(line));
     return { steps, broken: /^BROKEN: (.*)$/m.exec(trace)?.[1] ?? output, states, isWhole };
   } finally {
@@ -64,18 +71,22 @@ export async function check(without: Rule | null): Promise<Verdict> {
 }
 
 async function main([name]: readonly string[]): Promise<number> {
-  const all = rules();
+  const all = MODELS.flatMap((model) => rules(model));
   const rule = all.find((one) => one.name === name) ?? null;
   if (name !== undefined && rule === null) {
-    const list = all.map((one) => `  ${one.name.padEnd(14)}${one.text}`).join('\n');
+    const list = all.map((one) => `  ${one.name.padEnd(16)}${one.text}`).join('\n');
     process.stderr.write(`The model has no rule "${name}". It has:\n${list}\n`);
     return 64;
   }
-  const { steps, broken, states } = await check(rule);
-  if (broken === null)
-    process.stdout.write(`${states.toLocaleString('en-US')} states, and no promise is broken\n`);
-  else process.stdout.write(`${steps.map((step) => `  ${step}`).join('\n')}\nbroken: ${broken}\n`);
-  return broken === null ? 0 : 1;
+  for (const model of rule === null ? MODELS : [rule.model]) {
+    const { steps, broken, states } = await check(rule, model);
+    if (broken !== null) {
+      process.stdout.write(`${steps.map((step) => `  ${step}`).join('\n')}\nbroken: ${broken}\n`);
+      return 1;
+    }
+    process.stdout.write(`${model}: ${states.toLocaleString('en-US')} states, and no promise is broken\n`);
+  }
+  return 0;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) process.exitCode = await main(process.argv.slice(2));

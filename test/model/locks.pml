@@ -8,7 +8,7 @@
 #define NEWEST_LOG     2  /* replicas: a server votes only for a log that is at least as up to date as its own */
 #define ONCE           3  /* sessions: a duplicate request is not executed again */
 #define SENT           4  /* leases: a holder counts its lease from the request, not from the response */
-#define RESTART        5  /* leases: a new leader restarts every lease */
+#define RESTART        5  /* leases: a new leader restarts every lease that it cannot inherit */
 #define CONFIRMED      6  /* leases: a leader renews only after a majority has confirmed that it still leads */
 #define RETRIED        7  /* deferred release: the client retries it until it gets the final response */
 #define SAME_TERM      8  /* deferred release: until then, only that term's leader may accept the client's next acquire */

@@ -39,6 +39,8 @@ export class Cluster {
   readonly #folder: string;
   /** The options for servers that are started from now on. */
   run: RunOptions;
+  /** The one-way delay between two relayed servers. */
+  delayMs: (a: Member, b: Member) => number = () => 0;
   readonly #options: ClusterOptions;
   /** Links that are cut, each `from>to`. */
   readonly #cut = new Set<string>();
@@ -62,11 +64,15 @@ export class Cluster {
     const relay = this.#options.relayed === true ? await Relay.open(this.#t, listen) : null;
     const address = relay?.address ?? listen;
     const member: Member = { id, address, listen, relay, dataDir: join(this.#folder, id), running: null };
-    relay?.tap(({ direction, client }) => {
+    relay?.tap(({ direction, client, deliver }) => {
       const other = this.members.find((one) => one.listen === client);
       if (other === undefined) return 'pass';
       const link = direction === 'up' ? `${other.id}>${id}` : `${id}>${other.id}`;
-      return this.#cut.has(link) ? 'drop' : 'pass';
+      if (this.#cut.has(link)) return 'drop';
+      const delayMs = this.delayMs(member, other);
+      if (delayMs === 0) return 'pass';
+      setTimeout(deliver, delayMs).unref();
+      return 'drop';
     });
     this.members.push(member);
     return member;
