@@ -15,6 +15,32 @@ type Operation = (index: number) => Promise<unknown>;
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
 const connections: CountedClient[] = [];
 const agents: Agent[] = [];
+let hasWatches = false;
+let onChange = (): void => {};
+
+/** Opens the watches for this and all later rounds. */
+async function openWatches({
+  count,
+  connections: width,
+  idle,
+}: NonNullable<Workload['watches']>): Promise<void> {
+  hasWatches = true;
+  for (let first = 0; first < width; first++) {
+    const { client } = await connectWithCounters(servers, keyFile);
+    const { revision: since } = await client.kv.snapshot('idle/');
+    const watch = async (prefix: string): Promise<void> => {
+      for await (const _ of client.kv.watch(prefix, { since })) onChange();
+    };
+    for (let index = first; index < count; index += width) void watch(idle ? `idle/${index}/` : 'bench-0');
+  }
+}
+
+function changes(count: number): Promise<void> {
+  let remaining = count;
+  return new Promise((resolve) => {
+    onChange = () => --remaining === 0 && resolve();
+  });
+}
 
 async function libraryOperation(workload: Workload, clients: number): Promise<Operation> {
   const count = workload.connection === 'shared' ? 1 : clients;
@@ -31,8 +57,12 @@ async function libraryOperation(workload: Workload, clients: number): Promise<Op
         await client(0).logs.create('bench');
       return (index) => client(index).append('bench', record);
     }
-    case 'put':
-      return (index) => client(index).kv.put(`bench-${index}`, value);
+    case 'put': {
+      const { watches } = workload;
+      if (watches !== undefined && !hasWatches) await openWatches(watches);
+      const put: Operation = (index) => client(index).kv.put(`bench-${index}`, value);
+      return watches?.idle === false ? (index) => Promise.all([changes(watches.count), put(index)]) : put;
+    }
     case 'read':
       await client(0).kv.put('bench', value);
       return (index) => client(index).kv.get('bench');

@@ -22,11 +22,13 @@ import { slowSyncsUnavailableReason } from './slow-syncs.ts';
 import {
   GATEWAY_WORKLOADS,
   HEADLINE_WORKLOADS,
+  IDLE_WATCHES,
   LARGE_APPENDS,
   type NamedWorkload,
   SHARED_WORKLOADS,
   SLOW_DISK_WORKLOADS,
   SLOW_SYNC_MS,
+  WATCHED_PUT,
   workload,
 } from './workloads.ts';
 
@@ -61,6 +63,11 @@ export async function headlineSuite(run: Run): Promise<void> {
 /** The rest of the manual's table. It starts with the clusters that `headlineSuite` has warmed up. */
 export async function comparisonSuite(run: Run): Promise<void> {
   await compareWorkloads(run, [...SHARED_WORKLOADS, ...GATEWAY_WORKLOADS, LARGE_APPENDS], WITHOUT_TLS);
+  for (const each of [IDLE_WATCHES, WATCHED_PUT]) {
+    // A load generator keeps its watches open.
+    await run.resetClusters();
+    await compareWorkloads(run, [each], WITHOUT_TLS);
+  }
   await slowSyncRows(run);
   await idleRows(run);
   const { small } = run.options;

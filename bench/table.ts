@@ -13,9 +13,11 @@ import {
 import {
   GATEWAY_WORKLOADS,
   HEADLINE_WORKLOADS,
+  IDLE_WATCHES,
   LARGE_APPENDS,
   SHARED_WORKLOADS,
   SLOW_DISK_WORKLOADS,
+  WATCHED_PUT,
 } from './workloads.ts';
 
 const RATE_UNITS = { lock: 'cycles/s', append: 'writes/s', put: 'writes/s', read: 'reads/s' } as const;
@@ -28,6 +30,8 @@ const LINES: readonly Line[] = [
     ({ id, workload }): Line => [id, 'perSecond', RATE_UNITS[workload.type]],
   ),
   [LARGE_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
+  [IDLE_WATCHES.id, 'perSecond', 'writes/s'],
+  [WATCHED_PUT.id, 'p50Ms', 'ms', ': median latency'],
   ['grow-locks', 'percentOfBaseline', '% of the rate without them'],
   ['grow-locks-renewed', 'percentOfBaseline', '% of the rate without them'],
   ['lock-64', 'p99Ms', 'ms', ': p99 latency'],

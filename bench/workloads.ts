@@ -14,6 +14,11 @@ export interface Workload {
    * - `gateway`: each client has its own HTTP connection to the system's gateway.
    */
   readonly connection: 'separate' | 'shared' | 'gateway';
+  /**
+   * Watches that are open during a `put` workload, spread over `connections` further connections. Idle ones watch keys
+   * that never change. Otherwise all watch the only client's key, and a put lasts until the last of them has seen it.
+   */
+  readonly watches?: { readonly count: number; readonly connections: number; readonly idle: boolean };
 }
 
 export interface NamedWorkload {
@@ -58,6 +63,16 @@ export const SHARED_WORKLOADS: readonly NamedWorkload[] = [
 
 export const LARGE_APPENDS = named('append-64k', 'append 64 KiB, 16 clients', 'append', 16, {
   sizeBytes: 65_536,
+});
+
+const WATCHES = { count: 1_000, connections: 50 };
+
+export const IDLE_WATCHES = named('watches-idle', 'put, 64 clients, 1,000 idle watches', 'put', 64, {
+  watches: { ...WATCHES, idle: true },
+});
+
+export const WATCHED_PUT = named('watches-notified', 'one put to 1,000 watchers of its key', 'put', 1, {
+  watches: { ...WATCHES, idle: false },
 });
 
 /** The delay added to each sync in SLOW_DISK_WORKLOADS, to simulate a worn or busy SD card. */

@@ -27,6 +27,11 @@ type roundRequest struct {
 		SizeBytes  int
 		Contended  bool
 		Connection string
+		Watches    struct {
+			Count       int
+			Connections int
+			Idle        bool
+		}
 	}
 	Seconds       float64
 	WarmUpSeconds float64
@@ -71,12 +76,37 @@ func connection(index int) *clientv3.Client {
 // sessions has a session for each pair of connection index and caller that has used a lock.
 var sessions = map[[2]int]*concurrency.Session{}
 
+var watchCount int
+
+// unseen counts the watchers that have yet to see the last put.
+var unseen sync.WaitGroup
+
+// openWatches opens the workload's watches for this and all later rounds.
+func openWatches(ctx context.Context, round roundRequest) {
+	watches := round.Workload.Watches
+	for ; watchCount < watches.Count; watchCount++ {
+		prefix := "bench-0"
+		if watches.Idle {
+			prefix = fmt.Sprintf("idle/%d/", watchCount)
+		}
+		client := connection(round.Workload.Clients + watchCount%watches.Connections)
+		responses := client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+		<-responses
+		go func() {
+			for response := range responses {
+				unseen.Add(-len(response.Events))
+			}
+		}()
+	}
+}
+
 // steps returns a function for each caller that performs one operation.
 func steps(ctx context.Context, round roundRequest) []func() {
 	workload := round.Workload
 	value := strings.Repeat("x", workload.SizeBytes)
 	_, err := connection(0).Put(ctx, "bench", value)
 	must(err)
+	openWatches(ctx, round)
 	steps := make([]func(), workload.Clients)
 	for caller := range steps {
 		index := caller
@@ -104,7 +134,14 @@ func steps(ctx context.Context, round roundRequest) []func() {
 		case "read":
 			steps[caller] = func() { _, err := client.Get(ctx, "bench"); must(err) }
 		default:
-			steps[caller] = func() { _, err := client.Put(ctx, name, value); must(err) }
+			steps[caller] = func() {
+				if watchCount > 0 && !workload.Watches.Idle {
+					unseen.Add(watchCount)
+					defer unseen.Wait()
+				}
+				_, err := client.Put(ctx, name, value)
+				must(err)
+			}
 		}
 	}
 	return steps
