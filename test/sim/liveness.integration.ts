@@ -6,7 +6,8 @@ import { runLivenessSeed } from '#sim/cli/run-seed.ts';
 import { inCluster, type Scene } from '../support/simulated.ts';
 
 test.serial('liveness simulation: each script finds no violation', async (t) => {
-  for (let seed = 5; seed <= 10; seed++) t.is((await runLivenessSeed(seed)).failure, null, `seed ${seed}`);
+  // Seed 111 writes the largest value over the slowest and lossiest links.
+  for (const seed of [5, 6, 7, 8, 9, 111]) t.is((await runLivenessSeed(seed)).failure, null, `seed ${seed}`);
 });
 
 /** Slows the links between the servers and all disks, and waits until the cluster has adapted. */

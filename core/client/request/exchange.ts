@@ -10,7 +10,7 @@
 
 import { assert, unreachable } from '../../base/assert.ts';
 import { CODES, type Reason } from '../../base/codes.ts';
-import { DATAGRAM_BYTES_MAX } from '../../base/limits.ts';
+import { DATAGRAM_BYTES_MAX, TRANSFER_STALL_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Address } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
@@ -222,10 +222,12 @@ export class Exchange {
     };
     this.#attempts.add(transmission);
     const isSent = endpoint.send(to, message, (isDelivered) => {
-      if (transmission.isDelivered || !isDelivered) return;
-      transmission.isDelivered = true;
-      if (this.#attempts.count === attempt && !this.#settled)
-        this.#execute(this.#policy.onDelivered(transmission, backoffStep));
+      if (transmission.isDelivered) return;
+      transmission.isDelivered = isDelivered;
+      if (this.#attempts.count !== attempt || this.#settled) return;
+      if (isDelivered) this.#execute(this.#policy.onDelivered(transmission, backoffStep));
+      // The transport has abandoned a stalled transfer, so its timeout need not run out.
+      else if (clock.now() - transmission.sentAt >= TRANSFER_STALL_MS) this.#startTimer(0);
     });
     transmission.isRefused = !isSent;
     this.#execute(this.#policy.afterSend(transmission, backoffStep, message.length));

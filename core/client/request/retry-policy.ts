@@ -46,6 +46,7 @@
 
 import { CODES, type Reason } from '../../base/codes.ts';
 import {
+  DATAGRAM_BYTES_MAX,
   DEFERRED_RELEASE_RESEND_MS,
   NO_LEADER_PAUSE_MS,
   RESEND_CEILING_MS,
@@ -213,7 +214,10 @@ export class RetryPolicy {
     if (transmission.isDelivered || transmission.isRefused)
       return wait(this.#retransmitDelayMs(transmission, step));
     // Retransmitting a fragmented message would only slow it down, so the regular timeout starts in `onDelivered`.
-    return wait(RESEND_CEILING_MS + sizeBytes / TRANSFER_BYTES_PER_MS_MIN);
+    // A distant server behind a lossy link may need two round trips for each fragment.
+    const roundTripMs = this.#ports.tracker.estimate(transmission.to).smoothedMs ?? 0;
+    const distanceMs = (2 * Math.max(0, roundTripMs - RESEND_INITIAL_MS) * sizeBytes) / DATAGRAM_BYTES_MAX;
+    return wait(RESEND_CEILING_MS + sizeBytes / TRANSFER_BYTES_PER_MS_MIN + distanceMs);
   }
 
   /** The last fragment of a large request was delivered. The leader needs about as long again to replicate it. */

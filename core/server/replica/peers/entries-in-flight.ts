@@ -20,19 +20,28 @@ export class EntriesInFlight {
   readonly #ranges = new Map<string, Range[]>();
 
   /**
-   * Whether all entries of this message are already in flight to the member. For an empty append, which probes for the
-   * entry at `previousIndex`, whether that entry is in flight.
+   * Returns the message without its leading entries that are already in flight to the member, or null if all are. An
+   * empty append probes for the entry at `previousIndex`, and is null if that entry is in flight.
    */
-  has({ to, term, body }: RaftMessage): boolean {
+  remainder(message: RaftMessage): RaftMessage | null {
+    const { to, term, body } = message;
     const ranges = this.#ranges.get(to);
-    if (ranges === undefined || body.type !== 'append') return false;
+    if (ranges === undefined || body.type !== 'append') return message;
     const lastIndex = body.previousIndex + body.entries.length;
     let coveredIndex = Math.min(body.previousIndex, lastIndex - 1);
     for (const range of ranges) {
       if (range.term === term && range.previousIndex <= coveredIndex)
         coveredIndex = Math.max(coveredIndex, range.lastIndex);
     }
-    return coveredIndex >= lastIndex;
+    if (coveredIndex >= lastIndex) return null;
+    const coveredCount = coveredIndex - body.previousIndex;
+    const previous = body.entries[coveredCount - 1];
+    if (previous === undefined) return message;
+    const entries = body.entries.slice(coveredCount);
+    return {
+      ...message,
+      body: { ...body, previousIndex: coveredIndex, previousTerm: previous.term, entries },
+    };
   }
 
   #forget(to: string): void {

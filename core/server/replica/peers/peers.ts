@@ -315,8 +315,9 @@ export class Peers {
     });
   }
 
-  sendRaft(message: RaftMessage): void {
-    if (this.#inFlight.has(message)) return;
+  sendRaft(whole: RaftMessage): void {
+    const message = this.#inFlight.remainder(whole);
+    if (message === null) return;
     const bytes = encodeRaftMessage(message);
     if (bytes.length <= DATAGRAM_BYTES_MAX) return this.send(message.to, bytes);
     const onSettled = this.#inFlight.add(message);
