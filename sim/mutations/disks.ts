@@ -51,8 +51,8 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'the term is not persisted',
     file: 'core/raft/raft.ts',
-    from: 'this.#votedFor = null;\n    this.#hardStateChanged = true;',
-    to: 'this.#votedFor = null;',
+    from: 'this.#hardStateChanged = true;\n    this.#pendingRound = 0;',
+    to: 'this.#pendingRound = 0;',
     within: 100,
   },
   {

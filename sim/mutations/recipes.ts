@@ -15,8 +15,8 @@ export const RECIPES: readonly Mutation[] = [
     ...SEEDS,
     title: 'candidates acquire the lock of an election in shared mode',
     file: `${FOLDER}/elections.ts`,
-    from: 'try: options.try }',
-    to: 'try: options.try, shared: true }',
+    from: 'try: options.try,',
+    to: 'try: options.try, shared: true,',
   },
   {
     ...SEEDS,
@@ -46,7 +46,7 @@ export const RECIPES: readonly Mutation[] = [
     ...SEEDS,
     title: 'a job does not check its period again after waiting for the lock',
     file: `${FOLDER}/jobs.ts`,
-    from: 'const due = await this.#check(call);',
-    to: 'const due = { ...before, revision: (await client.kv.get(call.key))?.revision ?? 0 };',
+    from: 'const due = await this.#check(call, await this.#read(key, action));',
+    to: 'const due = { ...initialCheck, ...(await this.#read(key, action)) };',
   },
 ];

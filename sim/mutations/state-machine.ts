@@ -167,8 +167,8 @@ export const STATE_MACHINE: readonly Mutation[] = [
   {
     title: 'the ephemeral keys of a crashed holder remain while no client waits',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'nextCheckAt = Math.min(nextCheckAt, this.#collectEphemeralExpiries(now, expired));',
-    to: '',
+    from: 'this.#checkGrant(grant, now, expired)',
+    to: 'this.#checkGrant(grant, now, null)',
     within: 100,
   },
   {
