@@ -276,14 +276,16 @@ export class FragmentSender {
       if (sent.transfer.states[sent.index] !== ACKNOWLEDGED) return true;
       sent.transfer.largestAcked = Math.max(sent.transfer.largestAcked, sent.transmission);
       if (sent.transfer.retransmitted[sent.index] === 0) newest = sent;
+      // An acknowledgement right after a retransmission suggests a fast link that lost the earlier copies.
+      else if (nowMs - sent.sentAt < RESEND_MIN_MS / 4) this.#backoff = 1;
       return false;
     });
     if (newest !== null) this.#measure(nowMs - (newest as SentFragment).sentAt);
   }
 
   #measure(sampleMs: number): void {
-    // Only a sample ends the backoff (RFC 6298, section 5). With a timeout below the round trip, every fragment would be
-    // retransmitted, and none would ever give a sample.
+    // On a slow link, only a sample ends the backoff (RFC 6298, section 5). With a timeout below the round trip,
+    // every fragment would be retransmitted, and none would ever give a sample.
     this.#backoff = 1;
     this.#minRoundTripMs = Math.min(this.#minRoundTripMs, sampleMs);
     if (this.#roundTripMs === null) {

@@ -127,7 +127,7 @@ test('a small path MTU is detected despite 20 % packet loss', (t) => {
     const { echo, narrow } = start({ seed, loss: 0.2 });
     narrow(BASE_DATAGRAM_BYTES);
     const attempts = echo(1_160);
-    t.true(attempts <= 20, `seed ${seed}`);
+    t.true(attempts <= 20, `seed ${seed}: ${attempts} attempts`);
   }
 });
 
