@@ -2,6 +2,7 @@
 // log has changed, and servers would diverge in a rolling upgrade. Such a change needs a new cluster version.
 
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { readPayload } from '#core/cli/backup/backup.ts';
 import { BackupReader } from '#core/cli/backup/backup-file.ts';
@@ -11,7 +12,7 @@ import { decodeCommand } from '#core/wire/command-codec.ts';
 import { decodeMachine } from '#core/wire/snapshot-codec.ts';
 import { collect } from '../support/collect.ts';
 import { openData, stateOf, unpackOldData } from '../support/old-data.ts';
-import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
+import { bramble, eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
 const VERSIONS = [1, 2, 3, 4, 5];
 
@@ -51,23 +52,36 @@ for (const version of VERSIONS) {
     const { code, stderr } = await bramble(t, ['restore', join(folder, 'backup'), '--data', restored]);
     t.is(code, 0, stderr);
     const bound = await boundKeysOf(join(folder, 'backup'));
-    const [was, is] = await Promise.all(
+    const clients = await Promise.all(
       [join(folder, 'data'), restored].map(async (dataDir) => {
         const server = await startServer(t, { dataDir });
         const client = await connect({ servers: [server.address], insecure: true });
         t.teardown(() => client.close());
-        const logs = (await client.logs.list()).filter(({ start, count }) => start < count);
-        // Leave out the cursors, which differ in a new cluster.
-        const records = logs.map(async ({ name, start }) => [
-          name,
-          (await client.read(name, { from: start })).records,
-        ]);
-        // A restore renumbers the revisions and deletes the ephemeral keys.
-        const entries = await collect(client.kv.list());
-        const keys = entries.filter(({ key }) => !bound.has(key)).map(({ key, value }) => [key, value]);
-        return { keys, records: await Promise.all(records) };
+        return client;
       }),
     );
+    const read = () =>
+      Promise.all(
+        clients.map(async (client) => {
+          const logs = (await client.logs.list()).filter(({ start, count }) => start < count);
+          // Leave out the cursors, which differ in a new cluster.
+          const records = logs.map(async ({ name, start }) => [
+            name,
+            (await client.read(name, { from: start })).records,
+          ]);
+          // A restore renumbers the revisions and deletes the ephemeral keys.
+          const entries = await collect(client.kv.list());
+          const keys = entries.filter(({ key }) => !bound.has(key)).map(({ key, value }) => [key, value]);
+          return { keys, records: await Promise.all(records) };
+        }),
+      );
+    // Retention is due in some fixtures, and the two servers do not trim at the same moment.
+    let contents: Awaited<ReturnType<typeof read>> = [];
+    await eventually(async () => {
+      contents = await read().catch(() => []);
+      return contents.length > 0 && isDeepStrictEqual(contents[0], contents[1]);
+    }, 'equal content');
+    const [was, is] = contents;
     t.true((was?.records.length ?? 0) > 2);
     t.true((was?.keys.length ?? 0) > 0);
     t.deepEqual(was, is);
