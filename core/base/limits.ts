@@ -424,8 +424,8 @@ export const LONG_POLL_RESEND_MS = 1_000;
 /** The duration of a client's long poll. It is well below LONG_POLL_MS_MAX and the session timeout. */
 export const LONG_POLL_MS_DEFAULT = 10_000;
 /**
- * How many send times are kept for one request. If a grant confirms an older attempt, the holder renews its lease
- * before relying on it.
+ * How many send times are kept for one request. If a grant confirms an older attempt, the holder counts its lease
+ * from the first attempt.
  */
 export const SENT_TIMES_KEPT = 64;
 /**

@@ -261,7 +261,7 @@ test('Exchange: remembers the send times of its newest attempts only', (t) => {
   const known = sent.map((_, index) => exchange.sentAt(index + 1));
   t.deepEqual(
     known,
-    sent.map(({ at }, index) => (index < sent.length - SENT_TIMES_KEPT ? null : at)),
+    sent.map(({ at }, index) => (index < sent.length - SENT_TIMES_KEPT ? sent[0]?.at : at)),
   );
 });
 

@@ -46,6 +46,7 @@ export class Exchange {
   readonly #attempts = new Transmissions();
   readonly #policy: RetryPolicy;
   readonly #partialResponse: PartialResponse;
+  readonly #startedAt: number;
   #settled = false;
   #timer: Timer | null = null;
   #lastMeasuredAttempt = 0;
@@ -62,6 +63,7 @@ export class Exchange {
     });
     this.#resolve = resolve;
     this.#onDone = onDone;
+    this.#startedAt = ports.clock.now();
     this.#transmit();
   }
 
@@ -99,9 +101,13 @@ export class Exchange {
     return this.#policy.server;
   }
 
-  /** When an attempt was sent; null if the attempt is unknown or too old. */
+  /**
+   * When an attempt was sent; null if there is no such attempt. A slow cluster may confirm one that is too old to be
+   * remembered. The first attempt's time then stands in for it, which can only shorten a lease.
+   */
   sentAt(attempt: number): number | null {
-    return this.#attempts.get(attempt)?.sentAt ?? null;
+    if (attempt < 1 || attempt > this.#attempts.count) return null;
+    return this.#attempts.get(attempt)?.sentAt ?? this.#startedAt;
   }
 
   /** Restores the deadline of a blocking request that the caller is cancelling. */
