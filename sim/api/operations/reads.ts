@@ -117,8 +117,10 @@ export async function watch(user: User): Promise<void> {
   };
   const observedChanges: KvChange[] = [];
   const limit = prng.between(1, 12);
-  const call = await user.call(['kv.watch', prefix, startOptions], () =>
-    collect(user.client.kv.watch(prefix, options), observedChanges, limit),
+  // Such a watch skips replaced values, so only the changes that it does report are checked.
+  const latest = limit > 9;
+  const call = await user.call(['kv.watch', prefix, { ...startOptions, latest }], () =>
+    collect(user.client.kv.watch(prefix, latest ? { ...options, latest } : options), observedChanges, limit),
   );
   const first =
     'since' in startOptions
@@ -126,10 +128,14 @@ export async function watch(user: User): Promise<void> {
       : startOptions.initial === true
         ? 0
         : (observedChanges[0]?.revision ?? 0);
-  const mayBeComplete = 'since' in startOptions && startOptions.keys === undefined && !hasGap;
+  const mayBeComplete = 'since' in startOptions && startOptions.keys === undefined && !hasGap && !latest;
   if (observedChanges.length > 0)
     user.observe(call, (model) =>
-      watchProblem(model, observedChanges, { prefix, since: first, mayBeComplete }),
+      watchProblem(model, observedChanges, {
+        prefix,
+        since: latest ? Number.POSITIVE_INFINITY : first,
+        mayBeComplete,
+      }),
     );
 }
 
