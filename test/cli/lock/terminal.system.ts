@@ -84,7 +84,9 @@ test.serial('less pages at either end of a pipe', async (t) => {
 test.serial(
   'Ctrl-C ends CMD and the loop around it; a background job does not consume terminal input',
   async (t) => {
-    terminal.line('for each in 1 2 3; do bramble lock loop -- sh -c "echo round $each; sleep 600"; done');
+    // CMD is one process, because a shell can lose a Ctrl-C that arrives while it starts its next command.
+    const command = `perl -le 'print "round @ARGV"; sleep 600' $each`;
+    terminal.line(`for each in 1 2 3; do bramble lock loop -- ${command}; done`);
     await terminal.shows(/^round 1$/m);
     terminal.press('C-c');
     await terminal.shows(/^\^C\n\n?\$$/m);
