@@ -120,7 +120,7 @@ test('the reference explains every reason that a gateway lists', async (t) => {
 });
 
 test('the reference has every metric', (t) => {
-  const names = found(sources('agent/metrics/*.ts'), /\b(bramble_\w*[a-z])\b/g);
+  const names = found(sources('agent/metrics/*.ts'), /\b(cluster:bramble_\w+:\w+|bramble_\w*[a-z])\b/g);
   assertAll(t, names, 70, (name) => page('metrics').includes(`| \`${name}\` |`));
 });
 
