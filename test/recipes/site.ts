@@ -31,7 +31,7 @@ export const DAY_MS = 86_400_000;
 export const NOON = Date.parse('2026-03-10T12:00Z');
 
 export interface Settings {
-  /** The wall clock stands still at this time. */
+  /** The wall clock is frozen at this time. */
   readonly nowMs?: number;
   readonly everyMs?: number | undefined;
   readonly everyMonths?: number;
