@@ -9,7 +9,7 @@ import {
   fromFolder,
   parseAddress,
   readInsecure,
-} from '../core/cli/index.ts';
+} from '../cli/index.ts';
 
 import { agentAddress, readAgents } from './commands/agents-flags.ts';
 import { parseWebAddress, type WebAddress } from './console/web-address.ts';

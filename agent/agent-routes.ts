@@ -1,6 +1,6 @@
 /** Wires the agent's components to its HTTP routes. */
 
-import { nodeClock } from '../core/cli/index.ts';
+import { nodeClock } from '../cli/index.ts';
 import { ownNames } from '../http/own-names.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';

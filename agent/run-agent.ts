@@ -18,7 +18,7 @@ import {
   serviceManager,
   watchParentPipe,
   writePidFile,
-} from '../core/cli/index.ts';
+} from '../cli/index.ts';
 import { type AgentConfig, readAgentConfig } from './agent-config.ts';
 import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';

@@ -5,7 +5,7 @@
 
 import { createHmac } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
-import { badConfiguration, type Flag, openToOthers } from '../core/cli/index.ts';
+import { badConfiguration, type Flag, openToOthers } from '../cli/index.ts';
 import type { Hmac } from './http/proof.ts';
 
 export const hmac: Hmac = (key, text) => createHmac('sha256', key).update(text).digest('hex');

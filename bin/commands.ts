@@ -1,4 +1,4 @@
-// The commands of the bramble program: core's command table and those of the agent, gateway, lab and checker. The
+// The commands of the bramble program: the table in cli/ and those of the agent, gateway, lab and checker. The
 // symbolic links brambled and bramble-agent are short for `bramble server` and `bramble agent`.
 
 import { basename, dirname } from 'node:path';
@@ -8,7 +8,7 @@ import { AGENT, AGENT_GUARD, AGENT_HOLD } from '../agent/commands/agent.ts';
 import { FAULT_ADD, FAULT_CLEAR, FAULT_LIST } from '../agent/commands/fault.ts';
 import manifest from '../agent/package.json' with { type: 'json' };
 import { CHECK } from '../checker/command.ts';
-import { COMMANDS, type Command, runProgram, useResolverForConnections } from '../core/cli/index.ts';
+import { COMMANDS, type Command, runProgram, useResolverForConnections } from '../cli/index.ts';
 import { GATEWAY_COMMANDS } from '../gateway/command.ts';
 import { CHAOS } from '../lab/chaos/chaos.ts';
 import { LAB } from '../lab/interactive/lab.ts';
@@ -28,7 +28,7 @@ export interface Build {
   readonly commit: string;
 }
 
-/** Adds the commands that live outside core to core's table: after `server`, except for `check`, which comes last. */
+/** Adds the commands that live outside cli/ to its table: after `server`, except for `check`, which comes last. */
 function allCommands(commands: readonly Command[]): Command[] {
   const [server, ...others] = commands as [Command, ...Command[]];
   const faultCommands = [FAULT_LIST, FAULT_ADD, FAULT_CLEAR];

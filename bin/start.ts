@@ -1,7 +1,7 @@
 // Starts the program, and loads only as much of it as the command line needs.
 
 import { basename } from 'node:path';
-import type { Program } from '../core/cli/program.ts';
+import type { Program } from '../cli/program.ts';
 import type { Build } from './commands.ts';
 
 /** `location` is that of the main script. `build` is null in a checkout. */
@@ -17,8 +17,8 @@ export async function startProgram(
   if (!isLink) {
     // These two return only if they cannot run the command line.
     if (['lock', 'elect', 'once', 'consume', 'service'].includes(word) && program.argv.includes('--'))
-      await (await import('../core/cli/start-wrapper.ts')).startWrapper(program);
-    await (await import('../core/cli/start-client.ts')).startClient(program);
+      await (await import('../cli/start-wrapper.ts')).startWrapper(program);
+    await (await import('../cli/start-client.ts')).startClient(program);
   }
   await (await import('./commands.ts')).start(build);
 }

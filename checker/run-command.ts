@@ -6,11 +6,11 @@
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
+import type { Context } from '../cli/parsing/command.ts';
+import { formatDuration } from '../cli/parsing/durations.ts';
+import { fromFolder } from '../cli/parsing/paths.ts';
+import { EXIT, wrongUsage } from '../cli/process/exit.ts';
 import { CHECK_TIMEOUT_MS, HISTORY_LINE_CHARACTERS_MAX } from '../core/base/limits.ts';
-import type { Context } from '../core/cli/parsing/command.ts';
-import { formatDuration } from '../core/cli/parsing/durations.ts';
-import { fromFolder } from '../core/cli/parsing/paths.ts';
-import { EXIT, wrongUsage } from '../core/cli/process/exit.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import {
   drawing,

@@ -1,6 +1,6 @@
 /** Definitions of `bramble gateway` and its API token commands. Each imports its implementation lazily. */
 
-import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../core/cli/index.ts';
+import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../cli/index.ts';
 
 const GATEWAY: Command = {
   words: ['gateway'],

@@ -8,7 +8,7 @@ import {
   fromFolder,
   parseAddress,
   readInsecure,
-} from '../core/cli/index.ts';
+} from '../cli/index.ts';
 import type { Certificate } from '../http/server.ts';
 
 export interface GatewayConfig {

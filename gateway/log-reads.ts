@@ -2,7 +2,7 @@
 
 import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
 import * as z from 'zod';
-import { recordJson, recordLine } from '../core/cli/index.ts';
+import { recordJson, recordLine } from '../cli/index.ts';
 import type { Call } from './call.ts';
 import { jsonArray, jsonLine, mapAsync } from './collections.ts';
 import { eventStream, eventText, retryDuringOutage } from './events.ts';

@@ -2,7 +2,7 @@
 
 import { CODES, type KeepOptions, RefusedError } from 'bramble';
 import * as z from 'zod';
-import { RECORD_BYTES_MAX } from '../core/cli/index.ts';
+import { RECORD_BYTES_MAX } from '../cli/index.ts';
 import { checkRight, isInScope } from './access.ts';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';

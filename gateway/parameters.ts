@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { CODES, type FenceOptions, type HolderOptions, type OnceOptions, type WriteOptions } from 'bramble';
 import type * as z from 'zod';
-import { CLIENT_NAME_CHARACTERS_MAX } from '../core/cli/index.ts';
+import { CLIENT_NAME_CHARACTERS_MAX } from '../cli/index.ts';
 import type { Call } from './call.ts';
 import { badRequest, refused } from './problem.ts';
 import type { Form, Parameter } from './route-spec.ts';

@@ -15,7 +15,7 @@ import {
   nodeClock,
   serviceManager,
   watchParentPipe,
-} from '../core/cli/index.ts';
+} from '../cli/index.ts';
 import { ownNames } from '../http/own-names.ts';
 import { aboutRoutes } from './about.ts';
 import { Access } from './access.ts';

@@ -20,7 +20,7 @@ import {
   SLOTS_MAX,
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
-} from '../core/cli/index.ts';
+} from '../cli/index.ts';
 
 // --- values ----------------------------------------------------------------------------------------------------------
 

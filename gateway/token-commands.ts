@@ -12,7 +12,7 @@ import {
   escapeControls,
   fromFolder,
   wrongUsage,
-} from '../core/cli/index.ts';
+} from '../cli/index.ts';
 import { parseEntries, parseTokens, RIGHTS, type Right, readTokensFile, type TokenEntry } from './tokens.ts';
 
 /** How often a command tries to lock the file while another command is editing it. */

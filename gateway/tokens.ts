@@ -12,7 +12,7 @@
 import { hash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import type { Logger } from 'bramble';
-import { badConfiguration, openToOthers } from '../core/cli/index.ts';
+import { badConfiguration, openToOthers } from '../cli/index.ts';
 
 export const RIGHTS = ['read', 'write', 'administer'] as const;
 export type Right = (typeof RIGHTS)[number];

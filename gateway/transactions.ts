@@ -2,7 +2,7 @@
 
 import { CODES, type Write } from 'bramble';
 import type * as z from 'zod';
-import { BATCH_WRITES_MAX, parseJson, withoutUnsetFields } from '../core/cli/index.ts';
+import { BATCH_WRITES_MAX, parseJson, withoutUnsetFields } from '../cli/index.ts';
 import { checkRight } from './access.ts';
 import type { Call } from './call.ts';
 import { checkCharset } from './headers.ts';

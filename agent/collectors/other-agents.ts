@@ -5,7 +5,7 @@
  * Invariant: if a node's reports arrive out of order, the most recently requested one wins.
  */
 
-import { nodeClock } from '../../core/cli/index.ts';
+import { nodeClock } from '../../cli/index.ts';
 import type { NodeReport } from '../api.ts';
 import type { AgedReport } from '../cluster/view.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';

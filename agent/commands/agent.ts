@@ -3,7 +3,7 @@
  * start faster.
  */
 
-import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../../core/cli/index.ts';
+import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../../cli/index.ts';
 
 import { SEND_TOKEN_FLAG } from '../token.ts';
 

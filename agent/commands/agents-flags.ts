@@ -7,7 +7,7 @@ import {
   type Flag,
   fromFolder,
   parseAddress,
-} from '../../core/cli/index.ts';
+} from '../../cli/index.ts';
 import { AgentsClient } from '../faults/agents-client.ts';
 import { readToken, SEND_TOKEN_FLAG } from '../token.ts';
 

@@ -1,6 +1,5 @@
 /** `bramble fault list | add | clear`: fault injection through the nodes' agents. */
 
-import { FAULT_KINDS, kindsWhere, type Parameter } from '../../core/base/fault-kinds.ts';
 import {
   type Command,
   CommandError,
@@ -9,7 +8,8 @@ import {
   EXIT,
   JSON_FLAG,
   wrongUsage,
-} from '../../core/cli/index.ts';
+} from '../../cli/index.ts';
+import { FAULT_KINDS, kindsWhere, type Parameter } from '../../core/base/fault-kinds.ts';
 import type { FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
 import { describeFault, describeIdle, describeSubstitution } from '../faults/describe.ts';

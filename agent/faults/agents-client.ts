@@ -1,6 +1,6 @@
 /** The CLI's client for the agents: discovers the reachable ones and sends them requests. */
 
-import { CommandError, EXIT } from '../../core/cli/index.ts';
+import { CommandError, EXIT } from '../../cli/index.ts';
 import type { ApiError, NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
 import { fetchAuthenticated, LegacyAgentError, type Secret } from '../http/proof.ts';

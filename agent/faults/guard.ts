@@ -16,7 +16,7 @@ import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger, Timer } from 'bramble';
-import { type Context, createLogger, EXIT, fromFolder, makeUsable, nodeClock } from '../../core/cli/index.ts';
+import { type Context, createLogger, EXIT, fromFolder, makeUsable, nodeClock } from '../../cli/index.ts';
 import type { FaultBackend } from '../api.ts';
 import type { Backend, Effect } from './backend.ts';
 import type {

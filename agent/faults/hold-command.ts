@@ -1,6 +1,6 @@
 /** `bramble agent hold`: waits until the node's server may be started. */
 
-import { type Context, EXIT, fromFolder, nodeClock } from '../../core/cli/index.ts';
+import { type Context, EXIT, fromFolder, nodeClock } from '../../cli/index.ts';
 import { heldForMs } from './process.ts';
 
 /** Bounds the delay until the command notices that a fault was cleared early. */

@@ -1,7 +1,7 @@
 /** Determines whether an address is local, and which network device a route uses. */
 
 import { networkInterfaces } from 'node:os';
-import { parseAddress } from '../../core/cli/index.ts';
+import { parseAddress } from '../../cli/index.ts';
 import { queryToolSync } from './run-tool.ts';
 
 /** The host of `host:port`, without an IPv6 address's brackets. */

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { nodeClock } from '../../core/cli/index.ts';
+import { nodeClock } from '../../cli/index.ts';
 
 const HOLD_FILE = 'hold.json';
 

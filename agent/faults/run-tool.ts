@@ -1,7 +1,7 @@
 /** Runs tc, nft or ip as a child process. */
 
 import { execFile, execFileSync } from 'node:child_process';
-import { findProgram } from '../../core/cli/index.ts';
+import { findProgram } from '../../cli/index.ts';
 
 const TOOL_TIMEOUT_MS = 10_000;
 /** The tools run with network privileges, so the caller's PATH must not select them. */

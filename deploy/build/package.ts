@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ALL_COMMANDS } from '../../bin/commands.ts';
-import { shellFiles } from '../../core/cli/manual/shell-files.ts';
+import { shellFiles } from '../../cli/manual/shell-files.ts';
 import { copyrightText } from './copyright.ts';
 import { type Entry, encodeDeb } from './deb.ts';
 import type { Architecture } from './node-binary.ts';

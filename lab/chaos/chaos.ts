@@ -1,7 +1,7 @@
 /** Definition of `bramble chaos`. It imports run-chaos.ts lazily, so that other commands start faster. */
 
 import { AGENTS_FLAGS } from '../../agent/commands/agents-flags.ts';
-import { type Command, EXIT, JSON_FLAG } from '../../core/cli/index.ts';
+import { type Command, EXIT, JSON_FLAG } from '../../cli/index.ts';
 
 export const CHAOS: Command = {
   words: ['chaos'],

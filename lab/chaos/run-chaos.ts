@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { appendFile, unlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { openAgents } from '../../agent/commands/agents-flags.ts';
-import { badConfiguration, CommandError, type Context, EXIT, row } from '../../core/cli/index.ts';
+import { badConfiguration, CommandError, type Context, EXIT, row } from '../../cli/index.ts';
 import { connectTo } from '../clients/access.ts';
 import type { LabDescription } from '../local/cluster.ts';
 import { EventPrinter } from '../local/event-printer.ts';

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { AgentsClient } from '../../agent/faults/agents-client.ts';
-import { type Context, EXIT, wrongUsage } from '../../core/cli/index.ts';
+import { type Context, EXIT, wrongUsage } from '../../cli/index.ts';
 import { verdictJson } from '../../sim/index.ts';
 import type { Access } from '../clients/access.ts';
 import { compareFiles } from '../clients/verify.ts';

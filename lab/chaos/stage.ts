@@ -9,7 +9,7 @@ import type { Client } from 'bramble';
 import type { FaultRequest } from '../../agent/api.ts';
 import { describeStall } from '../../agent/cluster/stall-text.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
-import { CommandError, EXIT, humanDuration } from '../../core/cli/index.ts';
+import { CommandError, EXIT, humanDuration } from '../../cli/index.ts';
 import { type Prng, RecordedClient } from '../../sim/index.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';

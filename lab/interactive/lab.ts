@@ -1,6 +1,6 @@
 /** Definition of `bramble lab`. It imports its implementation lazily, so that other commands start faster. */
 
-import { type Command, EXIT, JSON_FLAG } from '../../core/cli/index.ts';
+import { type Command, EXIT, JSON_FLAG } from '../../cli/index.ts';
 import { PORT_DEFAULT } from '../local/ports.ts';
 
 export const LAB: Command = {

@@ -4,7 +4,7 @@
 
 import { dirname } from 'node:path';
 import process from 'node:process';
-import { CommandError, type Context, EXIT, shellWord, wrongUsage } from '../../core/cli/index.ts';
+import { CommandError, type Context, EXIT, shellWord, wrongUsage } from '../../cli/index.ts';
 import { runScenario, targetOf } from '../chaos/run-scenario.ts';
 import { scenarioNamed } from '../chaos/scenarios.ts';
 import type { LabCluster } from '../local/cluster.ts';

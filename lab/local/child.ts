@@ -7,7 +7,7 @@ import type { ChildProcess } from 'node:child_process';
 import { createWriteStream, type WriteStream } from 'node:fs';
 import type { Socket } from 'node:net';
 import process from 'node:process';
-import { PARENT_PIPE_VARIABLE, spawnSelf } from '../../core/cli/index.ts';
+import { PARENT_PIPE_VARIABLE, spawnSelf } from '../../cli/index.ts';
 
 /** The process must be ready within this time; recovering a large log takes a while. */
 const READY_TIMEOUT_MS = 60_000;

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { labApiToken } from '../../agent/console/lab-api-token.ts';
 import { heldForMs } from '../../agent/faults/process.ts';
 import { hmac } from '../../agent/token.ts';
-import { type Context, EXIT, main } from '../../core/cli/index.ts';
+import { type Context, EXIT, main } from '../../cli/index.ts';
 import { parseEntries, RIGHTS, readTokensFile } from '../../gateway/tokens.ts';
 import { Child, StartError } from './child.ts';
 import { labVariable } from './lab-command.ts';

@@ -8,7 +8,7 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join, resolve } from 'node:path';
-import { badConfiguration, CommandError, type Context, EXIT, makeUsable } from '../../core/cli/index.ts';
+import { badConfiguration, CommandError, type Context, EXIT, makeUsable } from '../../cli/index.ts';
 import type { Access } from '../clients/access.ts';
 import { rotateHistory } from '../clients/history.ts';
 import { StartError } from './child.ts';

@@ -1,6 +1,6 @@
 /**
  * One server of a simulated cluster. Its disk and address persist while the production server starts, crashes and
- * restarts. The wiring mirrors core/cli/server/server-command.ts.
+ * restarts. The wiring mirrors cli/server/server-command.ts.
  */
 
 import { hex, unhex } from '../../core/base/bytes.ts';

@@ -1,7 +1,7 @@
 // `bramble bench` leaves a cluster's data as it found it, however the command ends.
 
 import test, { type ExecutionContext } from 'ava';
-import type { BenchResult } from '#core/cli/benchmark/run.ts';
+import type { BenchResult } from '#cli/benchmark/run.ts';
 import { connect } from '#core/index.ts';
 import { eventually, type ServerOptions, startServer } from '../support/processes.ts';
 import { release } from '../support/releases.ts';

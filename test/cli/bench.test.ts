@@ -1,8 +1,8 @@
 // `bramble bench` without a cluster: its histogram and its flags.
 
 import test from 'ava';
-import { Latencies } from '#core/cli/benchmark/latencies.ts';
-import { BENCH } from '#core/cli/commands/bench.ts';
+import { Latencies } from '#cli/benchmark/latencies.ts';
+import { BENCH } from '#cli/commands/bench.ts';
 import { runCli } from './support.ts';
 
 test('Latencies: a percentile is at most 1 % too high, and the maximum is exact', (t) => {

@@ -1,10 +1,10 @@
 // The conventions that all commands share: groups in help, --quiet, and errors as JSON.
 
 import test from 'ava';
+import { notice } from '#cli/io/report.ts';
+import { CLIENT_FLAGS } from '#cli/parsing/flags.ts';
+import { groupCommands } from '#cli/parsing/groups.ts';
 import { UnknownOutcomeError } from '#core/base/errors.ts';
-import { notice } from '#core/cli/io/report.ts';
-import { CLIENT_FLAGS } from '#core/cli/parsing/flags.ts';
-import { groupCommands } from '#core/cli/parsing/groups.ts';
 import { ALL_COMMANDS as commands } from '../../bin/commands.ts';
 import { probe, runCli } from './support.ts';
 

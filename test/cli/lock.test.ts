@@ -1,5 +1,5 @@
 import test from 'ava';
-import { LOCK } from '#core/cli/commands/lock.ts';
+import { LOCK } from '#cli/commands/lock.ts';
 import { runCli } from './support.ts';
 
 test('lock: shows a progress line on a terminal, even with --try and while no server responds', async (t) => {

@@ -38,7 +38,7 @@ test.serial('npm run -s bramble works from sub-folders of the checkout', async (
 });
 
 test.serial('npm run -s bramble: CMD begins in the sub-folder of a package, too', async (t) => {
-  for (const folder of [join(root, 'core', 'cli'), join(root, 'agent', 'http')]) {
+  for (const folder of [join(root, 'core', 'raft'), join(root, 'agent', 'http')]) {
     const args = ['run', '-s', 'bramble', '--', 'lock', 'npm', '--', 'pwd'];
     const ran = await startProgram(t, 'npm', args, { folder, environment: server().environment }).ended;
     t.is(ran.stdout.toString(), `${folder}\n`, ran.stderr);

@@ -1,10 +1,10 @@
 // The retries of `bramble append --lines`.
 
 import test from 'ava';
+import { retryThroughOutages } from '#cli/outages.ts';
+import { exitForError } from '#cli/process/exit.ts';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '#core/base/limits.ts';
-import { retryThroughOutages } from '#core/cli/outages.ts';
-import { exitForError } from '#core/cli/process/exit.ts';
 
 const UNKNOWN = new UnknownOutcomeError('no answer');
 const UNREACHABLE = new UnreachableError('no answer; nothing was begun');

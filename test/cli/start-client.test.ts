@@ -1,5 +1,5 @@
 import test from 'ava';
-import { loadCommands, MODULES_BY_FIRST_WORD } from '#core/cli/start-client.ts';
+import { loadCommands, MODULES_BY_FIRST_WORD } from '#cli/start-client.ts';
 import { ALL_COMMANDS } from '../../bin/commands.ts';
 
 const namesOf = (commands: typeof ALL_COMMANDS): string[] =>

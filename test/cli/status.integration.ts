@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { TableUsage } from '#core/cli/io/tables.ts';
+import type { TableUsage } from '#cli/io/tables.ts';
 import { connect } from '#core/index.ts';
 import { startServer } from '../support/processes.ts';
 

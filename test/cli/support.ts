@@ -1,8 +1,8 @@
 // Runs a command line without starting a process, and keeps its output in memory.
 
-import { type Output, streamOutput } from '#core/cli/io/output.ts';
-import { main } from '#core/cli/main.ts';
-import type { Command, Surroundings } from '#core/cli/parsing/command.ts';
+import { type Output, streamOutput } from '#cli/io/output.ts';
+import { main } from '#cli/main.ts';
+import type { Command, Surroundings } from '#cli/parsing/command.ts';
 
 export interface CliResult {
   readonly exit: number;

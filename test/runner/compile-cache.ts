@@ -20,7 +20,7 @@ export function compileCache(): string {
     ? join(packages, '.cache', 'bramble')
     : join(tmpdir(), `bramble-cache-${user}`);
   if (existsSync(folder) || process.env.NODE_DISABLE_COMPILE_CACHE !== undefined) return folder;
-  const sources = globSync(['core/**/*.ts', 'agent/**/*.ts', 'test/support/*.ts'], {
+  const sources = globSync(['{core,cli,agent}/**/*.ts', 'test/support/*.ts'], {
     cwd: ROOT,
     exclude: ['web/console/**', 'core/lib*/**'],
   });

@@ -13,6 +13,7 @@ const C8 = [
   '--all',
   ...[
     'core',
+    'cli',
     'agent',
     'bin',
     'checker',

@@ -119,8 +119,8 @@ test('coverageTable: weighs the files of a folder by their size', (t) => {
     functions: { covered: 1, total: 2 },
   });
   const files = new Map([
-    ['core/cli/a.ts', file(10, 10)],
-    ['core/cli/lock/b.ts', file(0, 30)],
+    ['core/client/a.ts', file(10, 10)],
+    ['core/client/lock/b.ts', file(0, 30)],
     ['core/index.ts', file(10, 10)],
   ]);
   t.deepEqual(
@@ -130,7 +130,7 @@ test('coverageTable: weighs the files of a folder by their size', (t) => {
       .map((row) => row.split(/ {2,}/)),
     [
       ['core', '1', '100.0 %', '-', '50.0 %'],
-      ['core/cli', '2', '25.0 %', '-', '50.0 %'],
+      ['core/client', '2', '25.0 %', '-', '50.0 %'],
       ['total', '3', '40.0 %', '-', '50.0 %'],
     ],
   );

@@ -1,7 +1,7 @@
 // A sample of the liveness simulation, and what operators do on a slow cluster. fresh.sim.ts runs a thousand seeds.
 
 import test from 'ava';
-import { slowness } from '#core/cli/io/slowness.ts';
+import { slowness } from '#cli/io/slowness.ts';
 import { runLivenessSeed } from '#sim/cli/run-seed.ts';
 import { inCluster, type Scene } from '../support/simulated.ts';
 

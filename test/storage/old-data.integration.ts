@@ -4,8 +4,8 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import { readPayload } from '#core/cli/backup/backup.ts';
-import { BackupReader } from '#core/cli/backup/backup-file.ts';
+import { readPayload } from '#cli/backup/backup.ts';
+import { BackupReader } from '#cli/backup/backup-file.ts';
 import { connect } from '#core/index.ts';
 import { snapshotMachine } from '#core/server/replica/initial-state.ts';
 import { decodeCommand } from '#core/wire/command-codec.ts';

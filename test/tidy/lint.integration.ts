@@ -15,7 +15,7 @@ const CASES: readonly (readonly [string, string, string | null])[] = [
   ['core/raft/upwards.ts', imports('../server/a.ts'), 'noRestrictedImports'],
   ['core/server/service/disk.ts', imports('../../storage/disk-storage.ts'), 'noRestrictedImports'],
   ['core/server/service/port.ts', imports('../../storage/interface.ts'), null],
-  ['core/cli/outside.ts', imports('../../sim/a.ts'), 'noRestrictedImports'],
+  ['cli/outside.ts', imports('../sim/a.ts'), 'noRestrictedImports'],
   ['core/node/package.ts', imports('zod'), 'noUndeclaredDependencies'],
   ['core/client/socket.ts', imports('node:dgram'), 'noNodejsModules'],
   ['web/tests.ts', imports('../test/support/a.ts'), 'noRestrictedImports'],

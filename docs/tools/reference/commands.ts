@@ -1,11 +1,11 @@
 /** The reference of the command line and of its configuration, from the command table. */
 
 import { ALL_COMMANDS } from '../../../bin/commands.ts';
-import { usageLine } from '../../../core/cli/parsing/arguments.ts';
-import type { Command, Flag } from '../../../core/cli/parsing/command.ts';
-import { CLIENT_FLAGS } from '../../../core/cli/parsing/flags.ts';
-import { camelCase, variableName } from '../../../core/cli/parsing/read-settings.ts';
-import { EXIT_MEANINGS } from '../../../core/cli/process/exit.ts';
+import { usageLine } from '../../../cli/parsing/arguments.ts';
+import type { Command, Flag } from '../../../cli/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../../cli/parsing/flags.ts';
+import { camelCase, variableName } from '../../../cli/parsing/read-settings.ts';
+import { EXIT_MEANINGS } from '../../../cli/process/exit.ts';
 import { blocks, code, codeBlock, escapeProse, sentence, slug, table } from '../markdown.ts';
 
 const commands = ALL_COMMANDS.filter(({ hidden }) => hidden !== true);

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'ava';
-import { nodeClock } from '#core/cli/index.ts';
+import { nodeClock } from '#cli/index.ts';
 import type { NodeReport, Recording } from '../../../agent/api.ts';
 import { Recordings } from '../../../agent/cluster/recordings.ts';
 import { recordedElection } from '../../support/recorded-election.ts';

@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'ava';
-import { CommandError, EXIT } from '#core/cli/index.ts';
+import { CommandError, EXIT } from '#cli/index.ts';
 import { withFlagNames } from '../../../agent/commands/fault.ts';
 import { readFault } from '../../../agent/faults/plan/request.ts';
 import { faultView } from '../../support/cluster-view.ts';

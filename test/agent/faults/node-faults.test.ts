@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { RefusedError, UnknownOutcomeError } from 'bramble';
-import { processMetrics } from '#core/cli/process/own-process.ts';
+import { processMetrics } from '#cli/process/own-process.ts';
 import type { FaultView } from '../../../agent/api.ts';
 import type { LocalServer } from '../../../agent/collectors/local-server.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';

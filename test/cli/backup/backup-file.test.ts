@@ -3,7 +3,7 @@
 import { lstatSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { BackupReader, writeBackup } from '#core/cli/backup/backup-file.ts';
+import { BackupReader, writeBackup } from '#cli/backup/backup-file.ts';
 import { writeCalls } from '../../support/process-counters.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import test from 'ava';
-import { BackupReader, writeBackup } from '#core/cli/backup/backup-file.ts';
+import { BackupReader, writeBackup } from '#cli/backup/backup-file.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 test.serial(

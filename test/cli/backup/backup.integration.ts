@@ -5,8 +5,8 @@ import { existsSync, lstatSync, readdirSync, readFileSync, statSync, writeFileSy
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
+import { copyLogs } from '#cli/backup/backup.ts';
 import { utf8Text } from '#core/base/bytes.ts';
-import { copyLogs } from '#core/cli/backup/backup.ts';
 import { connect } from '#core/index.ts';
 import type { LogInfo } from '#core/state-machine/commands.ts';
 import { decodeSnapshotPayload } from '#core/wire/peer-codec.ts';

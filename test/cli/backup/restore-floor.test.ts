@@ -1,5 +1,5 @@
 import test from 'ava';
-import { chooseFloor, type FloorInput } from '#core/cli/backup/restore-floor.ts';
+import { chooseFloor, type FloorInput } from '#cli/backup/restore-floor.ts';
 import { RESTORE_FLOOR_MAX } from '#core/state-machine/restore.ts';
 
 const NOW_MS = Date.UTC(2030, 5, 1);

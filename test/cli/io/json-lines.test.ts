@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import test from 'ava';
-import { JSON_LINE_BYTES_MAX, type JsonLines, type Line, readJsonLines } from '#core/cli/io/json-lines.ts';
-import { keyLineFormat, RECORD_LINE_FORMAT } from '#core/cli/transfer/formats.ts';
+import { JSON_LINE_BYTES_MAX, type JsonLines, type Line, readJsonLines } from '#cli/io/json-lines.ts';
+import { keyLineFormat, RECORD_LINE_FORMAT } from '#cli/transfer/formats.ts';
 
 async function read<T>(
   format: JsonLines<T>,

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { streamOutput } from '#core/cli/io/output.ts';
-import { main } from '#core/cli/main.ts';
-import type { Command } from '#core/cli/parsing/command.ts';
+import { streamOutput } from '#cli/io/output.ts';
+import { main } from '#cli/main.ts';
+import type { Command } from '#cli/parsing/command.ts';
 import { DEFAULT_ENVIRONMENT, memoryOutput, probe } from '../support.ts';
 
 test('Output: colours appear on a terminal, never in a pipe or with NO_COLOR', (t) => {

@@ -1,7 +1,7 @@
 // How `status` and `doctor` report datagram sizes on the paths between servers.
 
 import test from 'ava';
-import { describeDatagramSize, pathSizes } from '#core/cli/io/path-sizes.ts';
+import { describeDatagramSize, pathSizes } from '#cli/io/path-sizes.ts';
 import type { ClusterStatus } from '#core/index.ts';
 
 test('pathSizes: omits paths to an unreachable server', (t) => {

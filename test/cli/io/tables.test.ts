@@ -1,5 +1,5 @@
 import test from 'ava';
-import { tableRows, tableUsage } from '#core/cli/io/tables.ts';
+import { tableRows, tableUsage } from '#cli/io/tables.ts';
 import type { ServerStatus } from '#core/index.ts';
 
 function server(numbers: Record<string, number> | null) {

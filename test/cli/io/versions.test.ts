@@ -1,6 +1,6 @@
 import test from 'ava';
-import { assessCluster } from '#core/cli/doctor/cluster.ts';
-import { describeAvailableRaise } from '#core/cli/io/versions.ts';
+import { assessCluster } from '#cli/doctor/cluster.ts';
+import { describeAvailableRaise } from '#cli/io/versions.ts';
 import type { ClusterStatus } from '#core/index.ts';
 
 /** A cluster at version 2, led by n1. `supported` has each server's highest version, or null for an unresponsive server. */

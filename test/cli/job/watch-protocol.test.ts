@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import test from 'ava';
-import { forEachLine, graceLimitMs, stopTimes, ttlForGraceMs } from '#core/cli/job/watch-protocol.ts';
+import { forEachLine, graceLimitMs, stopTimes, ttlForGraceMs } from '#cli/job/watch-protocol.ts';
 
 test('stopTimes: TERM comes an eighth of the ttl before the deadline, and KILL just before the deadline', (t) => {
   t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, stopRequestedAtMs: null }), {

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { acquireLock, type HoldOptions } from '#core/cli/lock/acquire.ts';
-import type { Context } from '#core/cli/parsing/command.ts';
-import { Signals } from '#core/cli/process/signals.ts';
+import { acquireLock, type HoldOptions } from '#cli/lock/acquire.ts';
+import type { Context } from '#cli/parsing/command.ts';
+import { Signals } from '#cli/process/signals.ts';
 import type { Client } from '#core/index.ts';
 
 const OPTIONS: HoldOptions = {

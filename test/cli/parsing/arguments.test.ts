@@ -1,8 +1,8 @@
 // Parsing a command line into a command, flags and arguments.
 
 import test from 'ava';
-import { closestMatch, findCommand } from '#core/cli/parsing/arguments.ts';
-import type { Flag } from '#core/cli/parsing/command.ts';
+import { closestMatch, findCommand } from '#cli/parsing/arguments.ts';
+import type { Flag } from '#cli/parsing/command.ts';
 import { probe, runCli } from '../support.ts';
 
 const FLAGS: readonly Flag[] = [

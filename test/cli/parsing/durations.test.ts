@@ -5,7 +5,7 @@ import {
   humanDuration,
   parseDuration,
   parseLongDuration,
-} from '#core/cli/parsing/durations.ts';
+} from '#cli/parsing/durations.ts';
 
 test('parseDuration: a number and its unit give milliseconds', (t) => {
   t.is(parseDuration('250ms'), 250);

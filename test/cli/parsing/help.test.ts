@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { CHECK } from '#checker/command.ts';
-import { COMMANDS as CORE_COMMANDS } from '#core/cli/table.ts';
+import { COMMANDS as CORE_COMMANDS } from '#cli/table.ts';
 import { runCli } from '../support.ts';
 
 const COMMANDS = [...CORE_COMMANDS, CHECK];

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
-import { shellWord } from '#core/cli/parsing/paths.ts';
+import { shellWord } from '#cli/parsing/paths.ts';
 
 test('shellWord: quotes special characters for a shell, and leaves a plain path unchanged', (t) => {
   t.is(shellWord('/var/lib/bramble-1.0'), '/var/lib/bramble-1.0');

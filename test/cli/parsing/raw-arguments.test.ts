@@ -1,5 +1,5 @@
 import test from 'ava';
-import { rawArgumentBytes } from '#core/cli/parsing/raw-arguments.ts';
+import { rawArgumentBytes } from '#cli/parsing/raw-arguments.ts';
 
 const commandLine = (): Uint8Array => Buffer.from('node\0append\0log\0a\xffb\0', 'latin1');
 const bytes = (text: string): number[] => [...rawArgumentBytes(text, commandLine)];

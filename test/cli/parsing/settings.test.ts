@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import type { Flag } from '#core/cli/parsing/command.ts';
-import { COMMANDS } from '#core/cli/table.ts';
+import type { Flag } from '#cli/parsing/command.ts';
+import { COMMANDS } from '#cli/table.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 import { probe, runCli } from '../support.ts';
 

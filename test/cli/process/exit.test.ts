@@ -1,4 +1,5 @@
 import test from 'ava';
+import { cannotListen, exitForError } from '#cli/process/exit.ts';
 import {
   BrambleError,
   LockLostError,
@@ -7,7 +8,6 @@ import {
   UnreachableError,
   UsageError,
 } from '#core/base/errors.ts';
-import { cannotListen, exitForError } from '#core/cli/process/exit.ts';
 
 test('exitForError: exits with 3 only if the outcome is indefinite', (t) => {
   const exits = [

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { isService } from '#core/cli/process/own-process.ts';
+import { isService } from '#cli/process/own-process.ts';
 
 test('isService: is true for the process that systemd started, but not for its children', (t) => {
   const service = { INVOCATION_ID: 'a1b2', SYSTEMD_EXEC_PID: '812' };

@@ -1,7 +1,7 @@
 // The recipe commands refuse invalid arguments before they connect.
 
 import test from 'ava';
-import { COMMANDS as commands } from '#core/cli/table.ts';
+import { COMMANDS as commands } from '#cli/table.ts';
 import { runCli } from '../support.ts';
 
 test('invalid arguments are usage errors that name the flag', async (t) => {

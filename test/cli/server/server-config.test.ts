@@ -1,8 +1,8 @@
 // The flags of `bramble server`. Anything that it does not accept exits with 78 and names the problem.
 
 import test from 'ava';
-import type { Context } from '#core/cli/parsing/command.ts';
-import { readServerConfig, SERVER_FLAGS, type ServerConfig } from '#core/cli/server/server-config.ts';
+import type { Context } from '#cli/parsing/command.ts';
+import { readServerConfig, SERVER_FLAGS, type ServerConfig } from '#cli/server/server-config.ts';
 import { probe, runCli } from '../support.ts';
 
 async function read(

@@ -1,0 +1,242 @@
+/** Implements `bramble restore`: fills an empty data directory from a backup, as a new single-server cluster. */
+
+import { readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { StreamReader } from '../../core/base/byte-streams.ts';
+import { hex } from '../../core/base/bytes.ts';
+import { crc32c } from '../../core/base/crc32c.ts';
+import { DamageError } from '../../core/base/errors.ts';
+import { SPACE_CHECK_MS } from '../../core/base/limits.ts';
+import { atOnce, type Steps } from '../../core/base/steps.ts';
+import { nodeClock } from '../../core/node/clock.ts';
+import { nodeEntropy } from '../../core/node/crypto.ts';
+import { createLogger } from '../../core/node/logger.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration.ts';
+import type { LogInfo } from '../../core/state-machine/commands.ts';
+import type { MachineImage } from '../../core/state-machine/image.ts';
+import { highestIssued, restoredImage } from '../../core/state-machine/restore.ts';
+import { isName } from '../../core/state-machine/validate.ts';
+import { DirectoryInUseError } from '../../core/storage/directory/directory-lock.ts';
+import { ForeignFilesError } from '../../core/storage/directory/ownership.ts';
+import { openStorage } from '../../core/storage/disk-storage.ts';
+import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
+import type { NewSnapshot, Storage } from '../../core/storage/interface.ts';
+import { readSnapshotHead, type SnapshotHead } from '../../core/wire/peer-codec.ts';
+import { captureMachine, readMachine } from '../../core/wire/snapshot-codec.ts';
+import type { Context } from '../parsing/command.ts';
+import { fromFolder } from '../parsing/paths.ts';
+import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
+import { RESTORE_MARKER } from '../server/data-directory.ts';
+import { limitHeapGrowth } from '../server/heap-growth.ts';
+import { readIdentity } from '../server/server-config.ts';
+import { progressCounter } from './backup.ts';
+import { BackupReader } from './backup-file.ts';
+import { chooseFloor, type FloorInput, isoTime } from './restore-floor.ts';
+import { startCommand } from './start-command.ts';
+
+/** The memory for records that wait to be written, and what a record takes besides its bytes. */
+const STAGED_BYTES_MAX = 8 * 1_048_576;
+const RECORD_OVERHEAD_BYTES = 300;
+
+interface RestoreSummary {
+  readonly data: string;
+  readonly logs: number;
+  readonly floor: number;
+}
+
+export async function restore(context: Context): Promise<number> {
+  const { positionals, folder, settings, output } = context;
+  const directory = fromFolder(folder, settings.text('data') as string);
+  const { node, cluster, address } = readIdentity(settings);
+  const requestedFloor = readFloorFlag(context);
+  const path = fromFolder(folder, positionals[0] as string);
+  limitHeapGrowth();
+  const file = await BackupReader.open(path);
+  const { mtimeMs: modifiedMs } = await stat(path);
+  const logger = createLogger({ node });
+  const ports = { fileSystem: realFileSystem, clock: nodeClock, entropy: nodeEntropy, logger };
+  const existingNames = await listDirectory(directory);
+  const storage = await openForRestore({ directory, ...ports, streams: true });
+  let isComplete = false;
+  const restoreAll = async (): Promise<number> => {
+    if (!storage.recovered.fresh) {
+      throw badConfiguration(`${directory} already contains data; set --data to an empty directory`);
+    }
+    // Without this marker, a server that starts during the restore would treat the directory as empty.
+    await writeFile(join(directory, RESTORE_MARKER), '');
+    await realFileSystem.syncDirectory(directory);
+    const self = { node, storageId: storage.recovered.storageId, address, voter: true };
+    const { payload, image, floor } = await restoredState(file, {
+      requestedFloor,
+      nowMs: Date.now(),
+      modifiedMs,
+    });
+    const oldConfiguration = decodeConfiguration(payload.configuration);
+    const version = oldConfiguration.ok ? oldConfiguration.value.version : 1;
+    const configuration = encodeConfiguration({
+      clusterId: hex(nodeEntropy.bytes(16)),
+      clusterName: cluster,
+      version,
+      members: [self],
+    });
+    const logs: LogInfo[] = [];
+    const countBytes = progressCounter(output, 'Restored');
+    let stagedBytes = 0;
+    const readRecord = async (): Promise<Uint8Array> => {
+      if (stagedBytes > STAGED_BYTES_MAX) {
+        await storage.filesWritten();
+        stagedBytes = 0;
+      }
+      const data = await file.block();
+      stagedBytes += data.length + RECORD_OVERHEAD_BYTES;
+      countBytes(data);
+      return data;
+    };
+    for (const log of image.logs) logs.push(await restoreLog(storage, log, readRecord));
+    if ((await file.block()).length > 0)
+      throw new CommandError('The backup file has more records than its manifest lists', EXIT.refused);
+    const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
+    await writeSnapshot(storage, { ...payload, configuration, machine, logs });
+    await rm(join(directory, RESTORE_MARKER));
+    isComplete = true;
+    await report(context, { data: directory, logs: logs.length, floor });
+    return EXIT.fine;
+  };
+  const diskFull = watchForFullDisk(storage, directory);
+  try {
+    return await Promise.race([restoreAll(), diskFull.failure]);
+  } finally {
+    diskFull.cancel();
+    await storage.close();
+    await file.close();
+    // A server would treat a partial restore as a new, empty cluster, so remove whatever was written.
+    if (!isComplete && storage.recovered.fresh) {
+      for (const name of await listDirectory(directory))
+        if (!existingNames.includes(name)) await rm(join(directory, name), { recursive: true, force: true });
+    }
+  }
+}
+
+/**
+ * Rejects once the disk is full. Storage would otherwise wait for free space, and the restore would hang without
+ * explanation.
+ */
+function watchForFullDisk(storage: Storage, directory: string) {
+  let timer: NodeJS.Timeout | undefined;
+  const failure = new Promise<never>((_, reject) => {
+    timer = setInterval(() => {
+      if (storage.space !== 'full') return;
+      reject(new CommandError(`Cannot restore into ${directory}: the disk is full`, EXIT.refused));
+    }, SPACE_CHECK_MS);
+  });
+  return { failure, cancel: () => clearInterval(timer) };
+}
+
+function listDirectory(directory: string): Promise<string[]> {
+  return readdir(directory).catch(() => []);
+}
+
+async function openForRestore(options: Parameters<typeof openStorage>[0]): Promise<Storage> {
+  try {
+    return await openStorage(options);
+  } catch (error) {
+    const { directory } = options;
+    if (error instanceof DirectoryInUseError) {
+      throw badConfiguration(`A server is running on ${directory}; set --data to an empty directory`);
+    }
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (error instanceof DamageError || error instanceof ForeignFilesError || code !== undefined) {
+      throw badConfiguration(
+        `Cannot restore into ${directory}: ${message}; set --data to an empty directory`,
+      );
+    }
+    throw error;
+  }
+}
+
+/** Log names become file names, so a forged backup could otherwise write to any path. */
+function checkLogNames({ logs }: SnapshotHead): void {
+  const invalidLog = logs.find(({ name }) => !isName(name));
+  if (invalidLog === undefined) return;
+  const problem = `${JSON.stringify(invalidLog.name)} is not a valid log name`;
+  throw new CommandError(
+    `Cannot restore from this file: ${problem}; it was not written by bramble`,
+    EXIT.refused,
+  );
+}
+
+/**
+ * Writes the records of one log, and returns its updated metadata. For records trimmed before the backup, only the
+ * count is known.
+ */
+async function restoreLog(
+  storage: Storage,
+  log: LogInfo,
+  readRecord: () => Promise<Uint8Array>,
+): Promise<LogInfo> {
+  const { id, name, start, count } = log;
+  // A trimmed log's checksum chain restarts, because the trimmed records are unavailable. Their sizes are also unknown,
+  // so each counts as one byte, the minimum record size.
+  let chain = 0;
+  let bytes = start;
+  storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
+  for (let ordinal = start; ordinal < count; ordinal++) {
+    const data = await readRecord();
+    chain = crc32c(data, chain);
+    bytes += data.length;
+    storage.stage([{ type: 'record', id, data }]);
+  }
+  if (start === 0 && (chain !== log.chain || bytes !== log.bytes)) {
+    throw new CommandError(`The backup's records of log ${name} do not match its manifest`, EXIT.refused);
+  }
+  return { ...log, bytes, chain };
+}
+
+/** Returns the state of the new cluster, and the floor above which it issues fencing tokens, revisions and ids. */
+async function restoredState(file: BackupReader, input: Omit<FloorInput, 'highest'>) {
+  const { payload, image } = await file.decodeBlock(readState);
+  checkLogNames(payload);
+  const floor = chooseFloor({ ...input, highest: highestIssued(image) });
+  // The manifest lists the records that follow in the file.
+  return { payload, image: restoredImage({ ...image, logs: payload.logs }, floor), floor };
+}
+
+function* readState(input: StreamReader): Steps<{ payload: SnapshotHead; image: MachineImage }> {
+  const payload = yield* input.read(readSnapshotHead);
+  const stateBytes = yield* input.read((reader) => reader.varint());
+  if (stateBytes !== input.remaining) input.fail(`it has ${input.remaining} bytes instead of ${stateBytes}`);
+  return { payload, image: yield* readMachine(input) };
+}
+
+/**
+ * Returns --floor, or null. It must be on the command line: the next restore would reuse a value from the environment
+ * or a configuration file.
+ */
+function readFloorFlag({ settings }: Context): number | null {
+  const floor = settings.number('floor');
+  if (floor === null || settings.source('floor') === 'flag') return floor;
+  throw badConfiguration('Each restore needs its own floor: pass --floor on the command line only');
+}
+
+async function report(context: Context, { data, logs, floor }: RestoreSummary): Promise<void> {
+  const { settings, output } = context;
+  if (settings.switch('json')) return output.json({ data, logs, floor });
+  const source = settings.number('floor') === null ? ` (from the clock, ${isoTime(floor / 1_000)})` : '';
+  await output.line(`Fencing tokens, revisions and ids continue above ${floor}${source}.`);
+  const { keyHint, command } = await startCommand(context, data);
+  if (keyHint !== null) await output.line(keyHint);
+  await output.line(`${data} holds ${logs} logs. Start a server on it:`);
+  await output.line(`  ${command}`);
+}
+
+async function writeSnapshot(storage: Storage, payload: NewSnapshot): Promise<void> {
+  const { term, index } = payload;
+  const durable = new Promise<void>((resolve, reject) => {
+    storage.onDurable(() => resolve());
+    storage.onFatal(reject);
+  });
+  storage.write({ hardState: { term, votedFor: null, commitIndex: index } });
+  await durable;
+  if (!(await storage.saveSnapshot(payload)))
+    throw new CommandError('There is not enough disk space for the data', EXIT.refused);
+}

@@ -1,0 +1,108 @@
+/** `bramble ping` and `bramble status`. */
+
+import type { ClusterStatus } from '../../core/index.ts';
+import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
+import { columns } from '../io/record-text.ts';
+import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
+import { tableRows, tableUsage } from '../io/tables.ts';
+import { describeAvailableRaise } from '../io/versions.ts';
+import type { Command } from '../parsing/command.ts';
+import { humanDuration } from '../parsing/durations.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
+
+export const PING: Command = {
+  words: ['ping'],
+  family: 'client',
+  summary: 'Measure the round-trip time to each server',
+  details: [
+    'Exits with 0 if at least one server responds. With --json, each line is {"address","node","roundTripMs","problem"}; node and roundTripMs are null for a server that did not respond.',
+  ],
+  positionals: [],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble ping --servers 10.0.0.11:7700,10.0.0.12:7700'],
+  async run(context) {
+    const { output, settings } = context;
+    return withClient(context, async (client) => {
+      // The first ping includes the handshake, so only the second is reported.
+      await client.ping();
+      for (const { address, node, roundTripMs, problem } of await client.ping()) {
+        if (settings.switch('json')) await output.json({ address, node, roundTripMs, problem });
+        else if (node === null)
+          await output.line(`${address}: ${output.colour('red', problem ?? 'no answer')}`);
+        else await output.line(`${address}: ${node}, ${humanDuration(roundTripMs ?? 0)}`);
+      }
+      return EXIT.fine;
+    });
+  },
+};
+
+export const STATUS: Command = {
+  words: ['status'],
+  family: 'client',
+  summary: 'Show members, leader, term, indexes, health and table usage',
+  details: [
+    '--json prints one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null if there is no leader.',
+    'If links, disks or stalls make a failover too slow for the default TTL, the command says which TTL a lock needs. --json then adds "slow":{"roundTripMs","syncMs","electionTimeoutMs","neededTtlMs"}.',
+    'A table is a part of the replicated state with a size limit. A full table rejects new entries.',
+  ],
+  positionals: [],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble status', 'bramble status --json'],
+  async run(context) {
+    const { output, settings } = context;
+    return withClient(context, async (client) => {
+      const status = await client.status({ everyMember: true });
+      const tables = tableUsage(status);
+      const slow = slowness(status);
+      if (settings.switch('json')) {
+        await output.json({ ...status, tables, ...(slow === null ? {} : { slow }) });
+        return EXIT.fine;
+      }
+      const leader = status.leader ?? output.colour('red', 'none');
+      await output.line(
+        `cluster ${status.cluster} (${status.clusterId}), leader ${leader}, term ${status.term}`,
+      );
+      for (const line of columns(memberRows(status))) await output.line(line);
+      for (const line of columns(tableRows(tables))) await output.line(line);
+      for (const server of status.servers) {
+        if (server.status === null) {
+          await output.line(`${server.address}: ${output.colour('red', server.problem ?? 'no answer')}`);
+        } else if (server.status.health !== 'ok') {
+          await output.line(`${server.status.node}: ${output.colour('yellow', server.status.health)}`);
+        }
+      }
+      for (const line of slow === null ? [] : [describeSlowness(slow), adviseTtl(slow)])
+        await output.line(output.colour('yellow', line));
+      for (const size of pathSizes(status)) await output.line(describeDatagramSize(size));
+      const raiseNotice = describeAvailableRaise(status);
+      if (raiseNotice !== null) await output.line(`\`bramble cluster-version raise\` is due: ${raiseNotice}`);
+      if (status.servers.some((server) => server.status?.insecure === true)) {
+        output.message('This cluster is insecure: anyone who can send it a datagram has full access.');
+      }
+      return EXIT.fine;
+    });
+  },
+};
+
+function memberRows(status: ClusterStatus): string[][] {
+  const rows = [['MEMBER', 'ADDRESS', 'ROLE', 'COMMITTED', 'APPLIED', 'LAG', 'REACHABLE']];
+  const commitIndexMax = Math.max(0, ...status.members.map((member) => member.commitIndex));
+  for (const member of status.members) {
+    // The Raft log is never empty, so a commit index of 0 means unknown: this member has not responded to the current
+    // leader.
+    const isKnown = member.commitIndex > 0;
+    const indexes = [member.commitIndex, member.appliedIndex, commitIndexMax - member.appliedIndex];
+    rows.push([
+      member.id,
+      member.address,
+      member.voter ? member.role : `${member.role}, no voter`,
+      ...indexes.map((index) => (isKnown ? String(index) : '–')),
+      member.reachable ? 'yes' : 'no',
+    ]);
+  }
+  return rows;
+}

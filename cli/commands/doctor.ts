@@ -1,0 +1,145 @@
+/** `bramble doctor` diagnoses this node and suggests fixes. */
+
+import { existsSync } from 'node:fs';
+import process from 'node:process';
+import { readKeyFile } from '../../core/node/keys-file.ts';
+import { readServers } from '../client.ts';
+import { type Finding, ok, warning, wrong } from '../doctor/finding.ts';
+import type { Command, Context } from '../parsing/command.ts';
+import { JSON_FLAG } from '../parsing/flags.ts';
+import { fromFolder, readTextFile } from '../parsing/paths.ts';
+import { readSettings } from '../parsing/read-settings.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { readInsecure, readServerConfig, type ServerConfig } from '../server/server-config.ts';
+import { STATUS } from './cluster.ts';
+import { SERVER } from './server.ts';
+
+interface InstalledPaths {
+  readonly config: string;
+  readonly data: string;
+}
+
+/** The configuration file and data directory that the Debian package's systemd unit uses. */
+const INSTALLED_PATHS: InstalledPaths = { config: '/etc/bramble/server.json', data: '/var/lib/bramble' };
+
+const COLOURS = { ok: 'green', warning: 'yellow', wrong: 'red' } as const;
+
+export const DOCTOR: Command = {
+  words: ['doctor'],
+  family: 'local',
+  summary: 'Diagnose this node and suggest fixes',
+  details: [
+    `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
+    'On a machine without a server, doctor checks the cluster in BRAMBLE_SERVERS. Like any client, it then needs BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
+    'Checks the configuration, the encryption keys, the disk (with a few small writes), the clock, system limits, the server and the other members. With --json, each line is {"about","state","text","remedy"}.',
+  ],
+  positionals: [{ name: 'CONFIG', optional: true }],
+  flags: [JSON_FLAG],
+  exits: [EXIT.no],
+  exitNotes: ['1 a check failed; warnings alone exit with 0.'],
+  examples: ['sudo bramble doctor', 'bramble doctor n1.json --json'],
+  run: (context) => runDoctor(context),
+};
+
+/** `installedPaths`: the default paths of a server installed on this machine. */
+export async function runDoctor(context: Context, installedPaths = INSTALLED_PATHS): Promise<number> {
+  const { output, settings } = context;
+  let hasFailure = false;
+  for await (const finding of runChecks(context, installedPaths)) {
+    hasFailure ||= finding.state === 'wrong';
+    if (settings.switch('json')) {
+      await output.json(finding);
+      continue;
+    }
+    const state = output.colour(COLOURS[finding.state], finding.state.padEnd(7));
+    await output.line(`${state}  ${finding.about}: ${finding.text}`);
+    if (finding.remedy !== null) await output.line(`         → ${finding.remedy}`);
+  }
+  return hasFailure ? EXIT.no : EXIT.fine;
+}
+
+/** Yields each finding as soon as it is available, so that output appears while slow checks run. */
+async function* runChecks(context: Context, installedPaths: InstalledPaths): AsyncGenerator<Finding> {
+  yield ok('program', `bramble ${context.version}, Node ${process.version}`);
+  const [{ checkDisk }, { checkMachine }, { checkCluster, checkServers }] = await Promise.all([
+    import('../doctor/disk.ts'),
+    import('../doctor/machine.ts'),
+    import('../doctor/cluster.ts'),
+  ]);
+  const servers = serversFromEnvironment(context, installedPaths);
+  if (servers !== null) {
+    yield* await checkMachine();
+    yield* await checkServers(servers, context.version);
+    return;
+  }
+  const config = readConfig(context, installedPaths);
+  if ('about' in config) yield config;
+  else {
+    yield ok('configuration', `server ${config.node} of cluster ${config.cluster}`);
+    yield await checkKey(config, context);
+    yield* await checkDisk(config.dataDir);
+  }
+  yield* await checkMachine();
+  if (!('about' in config)) yield* await checkCluster(config, context.version);
+}
+
+/** Variables that are set only for a server. */
+const SERVER_VARIABLES = ['BRAMBLE_CONFIG', 'BRAMBLE_DATA', 'BRAMBLE_LISTEN', 'BRAMBLE_NODE'];
+
+/** Returns the cluster in BRAMBLE_SERVERS, or null if this machine has its own server or the variable is unset. */
+function serversFromEnvironment(
+  context: Context,
+  installedPaths: InstalledPaths,
+): { servers: string[]; keyFile: string | null } | null {
+  const { positionals, commands, environment, folder } = context;
+  const isSet = (variable: string): boolean => (environment[variable] ?? '') !== '';
+  const hasLocalServer =
+    positionals.length > 0 || existsSync(installedPaths.config) || SERVER_VARIABLES.some(isSet);
+  if (hasLocalServer || !isSet('BRAMBLE_SERVERS')) return null;
+  const readFile = (path: string): string => readTextFile(folder, path);
+  const settings = readSettings({ command: STATUS, commands, flags: new Map(), environment, readFile });
+  const keyFile = readInsecure(settings) ? null : fromFolder(folder, settings.text('key-file') as string);
+  return { servers: readServers({ settings }), keyFile };
+}
+
+/** Returns the configuration that the server would read, or a finding that explains why it would not start. */
+function readConfig(
+  { positionals, commands, environment, folder }: Context,
+  installedPaths: InstalledPaths,
+): ServerConfig | Finding {
+  const file = positionals[0] ?? (existsSync(installedPaths.config) ? installedPaths.config : null);
+  const flags = new Map<string, string>();
+  if (file !== null) flags.set('config', file);
+  if (file === installedPaths.config) flags.set('data', installedPaths.data);
+  try {
+    const readFile = (path: string): string => readTextFile(folder, path);
+    return readServerConfig(
+      readSettings({ command: SERVER, commands, flags, environment, readFile }),
+      folder,
+    );
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const remedy = `correct ${file ?? 'the variables, or pass the configuration file'}, then restart the server`;
+    return wrong('configuration', error.message, remedy);
+  }
+}
+
+async function checkKey(config: ServerConfig, { environment }: Context): Promise<Finding> {
+  if (config.keyFile === null) {
+    return warning(
+      'key',
+      'not set: anyone who can send a datagram to this server has full access',
+      'create one with bramble key new, and start all servers with it',
+    );
+  }
+  try {
+    const { warnings } = await readKeyFile(config.keyFile, ['cluster']);
+    if (warnings.length === 0) return ok('key', `${config.keyFile}, which only its owner can read`);
+    return warning('key', warnings.join('; '), `chmod 600 ${config.keyFile}`);
+  } catch (error) {
+    const remedy = environment.BRAMBLE_KEY_FILE
+      ? 'the path comes from BRAMBLE_KEY_FILE: unset it if it is meant for client commands'
+      : 'copy the key that the other servers use, or for a new cluster create one with bramble key new';
+    return wrong('key', (error as Error).message, remedy);
+  }
+}

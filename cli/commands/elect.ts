@@ -1,0 +1,120 @@
+/** `bramble elect`: campaign in a leader election, read its leader, or observe it. */
+
+import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
+import { escapeControls } from '../../core/base/printable.ts';
+import type { Client, ElectionState } from '../../core/index.ts';
+import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { notice } from '../io/report.ts';
+import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
+import type { Command, Context } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+import { CMD_EXIT_NOTES, holdLock } from './lock.ts';
+
+const CANDIDATE_FLAGS: readonly string[] = ['value', 'ttl', 'grace', 'wait', 'client-name'];
+
+export const ELECT: Command = {
+  words: ['elect'],
+  family: 'client',
+  summary: 'Leader election: run CMD as the leader, or show who leads',
+  details: [
+    'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait. The leader resigns when CMD exits. With --value and no CMD, it prints its token and leads until Ctrl-C. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
+    'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
+    '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
+    '--observe prints a line now and after each change: "leader", the token and the value, separated by tabs; "none"; or "unknown" after 2 s without a response from the cluster. Control characters in the value are escaped. With --json, both print {"election","type","token","value"}.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  child: 'optional',
+  flags: [
+    {
+      name: 'value',
+      type: 'text',
+      placeholder: 'VALUE',
+      help: 'the value to publish while leading, such as this node’s address',
+      isFlagOnly: true,
+    },
+    { name: 'leader', type: 'switch', help: 'print the current leader’s value', isFlagOnly: true },
+    { name: 'observe', type: 'switch', help: 'print each leader change, until Ctrl-C', isFlagOnly: true },
+    TTL_FLAG,
+    GRACE_FLAG,
+    // A BRAMBLE_WAIT that is meant for `lock` must not end a campaign.
+    { ...WAIT_FLAG, isFlagOnly: true },
+    CLIENT_NAME_FLAG,
+    ...CLIENT_FLAGS,
+  ],
+  exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
+  exitNotes: CMD_EXIT_NOTES,
+  examples: [
+    'bramble elect scheduler --value 10.0.0.11:8080 -- ./scheduler',
+    'bramble elect scheduler --leader',
+    'bramble elect scheduler --observe',
+  ],
+  async run(context) {
+    const { settings, child } = context;
+    const name = context.positionals[0] as string;
+    const mode = ['leader', 'observe'].find((flag) => settings.switch(flag));
+    if (mode === undefined) return campaign(context, name);
+    if (child !== null) throw wrongUsage(`bramble elect: --${mode} takes no CMD`);
+    const conflictingFlag = ['observe', ...CANDIDATE_FLAGS].find(
+      (flag) => flag !== mode && settings.source(flag) === 'flag',
+    );
+    if (conflictingFlag !== undefined)
+      throw wrongUsage(`bramble elect: --${mode} and --${conflictingFlag} are mutually exclusive`);
+    const read = mode === 'leader' ? printLeader : observe;
+    return withClient(
+      context,
+      (client) => read(context, client, name),
+      mode === 'observe' ? { endless: true, startWait: {} } : {},
+    );
+  },
+};
+
+function campaign(context: Context, name: string): Promise<number> {
+  const value = context.settings.text('value');
+  if (value === null && context.child === null) {
+    throw wrongUsage(
+      'bramble elect: the command to run is missing; pass -- CMD, --value, --leader or --observe',
+    );
+  }
+  if (Buffer.byteLength(value ?? '') > VALUE_BYTES_MAX)
+    throw wrongUsage(`bramble elect: --value must have at most ${VALUE_BYTES_MAX} bytes`);
+  const ttlMs = readTtl(context);
+  return holdLock(context, {
+    name,
+    shared: false,
+    slots: null,
+    ttlMs,
+    graceMs: readGrace(context, ttlMs),
+    waitMs: context.settings.number('wait'),
+    try: false,
+    conflictExit: EXIT.no,
+    progressLabel: `Waiting to be leader of "${name}"`,
+    ...(value === null ? {} : { onAcquired: (client, lock) => client.elections.proclaim(lock, value) }),
+  });
+}
+
+async function printLeader(context: Context, client: Client, name: string): Promise<number> {
+  const leader = await client.elections.leader(name);
+  if (context.settings.switch('json'))
+    await context.output.json(
+      stateJson(name, leader === null ? { type: 'none' } : { type: 'leader', leader }),
+    );
+  else if (leader === null) notice(context, `Election "${name}" has no leader.`);
+  else await context.output.line(leader.value ?? '');
+  return leader === null ? EXIT.no : EXIT.fine;
+}
+
+async function observe({ output, settings }: Context, client: Client, name: string): Promise<number> {
+  for await (const state of client.elections.observe(name)) {
+    if (settings.switch('json')) await output.json(stateJson(name, state));
+    else if (state.type !== 'leader') await output.line(state.type);
+    else await output.line(`leader\t${state.leader.token}\t${escapeControls(state.leader.value ?? '')}`);
+  }
+  return EXIT.fine;
+}
+
+function stateJson(election: string, state: ElectionState): object {
+  if (state.type !== 'leader') return { election, type: state.type };
+  return { election, type: state.type, token: state.leader.token, value: state.leader.value };
+}

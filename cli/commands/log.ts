@@ -1,0 +1,239 @@
+/** `bramble log list | create | delete | trim`. */
+
+import { RefusedError } from '../../core/base/errors.ts';
+import type { Client, ConsumerInfo, KeepOptions } from '../../core/index.ts';
+import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { columns } from '../io/record-text.ts';
+import { confirm } from '../io/report.ts';
+import { IDEMPOTENCY_KEY_FLAG, idempotencyOptions } from '../lock/fence.ts';
+import type { Command, Context, Flag } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+
+export const LOG_LIST: Command = {
+  words: ['log', 'list'],
+  family: 'client',
+  summary: 'List the logs with their guards, retention and consumers',
+  details: [
+    'BYTES counts all records ever appended, including trimmed ones. On a server, DIR/files/NAME holds all retained records, unless the server warns that a full disk has made it partial. It may still begin with trimmed records.',
+    'With --json, each line is {"log","guard","start","count","bytes","keep"}. count is the next offset. keep is the retention policy, and is absent if retention is unlimited.',
+    'If a log has consumers, the table gets a column with their lag: the number of records that each has not consumed. With --json, the log gets "consumers":[{"name","offset","lag","state"}]. An observer key cannot see consumers.',
+  ],
+  positionals: [],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble log list'],
+  async run(context) {
+    const { output, settings } = context;
+    return withClient(context, async (client) => {
+      const logs = await client.logs.list();
+      const consumersByLog = await listConsumers(client);
+      if (settings.switch('json')) {
+        for (const { name, guard, start, count, bytes, keep } of logs) {
+          await output.json({
+            log: name,
+            guard,
+            start,
+            count,
+            bytes,
+            keep,
+            consumers: consumersByLog.get(name),
+          });
+        }
+        return EXIT.fine;
+      }
+      const hasConsumers = logs.some(({ name }) => consumersByLog.has(name));
+      const rows = [
+        ['LOG', 'GUARD', 'FIRST', 'NEXT', 'BYTES', 'KEEPS', ...(hasConsumers ? ['CONSUMERS'] : [])],
+      ];
+      for (const { name, guard, start, count, bytes, keep } of logs) {
+        const row = [name, guard ?? '-', String(start), String(count), String(bytes), formatRetention(keep)];
+        if (hasConsumers) row.push(consumersByLog.get(name)?.map(formatConsumer).join(', ') ?? '-');
+        rows.push(row);
+      }
+      for (const line of columns(rows)) await output.line(line);
+      return EXIT.fine;
+    });
+  },
+};
+
+type Consumer = Omit<ConsumerInfo, 'log' | 'lock'>;
+
+/** Consumer positions are keys, which an observer may not read. The logs are listed without them if that is refused. */
+async function listConsumers(client: Client): Promise<Map<string, Consumer[]>> {
+  const consumers = await client.consumers.list().catch((error: unknown) => {
+    if (error instanceof RefusedError && error.reason === 'not-allowed-for-this-key') return [];
+    throw error;
+  });
+  const byLog = new Map<string, Consumer[]>();
+  for (const { log, name, offset, lag, state } of consumers) {
+    if (!byLog.has(log)) byLog.set(log, []);
+    byLog.get(log)?.push({ name, offset, lag, state });
+  }
+  return byLog;
+}
+
+function formatConsumer({ name, lag, state }: Consumer): string {
+  return `${name} (lag ${lag}${state === 'ok' ? '' : `, ${state}`})`;
+}
+
+const RETENTION_FLAGS: readonly Flag[] = [
+  {
+    name: 'keep-size',
+    type: 'text',
+    placeholder: 'SIZE',
+    help: 'retention by size: keep the newest records up to SIZE, such as 500K, 20M or 1G',
+  },
+  {
+    name: 'keep-days',
+    type: 'integer',
+    placeholder: 'N',
+    help: 'retention by age: delete records after N days, not counting cluster downtime',
+  },
+];
+const SIZE_UNITS: Readonly<Record<string, number>> = { '': 1, K: 1_000, M: 1_000_000, G: 1_000_000_000 };
+const DAY_MS = 86_400_000;
+
+/** Formats a retention policy in the units of the flags, such as `20M, 30 days`. */
+function formatRetention({ bytes, ageMs }: KeepOptions = {}): string {
+  const dividesSize = ([, unit]: [string, number]): boolean => (bytes ?? 0) % unit === 0;
+  const [letter, unit] = Object.entries(SIZE_UNITS).findLast(dividesSize) as [string, number];
+  const size = bytes === undefined ? [] : [`${bytes / unit}${letter || ' bytes'}`];
+  const days = Math.round((ageMs ?? 0) / (DAY_MS / 100)) / 100;
+  const age = ageMs === undefined ? [] : [days === 1 ? '1 day' : `${days} days`];
+  return [...size, ...age].join(', ') || 'all';
+}
+
+/** Returns the retention policy from --keep-size and --keep-days; null if neither is given. */
+function readRetention({ command, settings }: Context): KeepOptions | null {
+  const [size, days] = [settings.text('keep-size'), settings.number('keep-days')];
+  const [, digits = '0', unit = ''] = /^(\d{1,15})([KMG]?)$/.exec(size ?? '') ?? [];
+  const bytes = Number(digits) * (SIZE_UNITS[unit] as number);
+  const usageError = (problem: string) =>
+    wrongUsage(`bramble ${command.words.join(' ')}: ${problem}; for no limit, omit the flag`);
+  if (size !== null && bytes === 0)
+    throw usageError(`--keep-size must be a size above 0, such as 500K, 20M or 1G, not "${size}"`);
+  if (days === 0) throw usageError('--keep-days must be at least 1');
+  if (size === null && days === null) return null;
+  return { ...(size === null ? {} : { bytes }), ...(days === null ? {} : { ageMs: days * DAY_MS }) };
+}
+
+export const LOG_KEEP: Command = {
+  words: ['log', 'keep'],
+  family: 'client',
+  summary: 'Set a log’s retention by size and age',
+  details: [
+    'Without flags, retention is unlimited. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  flags: [...RETENTION_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
+  exits: CONNECTION_EXITS,
+  examples: ['bramble log keep audit --keep-size 20M --keep-days 30'],
+  async run(context) {
+    const name = context.positionals[0] as string;
+    const keep = readRetention(context) ?? {};
+    return withClient(context, async (client) => {
+      await client.logs.keep(name, keep, idempotencyOptions(context));
+      await confirm(
+        context,
+        { log: name, keep },
+        `${Object.keys(keep).length === 0 ? 'Removed' : 'Set'} the retention limits of log "${name}".`,
+      );
+      return EXIT.fine;
+    });
+  },
+};
+
+export const LOG_CREATE: Command = {
+  words: ['log', 'create'],
+  family: 'client',
+  summary: 'Create a log',
+  positionals: [{ name: 'NAME' }],
+  flags: [
+    {
+      name: 'guard',
+      type: 'text',
+      placeholder: 'LOCK',
+      help: 'allow only the holder of this lock to append (default: any client)',
+    },
+    ...RETENTION_FLAGS,
+    IDEMPOTENCY_KEY_FLAG,
+    ...CLIENT_FLAGS,
+  ],
+  exits: CONNECTION_EXITS,
+  examples: ['bramble log create audit --guard audit', 'bramble log create readings --keep-days 30'],
+  async run(context) {
+    const { settings, positionals } = context;
+    const name = positionals[0] as string;
+    const guard = settings.text('guard');
+    const keep = readRetention(context);
+    return withClient(context, async (client) => {
+      await client.logs.create(name, {
+        ...idempotencyOptions(context),
+        ...(guard === null ? {} : { guard }),
+        ...(keep === null ? {} : { keep }),
+      });
+      await confirm(
+        context,
+        { log: name, guard },
+        `Created log "${name}"${guard === null ? '' : `, guarded by lock "${guard}"`}.`,
+      );
+      return EXIT.fine;
+    });
+  },
+};
+
+export const LOG_DELETE: Command = {
+  words: ['log', 'delete'],
+  family: 'client',
+  summary: 'Delete a log and all of its records',
+  positionals: [{ name: 'NAME' }],
+  flags: [IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
+  exits: CONNECTION_EXITS,
+  examples: ['bramble log delete audit'],
+  async run(context) {
+    const name = context.positionals[0] as string;
+    return withClient(context, async (client) => {
+      await client.logs.delete(name, idempotencyOptions(context));
+      await confirm(context, { log: name, deleted: true }, `Deleted log "${name}".`);
+      return EXIT.fine;
+    });
+  },
+};
+
+export const LOG_TRIM: Command = {
+  words: ['log', 'trim'],
+  family: 'client',
+  summary: 'Delete the oldest records of a log',
+  details: [
+    'The remaining records keep their offsets. Reading a trimmed record is refused with code 8.',
+    'Each server reclaims the space by copying the remaining records into a new file; the old one goes no later than the next snapshot. A small trim of a large log is copied later, together with further trims.',
+    'On a disk without room for the copy, the server splits the log into segments instead. That needs cluster version 5.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  flags: [
+    {
+      name: 'before',
+      type: 'integer',
+      placeholder: 'N',
+      help: 'the first offset to keep (required)',
+    },
+    IDEMPOTENCY_KEY_FLAG,
+    ...CLIENT_FLAGS,
+  ],
+  exits: CONNECTION_EXITS,
+  examples: ['bramble log trim audit --before 1000'],
+  async run(context) {
+    const { settings, positionals } = context;
+    const name = positionals[0] as string;
+    const before = settings.number('before');
+    if (before === null) {
+      throw wrongUsage('bramble log trim: --before N is required (the first offset to keep)');
+    }
+    return withClient(context, async (client) => {
+      await client.logs.trim(name, before, idempotencyOptions(context));
+      await confirm(context, { log: name, before }, `Trimmed log "${name}" before offset ${before}.`);
+      return EXIT.fine;
+    });
+  },
+};

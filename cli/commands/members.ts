@@ -1,0 +1,141 @@
+/** `bramble members` and `bramble transfer-leader`: membership changes and leadership transfer. */
+
+import { NODE_ID_PATTERN } from '../../core/base/limits.ts';
+import type { Client, ClusterStatus } from '../../core/index.ts';
+import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { columns } from '../io/record-text.ts';
+import { confirm } from '../io/report.ts';
+import { parseServerAddress } from '../parsing/addresses.ts';
+import type { Command, Context } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+
+export const MEMBERS_LIST: Command = {
+  words: ['members', 'list'],
+  family: 'client',
+  summary: 'List the members of the cluster',
+  details: ['With --json, each line is {"id","address","role","voter","reachable"}.'],
+  positionals: [],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble members list'],
+  async run(context) {
+    const { output, settings } = context;
+    return withClient(context, async (client) => {
+      const { members } = await client.status({ everyMember: true });
+      const rows = [['MEMBER', 'ADDRESS', 'ROLE', 'VOTES', 'REACHABLE']];
+      for (const { id, address, role, voter, reachable } of members) {
+        if (settings.switch('json')) await output.json({ id, address, role, voter, reachable });
+        rows.push([id, address, role, voter ? 'yes' : 'no', reachable ? 'yes' : 'no']);
+      }
+      if (!settings.switch('json')) for (const line of columns(rows)) await output.line(line);
+      return EXIT.fine;
+    });
+  },
+};
+
+export const MEMBERS_ADD: Command = {
+  words: ['members', 'add'],
+  family: 'client',
+  summary: 'Add a server to the cluster',
+  details: [
+    'First start the new server with --join and an empty data directory, then run this command to admit it. The server joins as a learner, and becomes a voter once it has caught up.',
+    'Without an address, the cluster uses the one that the new server reports. If the server is already a member, a given address replaces its old one.',
+  ],
+  positionals: [{ name: 'ID[=IP-ADDRESS:PORT]' }],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble members add n4=10.0.0.14:7700'],
+  async run(context) {
+    const { node, address } = readMember(context.positionals[0] as string);
+    return withClient(context, async (client) => {
+      const existingMember = await findMember(client, node);
+      await client.members.add(node, address);
+      const addressNote =
+        existingMember === undefined || address === '' || existingMember.address === address
+          ? ''
+          : `; its address changed from ${existingMember.address} to ${address}`;
+      const notice =
+        existingMember === undefined
+          ? `Added ${node}. It becomes a voter once it has caught up.`
+          : `${node} is already a member${addressNote}.`;
+      return reportResult(context, notice, { member: node, added: existingMember === undefined });
+    });
+  },
+};
+
+export const MEMBERS_REMOVE: Command = {
+  words: ['members', 'remove'],
+  family: 'client',
+  summary: 'Remove a server from the cluster',
+  details: ['The server’s data directory is left in place, but the cluster no longer uses it.'],
+  positionals: [{ name: 'ID' }],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble members remove n4'],
+  async run(context) {
+    const node = readNode(context.positionals[0] as string);
+    return withClient(context, async (client) => {
+      const existingMember = await findMember(client, node);
+      await client.members.remove(node);
+      const notice = existingMember === undefined ? `${node} is not a member.` : `Removed ${node}.`;
+      return reportResult(context, notice, { member: node, removed: existingMember !== undefined });
+    });
+  },
+};
+
+export const TRANSFER_LEADER: Command = {
+  words: ['transfer-leader'],
+  family: 'client',
+  summary: 'Transfer leadership to another server',
+  details: ['Without ID, the leader chooses the server with the most up-to-date Raft log.'],
+  positionals: [{ name: 'ID', optional: true }],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble transfer-leader n2'],
+  async run(context) {
+    const [id] = context.positionals;
+    const node = id === undefined ? '' : readNode(id);
+    return withClient(context, async (client) => {
+      await client.members.transferLeader(node);
+      return reportResult(context, `${id ?? 'Another server'} is now the leader.`, {
+        transferred: true,
+        to: id ?? null,
+      });
+    });
+  },
+};
+
+type MemberStatus = ClusterStatus['members'][number];
+
+/**
+ * Finds a member by name. Queries all members, because a leader that has moved reports its new address, and only the
+ * others report the address stored in the membership.
+ */
+async function findMember(client: Client, node: string): Promise<MemberStatus | undefined> {
+  return (await client.status({ everyMember: true })).members.find(({ id }) => id === node);
+}
+
+async function reportResult(context: Context, notice: string, json: object): Promise<number> {
+  await confirm(context, json, notice);
+  return EXIT.fine;
+}
+
+function readNode(text: string): string {
+  if (NODE_ID_PATTERN.test(text)) return text;
+  throw wrongUsage(
+    `Invalid server name ${JSON.stringify(text)}: expected 1 to 32 characters of a-z, 0-9 and -`,
+  );
+}
+
+function readMember(text: string): { readonly node: string; readonly address: string } {
+  if (NODE_ID_PATTERN.test(text)) return { node: text, address: '' };
+  const separator = text.indexOf('=');
+  const address = separator < 0 ? null : parseServerAddress(text.slice(separator + 1));
+  if (address === null) {
+    throw wrongUsage(
+      `Invalid member ${JSON.stringify(text)}: expected ID=IP-ADDRESS:PORT, such as n4=10.0.0.14:7700`,
+    );
+  }
+  return { node: readNode(text.slice(0, separator)), address };
+}

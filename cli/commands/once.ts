@@ -1,0 +1,192 @@
+/** `bramble once …`: jobs that run on one node per period. */
+
+import type { JobInfo, JobOptions } from '../../core/index.ts';
+import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { confirm, printList } from '../io/report.ts';
+import {
+  GRACE_FLAG,
+  JOB_TTL_FLAG,
+  readGrace,
+  readTimeLimit,
+  readTtl,
+  TIME_LIMIT_FLAG,
+  WAIT_FLAG,
+} from '../lock/hold-flags.ts';
+import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
+import type { Command, Context } from '../parsing/command.ts';
+import { compactDuration, parseLongDuration } from '../parsing/durations.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+import { CMD_EXIT_NOTES } from './lock.ts';
+
+const PERIOD_MS_MAX = 366 * 86_400_000;
+
+export const ONCE: Command = {
+  words: ['once'],
+  family: 'client',
+  summary: 'Run CMD on one node per period, such as a cron job',
+  details: [
+    'Start this command on every node. One node runs CMD, and the others wait. If CMD fails or its node dies, a waiting node runs it again, up to --attempts times in the period. A node that skips exits with 0; with --json it prints the reason. A run that receives a termination signal through bramble has failed, even if CMD exits with 0.',
+    'A node waits for another run until its period is over, and then says so. It waits equally long for a cluster that is unreachable at the start, unless --timeout is set.',
+    'The period is fixed at the start, from this node’s clock. Days begin at midnight in --time-zone, weeks (7d) on Monday, and calendar months (1mo to 12mo) on their first day. A call up to a second early counts for the next period. A clock outside the years 2026 to 2099 is refused.',
+    'CMD receives BRAMBLE_PERIOD, BRAMBLE_ATTEMPT, BRAMBLE_LOCK and BRAMBLE_TOKEN. If the job’s lock is lost, bramble terminates CMD and all its descendants.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  child: 'required',
+  flags: [
+    {
+      name: 'every',
+      type: 'text',
+      placeholder: 'TIME',
+      help: 'the length of a period, such as 15m, 1h, 1d or 1mo (required)',
+      isFlagOnly: true,
+    },
+    {
+      name: 'time-zone',
+      type: 'text',
+      placeholder: 'ZONE',
+      help: 'the time zone of periods over 1h, such as Europe/Berlin',
+      default: 'UTC',
+    },
+    {
+      name: 'attempts',
+      type: 'integer',
+      placeholder: 'N',
+      help: 'the maximum number of runs per period, across all nodes',
+      default: '3',
+    },
+    { name: 'at-most-once', type: 'switch', help: 'never repeat a failed or interrupted run' },
+    {
+      name: 'overdue-after',
+      type: 'text',
+      placeholder: 'TIME',
+      help: 'the job is overdue this long after its last success (default: 1.5 periods)',
+      isFlagOnly: true,
+    },
+    {
+      name: 'node',
+      type: 'text',
+      placeholder: 'NAME',
+      help: 'the node name in once list (default: host name)',
+    },
+    { ...WAIT_FLAG, help: 'skip if another node’s run has not ended after this time' },
+    TIME_LIMIT_FLAG,
+    JOB_TTL_FLAG,
+    GRACE_FLAG,
+    CLIENT_NAME_FLAG,
+    ...CLIENT_FLAGS,
+  ],
+  exits: [...CONNECTION_EXITS, EXIT.lockLost],
+  exitNotes: CMD_EXIT_NOTES,
+  examples: [
+    'bramble once backup --every 1d --time-zone Europe/Berlin -- ./backup.sh',
+    'bramble once invoices --every 1mo --at-most-once -- ./send-invoices',
+  ],
+  async run(context) {
+    const { settings } = context;
+    const period = readPeriod(context);
+    const ttlMs = readTtl(context);
+    const options = {
+      ...period,
+      timeZone: settings.text('time-zone') as string,
+      attempts: readAttempts(context),
+      overdueAfterMs: readDurationMs(context, 'overdue-after'),
+      node: settings.text('node') ?? undefined,
+      waitMs: settings.number('wait') ?? undefined,
+      ttlMs,
+    };
+    const limits = { graceMs: readGrace(context, ttlMs), timeLimitMs: readTimeLimit(context) };
+    // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
+    const { runOnce } = await import('../recipes/run-once.ts');
+    return runOnce(context, options, limits);
+  },
+};
+
+function readPeriod(context: Context): Pick<JobOptions, 'everyMs' | 'everyMonths'> {
+  const text = context.settings.text('every') ?? '';
+  const months = /^([1-9]|1[0-2]) ?(?:mo|months?)$/.exec(text)?.[1];
+  if (months !== undefined) return { everyMonths: Number(months) };
+  if (/mo|M|y$/.test(text))
+    throw wrongUsage(
+      `bramble once: --every must be a time such as 15m or 1d, or 1mo to 12mo for calendar months, not ${JSON.stringify(text)}`,
+    );
+  const everyMs = readDurationMs(context, 'every');
+  if (everyMs === undefined) throw wrongUsage('bramble once: --every TIME is required, such as --every 1d');
+  if (everyMs > PERIOD_MS_MAX) throw wrongUsage('bramble once: --every must be at most 366d');
+  return { everyMs };
+}
+
+/** Reads a duration flag, such as `30s` or `7d`, in milliseconds. The duration must be a whole number of seconds. */
+function readDurationMs({ settings }: Context, flag: string): number | undefined {
+  const text = settings.text(flag);
+  if (text === null) return undefined;
+  const durationMs = parseLongDuration(text) ?? 0;
+  if (durationMs > 0 && durationMs % 1_000 === 0) return durationMs;
+  throw wrongUsage(
+    `bramble once: --${flag} must be whole seconds with a unit, such as 30s, 15m, 1h or 7d, not ${JSON.stringify(text)}`,
+  );
+}
+
+function readAttempts({ settings }: Context): number {
+  const attempts = settings.number('attempts') as number;
+  if (attempts === 0) throw wrongUsage('bramble once: --attempts must be at least 1');
+  if (!settings.switch('at-most-once') || settings.outranks('attempts', 'at-most-once')) return attempts;
+  if (attempts === 1 || settings.source('attempts') !== 'flag') return 1;
+  throw wrongUsage('bramble once: --at-most-once and --attempts are mutually exclusive');
+}
+
+export const ONCE_LIST: Command = {
+  words: ['once', 'list'],
+  family: 'client',
+  summary: 'List the periodic jobs with their last runs, or only the job NAME',
+  details: [
+    'A run is lost if its node died or lost the lock before recording a result. Times are in UTC.',
+    'With --json, each line is {"job","everyMs","timeZone","lastRun","lastSuccessAt","overdueAt","overdue"}, with times in milliseconds since 1970. A job with calendar months also has "everyMonths".',
+  ],
+  positionals: [{ name: 'NAME', optional: true }],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble once list', 'bramble once list backup --json'],
+  async run(context) {
+    const [nameFilter] = context.positionals;
+    return withClient(context, async (client) => {
+      const jobs = (await client.jobs.list()).filter(
+        ({ name }) => nameFilter === undefined || name === nameFilter,
+      );
+      await printList(context, jobs, {
+        header: ['JOB', 'EVERY', 'NODE', 'STARTED', 'ATTEMPT', 'EXIT', 'STATUS'],
+        row: jobRow,
+        json: ({ name, ...job }) => ({ job: name, ...job }),
+        empty: nameFilter === undefined ? 'No job has run.' : `Job "${nameFilter}" has not run.`,
+      });
+      return EXIT.fine;
+    });
+  },
+};
+
+function jobRow({ name, everyMs, everyMonths, lastRun, overdue }: JobInfo): string[] {
+  const { node, startedAt, attempt, exitCode, status } = lastRun;
+  const started = new Date(startedAt).toJSON()?.replace(/\.\d+/, '') ?? '-';
+  const state = overdue ? `${status}, overdue` : status;
+  const every = everyMonths === undefined ? compactDuration(everyMs) : `${everyMonths}mo`;
+  return [name, every, node, started, String(attempt), String(exitCode ?? '-'), state];
+}
+
+export const ONCE_DELETE: Command = {
+  words: ['once', 'delete'],
+  family: 'client',
+  summary: 'Delete a job’s run history, so that its current period can run again',
+  details: ['The job is no longer listed or reported as overdue. A running job cannot be deleted.'],
+  positionals: [{ name: 'NAME' }],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+  examples: ['bramble once delete backup'],
+  async run(context) {
+    const name = context.positionals[0] as string;
+    return withClient(context, async (client) => {
+      await client.jobs.delete(name);
+      await confirm(context, { job: name, deleted: true }, `Deleted job "${name}".`);
+      return EXIT.fine;
+    });
+  },
+};

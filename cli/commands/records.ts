@@ -1,0 +1,289 @@
+/** `bramble append`, `bramble read` and `bramble tail`. */
+
+import {
+  PAGE_BYTES_MAX,
+  PAGE_RECORDS_MAX,
+  RECORD_BYTES_MAX,
+  RECORD_BYTES_MIN,
+} from '../../core/base/limits.ts';
+import { CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
+import { interactiveStdin, readInput } from '../io/input.ts';
+import type { Line } from '../io/json-lines.ts';
+import { splitLines } from '../io/lines.ts';
+import { recordJson, recordLine } from '../io/record-text.ts';
+import { printPosition } from '../io/report.ts';
+import {
+  FENCE_FLAGS,
+  FENCE_HELP,
+  type FenceArguments,
+  IDEMPOTENCY_KEY_FLAG,
+  idempotencyOptions,
+  readFence,
+  withFence,
+} from '../lock/fence.ts';
+import { retryThroughOutages } from '../outages.ts';
+import type { Command, Context, Flag } from '../parsing/command.ts';
+import { CLIENT_FLAGS, RAW_FLAG, readRaw } from '../parsing/flags.ts';
+import { rawArgumentBytes } from '../parsing/raw-arguments.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+
+export const APPEND: Command = {
+  words: ['append'],
+  family: 'client',
+  summary: 'Append one record to a log and print its offset',
+  details: [
+    'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
+    'With --lines, each line of stdin is appended as it arrives, including its newline, and each offset is printed. The command waits out outages. If the outcome of a line is unknown, it exits with 3. With --idempotency-key it retries that line instead, and rerunning the command within ten minutes appends no duplicates. If an outage lasts longer than that, the command reports the line that may be duplicated, continues, and exits with 3 at the end.',
+    'With --from-json, stdin has the lines of read --json, and each becomes a record with the same bytes and a new offset. Outages are handled as with --lines.',
+    'A guarded log accepts only the fencing token of the current exclusive holder of its lock.',
+    FENCE_HELP,
+  ],
+  positionals: [{ name: 'LOG' }, { name: 'TEXT', optional: true }],
+  flags: [
+    { name: 'lines', type: 'switch', help: 'append a record for each line of stdin' },
+    {
+      name: 'from-json',
+      type: 'switch',
+      help: 'append the records that read --json printed',
+      isFlagOnly: true,
+    },
+    ...FENCE_FLAGS,
+    IDEMPOTENCY_KEY_FLAG,
+    ...CLIENT_FLAGS,
+  ],
+  exits: [...CONNECTION_EXITS, EXIT.lockLost],
+  examples: [
+    'bramble append file_7 "hello" --lock files',
+    './measure | bramble append file_7 --lines',
+    'bramble read file_7 --json | bramble append copy --from-json',
+    'bramble lock files -- sh -c "date | bramble append file_7"',
+  ],
+  async run(context) {
+    const { settings, positionals } = context;
+    const log = positionals[0] as string;
+    const fence = readFence(context);
+    if (settings.switch('from-json')) {
+      if (positionals[1] !== undefined || settings.source('lines') === 'flag')
+        throw wrongUsage('bramble append: --from-json, --lines and TEXT are mutually exclusive');
+      return appendLines(context, log, fence, jsonRecords(context));
+    }
+    // TEXT takes precedence over BRAMBLE_LINES in the environment. Only --lines on the command line conflicts with it.
+    if (settings.switch('lines') && positionals[1] === undefined)
+      return appendLines(context, log, fence, textRecords(context));
+    if (settings.source('lines') === 'flag') {
+      throw wrongUsage('bramble append: --lines and TEXT are mutually exclusive');
+    }
+    const data =
+      positionals[1] === undefined
+        ? await readInput(context, RECORD_BYTES_MAX)
+        : rawArgumentBytes(positionals[1]);
+    if (data.length < RECORD_BYTES_MIN || data.length > RECORD_BYTES_MAX) {
+      throw wrongUsage(
+        `Cannot append to "${log}": the record has ${data.length > RECORD_BYTES_MAX ? 'more than 1 MiB' : 'no bytes'}; ` +
+          'a record is 1 byte to 1 MiB',
+      );
+    }
+    return withClient(context, async (client) => {
+      const result = await withFence(context, client, fence, (options) => client.append(log, data, options));
+      await printPosition(context, { log, offset: result.offset }, result.offset);
+      return EXIT.fine;
+    });
+  },
+};
+
+async function* textRecords({ stdin }: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+  let number = 0;
+  for await (const item of splitLines(stdin(), RECORD_BYTES_MAX)) yield { number: ++number, item };
+}
+
+async function* jsonRecords(context: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+  const { readJsonLines } = await import('../io/json-lines.ts');
+  const { RECORD_LINE_FORMAT } = await import('../transfer/formats.ts');
+  for await (const lines of readJsonLines(interactiveStdin(context), RECORD_LINE_FORMAT)) yield* lines;
+}
+
+/** Appends one record per line of stdin, sequentially, so that the log preserves their order. */
+function appendLines(
+  context: Context,
+  log: string,
+  fence: FenceArguments | null,
+  records: AsyncIterable<Line<Uint8Array>>,
+): Promise<number> {
+  const { output } = context;
+  const { idempotencyKey } = idempotencyOptions(context);
+  // Keep appending even if the reader of the offsets has closed stdout.
+  context.outliveStdout();
+  return withClient(
+    context,
+    async (client) => {
+      let exit: number = EXIT.fine;
+      for await (const { number: lineNumber, item: line } of records) {
+        const idempotency =
+          idempotencyKey === undefined ? {} : { idempotencyKey: `${idempotencyKey}/${lineNumber}` };
+        const write = () =>
+          withFence(context, client, fence, (options) =>
+            client.append(log, line, { ...options, ...idempotency }),
+          );
+        const { result, mayBeDuplicate } = await retryThroughOutages(write, {
+          clock: client.clock,
+          hasIdempotencyKey: idempotencyKey !== undefined,
+          onOutage: outageReporter(context),
+        });
+        await printPosition(context, { log, offset: result.offset }, result.offset);
+        if (!mayBeDuplicate) continue;
+        output.message(
+          `Line ${lineNumber} may be in the log twice: the outage outlasted its idempotency key.`,
+        );
+        exit = EXIT.unknown;
+      }
+      return exit;
+    },
+    { endless: true, startWait: {} },
+  );
+}
+
+const FROM_FLAG: Flag = {
+  name: 'from',
+  type: 'integer',
+  placeholder: 'N',
+  help: 'the offset to start at (default: the oldest record)',
+};
+const LAST_FLAG: Flag = {
+  name: 'last',
+  short: 'n',
+  type: 'integer',
+  placeholder: 'N',
+  help: 'start with the last N records',
+};
+const LIMIT_FLAG: Flag = {
+  name: 'limit',
+  type: 'integer',
+  placeholder: 'N',
+  help: 'print at most N records',
+};
+const STALE_FLAG: Flag = {
+  name: 'stale',
+  type: 'switch',
+  help: 'read from any server; the result may be stale',
+};
+
+const RECORD_HELP =
+  'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data"}, plus "encoding":"base64" if the data is not UTF-8.';
+
+export const READ: Command = {
+  words: ['read'],
+  family: 'client',
+  summary: 'Print the records of a log in order',
+  details: [RECORD_HELP],
+  positionals: [{ name: 'LOG' }],
+  flags: [FROM_FLAG, LAST_FLAG, LIMIT_FLAG, STALE_FLAG, RAW_FLAG, ...CLIENT_FLAGS],
+  exits: CONNECTION_EXITS,
+  examples: [
+    'bramble read file_7 --from 10 --limit 5',
+    'bramble read file_7 --last 5',
+    'bramble read file_7 --json',
+  ],
+  async run(context) {
+    const { settings, positionals } = context;
+    const log = positionals[0] as string;
+    const limit = settings.number('limit') ?? Number.POSITIVE_INFINITY;
+    const stale = settings.switch('stale');
+    const start = readStart(context);
+    const isRaw = readRaw(context);
+    return withClient(context, async (client) => {
+      let position: { readonly from?: number | string; readonly last?: number } = start;
+      let nextOffset = start.from ?? 0;
+      let remainingRecords = Math.min(limit, start.last ?? Number.POSITIVE_INFINITY);
+      let endOffset: number | null = null;
+      // Read in pages to bound memory use. The first page fixes the end of the log, so records appended later are not
+      // read.
+      let pageRecords = FIRST_PAGE_RECORDS;
+      while (remainingRecords > 0 && (endOffset === null || nextOffset < endOffset)) {
+        const pageLimit = Math.min(
+          remainingRecords,
+          pageRecords,
+          (endOffset ?? Number.POSITIVE_INFINITY) - nextOffset,
+        );
+        const page = await client.read(log, { ...position, limit: pageLimit, stale });
+        endOffset ??= page.count;
+        let bytes = 0;
+        for (const record of page.records) {
+          bytes += record.data.length;
+          await printRecord(context, record, isRaw);
+        }
+        if (page.records.length === 0) break;
+        position = { from: page.cursor };
+        nextOffset = page.next;
+        remainingRecords -= page.records.length;
+        pageRecords =
+          bytes < PAGE_BYTES_MAX ? Math.min(2 * pageRecords, PAGE_RECORDS_MAX) : FIRST_PAGE_RECORDS;
+      }
+      return EXIT.fine;
+    });
+  },
+};
+
+/** Returns where to start reading. If both --from and --last are set, the source with higher precedence wins. */
+function readStart({ settings, command }: Context): { readonly from?: number; readonly last?: number } {
+  const [from, last] = [settings.number('from'), settings.number('last')];
+  if (from === null && last === null) return {};
+  if (from === null || (last !== null && settings.outranks('last', 'from'))) return { last: last as number };
+  if (last === null || settings.outranks('from', 'last')) return { from };
+  throw wrongUsage(`bramble ${command.words[0]}: --from and --last are mutually exclusive`);
+}
+
+export const TAIL: Command = {
+  words: ['tail'],
+  family: 'client',
+  summary: 'Print the records of a log and, with --follow, wait for new ones',
+  details: [
+    RECORD_HELP,
+    '--last 0 --follow prints only new records.',
+    'When piped to head -1, the command exits at the second record, because it detects a closed pipe only when it writes.',
+  ],
+  positionals: [{ name: 'LOG' }],
+  flags: [
+    FROM_FLAG,
+    LAST_FLAG,
+    { name: 'follow', short: 'f', type: 'switch', help: 'wait for new records, until Ctrl-C' },
+    RAW_FLAG,
+    ...CLIENT_FLAGS,
+  ],
+  exits: CONNECTION_EXITS,
+  examples: ['bramble tail file_7 -n 10 -f', 'bramble tail file_7 --from 100 --follow --json'],
+  async run(context) {
+    const { settings, positionals } = context;
+    const log = positionals[0] as string;
+    const follow = settings.switch('follow');
+    const start = readStart(context);
+    const isRaw = readRaw(context);
+    return withClient(
+      context,
+      async (client) => {
+        // An outage does not end the command; Ctrl-C does.
+        const onOutage = outageReporter(context);
+        for await (const record of client.tail(log, { ...start, follow, onOutage }))
+          await printRecord(context, record, isRaw);
+        return EXIT.fine;
+      },
+      follow ? { endless: true, startWait: {} } : {},
+    );
+  },
+};
+
+/** The first page is small, because each record may be 1 MiB. Pages grow if the records are small. */
+const FIRST_PAGE_RECORDS = 16;
+
+async function printRecord(
+  context: Context,
+  record: { readonly log: string; readonly offset: number; readonly data: Uint8Array },
+  isRaw: boolean,
+): Promise<void> {
+  if (isRaw) {
+    await context.output.write(record.data);
+  } else if (context.settings.switch('json')) {
+    await context.output.json(recordJson(record.log, record.offset, record.data));
+  } else {
+    await context.output.write(recordLine(record.data));
+  }
+}

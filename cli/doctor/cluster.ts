@@ -1,0 +1,131 @@
+/** Checks that this node's server responds, and that the leader and the other members are reachable from here. */
+
+import { UnreachableError } from '../../core/base/errors.ts';
+import { ROUND_TRIP_MS_MAX } from '../../core/base/limits.ts';
+import type { ClusterStatus } from '../../core/index.ts';
+import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
+import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
+import { describeAvailableRaise } from '../io/versions.ts';
+import { connectableAddress } from '../server/self-check.ts';
+import type { ServerConfig } from '../server/server-config.ts';
+import { type Finding, ok, warning, wrong } from './finding.ts';
+
+/** A handshake and a request take two round trips. */
+const TIMEOUT_MS = 2.5 * ROUND_TRIP_MS_MAX;
+
+export async function checkCluster(config: ServerConfig, version: string): Promise<readonly Finding[]> {
+  const localAddress = connectableAddress(config.listen);
+  const query = (servers: readonly string[]): Promise<ClusterStatus | null> =>
+    queryStatus(servers, config.keyFile);
+  const localStatus = await query([localAddress]);
+  if (localStatus === null) {
+    const remedy = 'check that it is running and uses this key; see journalctl -u bramble, or its output';
+    return [wrong('server', `does not respond at ${localAddress}`, remedy)];
+  }
+  const otherAddresses = localStatus.members
+    .filter((member) => member.id !== config.node)
+    .map((member) => member.address);
+  const fullStatus = await query([localAddress, ...otherAddresses]);
+  return assessCluster(fullStatus ?? localStatus, config.node, version);
+}
+
+/**
+ * Checks a cluster through some of its servers, none of which has to run on this machine. `keyFile` is null for an
+ * insecure cluster.
+ */
+export async function checkServers(
+  { servers, keyFile }: { readonly servers: readonly string[]; readonly keyFile: string | null },
+  version: string,
+): Promise<readonly Finding[]> {
+  const seedStatus = await queryStatus(servers, keyFile);
+  if (seedStatus === null) {
+    const remedy = 'check BRAMBLE_SERVERS, and that the servers are running and use this key';
+    return [wrong('servers', `none responds at ${servers.join(', ')}`, remedy)];
+  }
+  const fullStatus = await queryStatus(
+    [...servers, ...seedStatus.members.map(({ address }) => address)],
+    keyFile,
+  );
+  return assessCluster(fullStatus ?? seedStatus, null, version);
+}
+
+/** Returns null if no server responds. */
+async function queryStatus(
+  servers: readonly string[],
+  keyFile: string | null,
+): Promise<ClusterStatus | null> {
+  const { connect } = await import('../../core/index.ts');
+  const security = keyFile === null ? { insecure: true } : { keyFile };
+  try {
+    const client = await connect({
+      servers: [...new Set(servers)],
+      timeoutMs: TIMEOUT_MS,
+      ...security,
+    });
+    try {
+      return await client.status();
+    } finally {
+      await client.close();
+    }
+  } catch (error) {
+    if (error instanceof UnreachableError) return null;
+    throw error;
+  }
+}
+
+/**
+ * Derives findings from the members' status responses.
+ *
+ * `node` is the server whose health is reported; if null, every server's is. `version` is this program's version.
+ */
+export function assessCluster(
+  status: ClusterStatus,
+  node: string | null,
+  version: string,
+): readonly Finding[] {
+  const statuses = status.servers.flatMap((server) => (server.status === null ? [] : [server.status]));
+  const findings = statuses
+    .filter((view) => node === null || view.node === node)
+    .map((view) =>
+      view.health === 'ok'
+        ? ok('server', `${view.node} is healthy`)
+        : warning('server', `${view.node} reports: ${view.health}`, 'see bramble status'),
+    );
+  if (status.leader === null) {
+    const remedy = 'a majority of the members must be running and able to reach each other';
+    findings.push(wrong('leader', 'no leader, so writes are unavailable', remedy));
+  } else findings.push(ok('leader', status.leader));
+  if (status.leader !== null && node !== null && !status.members.some(({ id }) => id === node)) {
+    const remedy = `stop its server, or add it: bramble members add ${node}=HOST:PORT`;
+    findings.push(warning('members', `${node} is not a member of the cluster`, remedy));
+  }
+  for (const { address, problem } of status.servers) {
+    if (problem === null) continue;
+    const id = status.members.find((member) => member.address === address)?.id ?? address;
+    const remedy =
+      'check that its server is running, belongs to this cluster, and is reachable on its UDP port';
+    findings.push(warning('members', `${id} (${address}): ${problem}`, remedy));
+  }
+  const slow = slowness(status);
+  if (slow !== null) findings.push(warning('latency', describeSlowness(slow), adviseTtl(slow)));
+  for (const size of pathSizes(status)) {
+    const explanation =
+      size.lostBytes === 0 ? '' : ' (a tunnel or DSL link lowers the path MTU; the servers adapt)';
+    findings.push(ok('paths', `${describeDatagramSize(size)}${explanation}`));
+  }
+  const mismatchedServers = statuses.filter((view) => view.version !== version);
+  for (const view of mismatchedServers) {
+    const remedy = 'finish the upgrade, or restart the server that runs the old release';
+    findings.push(
+      warning('version', `${view.node} runs ${view.version}, this program is ${version}`, remedy),
+    );
+  }
+  if (mismatchedServers.length === 0)
+    findings.push(ok('version', `${version} on every server that responds`));
+  const raiseNotice = describeAvailableRaise(status);
+  if (raiseNotice !== null) {
+    const remedy = 'run bramble cluster-version raise once you no longer need to roll back';
+    findings.push(warning('formats', raiseNotice, remedy));
+  }
+  return findings;
+}

@@ -1,0 +1,43 @@
+/** The public entry of the command line (`bramble/cli`), for a program that adds commands to those of core. */
+
+export { CLIENT_NAME_CHARACTERS_MAX } from '../core/base/client-name.ts';
+export { parseJson } from '../core/base/json.ts';
+export {
+  BATCH_WRITES_MAX,
+  KEY_CHARACTERS_MAX,
+  KEY_PATTERN,
+  KEY_TTL_MAX_MS,
+  LOCK_NAME_PATTERN,
+  NAME_PATTERN,
+  RECORD_BYTES_MAX,
+  SLOTS_MAX,
+  TTL_MAX_MS,
+  VALUE_BYTES_MAX,
+} from '../core/base/limits.ts';
+export { escapeControls } from '../core/base/printable.ts';
+export { nodeClock } from '../core/node/clock.ts';
+export { keepAlive, systemResolver, useResolverForConnections } from '../core/node/host-lookup.ts';
+export { openToOthers } from '../core/node/keys-file.ts';
+export { createLogger } from '../core/node/logger.ts';
+export { findProgram } from '../core/node/programs.ts';
+export { readThrottled } from './doctor/firmware.ts';
+export { columns, recordJson, recordLine } from './io/record-text.ts';
+export { confirm, notice } from './io/report.ts';
+export { withoutUnsetFields } from './io/unset-fields.ts';
+export { main } from './main.ts';
+export { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
+export type { Command, Context, Flag, Surroundings } from './parsing/command.ts';
+export { DURATION_FORM, humanDuration, parseDuration, parseLongDuration } from './parsing/durations.ts';
+export { CONFIG_FLAG, JSON_FLAG, QUIET_FLAG } from './parsing/flags.ts';
+export { row } from './parsing/help.ts';
+export { fromFolder, makeOwn, makeUsable, shellWord } from './parsing/paths.ts';
+export type { Settings } from './parsing/settings.ts';
+export { badConfiguration, CommandError, cannotListen, EXIT, wrongUsage } from './process/exit.ts';
+export { ownPidNamespace, startOfProcess } from './process/own-process.ts';
+export { PARENT_PIPE_VARIABLE, watchParentPipe } from './process/parent-pipe.ts';
+export { writePidFile } from './process/pid-file.ts';
+export { spawnSelf } from './process/self.ts';
+export { type ServiceManager, serviceManager } from './process/service-manager.ts';
+export { type Program, runProgram } from './program.ts';
+export { readInsecure } from './server/server-config.ts';
+export { COMMANDS } from './table.ts';

@@ -1,0 +1,127 @@
+/**
+ * Streams JSON Lines as editors and shells save them: UTF-8, or UTF-16 with a byte order mark, with any line ending.
+ * Blank lines and whitespace around a line are ignored. Memory is bounded by the longest line.
+ */
+
+import { isUtf8 } from 'node:buffer';
+import { parseJson } from '../../core/base/json.ts';
+import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
+import { wrongUsage } from '../process/exit.ts';
+import { readChunks } from './lines.ts';
+
+/** Allows for JSON escapes, which take up to six bytes per character. */
+export const JSON_LINE_BYTES_MAX = 8 * RECORD_BYTES_MAX;
+
+export interface JsonLines<T> {
+  /** Names the input in errors. */
+  readonly source: string;
+  readonly fields: readonly string[];
+  /** Converts a line's object. Throws an Error that states the problem. */
+  parse(object: Readonly<Record<string, unknown>>): T;
+}
+
+export interface Line<T> {
+  /** Starts at 1. */
+  readonly number: number;
+  readonly item: T;
+}
+
+/**
+ * Yields the lines that arrived together, so that the caller can batch them without waiting for more input.
+ *
+ * @throws CommandError (usage error) at the first invalid line, after yielding all lines before it
+ */
+export async function* readJsonLines<T>(
+  stream: NodeJS.ReadableStream,
+  format: JsonLines<T>,
+): AsyncGenerator<Line<T>[], void, undefined> {
+  let number = 0;
+  for await (const rawLines of splitRawLines(asUtf8(readChunks(stream, format.source), format.source))) {
+    const lines: Line<T>[] = [];
+    try {
+      for (const rawLine of rawLines) {
+        number += 1;
+        const text = decodeLine(rawLine);
+        if (text !== '') lines.push({ number, item: format.parse(parseFields(text, format.fields)) });
+      }
+    } catch (error) {
+      yield lines;
+      throw wrongUsage(`${format.source}, line ${number}: ${(error as Error).message}`);
+    }
+    yield lines;
+  }
+}
+
+/** @throws Error if the trimmed line is not one JSON object */
+export function parseObjectLine(line: string): Record<string, unknown> {
+  if (line.startsWith('{') && line.endsWith('}')) return parseJson(line) as Record<string, unknown>;
+  const advice = line.startsWith('[')
+    ? 'convert an array to lines with jq -c ".[]"'
+    : 'each object must be on exactly one line';
+  throw new Error(`expected a JSON object (${advice}): ${line.slice(0, 60)}`);
+}
+
+function parseFields(line: string, fields: readonly string[]): Record<string, unknown> {
+  const object = parseObjectLine(line);
+  const unknownField = Object.keys(object).find((name) => !fields.includes(name));
+  if (unknownField === undefined) return object;
+  throw new Error(`unknown field ${JSON.stringify(unknownField)}; valid fields are ${fields.join(', ')}`);
+}
+
+function decodeLine(rawLine: string): string {
+  if (rawLine.length > JSON_LINE_BYTES_MAX) throw new Error(`longer than ${JSON_LINE_BYTES_MAX} bytes`);
+  const bytes = Buffer.from(rawLine, 'latin1');
+  if (!isUtf8(bytes)) throw new Error('not valid UTF-8; save the file as UTF-8');
+  // This also drops a byte order mark, which concatenated files may have on any line.
+  return bytes.toString().trim();
+}
+
+/** Yields the lines that each chunk completes, with one character per byte. Stops after an overlong line. */
+async function* splitRawLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<string[], void, undefined> {
+  let partialLine = '';
+  let followsCarriageReturn = false;
+  for await (const chunk of chunks) {
+    if (chunk.length === 0) continue;
+    const lines = chunk
+      .toString('latin1', followsCarriageReturn && chunk[0] === 0x0a ? 1 : 0)
+      .split(/\r\n?|\n/);
+    followsCarriageReturn = chunk.at(-1) === 0x0d;
+    lines[0] = partialLine + lines[0];
+    partialLine = lines.pop() as string;
+    yield lines;
+    if (partialLine.length > JSON_LINE_BYTES_MAX) break;
+  }
+  yield [partialLine];
+}
+
+/** Transcodes UTF-16 that begins with a byte order mark, and passes any other input through. */
+async function* asUtf8(
+  chunks: AsyncIterable<Buffer>,
+  source: string,
+): AsyncGenerator<Buffer, void, undefined> {
+  let head = Buffer.alloc(0);
+  let transcode: ((chunk: Buffer, stream: boolean) => Buffer) | null = null;
+  for await (const chunk of chunks) {
+    if (transcode !== null) {
+      yield transcode(chunk, true);
+      continue;
+    }
+    head = Buffer.concat([head, chunk]);
+    if (head.length < 2) continue;
+    transcode = transcoder(head.readUInt16BE(), source);
+    yield transcode(head, true);
+  }
+  yield transcode === null ? head : transcode(Buffer.alloc(0), false);
+}
+
+function transcoder(byteOrderMark: number, source: string): (chunk: Buffer, stream: boolean) => Buffer {
+  if (byteOrderMark !== 0xfffe && byteOrderMark !== 0xfeff) return (chunk) => chunk;
+  const decoder = new TextDecoder(byteOrderMark === 0xfffe ? 'utf-16le' : 'utf-16be', { fatal: true });
+  return (chunk, stream) => {
+    try {
+      return Buffer.from(decoder.decode(chunk, { stream }));
+    } catch {
+      throw wrongUsage(`${source} is not valid UTF-16; save it as UTF-8`);
+    }
+  };
+}

@@ -1,0 +1,39 @@
+/** Describes the largest datagram that each network path between servers delivers, for `status` and `doctor`. */
+
+import type { ClusterStatus } from '../../core/index.ts';
+
+interface DatagramSizeGroup {
+  readonly bytes: number;
+  /** The smallest datagram size that was repeatedly lost; 0 if none was. */
+  readonly lostBytes: number;
+  /** Such as `n1 → n2`. */
+  readonly paths: string[];
+}
+
+/**
+ * Groups the paths by datagram size, smallest first. Omits servers that do not report sizes, and paths to members that
+ * the leader cannot reach, whose measurements are stale.
+ */
+export function pathSizes(status: ClusterStatus): readonly DatagramSizeGroup[] {
+  const sizes = new Map<string, DatagramSizeGroup>();
+  for (const { status: view } of status.servers) {
+    const metrics = new Map(view?.metrics.map(({ name, value }) => [name, value]));
+    for (const { id, reachable } of status.members) {
+      if (status.leader !== null && !reachable) continue;
+      const bytes = metrics.get(`peer_datagram_bytes.${id}`);
+      if (view === null || bytes === undefined) continue;
+      const lostBytes = metrics.get(`peer_datagram_lost_bytes.${id}`) ?? 0;
+      const key = `${bytes} ${lostBytes}`;
+      const size = sizes.get(key) ?? { bytes, lostBytes, paths: [] };
+      size.paths.push(`${view.node} → ${id}`);
+      sizes.set(key, size);
+    }
+  }
+  return [...sizes.values()].sort((a, b) => a.bytes - b.bytes);
+}
+
+/** Formats one group, such as `datagrams of 1232 bytes arrive, those of 1452 bytes are lost: n1 → n2`. */
+export function describeDatagramSize({ bytes, lostBytes, paths }: DatagramSizeGroup): string {
+  const lost = lostBytes === 0 ? '' : `, those of ${lostBytes} bytes are lost`;
+  return `datagrams of ${bytes} bytes arrive${lost}: ${paths.join(', ')}`;
+}

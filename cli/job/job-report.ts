@@ -1,0 +1,92 @@
+/** Reports what happens to a job and its lock, and chooses the exit code. */
+
+import { constants } from 'node:os';
+import { LockLostError } from '../../core/base/errors.ts';
+import type { LockHandle } from '../../core/index.ts';
+import type { Output } from '../io/output.ts';
+import { EXIT } from '../process/exit.ts';
+import type { JobEnd } from './job.ts';
+import type { JobProcess } from './job-processes.ts';
+
+export class JobReporter {
+  readonly #output: Output;
+  readonly #name: string;
+  readonly #program: string;
+  /** Null until the lock is held. */
+  lock: LockHandle | null = null;
+  #isLossReported = false;
+
+  constructor(options: { readonly output: Output; readonly name: string; readonly program: string }) {
+    this.#output = options.output;
+    this.#name = options.name;
+    this.#program = options.program;
+  }
+
+  /** Warns early, because the user can no longer act once the lock is lost. */
+  warnOtherUser(program: string): void {
+    this.#output.message(
+      `${program} runs as another user: if lock "${this.#name}" is lost, bramble can send it SIGTERM, but cannot kill it`,
+    );
+  }
+
+  /** Reports that a suspended job yields its lock to a waiting client. */
+  reportYielded(): void {
+    if (this.#isLossReported) return;
+    this.#isLossReported = true;
+    this.#output.message(
+      `Terminating ${this.#program}: it is suspended (Ctrl-Z, or terminal input from the background), and another client is waiting for lock "${this.#name}"`,
+    );
+  }
+
+  /** Reports the processes that could not be killed. */
+  reportStuck(processes: readonly JobProcess[]): void {
+    const names = [
+      ...new Set(processes.map((jobProcess) => `${jobProcess.name} (process ${jobProcess.pid})`)),
+    ].join(', ');
+    const predicate = `${processes.length === 1 ? 'is' : 'are'} still running and cannot be killed`;
+    if (this.lock?.signal.aborted === true) {
+      this.#isLossReported = true;
+      this.#output.message(`${lockLostError(this.#name, this.lock).message}; ${names} ${predicate}`);
+    } else {
+      this.#output.message(`Lock "${this.#name}" is being released, but ${names} ${predicate}`);
+    }
+  }
+
+  exitCode(end: JobEnd, isLost: boolean): number {
+    if (end.type === 'failed') return this.#reportStartFailure(end);
+    if (end.type === 'too-late') return this.#reportLost('was not started');
+    if (end.stopped && end.hasWrapperDied) {
+      this.#output.message(
+        `The bramble process that ran ${this.#program} died, so ${this.#program} was stopped`,
+      );
+      return EXIT.lockLost;
+    }
+    if (end.stopped || isLost) return this.#reportLost(end.stopped ? 'was stopped' : 'had already exited');
+    if (end.signal !== null) return EXIT.signalBase + (constants.signals[end.signal] ?? 0);
+    return end.exit ?? EXIT.lockLost;
+  }
+
+  #reportLost(outcome: string): number {
+    if (!this.#isLossReported && this.lock !== null) {
+      this.#output.message(`${lockLostError(this.#name, this.lock).message}; ${this.#program} ${outcome}`);
+    }
+    return EXIT.lockLost;
+  }
+
+  #reportStartFailure({ code, message }: Extract<JobEnd, { type: 'failed' }>): number {
+    const isMissing = code === 'ENOENT';
+    const notFoundMessage = /\s/.test(this.#program)
+      ? 'no such program; to run a shell command line, use sh -c'
+      : 'the program or its #! interpreter was not found';
+    this.#output.message(`Cannot run ${this.#program}: ${isMissing ? notFoundMessage : message}`);
+    return isMissing ? EXIT.notFound : EXIT.notExecutable;
+  }
+}
+
+export function lockLostError(name: string, lock: LockHandle): LockLostError {
+  const reason: unknown = lock.signal.reason;
+  if (reason instanceof LockLostError) return reason;
+  return new LockLostError(
+    `Lost lock "${name}" (token ${lock.token}): its lease could not be renewed in time`,
+  );
+}

@@ -1,0 +1,221 @@
+/**
+ * The watcher's side of `lock NAME -- CMD`. It instructs the wrapper to start CMD, terminates the job before the
+ * lease's deadline, and reports how CMD exited.
+ *
+ * Invariants:
+ * - No process that the watcher is permitted to kill runs past the deadline.
+ * - If the wrapper dies (its socket closes), the watcher terminates the job immediately.
+ * - `run` resolves when all processes that must be terminated have exited.
+ */
+
+import { Socket } from 'node:net';
+import { basename } from 'node:path';
+import process from 'node:process';
+import { unreachable } from '../../core/base/assert.ts';
+import type { LockUser } from '../lock/acquire.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import type { Signals } from '../process/signals.ts';
+import { removeJobCgroup } from './job-cgroup.ts';
+import { JobGuard } from './job-guard.ts';
+import { isProcessSuspended, type JobProcess } from './job-processes.ts';
+import { changesUser, watchForOtherUsers } from './job-users.ts';
+import { trimHeapPeriodically } from './trim-heap.ts';
+import {
+  type FromWrapper,
+  forEachLine,
+  type JobLease,
+  type ToWrapper,
+  type WrapperLink,
+} from './watch-protocol.ts';
+
+const RESUME_POLL_MS = 100;
+
+export type JobEnd =
+  | Extract<FromWrapper, { type: 'failed' | 'too-late' }>
+  | {
+      readonly type: 'ended';
+      readonly exit: number | null;
+      readonly signal: NodeJS.Signals | null;
+      /** CMD was terminated because of the lock, instead of exiting on its own. */
+      readonly stopped: boolean;
+      /** The job was terminated because the wrapper died. */
+      readonly hasWrapperDied: boolean;
+    };
+
+export interface JobOptions {
+  readonly link: WrapperLink;
+  readonly program: string;
+  /** Receives the signals that reach the wrapper while CMD is not running. */
+  readonly signals: Signals;
+  /** Called for every signal that reaches the wrapper, and with SIGTERM if it dies. */
+  readonly onSignal: (signal: NodeJS.Signals) => void;
+  /**
+   * Called with the processes that could not be killed, because they belong to another user or are blocked on a device.
+   */
+  readonly onStuck: (processes: readonly JobProcess[]) => void;
+  /** Called while the lock is still held, with the name of a process that bramble could not kill if it were lost. */
+  readonly onOtherUser: (name: string) => void;
+}
+
+export class Job implements LockUser {
+  readonly #options: JobOptions;
+  readonly #wrapper = process.ppid;
+  readonly #socket: Socket;
+  #settle: (end: JobEnd) => void = () => {};
+  #idle: Promise<void> = Promise.resolve();
+  #onIdle: () => void = () => {};
+  #cgroup: string | null = null;
+  #guard: JobGuard | null = null;
+  #isStarted = false;
+  #isWrapperGone = false;
+  #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
+  /** True once all processes that must be terminated have exited. */
+  #allExited = false;
+  #isOtherUserReported = false;
+
+  constructor(options: JobOptions) {
+    this.#options = options;
+    trimHeapPeriodically(() => this.#guard?.terminateAtMs ?? null);
+    // The event loop reads a socket directly on every iteration. A file stream would use the thread pool, which could
+    // delay messages.
+    this.#socket = new Socket({ fd: options.link.descriptor });
+    forEachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as FromWrapper));
+    const onDisconnect = (): void => this.#onWrapperExit();
+    this.#socket.on('end', onDisconnect).on('error', onDisconnect).on('close', onDisconnect);
+  }
+
+  /** Starts CMD, and resolves when the job has ended. Before running it again, wait for `whenIdle`. */
+  run(run: Omit<Extract<ToWrapper, { type: 'run' }>, 'type'>): Promise<JobEnd> {
+    if (this.#isWrapperGone) return Promise.resolve({ type: 'too-late' });
+    this.#isStarted = false;
+    this.#commandEnd = null;
+    this.#allExited = false;
+    this.#idle = new Promise((resolve) => {
+      this.#onIdle = resolve;
+    });
+    const { program } = this.#options;
+    if (changesUser(program, this.#cgroup)) this.#reportOtherUser(basename(program));
+    this.#send({ type: 'run', ...run });
+    // CMD may run from now on. The wrapper may be stopped or killed before it can report that.
+    this.#watch(run);
+    return new Promise((resolve) => {
+      this.#settle = resolve;
+    });
+  }
+
+  /** Resolves when the wrapper has reported the end of the last run, or has died. A suspended wrapper reports late. */
+  whenIdle(): Promise<void> {
+    return this.#idle;
+  }
+
+  setDeadline(deadlineMs: number): void {
+    this.#guard?.setDeadline(deadlineMs);
+    this.#send({ type: 'deadline', deadlineMs });
+  }
+
+  /** Terminates the job, because the lock was lost or yielded, or at its time limit. */
+  terminate(): void {
+    if (!this.#isStarted) this.#send({ type: 'cancel' });
+    this.#guard?.stop();
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#send({ type: 'signal', signal });
+  }
+
+  /** Whether the wrapper is suspended (Ctrl-Z), which usually means that the job is too. */
+  get isSuspended(): boolean {
+    return !this.#isWrapperGone && isProcessSuspended(this.#wrapper);
+  }
+
+  async whenResumed(): Promise<void> {
+    while (this.isSuspended) await new Promise((resolve) => setTimeout(resolve, RESUME_POLL_MS));
+    if (!this.#isWrapperGone) return;
+    throw new CommandError('The bramble process that was waiting for the lock died', EXIT.lockLost);
+  }
+
+  /** Closes the socket to the wrapper; call this last. If the wrapper has died, also removes the job's cgroup. */
+  close(): void {
+    if (this.#isWrapperGone && this.#cgroup !== null) removeJobCgroup(this.#cgroup);
+    this.#socket.destroy();
+  }
+
+  #send(message: ToWrapper): void {
+    if (this.#socket.writable) this.#socket.write(`${JSON.stringify(message)}\n`);
+  }
+
+  #onMessage(message: FromWrapper): void {
+    switch (message.type) {
+      case 'cgroup':
+        this.#cgroup = message.directory;
+        return;
+      case 'signalled':
+        return this.#options.onSignal(message.signal);
+      case 'signal':
+        this.#options.onSignal(message.signal);
+        return this.#options.signals.dispatch(message.signal);
+      case 'started':
+        this.#isStarted = true;
+        return this.#guard?.onStarted(message.pid);
+      case 'ended':
+        this.#onIdle();
+        this.#commandEnd = message;
+        this.#guard?.commandEnded();
+        return this.#settleEnd();
+      case 'failed':
+      case 'too-late':
+        this.#onIdle();
+        this.#guard?.commandEnded();
+        return this.#settle(message);
+      default:
+        unreachable(message);
+    }
+  }
+
+  #watch(lease: JobLease): void {
+    const { link, onStuck } = this.#options;
+    const cgroup = this.#cgroup;
+    const job = { jobId: link.jobId, pid: 0, wrapper: this.#wrapper };
+    const guard = new JobGuard({ job, cgroup, lease, onStuck });
+    this.#guard = guard;
+    const onOtherUser = (name: string): void => this.#reportOtherUser(name);
+    const stopWatching = watchForOtherUsers({ processes: () => guard.processes(), cgroup, onOtherUser });
+    void guard.done.then(() => {
+      stopWatching();
+      if (this.#guard !== guard) return;
+      this.#allExited = true;
+      this.#settleEnd();
+    });
+  }
+
+  /**
+   * Resolves `run` once CMD's exit status is known. If CMD exits on its own, its processes may disappear before the
+   * wrapper reports the status, so this waits for the report.
+   */
+  #settleEnd(): void {
+    if (!this.#allExited) return;
+    const stopped = this.#guard?.stopped === true;
+    const hasWrapperDied = this.#isWrapperGone;
+    const { exit, signal } = this.#commandEnd ?? { exit: null, signal: null };
+    if (this.#commandEnd !== null || stopped || hasWrapperDied) {
+      this.#settle({ type: 'ended', exit, signal, stopped, hasWrapperDied });
+    } else if (this.isSuspended) {
+      this.#settle({ type: 'too-late' });
+    }
+  }
+
+  #reportOtherUser(name: string): void {
+    if (!this.#isOtherUserReported) this.#options.onOtherUser(name);
+    this.#isOtherUserReported = true;
+  }
+
+  #onWrapperExit(): void {
+    if (this.#isWrapperGone) return;
+    this.#isWrapperGone = true;
+    this.#onIdle();
+    this.#options.onSignal('SIGTERM');
+    if (this.#guard === null) this.#options.signals.dispatch('SIGTERM');
+    else this.#guard.stop();
+    this.#settleEnd();
+  }
+}

@@ -1,0 +1,217 @@
+/** Acquires a lock, waiting through outages for as long as the user allows, and shows the current holder meanwhile. */
+
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import process from 'node:process';
+import { CODES } from '../../core/base/codes.ts';
+import { RefusedError, UnknownOutcomeError, UnreachableError } from '../../core/base/errors.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { nodeClock } from '../../core/node/clock.ts';
+import { hasExplicitTimeout, outageReporter } from '../client.ts';
+import type { Context } from '../parsing/command.ts';
+import { humanDuration } from '../parsing/durations.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import type { Signals } from '../process/signals.ts';
+import { enclosingLocks } from './fence.ts';
+import { clientDisplayName } from './holder-name.ts';
+
+/** How often the terminal's progress line is updated. */
+const PROGRESS_INTERVAL_MS = 1_000;
+
+export interface HoldOptions {
+  readonly name: string;
+  readonly shared: boolean;
+  readonly slots: number | null;
+  readonly ttlMs: number | null;
+  /** The time between TERM and KILL for CMD. The default is derived from the TTL. */
+  readonly graceMs?: number | null;
+  readonly waitMs: number | null;
+  readonly try: boolean;
+  readonly conflictExit: number;
+  /** The start of the progress line, such as `Waiting for lock "files"`. */
+  readonly progressLabel: string;
+  /** Called after the grant, before CMD starts or the token is printed. */
+  readonly onAcquired?: (client: Client, lock: LockHandle) => Promise<void>;
+}
+
+interface AcquireRequest {
+  readonly context: Context;
+  readonly client: Client;
+  readonly options: HoldOptions;
+  readonly signals: Signals;
+  /** The job that will use the lock; absent if this process uses it. */
+  readonly user?: LockUser;
+}
+
+export interface LockUser {
+  /** Whether the job is suspended (Ctrl-Z). */
+  readonly isSuspended: boolean;
+  /** Resolves when the job resumes; throws if it has exited. */
+  whenResumed(): Promise<void>;
+}
+
+/**
+ * Acquires the lock. A grant to a suspended job would block other clients for nothing, so it is released, and the lock
+ * is requested again when the job resumes.
+ */
+export async function acquireLock(request: AcquireRequest): Promise<LockHandle> {
+  for (;;) {
+    const lock = await acquireOnce(request);
+    if (request.user?.isSuspended !== true) return lock;
+    await lock.release().catch(() => {});
+    await request.user.whenResumed();
+  }
+}
+
+/** Makes one attempt, as configured by `options`. Throws with the conflict exit code if the lock is not acquired. */
+async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
+  const { context, client, options, signals } = request;
+  const interrupt = new AbortController();
+  let interruptedBy: NodeJS.Signals | null = null;
+  signals.setHandler((signal) => {
+    interruptedBy = signal;
+    interrupt.abort();
+  });
+  signals.dispatchUnhandled();
+  const progressLine = showWaiting(context, client, options);
+  try {
+    interrupt.signal.throwIfAborted();
+    const lock = await acquireThroughOutages(request, (waitMs) =>
+      client.lock(options.name, {
+        ...(options.slots === null ? { shared: options.shared } : { slots: options.slots }),
+        ...(options.ttlMs === null ? {} : { ttlMs: options.ttlMs }),
+        ...(waitMs === null ? {} : { waitMs }),
+        try: options.try,
+        signal: interrupt.signal,
+        onQueued: () => {
+          // Warn of a likely deadlock: a script that holds the lock has called another script that requests it.
+          if (!enclosingLocks(context.environment).has(options.name)) return;
+          const advice = 'this deadlocks if the outer command waits for this one; acquire the lock only once';
+          context.output.message(
+            `Waiting for lock "${options.name}", which an enclosing bramble lock holds: ${advice}`,
+          );
+        },
+      }),
+    );
+    if (options.onAcquired !== undefined) {
+      await Promise.race([options.onAcquired(client, lock), once(interrupt.signal, 'abort')]);
+      interrupt.signal.throwIfAborted();
+    }
+    return lock;
+  } catch (error) {
+    if (interruptedBy !== null) throw stoppedWaiting(options.name, interruptedBy);
+    if (isConflict(error)) throw new CommandError(error.message, options.conflictExit);
+    throw error;
+  } finally {
+    progressLine.close();
+  }
+}
+
+/**
+ * Requests the lock, and retries after an outage while time remains.
+ *
+ * With --wait, retries continue until that time has passed. Without it they continue indefinitely, unless --try or
+ * --timeout is set. Once a server has accepted the request, the client itself waits through outages.
+ *
+ * The client cancels a failed request, so a retry is safe. An attempt during which this process or the job was
+ * suspended (Ctrl-Z) did not get its full timeout, and is also retried.
+ */
+async function acquireThroughOutages(
+  { context, options: { waitMs, try: isTry }, user }: AcquireRequest,
+  acquire: (waitMs: number | null) => Promise<LockHandle>,
+): Promise<LockHandle> {
+  const startedAt = nodeClock.now();
+  const waitsForCluster = !isTry && !hasExplicitTimeout(context);
+  let isOutageReported = false;
+  let wasSuspended = false;
+  const onContinued = (): void => {
+    wasSuspended = true;
+  };
+  process.on('SIGCONT', onContinued);
+  try {
+    for (let remainingMs = waitMs; ; ) {
+      try {
+        return await acquire(remainingMs);
+      } catch (error) {
+        // Node runs expired timers before signal handlers, so SIGCONT may not be delivered until the next iteration.
+        await new Promise((resolve) => setImmediate(resolve));
+        const isOutage = error instanceof UnreachableError || error instanceof UnknownOutcomeError;
+        if (isOutage && user?.isSuspended === true) {
+          await user.whenResumed();
+          wasSuspended = true;
+        }
+        if (waitMs !== null) remainingMs = waitMs - (nodeClock.now() - startedAt);
+        // A timer may fire a fraction of a millisecond early.
+        const hasTime = remainingMs === null ? waitsForCluster || wasSuspended : remainingMs >= 1;
+        if (!isOutage || !hasTime) throw error;
+        wasSuspended = false;
+        if (!isOutageReported) outageReporter(context)(error);
+        isOutageReported = true;
+      }
+    }
+  } finally {
+    process.off('SIGCONT', onContinued);
+  }
+}
+
+export function stoppedWaiting(name: string, signal: NodeJS.Signals): CommandError {
+  return new CommandError(
+    `Stopped waiting for lock "${name}": ${signal}`,
+    EXIT.signalBase + constants.signals[signal],
+  );
+}
+
+function isConflict(error: unknown): error is RefusedError {
+  return (
+    error instanceof RefusedError &&
+    error.code === CODES.notHolder &&
+    (error.reason === 'lock-is-held' || error.reason === 'wait-cancelled')
+  );
+}
+
+/** Shows a progress line with the lock's holder, on a terminal only. */
+function showWaiting(context: Context, client: Client, options: HoldOptions): { readonly close: () => void } {
+  const { output } = context;
+  if (!output.errorIsTerminal) return { close: () => {} };
+  const startedAt = nodeClock.now();
+  let closed = false;
+  let isQuerying = false;
+  let holderText = '';
+  const show = (): void => {
+    if (closed) return;
+    output.progress(
+      `${options.progressLabel} for ${humanDuration(nodeClock.now() - startedAt)}${holderText}`,
+    );
+  };
+  const timer = setInterval(() => {
+    // Keep the elapsed time current even while no server responds.
+    show();
+    if (isQuerying) return;
+    isQuerying = true;
+    void describeHolders(client, options.name).then((text) => {
+      isQuerying = false;
+      holderText = text;
+      show();
+    });
+  }, PROGRESS_INTERVAL_MS);
+  return {
+    close() {
+      closed = true;
+      clearInterval(timer);
+      output.progress('');
+    },
+  };
+}
+
+async function describeHolders(client: Client, name: string): Promise<string> {
+  try {
+    const lock = (await client.locks.list()).find((info) => info.lock === name);
+    if (lock === undefined) return '';
+    const holders = lock.grants.map((grant) => `${clientDisplayName(grant)} (token ${grant.token})`);
+    const otherWaiters = lock.waiters.length - 1;
+    return `: held by ${holders.join(', ')}${otherWaiters > 0 ? `, ${otherWaiters} more waiting` : ''}`;
+  } catch {
+    // Omit the holder. If no server responds, the acquire request reports that.
+    return '';
+  }
+}

@@ -1,0 +1,222 @@
+/**
+ * Runs CMD for every command that takes one. This code runs in the watcher process, which holds the lock and tells the
+ * wrapper process (job/wrapper.ts) to start CMD.
+ *
+ * Invariant: under a lock, CMD runs only between the grant and the end of the lease.
+ */
+
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { assert } from '../../core/base/assert.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { nodeClock } from '../../core/node/clock.ts';
+import { withClient } from '../client.ts';
+import { Job, type JobEnd } from '../job/job.ts';
+import { connectionVariables, jobVariables } from '../job/job-environment.ts';
+import { JobReporter } from '../job/job-report.ts';
+import { isUnderNohup } from '../job/nohup.ts';
+import { warnIfProcessOne } from '../job/process-one.ts';
+import { createYieldCheck } from '../job/stopped-job.ts';
+import type { Context } from '../parsing/command.ts';
+import { formatDuration } from '../parsing/durations.ts';
+import { isUtf8Argument } from '../parsing/raw-arguments.ts';
+import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import { Signals } from '../process/signals.ts';
+import { needsWsl } from '../process/windows.ts';
+import { holderName } from './holder-name.ts';
+
+/** How long requests may still take after a signal that arrives while CMD is not running. It outlasts a failover. */
+const INTERRUPT_GRACE_MS = 2_000;
+
+/** The signals that end a service. Many services reload on SIGHUP. */
+const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT'];
+
+export interface RunOptions {
+  readonly graceMs?: number | null | undefined;
+  /** CMD is terminated after this time. */
+  readonly timeLimitMs?: number | null;
+  /** Environment variables for CMD, in addition to those for the lock and the connection settings. */
+  readonly variables?: Readonly<Record<string, string>>;
+  /** CMD's stdin, instead of the wrapper's. */
+  readonly input?: Uint8Array;
+}
+
+export interface RunResult {
+  readonly end: JobEnd;
+  /** Whether CMD was terminated or not started, because of the lock or the wrapper's death. */
+  readonly isStopped: boolean;
+  /** Returns the exit code. If it is not CMD's own, this also reports why. */
+  exitCode(isLost?: boolean): number;
+}
+
+/** Calls `use` with a client and a supervisor for the command line's CMD. `waitMs` limits the wait to connect. */
+export async function supervise(
+  context: Context,
+  { waitMs }: { readonly waitMs?: number | undefined },
+  use: (client: Client, supervisor: Supervisor) => Promise<number>,
+): Promise<number> {
+  const command = `bramble ${context.command.words.join(' ')}`;
+  if (process.platform === 'win32') throw needsWsl(`${command} NAME -- CMD`);
+  const invalidArgument = context.child?.find((argument) => !isUtf8Argument(argument, process.ppid));
+  if (invalidArgument !== undefined) {
+    throw wrongUsage(
+      `${command}: ${JSON.stringify(invalidArgument)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
+    );
+  }
+  warnIfProcessOne(context.output, process.ppid);
+  context.outliveStdout();
+  // Ignore signals in this process. A service manager signals every process, so the wrapper also receives and handles
+  // them.
+  const stopListening = new Signals().listen();
+  const supervisor = new Supervisor(context);
+  try {
+    const startWait = { waitMs, signal: supervisor.interrupted };
+    const options = { endless: true, handlesSignals: true, name: holderName(context), startWait };
+    return await withClient(context, (client) => use(client, supervisor), options);
+  } finally {
+    supervisor.job.close();
+    stopListening();
+  }
+}
+
+export class Supervisor {
+  readonly job: Job;
+  readonly program: string;
+  /** Receives the signals that reach the wrapper while CMD is not running. */
+  readonly signals = new Signals();
+  readonly #context: Context;
+  readonly #interrupt = new AbortController();
+  readonly #abandoned = new AbortController();
+  #isCommandRunning = false;
+  #onStopSignal: () => void = () => {};
+  /** Null until CMD runs under a lock. */
+  #reporter: JobReporter | null = null;
+
+  constructor(context: Context) {
+    const { wrapper, child } = context;
+    assert(
+      wrapper !== undefined && child !== null,
+      'a supervisor needs a CMD and a wrapper process to run it',
+    );
+    this.#context = context;
+    this.program = child[0] as string;
+    this.job = new Job({
+      link: wrapper,
+      program: this.program,
+      signals: this.signals,
+      onSignal: (signal) => this.#onSignal(signal),
+      onStuck: (processes) => this.#reporter?.reportStuck(processes),
+      onOtherUser: (other) => this.#reporter?.warnOtherUser(other),
+    });
+  }
+
+  /** Aborted with a CommandError when the wrapper receives a termination signal or dies, even while CMD runs. */
+  get interrupted(): AbortSignal {
+    return this.#interrupt.signal;
+  }
+
+  /**
+   * Settles like `work`, unless an outage holds it up after a termination signal. It then rejects with the reason of
+   * `interrupted`: --timeout after the end of a CMD that received the signal, or else after a short grace period.
+   */
+  unlessAbandoned<T>(work: Promise<T>): Promise<T> {
+    const abandoned = once(this.#abandoned.signal, 'abort');
+    return Promise.race([work, abandoned.then(() => Promise.reject(this.interrupted.reason))]);
+  }
+
+  /** Runs CMD once, and terminates it if `lock` is lost. */
+  async run(client: Client, lock: LockHandle, options: RunOptions = {}): Promise<RunResult> {
+    const { job, program } = this;
+    const { graceMs = null, timeLimitMs = null, variables, input } = options;
+    const reporter = new JobReporter({ output: this.#context.output, name: lock.name, program });
+    reporter.lock = lock;
+    this.#reporter = reporter;
+    this.signals.setHandler((signal) => job.signal(signal));
+    const ended = job.run({
+      variables: { ...jobVariables(this.#context, lock.name, lock.token), ...variables },
+      ...(input === undefined ? {} : { input: Buffer.from(input).toString('base64') }),
+      ttlMs: lock.ttlMs,
+      graceMs,
+      deadlineMs: lock.deadline,
+    });
+    const onLost = (): void => job.terminate();
+    if (lock.signal.aborted) onLost();
+    lock.signal.addEventListener('abort', onLost);
+    let isRunning = true;
+    this.#isCommandRunning = true;
+    const shouldYield = createYieldCheck({ client, lock, isSuspended: () => job.isSuspended });
+    const unsubscribe = lock.onRenewed((deadlineMs) => {
+      job.setDeadline(deadlineMs);
+      void shouldYield().then((mustYield) => {
+        if (!mustYield || !isRunning) return;
+        reporter.reportYielded();
+        job.terminate();
+      });
+    });
+    let isOverLimit = false;
+    const onLimit = (): void => {
+      isOverLimit = true;
+      job.terminate();
+    };
+    const limit = timeLimitMs === null ? null : nodeClock.after(timeLimitMs, onLimit);
+    const end = await ended;
+    limit?.cancel();
+    isRunning = false;
+    this.#isCommandRunning = false;
+    if (this.interrupted.aborted) this.#abandonAfter(this.#context.settings.number('timeout') as number);
+    unsubscribe();
+    lock.signal.removeEventListener('abort', onLost);
+    const result = runResult(end, reporter);
+    if (!isOverLimit || !result.isStopped || !lock.held) return result;
+    this.#context.output.message(
+      `${program} exceeded its time limit of ${formatDuration(timeLimitMs as number)}, and was stopped`,
+    );
+    return { end, isStopped: false, exitCode: () => EXIT.timeLimit };
+  }
+
+  /**
+   * Whether CMD exited with 0 after a termination signal. It may have handled the signal by stopping early, so its work
+   * must not be recorded as done.
+   */
+  isCutShort(exitCode: number): boolean {
+    return exitCode === EXIT.fine && this.interrupted.aborted;
+  }
+
+  /**
+   * Runs CMD without a lease, so only the wrapper's death terminates it. `ttlMs` determines the grace period. A signal
+   * that ends a service is passed on after `beforeStop`, unless an outage holds that up.
+   */
+  async runWithoutLock(ttlMs: number, beforeStop: () => Promise<void>): Promise<RunResult> {
+    const { job, program } = this;
+    let prepared: Promise<void> | null = null;
+    this.#onStopSignal = () => {
+      prepared ??= Promise.race([beforeStop(), sleep(INTERRUPT_GRACE_MS, undefined, { ref: false })]);
+    };
+    this.signals.setHandler((signal) => void Promise.resolve(prepared).then(() => job.signal(signal)));
+    const variables = connectionVariables(this.#context);
+    const end = await job.run({ variables, ttlMs, deadlineMs: Number.MAX_SAFE_INTEGER, relaysSignals: true });
+    return runResult(end, new JobReporter({ output: this.#context.output, name: '', program }));
+  }
+
+  #onSignal(signal: NodeJS.Signals): void {
+    if (STOP_SIGNALS.includes(signal)) this.#onStopSignal();
+    if (signal.startsWith('SIGUSR') || (signal === 'SIGHUP' && isUnderNohup(process.env))) return;
+    const message = `bramble ${this.#context.command.words.join(' ')}: interrupted by ${signal}`;
+    this.#interrupt.abort(new CommandError(message, EXIT.signalBase + constants.signals[signal]));
+    if (!this.#isCommandRunning) this.#abandonAfter(INTERRUPT_GRACE_MS);
+  }
+
+  #abandonAfter(delayMs: number): void {
+    setTimeout(() => this.#abandoned.abort(), delayMs).unref();
+  }
+}
+
+function runResult(end: JobEnd, reporter: JobReporter): RunResult {
+  return {
+    end,
+    isStopped: end.type === 'too-late' || (end.type === 'ended' && end.stopped),
+    exitCode: (isLost = false) => reporter.exitCode(end, isLost),
+  };
+}

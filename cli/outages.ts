@@ -1,0 +1,43 @@
+/** Retries a write until an outage ends, and remembers whether an earlier attempt had an indefinite outcome. */
+
+import { UnknownOutcomeError, UnreachableError } from '../core/base/errors.ts';
+import { FIRST_ANSWER_KEPT_MS } from '../core/base/limits.ts';
+import type { Clock } from '../core/base/ports.ts';
+import { preservingIndefinite } from '../core/client/request/indefinite-errors.ts';
+
+export interface OutageOptions {
+  readonly clock: Pick<Clock, 'now' | 'sleptMs'>;
+  /** True if the write has an idempotency key, so that it may be retried after an unknown outcome. */
+  readonly hasIdempotencyKey: boolean;
+  /** Called once, before the first retry. */
+  readonly onOutage: (error: Error) => void;
+}
+
+/** Allows for clock drift between client and leader by treating an idempotency key as expired slightly early. */
+const IDEMPOTENCY_KEY_TTL_MS = 0.99 * FIRST_ANSWER_KEPT_MS;
+
+/**
+ * Calls `write` until a server responds. `mayBeDuplicate` is true if an attempt had an unknown outcome so long ago that
+ * its idempotency key may have expired.
+ */
+export function retryThroughOutages<T>(
+  write: () => Promise<T>,
+  { clock, hasIdempotencyKey, onOutage }: OutageOptions,
+): Promise<{ readonly result: T; readonly mayBeDuplicate: boolean }> {
+  const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
+  return preservingIndefinite(async (outcome) => {
+    let indefiniteSince = Number.POSITIVE_INFINITY;
+    for (let isFirst = true; ; isFirst = false) {
+      const startedAt = now();
+      try {
+        return { result: await write(), mayBeDuplicate: now() - indefiniteSince >= IDEMPOTENCY_KEY_TTL_MS };
+      } catch (error) {
+        if (hasIdempotencyKey && error instanceof UnknownOutcomeError) {
+          outcome.isIndefinite = true;
+          indefiniteSince = Math.min(indefiniteSince, startedAt);
+        } else if (!(error instanceof UnreachableError)) throw error;
+        if (isFirst) onOutage(error);
+      }
+    }
+  });
+}

@@ -1,0 +1,176 @@
+/**
+ * Reads the values of a command's flags. In order of precedence, they come from the command line, the environment
+ * (`BRAMBLE_` and the flag in upper case, with `_` for `-`), the --config file (JSON, flag names in camelCase) and the
+ * defaults. An empty variable counts as unset.
+ *
+ * Invariant: each accepted value has its flag's type. An invalid value is a configuration error, except on the command
+ * line of a command that is not a daemon, where it is a usage error.
+ */
+
+import { assert, unreachable } from '../../core/base/assert.ts';
+import { parseJson } from '../../core/base/json.ts';
+import { badConfiguration, CommandError } from '../process/exit.ts';
+import { parseAddress } from './addresses.ts';
+import { badValueExit, closestMatch, commandName } from './arguments.ts';
+import type { Command, Flag } from './command.ts';
+import { DURATION_FORM, parseDuration } from './durations.ts';
+import { environmentName, Settings, type Source, type Value } from './settings.ts';
+
+export function variableName({ name, variable }: Pick<Flag, 'name' | 'variable'>): string {
+  return variable ?? environmentName(name);
+}
+
+export function camelCase(flag: string): string {
+  return flag.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/** Parses `text` as a value of `flag`, or returns why it is invalid. */
+function parseValue(flag: Flag, text: string): { readonly value: Value } | { readonly problem: string } {
+  switch (flag.type) {
+    case 'switch':
+      if (/^(1|true)$/i.test(text)) return { value: true };
+      if (/^(0|false)$/i.test(text)) return { value: false };
+      return { problem: 'must be 1 or 0' };
+    case 'text':
+      return text === '' ? { problem: 'must not be empty' } : { value: text };
+    case 'duration': {
+      const durationMs = parseDuration(text);
+      return durationMs === null ? { problem: `must be ${DURATION_FORM}` } : { value: durationMs };
+    }
+    case 'integer': {
+      const value = Number(text);
+      const isInteger = /^\d+$/.test(text) && Number.isSafeInteger(value);
+      return isInteger ? { value } : { problem: 'must be a non-negative integer' };
+    }
+    case 'list': {
+      const items = text.split(',').map((item) => item.trim());
+      if (items.some((item) => item === ''))
+        return { problem: 'must have a value on both sides of each comma' };
+      return { value: items };
+    }
+    default:
+      return unreachable(flag.type);
+  }
+}
+
+/** Like `parseValue`, for a JSON value, which must have the flag's type. */
+function parseJsonValue(flag: Flag, json: unknown): { readonly value: Value } | { readonly problem: string } {
+  switch (flag.type) {
+    case 'switch':
+      return typeof json === 'boolean' ? { value: json } : { problem: 'must be true or false' };
+    case 'integer':
+      if (typeof json !== 'number') return { problem: 'must be a number' };
+      return parseValue(flag, String(json));
+    case 'list':
+      if (Array.isArray(json) && json.length > 0 && json.every((item) => typeof item === 'string')) {
+        return parseValue(flag, json.join(','));
+      }
+      if (typeof json !== 'string') return { problem: 'must be a list of strings' };
+      return parseValue(flag, json);
+    case 'text':
+    case 'duration':
+      return typeof json === 'string' ? parseValue(flag, json) : { problem: 'must be a string' };
+    default:
+      return unreachable(flag.type);
+  }
+}
+
+export interface SettingsInput {
+  readonly command: Command;
+  /** The command table. Commands of one family can share a file, so it may have the keys of all of them. */
+  readonly commands: readonly Command[];
+  readonly flags: ReadonlyMap<string, string>;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Reads the text of a file; throws if it cannot. */
+  readFile(path: string): string;
+  warn?(message: string): void;
+}
+
+export function readSettings(input: SettingsInput): Settings {
+  const { command, flags, environment } = input;
+  const file = readConfiguration(input);
+  const values = new Map<string, { value: Value; source: Source }>();
+  for (const flag of command.flags) {
+    const variable = variableName(flag);
+    const onCommandLine = flags.get(flag.name);
+    const inEnvironment = flag.isFlagOnly === true ? undefined : environment[variable];
+    if (onCommandLine !== undefined) {
+      const parsed = parseValue(flag, onCommandLine);
+      if ('problem' in parsed) {
+        const message = `${commandName(command)}: --${flag.name} ${parsed.problem}, not ${JSON.stringify(onCommandLine)}`;
+        throw new CommandError(message, badValueExit(command));
+      }
+      values.set(flag.name, { value: parsed.value, source: 'flag' });
+    } else if (inEnvironment !== undefined && inEnvironment !== '') {
+      const parsed = parseValue(flag, inEnvironment);
+      if ('problem' in parsed) {
+        throw badConfiguration(`${variable} ${parsed.problem}, not ${JSON.stringify(inEnvironment)}`);
+      }
+      values.set(flag.name, { value: parsed.value, source: 'environment' });
+    } else if (flag.isFlagOnly !== true && file.has(flag.name)) {
+      values.set(flag.name, { value: file.get(flag.name) as Value, source: 'file' });
+    } else if (flag.default !== undefined) {
+      const parsed = parseValue(flag, flag.default);
+      assert('value' in parsed, () => `the default of --${flag.name} is invalid`);
+      values.set(flag.name, { value: parsed.value, source: 'default' });
+    }
+  }
+  const settings = new Settings(values);
+  warnOfOtherCluster(input, settings, file.get('servers'));
+  return settings;
+}
+
+/** A user who passes --config expects the file's cluster, and may have forgotten a variable in the shell's profile. */
+function warnOfOtherCluster(input: SettingsInput, settings: Settings, inFile: Value | undefined): void {
+  const path = input.flags.get('config');
+  if (path === undefined || !Array.isArray(inFile) || settings.source('servers') !== 'environment') return;
+  const used = settings.list('servers') as readonly string[];
+  // Lists that share a server name one cluster.
+  if (used.some((server) => inFile.some((other) => parseAddress(other) === parseAddress(server)))) return;
+  input.warn?.(
+    `Warning: BRAMBLE_SERVERS overrides ${path}, so this command uses ${used.join(',')}, not ${inFile.join(',')}. Unset the variable, or pass --servers`,
+  );
+}
+
+/** Reads the values in the file that --config (or BRAMBLE_CONFIG) names, by flag name. */
+function readConfiguration(input: SettingsInput): Map<string, Value> {
+  const values = new Map<string, Value>();
+  if (!input.command.flags.some((flag) => flag.name === 'config')) return values;
+  const path = input.flags.get('config') ?? input.environment.BRAMBLE_CONFIG ?? '';
+  if (path === '') return values;
+  let json: unknown;
+  try {
+    json = parseJson(input.readFile(path));
+  } catch (error) {
+    throw badConfiguration(`Cannot read the configuration ${path}: ${(error as Error).message}`);
+  }
+  if (typeof json !== 'object' || json === null || Array.isArray(json)) {
+    throw badConfiguration(`The configuration ${path} must contain one JSON object`);
+  }
+  const flagsByKey = new Map<string, Flag>();
+  for (const command of input.commands) {
+    if (command.family !== input.command.family) continue;
+    for (const flag of command.flags) {
+      if (flag.name !== 'config' && flag.isFlagOnly !== true) flagsByKey.set(camelCase(flag.name), flag);
+    }
+  }
+  for (const [key, value] of Object.entries(json)) {
+    const flag = flagsByKey.get(key);
+    if (flag === undefined) {
+      const suggestion = closestMatch(key, [...flagsByKey.keys()]);
+      const hint =
+        suggestion === null
+          ? `valid keys are ${[...flagsByKey.keys()].join(', ')}`
+          : `did you mean "${suggestion}"?`;
+      throw badConfiguration(`The configuration ${path} has an unknown key "${key}"; ${hint}`);
+    }
+    const parsed = parseJsonValue(flag, value);
+    if ('problem' in parsed) {
+      throw badConfiguration(
+        `The configuration ${path}: "${key}" ${parsed.problem}, not ${JSON.stringify(value)}`,
+      );
+    }
+    values.set(flag.name, parsed.value);
+  }
+  return values;
+}

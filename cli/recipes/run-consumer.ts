@@ -1,0 +1,88 @@
+/**
+ * Runs the CMD of `bramble consume` for each record.
+ *
+ * Invariant: the consumer's position advances past a record only after CMD has exited with 0 on its own.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client, ConsumeOptions, RecordHandler } from '../../core/index.ts';
+import { outageReporter } from '../client.ts';
+import { notice } from '../io/report.ts';
+import { supervise } from '../lock/supervisor.ts';
+import type { Context } from '../parsing/command.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+
+export interface ConsumerPlan extends Pick<ConsumeOptions, 'from' | 'follow' | 'ttlMs'> {
+  readonly log: string;
+  readonly name: string;
+  readonly graceMs: number | null;
+  readonly timeLimitMs: number | null;
+  readonly skipGaps: boolean;
+}
+
+/** The delays before each check of the lock's queue, which shows a request only once it is committed. */
+const QUEUE_CHECK_DELAYS_MS = [0, 1_000, 5_000];
+
+/** `onQueued` also fires if a free lock is slow to commit, as on an SD card, so this checks for a queue. */
+async function reportStandby(context: Context, client: Client, { log, name }: ConsumerPlan): Promise<void> {
+  for (const delayMs of QUEUE_CHECK_DELAYS_MS) {
+    await sleep(delayMs, null, { ref: false });
+    const lock = await client.locks.find(`${log}.consumer.${name}`).catch(() => null);
+    if (lock?.waiters.length)
+      return notice(context, `Consumer "${name}" is running elsewhere; waiting to take over.`);
+  }
+}
+
+export function runConsumer(context: Context, plan: ConsumerPlan): Promise<number> {
+  const { output } = context;
+  const { log, name, graceMs, timeLimitMs, skipGaps, ...options } = plan;
+  return supervise(context, {}, async (client, supervisor) => {
+    const { interrupted, program, job } = supervisor;
+    let stdoutExit: number | null = null;
+    context.outliveStdout((failed) => {
+      stdoutExit = failed ? EXIT.unknown : EXIT.fine;
+    });
+    const handle: RecordHandler = async ({ offset, data }, { lock, commit }) => {
+      // After a suspend, the wrapper may not have reported the end of the previous run yet.
+      await job.whenIdle();
+      interrupted.throwIfAborted();
+      const variables = { BRAMBLE_LOG: log, BRAMBLE_CONSUMER: name, BRAMBLE_OFFSET: String(offset) };
+      const result = await supervisor.run(client, lock, { variables, input: data, graceMs, timeLimitMs });
+      const exit = result.exitCode();
+      if (result.isStopped) {
+        // Release the lock, so that `consume` queues for it again instead of failing on the error below.
+        await lock.release().catch(() => {});
+        await job.whenIdle();
+      }
+      if (exit !== EXIT.fine) {
+        const outcome = result.isStopped ? 'was stopped' : `failed with exit code ${exit}`;
+        throw new CommandError(`${program} ${outcome} at record ${offset} of "${log}"`, exit);
+      }
+      if (supervisor.isCutShort(exit)) {
+        output.message(`${program} was interrupted, so record ${offset} of "${log}" will be delivered again`);
+        throw interrupted.reason;
+      }
+      await commit();
+      if (context.settings.switch('json')) await output.json({ log, consumer: name, offset });
+      // Nobody would learn of further records.
+      if (stdoutExit !== null) throw new CommandError('stdout is closed', stdoutExit);
+    };
+    const onGap = ({ message }: Error): void =>
+      output.message(message.replace(/seek the consumer to continue.*/, 'continuing with the oldest record'));
+    try {
+      const consuming = client.consumers.consume(log, name, handle, {
+        ...options,
+        signal: interrupted,
+        onQueued: () => void reportStandby(context, client, plan),
+        onOutage: outageReporter(context),
+        onGap: skipGaps ? onGap : undefined,
+      });
+      await supervisor.unlessAbandoned(consuming);
+    } catch (error) {
+      if (stdoutExit !== null) return stdoutExit;
+      // A signal is the normal end of a consumer that follows its log.
+      if (error !== interrupted.reason || options.follow === false) throw error;
+    }
+    return EXIT.fine;
+  });
+}
