@@ -88,6 +88,7 @@ function campaign(context: Context, name: string): Promise<number> {
     graceMs: readGrace(context, ttlMs),
     waitMs: context.settings.number('wait'),
     try: false,
+    waitsForCluster: true,
     conflictExit: EXIT.no,
     progressLabel: `Waiting to be leader of "${name}"`,
     ...(value === null ? {} : { onAcquired: (client, lock) => client.elections.proclaim(lock, value) }),

@@ -27,6 +27,8 @@ export interface HoldOptions {
   readonly graceMs?: number | null;
   readonly waitMs: number | null;
   readonly try: boolean;
+  /** Whether to outlast an outage at the start without --wait. Scripts rely on exit code 5 of `bramble lock`. */
+  readonly waitsForCluster?: boolean;
   readonly conflictExit: number;
   /** The start of the progress line, such as `Waiting for lock "files"`. */
   readonly progressLabel: string;
@@ -110,18 +112,18 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
 /**
  * Requests the lock, and retries after an outage while time remains.
  *
- * With --wait, retries continue until that time has passed. Without it they continue indefinitely, unless --try or
- * --timeout is set. Once a server has accepted the request, the client itself waits through outages.
+ * With --wait, retries continue until that time has passed. Without it they need `waitsForCluster`, and --timeout must
+ * not be set. Once a server has accepted the request, the client itself waits through outages.
  *
  * The client cancels a failed request, so a retry is safe. An attempt during which this process or the job was
  * suspended (Ctrl-Z) did not get its full timeout, and is also retried.
  */
 async function acquireThroughOutages(
-  { context, options: { waitMs, try: isTry }, user }: AcquireRequest,
+  { context, options: { waitMs, waitsForCluster = false }, user }: AcquireRequest,
   acquire: (waitMs: number | null) => Promise<LockHandle>,
 ): Promise<LockHandle> {
   const startedAt = nodeClock.now();
-  const waitsForCluster = !isTry && !hasExplicitTimeout(context);
+  const retriesForever = waitsForCluster && !hasExplicitTimeout(context);
   let isOutageReported = false;
   let wasSuspended = false;
   const onContinued = (): void => {
@@ -142,7 +144,7 @@ async function acquireThroughOutages(
         }
         if (waitMs !== null) remainingMs = waitMs - (nodeClock.now() - startedAt);
         // A timer may fire a fraction of a millisecond early.
-        const hasTime = remainingMs === null ? waitsForCluster || wasSuspended : remainingMs >= 1;
+        const hasTime = remainingMs === null ? retriesForever || wasSuspended : remainingMs >= 1;
         if (!isOutage || !hasTime) throw error;
         wasSuspended = false;
         if (!isOutageReported) outageReporter(context)(error);

@@ -27,7 +27,7 @@ import { supervise } from './supervisor.ts';
 const RELEASE_GRACE_MS = 500;
 
 const startWaitMs = (options: HoldOptions): number | undefined =>
-  options.try ? 0 : (options.waitMs ?? undefined);
+  options.waitMs ?? (options.waitsForCluster ? undefined : 0);
 
 /** Holds the lock until a signal arrives (exit code 0) or the lock is lost (exit code 75). */
 export async function holdUntilSignal(context: Context, options: HoldOptions): Promise<number> {

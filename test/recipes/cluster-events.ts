@@ -26,10 +26,11 @@ export const BOOT: Column = {
   ],
   cells: all(async (cell, strike) => {
     await strike();
-    cell.expect((await cell.start({ timeoutMs: 1_000 }).ended).code, cell.form === 'command' ? 5 : 1);
+    const failure = cell.form === 'command' ? 5 : 1;
+    cell.expect((await cell.start({ timeoutMs: 1_000 }).ended).code, failure);
     const running = cell.start();
-    const isPlainLock = cell.recipe === 'semaphore' && cell.form !== 'command';
-    if (isPlainLock) cell.expect((await running.ended).code, 1);
+    const isPlainLock = cell.recipe === 'semaphore';
+    if (isPlainLock) cell.expect((await running.ended).code, failure);
     else await running.errorLine(/127\.0\.0\.1.*retrying|Waiting for the cluster.*127\.0\.0\.1/i);
     await strike();
     if (!isPlainLock) await eventually(() => starts(running).length > 0, 'the work starts');

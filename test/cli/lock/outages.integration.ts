@@ -33,6 +33,14 @@ test('an outage longer than --timeout: a client keeps waiting for a lock if it i
   }
 });
 
+test('an outage at the start: without --wait, lock exits with 5, whereas elect waits for the cluster', async (t) => {
+  const server = await startServer(t);
+  await server.kill();
+  const candidate = server.start(['elect', 'early', '--', 'true']);
+  t.is((await server.run(['lock', 'early', '--', 'true'])).code, 5);
+  await candidate.errorLine(/retrying$/i);
+});
+
 test('Ctrl-C while no server responds: a second Ctrl-C stops the wait for the release', async (t) => {
   const own = await startServer(t);
   // With these times, the test hangs if the command does wait.
