@@ -20,7 +20,7 @@ const ALWAYS: Step[] = [
   ['PUT /kv/a', 'hello'],
   ['PUT /logs/l'],
   ['POST /logs/l', 'one'],
-  ...['{}', '{ }\r\n', '[]', 'null', '""', '\n'].flatMap((body): Step[] => [
+  ...['{}', '{ }\r\n', '[]', 'null', '""', '\n', '{"ttl": null, "guard": null}'].flatMap((body): Step[] => [
     ...['POST /kv/n', 'GET /kv/n', 'DELETE /kv/n', 'PUT /logs/m', 'DELETE /logs/m'].map(
       (line) => [line, body] as const,
     ),
@@ -57,6 +57,8 @@ const ONLY_LEGACY: Step[] = [
 const NEVER: Step[] = [
   ['POST /kv/d', '17'],
   ['PUT /logs/l', 'a record'],
+  ['PUT /logs/l', '{"ttl":null,"guard":"g"}'],
+  ['POST /kv/d', '{"expect":null}'],
   ['DELETE /kv/d', '{"ifRevision":999}'],
   ['POST /logs/l', 'x', { 'if-match': '"999"' }],
   ['PUT /kv/d', '1', { 'bramble-tokn': 'l:999' }],
