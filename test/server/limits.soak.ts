@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { RECORD_BYTES_MAX, VALUE_BYTES_MAX } from '#core/base/limits.ts';
 import type { Client } from '#core/index.ts';
+import { REPLAY_COST_MAX } from '#core/server/replica/snapshots/snapshot-schedule.ts';
 import { Cluster, type Member } from '../support/cluster.ts';
 import { eventually, startBramble, temporaryFolder } from '../support/processes.ts';
 import type { Probed } from './limits/probe.ts';
@@ -193,7 +194,9 @@ for (const name of ['values', 'all limits'] as const) {
       `${name}: with the longest log of ${load}, offline tools fit where the server does`,
       async (t) => {
         const { dataDir, restart } = await stoppedServer(t, name);
-        const entries = await writeLog(dataDir, operationAt);
+        // Beside many items, the snapshot schedule allows half as much.
+        const costMax = name === 'values' ? REPLAY_COST_MAX : REPLAY_COST_MAX / 2;
+        const entries = await writeLog(dataDir, operationAt, { costMax });
         const file = join(temporaryFolder(t), 'backup');
         const peakOf = async (command: string, directory: string): Promise<number> => {
           const { code, stderr } = await startBramble(t, [command, file, '--data', directory], run).ended;
