@@ -11,7 +11,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../core/base/assert.ts';
 import type { ByteSource } from '../../core/base/byte-streams.ts';
 import { FILE_CHUNK_BYTES, LOGS_MAX } from '../../core/base/limits.ts';
-import type { Logger } from '../../core/base/ports.ts';
+import { SILENT_LOGGER } from '../../core/base/ports.ts';
 import { atOnce } from '../../core/base/steps.ts';
 import { encodeConfiguration } from '../../core/raft/configuration.ts';
 import type { LogEntry } from '../../core/raft/types.ts';
@@ -21,8 +21,7 @@ import { Machine } from '../../core/state-machine/machine.ts';
 import { type Contents, readContents } from '../../core/storage/directory/contents.ts';
 import { DirectoryInUseError, lockDirectory } from '../../core/storage/directory/directory-lock.ts';
 import { IDENTITY_NAME, readIdentity } from '../../core/storage/directory/identity.ts';
-import { errorCode, rootedFileSystem } from '../../core/storage/fs/file-system.ts';
-import { readOnlyFileSystem } from '../../core/storage/fs/read-only.ts';
+import { errorCode, readOnlyFileSystem, rootedFileSystem } from '../../core/storage/fs/file-system.ts';
 import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
 import { DamageError } from '../../core/storage/interface.ts';
 import { readLog } from '../../core/storage/records/log.ts';
@@ -32,9 +31,6 @@ import { captureMachine } from '../../core/wire/snapshot-codec.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
 import { WalRecords } from './wal-records.ts';
-
-/** Discards crash-recovery messages, which are irrelevant to a backup. */
-const NULL_LOGGER: Logger = { log: () => {} };
 
 /** A tiny record takes far more memory than its bytes. */
 const PAGE_RECORDS_MAX = 16_384;
@@ -50,23 +46,18 @@ export interface StoppedServer {
 /** Throws a CommandError if the directory is in use, contains no cluster data, or is corrupt. */
 export async function openStoppedServer(directory: string, backupPath: string): Promise<StoppedServer> {
   const release = await lockDataDirectory(directory);
-  try {
-    const contents = await readDataDirectory(directory);
-    const walRecords = new WalRecords(backupPath);
-    const close = async (): Promise<void> => {
-      await walRecords.close();
-      await contents.handles.close();
-      await release();
-    };
-    try {
-      return { ...(await replayLog(contents, walRecords)), close };
-    } catch (error) {
-      await walRecords.close();
-      await contents.handles.close();
-      throw error;
-    }
-  } catch (error) {
+  const walRecords = new WalRecords(backupPath);
+  let contents: Contents | undefined;
+  const close = async (): Promise<void> => {
+    await walRecords.close();
+    await contents?.handles.close();
     await release();
+  };
+  try {
+    contents = await readDataDirectory(directory);
+    return { ...(await replayLog(contents, walRecords)), close };
+  } catch (error) {
+    await close();
     if (error instanceof CommandError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;
     if (!(error instanceof DamageError) && code === undefined) throw error;
@@ -79,7 +70,7 @@ async function lockDataDirectory(directory: string): Promise<() => Promise<void>
   if ((await fileSystem.status(IDENTITY_NAME).catch(() => null)) === null)
     throw noClusterDataError(directory);
   try {
-    const lock = await lockDirectory({ fileSystem, directory, logger: NULL_LOGGER });
+    const lock = await lockDirectory({ fileSystem, directory, logger: SILENT_LOGGER });
     return () => lock.release();
   } catch (error) {
     if (error instanceof DirectoryInUseError) {
@@ -100,7 +91,8 @@ async function readDataDirectory(directory: string): Promise<Contents> {
   const fileSystem = rootedFileSystem(readOnlyFileSystem(realFileSystem), directory, () => {});
   const storageId = await readIdentity(fileSystem);
   if (storageId === null) throw noClusterDataError(directory);
-  const contents = await readContents(fileSystem, { storageId, logger: NULL_LOGGER, streams: true });
+  // Crash-recovery messages are irrelevant to a backup.
+  const contents = await readContents(fileSystem, { storageId, logger: SILENT_LOGGER, streams: true });
   if (contents.snapshot !== null || contents.log.entries.length > 0 || contents.log.skipped !== null)
     return contents;
   await contents.handles.close();

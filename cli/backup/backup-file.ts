@@ -22,6 +22,7 @@ import { StreamReader } from '../../core/base/byte-streams.ts';
 import { Reader, utf8, Writer } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { Steps } from '../../core/base/steps.ts';
+import { writeAll } from '../../core/storage/fs/descriptors.ts';
 import type { SnapshotBytes } from '../../core/wire/peer-codec.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
@@ -88,7 +89,8 @@ export async function writeBackup(
     // Windows cannot truncate a file that is open for appending, so each write states its position.
     let position = 0;
     const append = async (bytes: Uint8Array): Promise<void> => {
-      position = await writeAt(file, bytes, position);
+      await writeAll(file.fd, bytes, position);
+      position += bytes.length;
     };
     await append(MAGIC);
     // Batch small blocks, because one write per record would dominate the run time.
@@ -130,13 +132,6 @@ export async function writeBackup(
     for (const signal of TERMINATION_SIGNALS) process.off(signal, onSignal);
     await file.close();
   }
-}
-
-/** Returns the position after the bytes. */
-async function writeAt(file: FileHandle, bytes: Uint8Array, position: number): Promise<number> {
-  for (let done = 0; done < bytes.length; )
-    done += (await file.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
-  return position + bytes.length;
 }
 
 /** Reads the blocks of a backup sequentially. */

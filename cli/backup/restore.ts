@@ -10,6 +10,7 @@ import { SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import { atOnce, type Steps } from '../../core/base/steps.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { nodeEntropy } from '../../core/node/crypto.ts';
+import { readKeyFile } from '../../core/node/keys-file.ts';
 import { createLogger } from '../../core/node/logger.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration.ts';
 import type { LogInfo } from '../../core/state-machine/commands.ts';
@@ -24,19 +25,23 @@ import type { NewSnapshot, Storage } from '../../core/storage/interface.ts';
 import { readSnapshotHead, type SnapshotHead } from '../../core/wire/peer-codec.ts';
 import { captureMachine, readMachine } from '../../core/wire/snapshot-codec.ts';
 import type { Context } from '../parsing/command.ts';
-import { fromFolder } from '../parsing/paths.ts';
+import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { RESTORE_MARKER } from '../server/data-directory.ts';
 import { limitHeapGrowth } from '../server/heap-growth.ts';
-import { readIdentity } from '../server/server-config.ts';
+import { readIdentity, SERVER_FLAGS } from '../server/server-config.ts';
 import { progressCounter } from './backup.ts';
 import { BackupReader } from './backup-file.ts';
 import { chooseFloor, type FloorInput, isoTime } from './restore-floor.ts';
-import { startCommand } from './start-command.ts';
 
 /** The memory for records that wait to be written, and what a record takes besides its bytes. */
 const STAGED_BYTES_MAX = 8 * 1_048_576;
 const RECORD_OVERHEAD_BYTES = 300;
+
+/** The path that the start command suggests if the environment has no cluster key. */
+const KEY_FILE = 'cluster.key';
+
+const KEY_HINT = `Copy the cluster’s existing key to ${KEY_FILE} first, so that clients keep their keys. Only if it is lost, run \`bramble key new ${KEY_FILE}\` and derive new client keys.`;
 
 interface RestoreSummary {
   readonly data: string;
@@ -223,10 +228,33 @@ async function report(context: Context, { data, logs, floor }: RestoreSummary): 
   if (settings.switch('json')) return output.json({ data, logs, floor });
   const source = settings.number('floor') === null ? ` (from the clock, ${isoTime(floor / 1_000)})` : '';
   await output.line(`Fencing tokens, revisions and ids continue above ${floor}${source}.`);
-  const { keyHint, command } = await startCommand(context, data);
-  if (keyHint !== null) await output.line(keyHint);
+  const key = await keyFlags(context);
+  if (key === null) await output.line(KEY_HINT);
   await output.line(`${data} holds ${logs} logs. Start a server on it:`);
-  await output.line(`  ${command}`);
+  await output.line(`  ${startCommand(context, data, key ?? ['--key-file', KEY_FILE])}`);
+}
+
+/** Builds the shell command that starts a server on the restored directory. */
+function startCommand({ settings }: Context, directory: string, key: readonly string[]): string {
+  const args = ['bramble', 'server'];
+  for (const name of ['node', 'cluster', 'listen', 'advertise']) {
+    const value = settings.text(name);
+    const isDefault = SERVER_FLAGS.find((flag) => flag.name === name)?.default === value;
+    if (value !== null && !(isDefault && name === 'cluster')) args.push(`--${name}`, shellWord(value));
+  }
+  return [...args, '--data', shellWord(directory), ...key].join(' ');
+}
+
+/** Returns the flags for the encryption key in the environment. Null if there is none, or it is not a cluster key. */
+async function keyFlags({ environment, folder }: Context): Promise<readonly string[] | null> {
+  const { BRAMBLE_KEY_FILE: keyFile = '', BRAMBLE_INSECURE: insecure = '' } = environment;
+  if (keyFile === '') return /^(1|true)$/i.test(insecure) ? ['--insecure'] : null;
+  const path = fromFolder(folder, keyFile);
+  const isClusterKey = await readKeyFile(path, ['cluster']).then(
+    () => true,
+    () => false,
+  );
+  return isClusterKey ? ['--key-file', shellWord(path)] : null;
 }
 
 async function writeSnapshot(storage: Storage, payload: NewSnapshot): Promise<void> {

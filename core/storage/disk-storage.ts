@@ -19,7 +19,6 @@ import { FILE_BUFFER_BYTES_MAX, LOGS_CHECKED_AT_OPEN_MAX, SEGMENT_BYTES } from '
 import type { Clock, Entropy, Logger } from '../base/ports.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect } from '../state-machine/commands.ts';
-import { freshCounters } from './counters.ts';
 import { readContents } from './directory/contents.ts';
 import { type DirectoryLock, lockDirectory } from './directory/directory-lock.ts';
 import { openIdentity } from './directory/identity.ts';
@@ -50,6 +49,7 @@ import { SpoolFile } from './spool.ts';
 import { segmentName, WAL_DIRECTORY } from './wal/format.ts';
 import type { RecoveredLog } from './wal/recovery.ts';
 import { repairWal } from './wal/repair.ts';
+import { SYNC_BUCKETS_MS } from './wal/segments.ts';
 import { Wal } from './wal/wal.ts';
 
 export interface StorageOptions {
@@ -92,17 +92,7 @@ class DiskStorage implements Storage {
   #fatalListener: ((error: Error) => void) | null = null;
   #fatalError: Error | null = null;
 
-  constructor(parts: {
-    readonly options: StorageOptions;
-    readonly fileSystem: FileSystem;
-    readonly counters: StorageCounters;
-    readonly space: Space;
-    readonly lock: DirectoryLock;
-    readonly handles: HandleCache;
-    readonly recovered: Recovered;
-    readonly log: RecoveredLog;
-    readonly records: RecordStore;
-  }) {
+  constructor(parts: RecoveredParts) {
     const { options, fileSystem, counters, space, handles, recovered } = parts;
     const { clock, entropy } = options;
     this.recovered = recovered;
@@ -385,7 +375,17 @@ class DiskStorage implements Storage {
  */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
   const { directory, logger } = options;
-  const counters = freshCounters();
+  const counters: StorageCounters = {
+    bytesWritten: 0,
+    writes: 0,
+    syncs: 0,
+    snapshots: 0,
+    noSpace: 0,
+    syncBuckets: SYNC_BUCKETS_MS.map(() => 0),
+    syncMsMax: 0,
+    syncMsSum: 0,
+    snapshotBytes: 0,
+  };
   const fileSystem = rootedFileSystem(options.fileSystem, directory, (bytes) => {
     counters.bytesWritten += bytes;
   });
@@ -415,6 +415,15 @@ interface OpenContext {
   readonly fileSystem: FileSystem;
   readonly counters: StorageCounters;
   readonly lock: DirectoryLock;
+}
+
+interface RecoveredParts extends OpenContext {
+  readonly options: StorageOptions;
+  readonly space: Space;
+  readonly handles: HandleCache;
+  readonly recovered: Recovered;
+  readonly log: RecoveredLog;
+  readonly records: RecordStore;
 }
 
 async function recover(options: StorageOptions, context: OpenContext): Promise<Storage> {
@@ -455,6 +464,5 @@ async function recover(options: StorageOptions, context: OpenContext): Promise<S
     sealed: log.sealed,
     cutBytes: log.cutBytes,
   };
-  const recoveredParts = { handles, recovered, log, records };
-  return new DiskStorage({ options, ...context, space, ...recoveredParts });
+  return new DiskStorage({ ...context, options, space, handles, recovered, log, records });
 }

@@ -24,7 +24,14 @@ import { decode, discard, equalBytes, hex, Reader, unhex, utf8, Writer } from '.
 import { crc32c } from '../base/crc32c.ts';
 import { LOGS_MAX, SNAPSHOT_SYNC_BYTES } from '../base/limits.ts';
 import type { LogInfo } from '../state-machine/commands.ts';
-import { type FileSystem, type OpenFile, TEMPORARY_SUFFIX, writeAtomically } from './fs/file-system.ts';
+import {
+  type FileSystem,
+  type OpenFile,
+  readRange,
+  TEMPORARY_SUFFIX,
+  withFile,
+  writeAtomically,
+} from './fs/file-system.ts';
 import { DamageError, type Snapshot, type StateSource } from './interface.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';
@@ -163,11 +170,6 @@ function decodePrefix(path: string, bytes: Uint8Array, fileBytes: number) {
   return { manifestBytes, stateBytes, checksum };
 }
 
-async function readRange(file: OpenFile, start: number, length: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(length);
-  return bytes.subarray(0, await file.read(bytes, start));
-}
-
 async function readChunks(
   file: OpenFile,
   { start, end }: { readonly start: number; readonly end: number },
@@ -175,19 +177,6 @@ async function readChunks(
 ): Promise<void> {
   for (let at = start; at < end; at += CHUNK_BYTES)
     onData(await readRange(file, at, Math.min(CHUNK_BYTES, end - at)));
-}
-
-async function withFile<T>(
-  fileSystem: FileSystem,
-  path: string,
-  use: (file: OpenFile) => Promise<T>,
-): Promise<T> {
-  const file = await fileSystem.open(path, 'read');
-  try {
-    return await use(file);
-  } finally {
-    await file.close();
-  }
 }
 
 async function loadSnapshot(
@@ -199,7 +188,7 @@ async function loadSnapshot(
   }: { readonly path: string; readonly storageId: string; readonly streams: boolean },
 ): Promise<FoundSnapshot> {
   const end = (await fileSystem.status(path))?.size ?? 0;
-  return withFile(fileSystem, path, async (file) => {
+  return withFile(fileSystem, path, 'read', async (file) => {
     const { manifestBytes, stateBytes, checksum } = decodePrefix(
       path,
       await readRange(file, 0, PREFIX_BYTES),
@@ -223,7 +212,8 @@ async function loadSnapshot(
       segment,
       generations,
       stateBytes,
-      readState: (onData) => withFile(fileSystem, path, (reopened) => readChunks(reopened, range, onData)),
+      readState: (onData) =>
+        withFile(fileSystem, path, 'read', (reopened) => readChunks(reopened, range, onData)),
     };
   });
 }

@@ -19,7 +19,7 @@ import {
   SPACE_CHECK_MS,
 } from '../base/limits.ts';
 import type { Clock, Entropy, Logger, Timer } from '../base/ports.ts';
-import { type FileSystem, isNoSpace } from './fs/file-system.ts';
+import { type FileSystem, isNoSpace, withFile } from './fs/file-system.ts';
 import type { DiskSpace, SpaceState } from './interface.ts';
 
 export const RESERVE_FILE_NAME = 'reserve';
@@ -290,15 +290,12 @@ export class Space {
   }
 
   async #resize(size: number): Promise<void> {
-    const file = await this.#fileSystem.open(RESERVE_FILE_NAME, 'write');
-    try {
+    await withFile(this.#fileSystem, RESERVE_FILE_NAME, 'write', async (file) => {
       await file.truncate(size);
       this.#reserveFileBytes = size;
       // Journalling file systems release freed blocks only after a commit.
       await file.sync();
-    } finally {
-      await file.close();
-    }
+    });
   }
 
   async #refill(): Promise<void> {

@@ -21,3 +21,13 @@ export function openDescriptor(path: string, flags: string | number, mode?: numb
 export function closeDescriptor(descriptor: number): Promise<void> {
   return fromCallback((done) => fs.close(descriptor, done));
 }
+
+export async function writeAll(descriptor: number, bytes: Uint8Array, position: number): Promise<void> {
+  let done = 0;
+  while (done < bytes.length) {
+    const at = done;
+    done += await fromCallback<number>((end) =>
+      fs.write(descriptor, bytes, at, bytes.length - at, position + at, end),
+    );
+  }
+}

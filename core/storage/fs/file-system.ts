@@ -8,6 +8,8 @@
  * - A file's data is durable only after `sync` or `writeDurably` has returned, a name only after `syncDirectory` has.
  */
 
+import { AssertionError } from '../../base/assert.ts';
+
 /**
  * With 'read' and 'write' the file must exist. With 'create' it must not exist. 'replace' creates the file or empties
  * it. Every mode allows reading.
@@ -140,17 +142,57 @@ export function rootedFileSystem(
   };
 }
 
-/** Reads the whole file. */
-export async function readWhole(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
-  const status = await fileSystem.status(path);
-  const file = await fileSystem.open(path, 'read');
+/**
+ * A file system for inspection. It opens every file read-only, even in mode 'write', so that it works on a read-only
+ * disk. Any modification throws an AssertionError.
+ */
+export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
+  const refuse = (): never => {
+    throw new AssertionError('attempt to modify a read-only file system');
+  };
+  return {
+    open: (path, mode) => (mode === 'read' || mode === 'write' ? fileSystem.open(path, 'read') : refuse()),
+    list: (path) => fileSystem.list(path),
+    status: (path) => fileSystem.status(path),
+    readLink: (path) => fileSystem.readLink(path),
+    space: (path) => fileSystem.space(path),
+    processId: fileSystem.processId,
+    processStart: (processId) => fileSystem.processStart(processId),
+    lock: refuse,
+    makeDirectory: refuse,
+    syncDirectory: refuse,
+    link: refuse,
+    symbolicLink: refuse,
+    rename: refuse,
+    remove: refuse,
+  };
+}
+
+/** Opens a file for `use`, and closes it afterwards. */
+export async function withFile<T>(
+  fileSystem: FileSystem,
+  path: string,
+  mode: OpenMode,
+  use: (file: OpenFile) => Promise<T>,
+): Promise<T> {
+  const file = await fileSystem.open(path, mode);
   try {
-    const bytes = new Uint8Array(status?.size ?? 0);
-    const size = await file.read(bytes, 0);
-    return bytes.subarray(0, size);
+    return await use(file);
   } finally {
     await file.close();
   }
+}
+
+/** The result is shorter only at the end of the file. */
+export async function readRange(file: OpenFile, start: number, length: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(length);
+  return bytes.subarray(0, await file.read(bytes, start));
+}
+
+/** Reads the whole file. */
+export async function readWhole(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
+  const status = await fileSystem.status(path);
+  return withFile(fileSystem, path, 'read', (file) => readRange(file, 0, status?.size ?? 0));
 }
 
 /**
@@ -166,14 +208,11 @@ export async function writeAtomically(
 ): Promise<void> {
   const path = target.directory === '.' ? target.name : `${target.directory}/${target.name}`;
   const temporary = `${path}${TEMPORARY_SUFFIX}`;
-  const file = await fileSystem.open(temporary, 'replace');
   try {
-    try {
+    await withFile(fileSystem, temporary, 'replace', async (file) => {
       await fill(file);
       await file.sync();
-    } finally {
-      await file.close();
-    }
+    });
     await fileSystem.rename(temporary, path);
   } catch (error) {
     // The partial file would occupy space that other writes are waiting for.

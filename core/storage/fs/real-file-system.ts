@@ -11,22 +11,12 @@ import fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { processStart } from '../directory/process-start.ts';
 import { SectorWriter } from '../wal/sector-writer.ts';
-import { closeDescriptor, fromCallback, openDescriptor } from './descriptors.ts';
+import { closeDescriptor, fromCallback, openDescriptor, writeAll } from './descriptors.ts';
 import { diskSpace } from './disk-space.ts';
 import { errorCode, type FileSystem, isMissing, type OpenFile } from './file-system.ts';
 import { lockFile } from './flock.ts';
 
 const FLAGS = { read: 'r', write: 'r+', create: 'wx+', replace: 'w+' } as const;
-
-async function writeAll(descriptor: number, bytes: Uint8Array, position: number): Promise<void> {
-  let done = 0;
-  while (done < bytes.length) {
-    const at = done;
-    done += await fromCallback<number>((end) =>
-      fs.write(descriptor, bytes, at, bytes.length - at, position + at, end),
-    );
-  }
-}
 
 class RealFile implements OpenFile {
   readonly #path: string;

@@ -8,7 +8,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import { CONCURRENT_FILE_OPERATIONS_MAX, FILE_CHUNK_BYTES } from '../../base/limits.ts';
 import type { Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
-import { errorCode, type FileStatus, type FileSystem } from '../fs/file-system.ts';
+import { errorCode, type FileStatus, type FileSystem, readRange } from '../fs/file-system.ts';
 import { type FileNames, isFileName } from './file-names.ts';
 import { FILES_DIRECTORY } from './format.ts';
 
@@ -100,10 +100,7 @@ async function isCopy(
   const files = [await fileSystem.open(path, 'read'), await fileSystem.open(original, 'read')] as const;
   try {
     for (let at = 0; at < size; at += FILE_CHUNK_BYTES) {
-      const parts = files.map(async (file) => {
-        const part = new Uint8Array(Math.min(FILE_CHUNK_BYTES, size - at));
-        return part.subarray(0, await file.read(part, at));
-      });
+      const parts = files.map((file) => readRange(file, at, Math.min(FILE_CHUNK_BYTES, size - at)));
       const [copyChunk, originalChunk] = await Promise.all(parts);
       if (!equalBytes(copyChunk as Uint8Array, originalChunk as Uint8Array)) return false;
     }

@@ -12,7 +12,7 @@
  */
 
 import type { Clock } from '../../base/ports.ts';
-import type { FileSystem } from '../fs/file-system.ts';
+import { type FileSystem, withFile } from '../fs/file-system.ts';
 import { STORE_DIRECTORY } from './format.ts';
 
 const MARKER_NAME = 'doubted';
@@ -26,18 +26,13 @@ export async function markForVerification(fileSystem: FileSystem, clock: Clock):
     const timer = clock.after(WRITE_TIMEOUT_MS, resolve);
     // Ignore errors: if the file cannot be created, the file system has become read-only, and the server can write
     // again only after a remount.
-    void writeMarker(fileSystem)
+    void withFile(fileSystem, `${STORE_DIRECTORY}/${MARKER_NAME}`, 'replace', async () => {})
       .catch(() => {})
       .then(() => {
         timer.cancel();
         resolve();
       });
   });
-}
-
-async function writeMarker(fileSystem: FileSystem): Promise<void> {
-  const file = await fileSystem.open(`${STORE_DIRECTORY}/${MARKER_NAME}`, 'replace');
-  await file.close();
 }
 
 /** Whether the store's file names include the marker. */

@@ -1,7 +1,7 @@
 /** Prepares a recovered WAL for new records. Recovery itself is read-only (recovery.ts). */
 
 import { assert } from '../../base/assert.ts';
-import type { FileSystem } from '../fs/file-system.ts';
+import { type FileSystem, withFile } from '../fs/file-system.ts';
 import { segmentName, WAL_DIRECTORY } from './format.ts';
 import type { RecoveredLog } from './recovery.ts';
 
@@ -14,8 +14,7 @@ import type { RecoveredLog } from './recovery.ts';
 export async function repairWal(fileSystem: FileSystem, log: RecoveredLog): Promise<void> {
   const current = log.segments.at(-1);
   assert(current !== undefined, 'the WAL has no segment');
-  const file = await fileSystem.open(`${WAL_DIRECTORY}/${segmentName(current.number)}`, 'write');
-  try {
+  await withFile(fileSystem, `${WAL_DIRECTORY}/${segmentName(current.number)}`, 'write', async (file) => {
     if (log.hasTail) await file.truncate(current.size);
     const record = new Uint8Array(log.sealed ? 0 : current.size - log.lastRecordAt);
     if (record.length > 0) {
@@ -27,7 +26,5 @@ export async function repairWal(fileSystem: FileSystem, log: RecoveredLog): Prom
       await file.write(record, log.lastRecordAt);
     }
     await file.sync();
-  } finally {
-    await file.close();
-  }
+  });
 }
