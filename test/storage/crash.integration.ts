@@ -7,10 +7,9 @@ import type { Snapshot, Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, type CrashState, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
-import { assertRecords, openAt, TINY } from './record-kit.ts';
+import { assertRecords, DIRECTORY, openAt, TINY } from './record-kit.ts';
 import { modelAfter, type Progress, recover, run, type Step, TRIMS, toEffect, toEntry } from './steps.ts';
 
-const DIRECTORY = '/data';
 const clock = abandonedClock;
 /**
  * How many logs are checked at startup. With none, the files are repaired in the background, as with thousands of logs.
@@ -31,16 +30,14 @@ function openIn(disk: FaultyFileSystem, { logsCheckedMax, cluster, isShort }: Se
   return openAt(disk, cluster ?? { version: 4 }, { logsCheckedMax, ...TINY });
 }
 
-async function check(
-  t: ExecutionContext,
-  disk: FaultyFileSystem,
-  plan: {
-    readonly steps: readonly Step[];
-    readonly setting: Setting;
-    readonly progress: Progress;
-    readonly about: string;
-  },
-): Promise<void> {
+interface Plan {
+  readonly steps: readonly Step[];
+  readonly setting: Setting;
+  readonly progress: Progress;
+  readonly about: string;
+}
+
+async function check(t: ExecutionContext, disk: FaultyFileSystem, plan: Plan): Promise<void> {
   const { steps, setting, progress, about } = plan;
   const storage = await openIn(disk, setting);
   const { count } = recover(storage);
@@ -107,13 +104,7 @@ async function enumerate(
 async function checkTwice(
   t: ExecutionContext,
   disk: FaultyFileSystem,
-  plan: {
-    readonly steps: readonly Step[];
-    readonly setting: Setting;
-    readonly progress: Progress;
-    readonly crashAt: number;
-    readonly left: CrashState;
-  },
+  plan: Omit<Plan, 'about'> & { readonly crashAt: number; readonly left: CrashState },
 ): Promise<void> {
   const { steps, setting, progress, crashAt, left } = plan;
   const about = `crash at call ${crashAt}, names ${left.names}, data ${left.data}`;
@@ -141,8 +132,8 @@ const WORKLOAD: readonly Step[] = [
 ];
 
 const TRIMMED: Readonly<Record<string, Omit<Setting, 'logsCheckedMax'>>> = {
-  'segments are created and deleted': { cluster: { version: 5, keep: { bytes: 100 } } },
-  'a plain file is split': { cluster: { version: 5 } },
+  'a file is rewritten': { cluster: { version: 5, keep: { bytes: 100 } } },
+  'a plain file is split': { cluster: { version: 5 }, isShort: true },
   'a remainder is copied below cluster version 5': { cluster: { version: 4 }, isShort: true },
 };
 

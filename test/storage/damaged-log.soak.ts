@@ -4,17 +4,9 @@
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { Prng } from '#core/base/prng.ts';
 import { connect } from '#core/index.ts';
 import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
-import { scale } from '../support/scale.ts';
-import { assertRefusesBitFlips, writeLog } from './damaged-log.ts';
-
-test('server: a flipped bit followed by a valid record is refused wherever it is', async (t) => {
-  t.timeout(600_000);
-  await assertRefusesBitFlips(t, await writeLog(t, 'SIGKILL'), { flips: scale(40), prng: new Prng(11) });
-  await assertRefusesBitFlips(t, await writeLog(t, 'SIGTERM'), { flips: scale(40), prng: new Prng(12) });
-});
+import './damaged-log.integration.ts';
 
 test('server: refuses a damaged or truncated end of a segment once another segment follows', async (t) => {
   t.timeout(600_000);

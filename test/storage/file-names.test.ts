@@ -3,11 +3,9 @@
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
 import type { FileSystem } from '#core/storage/fs/file-system.ts';
-import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
-import { DurableWatch, entry, LogModel, openTest, TestLogger } from '../support/storage-kit.ts';
-
-const DIRECTORY = '/data';
+import { LogModel, openTest, TestLogger } from '../support/storage-kit.ts';
+import { DIRECTORY, save } from './record-kit.ts';
 
 /** The same disk, but `Log` and `log` are one name. It lists the names in `shown` with their original case. */
 function caseInsensitive(disk: FaultyFileSystem, shown: readonly string[] = []): FileSystem {
@@ -31,12 +29,6 @@ function caseInsensitive(disk: FaultyFileSystem, shown: readonly string[] = []):
     processId: disk.processId,
     processStart: (id) => disk.processStart(id),
   };
-}
-
-async function save(storage: Storage, model: LogModel, index: number): Promise<void> {
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(index)] }));
-  if (!(await storage.saveSnapshot(model.snapshot(index)))) throw new Error('no snapshot');
 }
 
 /** What is in files/, by name. */

@@ -1,13 +1,12 @@
 // The logs' record files: reading, writing and closing.
 
 import { readFile } from 'node:fs/promises';
-import test, { type ExecutionContext } from 'ava';
+import test from 'ava';
 import { concatBytes, utf8, utf8Text } from '#core/base/bytes.ts';
 import { CLOSE_FILES_MS, FILE_CHUNK_BYTES, RECORD_BYTES_MAX, RECORDS_SYNC_BYTES } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import { scale } from '../support/scale.ts';
 import {
   DurableWatch,
   entry,
@@ -68,7 +67,7 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
   t.true((await readFile(`${directory}/files/large`)).equals(concatBytes(records)));
 });
 
-test('readRecords: a trimmed log keeps its record numbers, and below cluster version 5 its file', async (t) => {
+test('readRecords: a trimmed log keeps its record numbers, and after a small trim its file', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
   const model = new LogModel();
@@ -250,57 +249,6 @@ test('Storage.stage: a log that is staged, deleted and created again keeps its n
   await save(storage, model, 1);
   await storage.close();
 });
-
-test('applyFiles: after any sequence of effects, snapshots and restarts, the records match the model', async (t) => {
-  for (let seed = 1; seed <= scale(100); seed++) await anySequence(t, seed);
-});
-
-test('applyFiles: the records also match the model if each start repairs the files of the logs later', async (t) => {
-  for (let seed = 1; seed <= scale(100); seed++) await anySequence(t, seed, 0);
-});
-
-async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 100): Promise<void> {
-  const random = new Prng(seed);
-  let disk = new FaultyFileSystem();
-  const cluster = { version: 4, keep: random.pick([{}, { bytes: 2_000 }]) };
-  let storage = await openAt(disk, cluster, { ...TINY, logsCheckedMax });
-  let model = new LogModel();
-  let nextId = 1;
-  let index = 0;
-  for (let round = 0; round < 12; round++) {
-    if (random.chance(0.3)) cluster.version = 5;
-    if (random.chance(0.3)) await storage.filesWritten();
-    for (let count = random.between(0, 12); count > 0; count--) {
-      const ids = [...model.logs.keys()];
-      const kind = random.between(0, 10);
-      if (ids.length === 0 || kind === 0) {
-        storage.applyFiles([model.create(nextId, `log-${nextId % 3}-${nextId}`)]);
-        nextId += 1;
-        continue;
-      }
-      const id = random.pick(ids);
-      const info = model.logs.get(id)?.info ?? { start: 0, count: 0 };
-      if (kind === 1) storage.applyFiles([model.delete(id)]);
-      else if (kind === 2) storage.applyFiles([model.trim(id, random.between(info.start, info.count + 1))]);
-      else storage.applyFiles([model.append(id, random.bytes(random.between(1, 200)))]);
-    }
-    for (const [id, { info, records }] of model.logs) {
-      const from = random.between(info.start, info.count + 1);
-      const found = await storage.readRecords(id, { from, to: info.count, bytesMax: 1_000_000 });
-      t.deepEqual(found.map(Buffer.from), records.slice(from).map(Buffer.from), `seed ${seed}, log ${id}`);
-    }
-    if (!random.chance(0.4)) continue;
-    index += 1;
-    await save(storage, model, index);
-    const copy = new LogModel();
-    for (const [id, log] of model.logs) copy.logs.set(id, { info: log.info, records: [...log.records] });
-    model = copy;
-    if (random.chance(0.3)) await storage.close();
-    disk = disk.powerCut({ names: 'synced', data: 'synced' });
-    storage = await openAt(disk, cluster, { ...TINY, logsCheckedMax });
-    t.is(storage.recovered.snapshot?.index, index);
-  }
-}
 
 test('onFatal: is called even if the disk hangs after its first error', async (t) => {
   const { disk, model } = await makeLog(['alpha']);

@@ -17,8 +17,8 @@ import {
   TestLogger,
   testClock,
 } from '../support/storage-kit.ts';
+import { DIRECTORY } from './record-kit.ts';
 
-const DIRECTORY = '/data';
 const RESERVE = 262_144;
 
 function open(fileSystem: FaultyFileSystem, logger = new TestLogger()): Promise<Storage> {

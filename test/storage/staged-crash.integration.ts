@@ -10,8 +10,8 @@ import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
+import { DIRECTORY } from './record-kit.ts';
 
-const DIRECTORY = '/data';
 const clock = abandonedClock;
 
 function appendAll(model: LogModel, id: number, texts: readonly string[]) {

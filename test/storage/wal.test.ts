@@ -9,8 +9,8 @@ import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { recordOffsets, recordsOf } from '../support/segment.ts';
 import { abandonedClock, DurableWatch, entries, entry, LogModel, openTest } from '../support/storage-kit.ts';
+import { DIRECTORY } from './record-kit.ts';
 
-const DIRECTORY = '/data';
 const FIRST = `${DIRECTORY}/wal/0000000000000001.wal`;
 const SECOND = `${DIRECTORY}/wal/0000000000000002.wal`;
 

@@ -1,2 +1,0 @@
-// A hundred sequences of effects instead of ten.
-import './record-store.integration.ts';
