@@ -13,6 +13,7 @@ import { FAULT_KINDS, kindsWhere, type Parameter } from '../../core/base/fault-k
 import type { FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
 import { describeFault, describeIdle, describeSubstitution } from '../faults/describe.ts';
+import { ownerOf } from '../faults/plan/parts.ts';
 import { mergeSplits } from '../faults/plan/sides.ts';
 import { AGENTS_FLAGS, openAgents } from './agents-flags.ts';
 
@@ -53,7 +54,15 @@ interface Faults {
   readonly faults: readonly FaultView[];
 }
 
-/** Returns the faults on nodes whose agents are unlisted or unresponsive, according to the first agent in `found`. */
+/** Returns the responsive agents, and names the others, because their newest faults may be unknown. */
+async function findAgents(agents: AgentsClient, { output, settings }: Context): Promise<readonly Agent[]> {
+  const { responsive, absent } = await agents.find();
+  if (absent.length > 0 && !settings.switch('json'))
+    output.message(`No response from ${absent.join(', ')}; faults there may stay active until they expire.`);
+  return responsive;
+}
+
+/** Returns the faults on nodes whose agents are unlisted or unresponsive, according to the first responsive one. */
 async function remoteFaults(
   agents: AgentsClient,
   responsiveAgents: readonly Agent[],
@@ -90,7 +99,7 @@ export const FAULT_LIST: Command = {
   examples: ['bramble fault list', 'bramble fault list --json'],
   async run(context) {
     const agents = openAgents(context);
-    const responsiveAgents = await agents.find();
+    const responsiveAgents = await findAgents(agents, context);
     const pending = responsiveAgents.map(({ url }) => agents.request<Faults>(`${url}/api/faults?here=1`));
     const faults = (await Promise.all(pending)).flatMap((response) => response.faults);
     faults.push(...(await remoteFaults(agents, responsiveAgents)));
@@ -231,7 +240,7 @@ export const FAULT_CLEAR: Command = {
     const agents = openAgents(context);
     const id = context.positionals[0];
     if (id === undefined) {
-      const responsiveAgents = await agents.find();
+      const responsiveAgents = await findAgents(agents, context);
       await Promise.all(
         responsiveAgents.map(({ url }) => agents.request(`${url}/api/faults?here=1`, 'DELETE')),
       );
@@ -239,7 +248,7 @@ export const FAULT_CLEAR: Command = {
       if (remaining.length > 0)
         assertCleared(await agents.request(`${responsiveAgents[0]?.url}/api/faults`, 'DELETE'));
     } else {
-      const { url } = await agents.agentFor(id.slice(0, Math.max(0, id.lastIndexOf('-'))));
+      const { url } = await agents.agentFor(ownerOf(id));
       await agents.request(`${url}/api/faults/${encodeURIComponent(id)}`, 'DELETE');
     }
     if (context.settings.switch('json')) await context.output.json({ id: id ?? null, cleared: true });

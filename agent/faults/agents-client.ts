@@ -1,7 +1,8 @@
 /** The CLI's client for the agents: discovers the reachable ones and sends them requests. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError, EXIT } from '../../cli/index.ts';
-import type { ApiError, NodeReport } from '../api.ts';
+import type { ApiError, ClusterView, NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
 import { fetchAuthenticated, LegacyAgentError, type Secret } from '../http/proof.ts';
 import { hmac } from '../token.ts';
@@ -11,7 +12,16 @@ export interface Agent {
   readonly node: string;
 }
 
+export interface FoundAgents {
+  /** In the order of the list, and never empty. */
+  readonly responsive: readonly Agent[];
+  /** The addresses of the others. */
+  readonly absent: readonly string[];
+}
+
 const RESPONSE_TIMEOUT_MS = 5_000;
+/** How long the other agents get after the first response, if a responsive agent can forward requests to them. */
+const GRACE_MS = 500;
 /**
  * The timeout of a request that changes faults. The agent may first have to start its guard and then wait for other
  * agents (see remote-agent.ts).
@@ -31,24 +41,55 @@ export class AgentsClient {
     this.#secret = secret;
   }
 
-  /** Returns the agents that respond. Throws a CommandError if none does. */
-  find(): Promise<readonly Agent[]> {
-    return this.#responsive(this.#addresses.map((address) => this.#identify(address)));
+  /** Throws a CommandError if no agent responds. */
+  find(): Promise<FoundAgents> {
+    return this.#discover(() => false, { mayForward: true });
   }
 
   /**
    * Returns the node's agent as soon as it responds, or else any other agent, which forwards the request. Without a
-   * node, it returns the first agent of the list that responds.
+   * node, it returns the first agent of the list that responds, however slowly: its node is a fault's default target.
    */
   async agentFor(node: string | null): Promise<Agent> {
-    const results = this.#addresses.map((address) => this.#identify(address));
-    return new Promise((resolve, reject) => {
-      for (const result of node === null ? results.slice(0, 1) : results)
-        void result.then(
-          (agent) => agent !== null && (node === null || agent.node === node) && resolve(agent),
-        );
-      this.#responsive(results).then(([first]) => resolve(first as Agent), reject);
+    const isWanted = (agent: Agent, at: number): boolean => (node === null ? at === 0 : agent.node === node);
+    const { responsive } = await this.#discover(isWanted, { mayForward: node !== null });
+    return responsive.find(isWanted) ?? (responsive[0] as Agent);
+  }
+
+  /** Waits for the wanted agent, for one that can forward requests to the missing ones, or else for all. */
+  async #discover(
+    isWanted: (agent: Agent, at: number) => boolean,
+    { mayForward }: { readonly mayForward: boolean },
+  ): Promise<FoundAgents> {
+    const agents = this.#addresses.map((): Agent | null => null);
+    const enough = Promise.withResolvers<void>();
+    let isWaiting = true;
+    const lookups = this.#addresses.map(async (address, at) => {
+      const agent = await this.#identify(address);
+      if (agent === null) return;
+      agents[at] = agent;
+      if (isWanted(agent, at)) enough.resolve();
+      if (!mayForward) return;
+      void sleep(GRACE_MS, undefined, { ref: false }).then(async () => {
+        // Callers send their requests through the first responsive agent.
+        if (isWaiting && agent === agents.find(Boolean) && (await this.#knowsOthers(agent))) enough.resolve();
+      });
     });
+    await Promise.race([Promise.all(lookups), enough.promise]);
+    isWaiting = false;
+    const responsive = agents.filter((agent) => agent !== null);
+    const absent = this.#addresses.filter((_, at) => agents[at] === null);
+    if (responsive.length > 0) return { responsive, absent };
+    throw new CommandError(
+      `None of the agents (${absent.join(', ')}) responded; set their addresses with --agents`,
+      EXIT.unreachable,
+    );
+  }
+
+  /** An agent that was started without `--agents` knows only its own node. */
+  async #knowsOthers({ url, node }: Agent): Promise<boolean> {
+    const view = await this.request<Partial<ClusterView>>(`${url}/api/status`).catch(() => null);
+    return view?.nodes?.some(({ id, agent }) => id !== node && agent !== null) === true;
   }
 
   async #identify(address: string): Promise<Agent | null> {
@@ -61,16 +102,6 @@ export class AgentsClient {
     }
     const node = ((await report?.json().catch(() => null)) as NodeReport | null)?.node?.id;
     return node === undefined ? null : { url, node };
-  }
-
-  async #responsive(results: readonly Promise<Agent | null>[]): Promise<readonly Agent[]> {
-    const agents = (await Promise.all(results)).filter((agent) => agent !== null);
-    if (agents.length > 0) return agents;
-    const addresses = this.#addresses.join(', ');
-    throw new CommandError(
-      `None of the agents (${addresses}) responded; set their addresses with --agents`,
-      EXIT.unreachable,
-    );
   }
 
   /** Resolves to the response body. If the agent refuses, throws a CommandError with its message. */

@@ -10,6 +10,8 @@ import { hmac } from '../token.ts';
  * busy one.
  */
 const RESPONSE_TIMEOUT_MS = 90_000;
+/** A health check comes first, so that only an agent that is running gets that much time. */
+const HEALTH_TIMEOUT_MS = 10_000;
 
 export interface RemoteRequest {
   readonly method: string;
@@ -31,7 +33,9 @@ export async function callRemoteAgent(
   if (secret === null) throw unauthorized('no-token', 'This agent was started without --token-file');
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   const change = { method, signal, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
-  const pending = fetchAuthenticated(new URL(`${url}${path}`), change, secret, hmac);
+  const pending = fetch(`${url}/healthz`, { signal: AbortSignal.timeout(HEALTH_TIMEOUT_MS) })
+    .then((health) => health.arrayBuffer())
+    .then(() => fetchAuthenticated(new URL(`${url}${path}`), change, secret, hmac));
   const response = await pending.catch((error: Error) => {
     if (error instanceof LegacyAgentError) throw conflict('earlier-agent', legacyAgentMessage({ node, url }));
     throw conflict('agent-silent', `The agent of ${node} (${url}) is not responding: ${error.message}`);

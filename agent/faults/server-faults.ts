@@ -10,8 +10,12 @@ import {
 } from 'bramble';
 import type { FaultView } from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
+import { StatusMetrics } from '../collectors/status-metrics.ts';
 import { badRequest, conflict } from '../http/problem.ts';
+import type { ProcessTarget } from './guard-protocol.ts';
+import { isLocalAddress } from './local-address.ts';
 import { asServerFault, type Fault } from './plan/request.ts';
+import { isRunning, serverProcess } from './server-process.ts';
 
 /** How long after a fault expires the agent remembers which larger fault it belongs to. */
 const GROUP_GRACE_MS = 60_000;
@@ -29,6 +33,8 @@ export class ServerFaults {
   readonly #options: ServerFaultsOptions;
   /** The server's last list, because a paused server cannot be queried. */
   #cache: { readonly views: readonly FaultView[]; readonly at: number } = { views: [], at: 0 };
+  /** The process that has the cached faults, or null if the agent cannot see it. */
+  #process: ProcessTarget | null = null;
   /**
    * Faults that were cleared while the server was unresponsive. They are cleared on the server as soon as it responds;
    * until then they affect only that server.
@@ -45,6 +51,7 @@ export class ServerFaults {
     const { server } = this.#options;
     const active = server.isResponsive ? await server.client.faults.list().catch(() => null) : null;
     if (active !== null) this.#store(await this.#flushPendingClears(active));
+    else if (this.#process !== null && !isRunning(this.#process)) this.forget();
     return this.#cached;
   }
 
@@ -99,7 +106,12 @@ export class ServerFaults {
   }
 
   #store(active: readonly ServerFaultStatus[]): void {
-    this.#cache = { views: active.map((item) => this.#view(item)), at: this.#options.clock.now() };
+    const { server, clock } = this.#options;
+    this.#cache = { views: active.map((item) => this.#view(item)), at: clock.now() };
+    this.#process = null;
+    if (active.length === 0) return;
+    const target = serverProcess(new StatusMetrics(server.status));
+    if (typeof target !== 'string' && isLocalAddress(server.address)) this.#process = target;
   }
 
   /** An unresponsive server has either expired its faults on time or exited. */

@@ -6,6 +6,7 @@
 import { ownPidNamespace, startOfProcess } from '../../cli/index.ts';
 import type { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
+import { hasExited } from './process.ts';
 
 /** Returns an error message if no local process is certain to be the server. */
 export function serverProcess(metrics: StatusMetrics): ProcessTarget | string {
@@ -32,3 +33,5 @@ export function serverProcess(metrics: StatusMetrics): ProcessTarget | string {
 export function isSameProcess({ pid, startTicks }: ProcessTarget): boolean {
   return startTicks === undefined || startOfProcess(pid) === startTicks;
 }
+
+export const isRunning = (target: ProcessTarget): boolean => !hasExited(target.pid) && isSameProcess(target);

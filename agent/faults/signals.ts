@@ -2,8 +2,8 @@
 
 import type { Backend, Effect } from './backend.ts';
 import type { ProcessFault } from './guard-protocol.ts';
-import { hasExited, heldForMs, hold, isStopped, releaseHold, signal, whenStopped } from './process.ts';
-import { isSameProcess } from './server-process.ts';
+import { heldForMs, hold, isStopped, releaseHold, signal, whenStopped } from './process.ts';
+import { isRunning, isSameProcess } from './server-process.ts';
 
 export class SignalInjector implements Backend<ProcessFault> {
   readonly #directory: string;
@@ -39,6 +39,6 @@ export class SignalInjector implements Backend<ProcessFault> {
 
   async #isInEffect({ kind, target }: ProcessFault): Promise<boolean> {
     if (kind === 'kill') return (await heldForMs(this.#directory)) > 0;
-    return !hasExited(target.pid) && isSameProcess(target) && (await isStopped(target.pid)) !== false;
+    return isRunning(target) && (await isStopped(target.pid)) !== false;
   }
 }

@@ -67,8 +67,10 @@ test.serial('agent: reports its server’s state, and keeps running when the ser
   await eventually(shows, 'the lock shows');
   await client.close();
 
+  t.is((await agent.change('POST', '/api/faults', { kind: 'full-disk', ttlSeconds: 3_600 })).status, 201);
   await server.kill();
   await eventually(async () => (await agent.view()).leader === null, 'the agent has noticed');
+  t.deepEqual(await agent.faults(), [], 'the server’s own faults end with it');
   t.is((await agent.get('/readyz')).status, 503);
   t.is((await agent.get('/healthz')).status, 200);
   t.regex(await (await agent.get('/metrics')).text(), /^bramble_server_up\{.*\} 0$/m);

@@ -47,14 +47,18 @@ export function parseTree(
   let isShared = false;
   for (const number of LEAF_BANDS) {
     const ownHandle = handleOf({ band: number, tag: tagOf(server) });
+    const leadsHere = new RegExp(`flowid ${classOf(number)}\\b`);
+    const isTagged = (filter: string): boolean => preferenceOf(filter) % IPV6_PREFERENCE === ownHandle;
+    const tagged = filters.filter((filter) => isTagged(filter) && leadsHere.test(filter));
+    // There are fewer tags than ports, so the source port in the filters decides between servers with one tag.
+    const isTagOwn = tagged.length === 0 || tagged.some((filter) => ownPort.test(filter));
     const isOwn = (filter: string): boolean =>
-      preferenceOf(filter) % IPV6_PREFERENCE === ownHandle ||
+      (isTagOwn && isTagged(filter)) ||
       (preferenceOf(filter) === UNTAGGED_PREFERENCE + number && ownPort.test(filter));
     const ownFilters = filters.filter(isOwn);
-    const leadsHere = new RegExp(`flowid ${classOf(number)}\\b`);
     const isOthers = filters.some((filter) => leadsHere.test(filter) && !isOwn(filter));
     const qdisc = qdiscs.find((text) => text.includes(` parent ${classOf(number)} `)) ?? '';
-    const hasOwnHandle = qdisc.startsWith(`qdisc netem ${ownHandle.toString(16)}: `);
+    const hasOwnHandle = isTagOwn && qdisc.startsWith(`qdisc netem ${ownHandle.toString(16)}: `);
     isShared ||= isOthers;
     if (ownFilters.length > 0 || hasOwnHandle) {
       own.push({

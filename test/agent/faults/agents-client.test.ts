@@ -26,7 +26,10 @@ async function agent(t: ExecutionContext, asked: string[] = []): Promise<string>
 test('AgentsClient: finds an agent that does not know its name', async (t) => {
   const address = await agent(t);
   const url = `http://${address.replace('localhost', '127.0.0.1')}`;
-  t.deepEqual(await new AgentsClient([address], null).find(), [{ url, node: 'n2' }]);
+  t.deepEqual(await new AgentsClient([address], null).find(), {
+    responsive: [{ url, node: 'n2' }],
+    absent: [],
+  });
 });
 
 test('OtherAgents: keeps using the IP address of an agent that does not know its name', async (t) => {

@@ -3,6 +3,7 @@
 import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
+import { tagOf } from '../../../agent/faults/plan/netem.ts';
 import { TcInjector } from '../../../agent/faults/tc.ts';
 import { networkFault } from './plan-kit.ts';
 
@@ -34,7 +35,13 @@ class FakeTc {
     )!;
     const lines = this.lines[device] ?? [];
     if (verb === 'show') return lines.filter((line) => line.startsWith(object)).join('\n');
-    const added = `${object} ${rest.replace(/(parent \S+) handle (\S+) netem/, 'netem $2 $1')}`;
+    const hex = (port: string): string => Number(port).toString(16).padStart(4, '0');
+    const added = `${object} ${rest}`
+      .replace(/(parent \S+) handle (\S+) netem/, 'netem $2 $1')
+      .replace(
+        /ip sport (\d+) .* dport (\d+) 0xffff/,
+        (_, from, to) => `${hex(from)}${hex(to)}/ffffffff at 20`,
+      );
     const deleted = `${rest.split(' ').slice(-2).join(' ')} `;
     if (rest.startsWith('root')) this.lines[device] = verb === 'add' ? [ROOT] : [];
     else
@@ -101,16 +108,19 @@ test('TcInjector: puts each peer’s fault on the device that leads there, and n
   t.deepEqual(tc.lines.wlan0, []);
 });
 
-test('TcInjector: two clusters share a device, and the last one removes the root', async (t) => {
-  const tc = new FakeTc();
-  const [second, its] = [tc.nextInjector(), delayWith({ port: 7_800 })];
-  await tc.injector.reconcile([DELAY], []);
-  const before = tc.lines.eth0;
-  t.deepEqual((await second.reconcile([its], [])).get(its.id), { newPackets: 0 });
-  await second.reconcile([], [its]);
-  t.deepEqual(tc.lines.eth0, before);
-  await tc.injector.reconcile([], [DELAY]);
-  t.deepEqual(tc.lines.eth0, []);
+test('TcInjector: two clusters share a device, even with one tag, and the last one removes the root', async (t) => {
+  t.is(tagOf({ port: 9_489 }), tagOf(DELAY.target));
+  for (const port of [7_800, 9_489]) {
+    const tc = new FakeTc();
+    const [second, its] = [tc.nextInjector(), delayWith({ port })];
+    await tc.injector.reconcile([DELAY], []);
+    const before = tc.lines.eth0;
+    t.deepEqual((await second.reconcile([its], [])).get(its.id), { newPackets: 0 });
+    await second.reconcile([], [its]);
+    t.deepEqual(tc.lines.eth0, before);
+    await tc.injector.reconcile([], [DELAY]);
+    t.deepEqual(tc.lines.eth0, []);
+  }
 });
 
 test('TcInjector: removes what release 0.9.0 left for this server’s port, and nothing of another port', async (t) => {
