@@ -21,7 +21,6 @@ const LONGEST = [
   'test/deploy/ansible.system-soak.ts',
   'test/deploy/operations.system-soak.ts',
   'test/python/faults.system-soak.ts',
-  'test/agent/faults/netem.system.ts',
   'test/deploy/ansible-owner.system.ts',
   'test/deploy/playbooks.system-soak.ts',
   'test/cluster/chaos.soak.ts',

@@ -1,7 +1,7 @@
 // Servers, each in its own network namespace with this one as their router, and agents beside them. For tc and nft
 // faults, which need real interfaces.
 //
-// Used by tests on this machine's kernel, and by netem-guest.ts in user-mode Linux.
+// Used by tests on this machine's kernel, and by sequences-guest.ts in user-mode Linux.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -1,7 +1,7 @@
 // Runs a program in user-mode Linux, whose kernel has netem.
 
 import { spawn } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Teardown, temporaryFolder } from './processes.ts';
 
@@ -13,9 +13,13 @@ export async function runInGuest<Result>(
   program: string,
   variables: readonly string[] = [],
 ): Promise<Result> {
+  // Each system call of the guest switches between two host processes, which is faster on one core.
+  const [, core = '0'] =
+    /^Cpus_allowed_list:.*?(\d+)$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
   const guest = spawn(
-    'linux.uml',
+    'taskset',
     [
+      ...['-c', core, 'linux.uml'],
       ...['mem=2048M', 'root=/dev/root', 'rootfstype=hostfs', 'rootflags=/', 'ro', 'quiet', 'con=null'],
       ...[
         'con0=null,fd:1',

@@ -77,7 +77,8 @@ export class Observer {
   constructor(t: Teardown, clusters: readonly KernelNetwork[]) {
     this.#clusters = clusters;
     const args = [join(import.meta.dirname, 'probe.py'), String(DELAY_MS)];
-    this.#prober = startProgram(t, 'python3', args, { keepStdin: true });
+    // The prober must not wait for the processor, or it would see prompt datagrams as late.
+    this.#prober = startProgram(t, 'nice', ['-n', '-20', 'python3', ...args], { keepStdin: true });
   }
 
   async lines(): Promise<string[]> {

@@ -46,5 +46,5 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
 
 test('faults by nft: list, metrics and traffic agree after each step of a random sequence', async (t) => {
   const clusters = await startClusters(t, 2);
-  await t.notThrowsAsync(runSequence(t, clusters, { backend: 'nft', seed: 1, steps: 12 }));
+  await t.notThrowsAsync(runSequence(t, clusters, { backend: 'nft', seed: 1, rounds: 1 }));
 });

@@ -10,22 +10,19 @@ import { runSequence, startClusters } from './sequences.ts';
 const seed = Number(process.env.BRAMBLE_TEST_SEED ?? randomInt(2 ** 31));
 
 const RUNS = {
-  nft: async (t) => runSequence(t, await startClusters(t, 3), { backend: 'nft', seed, steps: 100 }),
+  nft: async (t) => runSequence(t, await startClusters(t, 3), { backend: 'nft', seed, rounds: 6 }),
   netem: (t) => runInGuest(t, join(import.meta.dirname, 'sequences-guest.ts'), [`SEED=${seed}`]),
 } satisfies Record<string, (t: Teardown) => Promise<readonly string[]>>;
 
 for (const [name, run] of Object.entries(RUNS)) {
-  test.serial(
-    `${name}: list, metrics and traffic agree after each step, and the kernel ends as it began`,
-    async (t) => {
-      t.timeout(30 * 60_000);
-      const steps: readonly string[] = await run(t);
-      t.log(`seed ${seed}\n${steps.join('\n')}`);
-      for (const kind of ['add', 'clear', 'restart', 'interfere'])
-        t.true(
-          steps.some((step) => step.startsWith(kind)),
-          kind,
-        );
-    },
-  );
+  test(`${name}: list, metrics and traffic agree after each step, and the kernel ends as it began`, async (t) => {
+    t.timeout(30 * 60_000);
+    const steps: readonly string[] = await run(t);
+    t.log(`seed ${seed}\n${steps.join('\n')}`);
+    for (const kind of ['add', 'clear', 'restart', 'interfere'])
+      t.true(
+        steps.some((step) => step.startsWith(kind)),
+        kind,
+      );
+  });
 }

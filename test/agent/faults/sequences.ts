@@ -12,7 +12,8 @@ import { actsOn, DELAY_MS, expectedLines, linksOf, Observer, type Part } from '.
 export interface SequenceOptions {
   readonly backend: 'nft' | 'tc';
   readonly seed: number;
-  readonly steps: number;
+  /** A round has ten steps in random order, with each kind of step among them. */
+  readonly rounds: number;
 }
 
 const onTables = (command: string): string =>
@@ -44,6 +45,8 @@ const BACKENDS = {
     ],
   },
 } as const;
+
+const RESTARTS = ['with its guard', 'SIGKILL', 'SIGTERM'] as const;
 
 const AMOUNTS = {
   partition: {},
@@ -89,7 +92,7 @@ class Sequence {
   }
 
   async run(): Promise<void> {
-    const { backend, steps } = this.#options;
+    const { backend, rounds } = this.#options;
     const kernels = () =>
       this.#machines.options.nodes.map((node) =>
         this.#machines.on(node, 'sh', '-c', BACKENDS[backend].state),
@@ -97,24 +100,17 @@ class Sequence {
     const before = kernels();
     const add = () => this.#add(3_600);
     const interfere = () => this.#interfere();
-    // Steps are drawn without replacement, so that a short sequence has each kind too.
-    const deck: (() => Promise<void>)[] = [];
-    for (let step = 0; step < steps; step++) {
-      if (deck.length === 0)
-        deck.push(
-          add,
-          add,
-          add,
-          add,
-          interfere,
-          interfere,
-          interfere,
-          () => this.#add(2),
-          () => this.#clear(),
-          () => this.#restart(),
-        );
-      await (this.#parts.length === 0 ? add : deck.splice(this.#random.between(0, deck.length), 1)[0]!)();
-      await this.#agree();
+    for (let round = 0; round < rounds; round++) {
+      const deck = [
+        ...[add, add, add, add, interfere, interfere, interfere],
+        () => this.#add(2),
+        () => this.#clear(),
+        () => this.#restart(RESTARTS[round % RESTARTS.length]!),
+      ];
+      while (deck.length > 0) {
+        await (this.#parts.length === 0 ? add : deck.splice(this.#random.between(0, deck.length), 1)[0]!)();
+        await this.#agree();
+      }
     }
     for (const cluster of this.#clusters) await this.#clearAll(cluster);
     deepStrictEqual(kernels(), before);
@@ -209,9 +205,8 @@ class Sequence {
     this.#parts = this.#parts.filter((part) => part.cluster !== cluster);
   }
 
-  async #restart(): Promise<void> {
+  async #restart(how: (typeof RESTARTS)[number]): Promise<void> {
     const { cluster, node } = this.#random.pick(this.#parts);
-    const how = this.#random.pick(['SIGTERM', 'SIGKILL', 'with its guard'] as const);
     this.log.push(`restart n${node} of ${cluster.options.port}: ${how}`);
     await (how === 'with its guard' ? cluster.killAgentAndGuard(node) : cluster.killAgent(node, how));
     await cluster.startAgent(node);

@@ -1,0 +1,79 @@
+// Runs in user-mode Linux, for netem.system.ts. Injects tc faults on the guest's loopback device, and fails unless
+// datagrams arrive accordingly.
+
+import { createSocket } from 'node:dgram';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SILENT_LOGGER } from '#core/base/ports.ts';
+import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
+import { runTool } from '../../../agent/faults/run-tool.ts';
+import { TcInjector } from '../../../agent/faults/tc.ts';
+import { eventually } from '../../support/processes.ts';
+import { networkFault } from './plan-kit.ts';
+
+const PEER_PORT = 7_701;
+const HOSTS = { n2: '127.0.0.2', n3: '127.0.0.3' };
+const DELAY = { kind: 'delay', delayMs: 100 } as const;
+
+const tc = (command: string): Promise<string> => runTool('tc', command.split(' '));
+const arrivals: string[] = [];
+/** One socket receives for both peers, so that it sees the order of arrival. */
+createSocket('udp4', (datagram) => arrivals.push(String(datagram).trim())).bind(PEER_PORT);
+
+function server(port: number) {
+  const socket = createSocket('udp4').bind(port);
+  const injector = new TcInjector(SILENT_LOGGER);
+  const peers = { n2: `${HOSTS.n2}:${PEER_PORT}`, n3: `${HOSTS.n3}:${PEER_PORT}` };
+  const target = { type: 'network', port, peers, devices: { n2: 'lo', n3: 'lo' } } as const;
+  let faults: NetworkFault[] = [];
+  return {
+    /** Replaces the faults, which act towards n2 by default. Resolves to the effect of the first. */
+    async inject(...wanted: Parameters<typeof networkFault>[0][]) {
+      faults = wanted.map((fault) => networkFault({ ...fault, target }));
+      return [...(await injector.reconcile(faults, [])).values()][0];
+    },
+    /** A new injector remembers nothing, like that of a restarted agent. */
+    clear: () => new TcInjector(SILENT_LOGGER).reconcile([], faults),
+    /** Sends a datagram to n2 and then one to n3, until they arrive as `expected`. */
+    delivers: (expected: string) =>
+      eventually(
+        async () => {
+          arrivals.length = 0;
+          for (const [peer, host] of Object.entries(HOSTS)) socket.send(peer.padEnd(60), PEER_PORT, host);
+          await sleep(3 * DELAY.delayMs);
+          return arrivals.join(' ') === expected;
+        },
+        `port ${port} delivers ${expected} with ${faults.map(({ kind }) => kind)}`,
+      ),
+  };
+}
+
+// These ports have the same tag.
+const [first, second] = [server(7_700), server(9_489)];
+const before = await tc('qdisc show dev lo');
+
+await first.inject({ kind: 'duplicate', percent: 100, peer: null });
+await first.delivers('n2 n2 n3 n3');
+await first.inject({ kind: 'rate', kilobitsPerSecond: 8 });
+await first.delivers('n3 n2');
+// A reordered datagram skips the delay.
+await first.inject(DELAY, { kind: 'reorder', percent: 100 });
+await first.delivers('n2 n3');
+await first.inject(DELAY);
+await first.delivers('n3 n2');
+await second.delivers('n2 n3');
+
+await tc('filter del dev lo parent b7a:');
+await first.inject(DELAY);
+await second.inject({ kind: 'loss', percent: 100 });
+await second.delivers('n3');
+const dropped = (await second.inject({ kind: 'loss', percent: 100 }))?.newPackets;
+await second.clear();
+await first.delivers('n3 n2');
+await first.clear();
+const after = await tc('qdisc show dev lo');
+
+await tc('qdisc add dev lo root handle 5: pfifo');
+const refusal = (await first.inject(DELAY))?.idle;
+await first.clear();
+const result = { dropped, before, after, refusal, foreign: await tc('qdisc show dev lo') };
+process.stdout.write(`\nRESULT ${JSON.stringify(result)}\n`, () => process.exit(0));
