@@ -17,11 +17,10 @@ import type { OtherAgents } from '../collectors/other-agents.ts';
 import type { Pi } from '../collectors/pi.ts';
 import type { Recorder } from '../collectors/recorder.ts';
 import { eventsBetween, type Observation } from './events.ts';
-import { nodeReport } from './report.ts';
+import { nodeReport, nodeVitals } from './report.ts';
 import { Timeline } from './timeline.ts';
 import { Trend } from './trend.ts';
 import { ageFaults, clusterView, FRESH_MS } from './view.ts';
-import { nodeVitals } from './vitals.ts';
 import { WaiterAges } from './waiter-ages.ts';
 
 const POLL_INTERVAL_MS = 1_000;

@@ -3,7 +3,7 @@
  * start faster.
  */
 
-import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../../cli/index.ts';
+import { CONFIG_FLAG, type Command, EXIT, type Flag, fromFolder, JSON_FLAG } from '../../cli/index.ts';
 
 import { SEND_TOKEN_FLAG } from '../token.ts';
 
@@ -158,7 +158,8 @@ export const AGENT_HOLD: Command = {
   flags: [DATA_FLAG],
   examples: ['bramble agent hold --data /var/lib/bramble-agent && bramble server'],
   async run(context) {
-    const { runHold } = await import('../faults/hold-command.ts');
-    return runHold(context);
+    const { whenReleased } = await import('../faults/process.ts');
+    await whenReleased(fromFolder(context.folder, context.settings.text('data') as string));
+    return EXIT.fine;
   },
 };

@@ -50,13 +50,13 @@ export async function kernelTarget(
     others.some(({ address }) => isLocalAddress(address))
   )
     return null;
-  const devices = others.map(({ id, address }) => [id, device ?? routeDevice(own.address, address)?.name]);
+  const devices = others.map(({ id, address }) => [id, device ?? routeDevice(own.address, address)]);
   return {
     type: 'network',
     port: Number(own.address.slice(own.address.lastIndexOf(':') + 1)),
     owner: own.address,
     ...addresses,
-    devices: Object.fromEntries(devices.filter(([, name]) => name !== undefined)),
+    devices: Object.fromEntries(devices.filter(([, name]) => name !== null)),
     ...(device === null ? { own: own.address } : {}),
   };
 }

@@ -15,6 +15,8 @@ import { promisify } from 'node:util';
 import { nodeClock } from '../../cli/index.ts';
 
 const HOLD_FILE = 'hold.json';
+/** Bounds the delay until a supervisor notices that a fault was cleared early. */
+const HOLD_POLL_INTERVAL_MS = 500;
 
 const execute = promisify(execFile);
 
@@ -61,6 +63,12 @@ export async function heldForMs(directory: string): Promise<number> {
   } catch {
     return 0;
   }
+}
+
+/** Waits until the node's server may be started. */
+export async function whenReleased(directory: string): Promise<void> {
+  for (let ms = await heldForMs(directory); ms > 0; ms = await heldForMs(directory))
+    await sleep(Math.min(ms, HOLD_POLL_INTERVAL_MS));
 }
 
 /** Sends a signal. Returns false if the process no longer exists. */

@@ -30,8 +30,8 @@ export function withRoutes(fault: NetworkFault, lookUpDevice = routeDevice): Net
   const devices: Record<string, string> = {};
   try {
     for (const node of peersOf(fault).filter((peer) => peers[peer] !== undefined)) {
-      const device = own === undefined ? used[0] : lookUpDevice(own, peers[node])?.name;
-      if (device !== undefined) devices[node] = device;
+      const device = own === undefined ? used[0] : lookUpDevice(own, peers[node]);
+      if (device) devices[node] = device;
     }
   } catch (error) {
     if (error instanceof ToolError) return fault;

@@ -30,6 +30,7 @@ function affectedPeers(fault: FaultView): readonly string[] {
   return fault.idle === undefined ? [labelsOf(fault).peer] : (fault.affects ?? []);
 }
 
+type Put = (name: MetricName, value: number, labels: FaultValue['labels']) => void;
 type Labels = Readonly<Record<'kind' | 'peer' | 'direction' | 'hand', string>>;
 
 function labelsOf({ kind, peer, direction, hand }: FaultView): Labels {
@@ -70,7 +71,7 @@ export class FaultValues {
   /** The values for one scrape. */
   scrape(nowMs: number): FaultValue[] {
     const values = new Map<string, FaultValue>();
-    const put = (name: MetricName, value: number, labels: FaultValue['labels']): void => {
+    const put: Put = (name, value, labels) => {
       const key = JSON.stringify([name, labels]);
       // If an active and an ended fault have the same labels, the active one wins.
       values.set(key, { name, labels, value: Math.max(value, values.get(key)?.value ?? value) });
@@ -84,11 +85,12 @@ export class FaultValues {
     }
     for (const { labels, count } of this.#packets.values())
       put('bramble_fault_packets_total', count, { ...labels });
-    return [...values.values(), ...this.#effects()];
+    this.#putEffects(put);
+    return [...values.values()];
   }
 
   /** The combined delay and packet loss of the active faults, per peer. */
-  #effects(): FaultValue[] {
+  #putEffects(put: Put): void {
     const delays = new Map<string, number>();
     const deliveryRatios = new Map<string, number>();
     for (const { fault, endsAt } of this.#faults.values()) {
@@ -99,17 +101,7 @@ export class FaultValues {
         if (share > 0) deliveryRatios.set(peer, (deliveryRatios.get(peer) ?? 1) * (1 - share));
       }
     }
-    return [
-      ...[...delays].map(([peer, value]) => ({
-        name: 'bramble_fault_delay_seconds' as const,
-        value,
-        labels: { peer },
-      })),
-      ...[...deliveryRatios].map(([peer, share]) => ({
-        name: 'bramble_fault_loss_ratio' as const,
-        value: 1 - share,
-        labels: { peer },
-      })),
-    ];
+    for (const [peer, seconds] of delays) put('bramble_fault_delay_seconds', seconds, { peer });
+    for (const [peer, share] of deliveryRatios) put('bramble_fault_loss_ratio', 1 - share, { peer });
   }
 }

@@ -1,9 +1,6 @@
 // The agent's routes behind the console's pages, with a real server and gateway.
 
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { connect } from 'bramble';
@@ -11,6 +8,7 @@ import type { NodesView } from '../../agent/console/api.ts';
 import { startAgent, TOKEN } from '../support/agents.ts';
 import { jsonOf, startGateway } from '../support/gateways.ts';
 import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
+import { serve } from './serve.ts';
 
 const API_TOKEN = 'a-token-that-may-only-read';
 
@@ -76,14 +74,12 @@ test('without forwarding, the agent still reports vitals, history and this clust
     alert('BrambleNoLeader', 'another'),
     alert('Private', 'bramble'),
   ];
-  const prometheus = createServer(({ headers }, response) =>
+  const prometheus = await serve(t, ({ headers }, response) =>
     response.end(
       headers.authorization === `Basic ${btoa('me:p@ss')}` ? JSON.stringify({ data: { alerts } }) : '',
     ),
   );
-  await once(prometheus.listen(0, '127.0.0.1'), 'listening');
-  t.teardown(() => void prometheus.close());
-  const url = `http://127.0.0.1:${(prometheus.address() as AddressInfo).port}`;
+  const url = `http://${prometheus}`;
   const secret = url.replace('//', '//me:p%40ss@');
   const board = join(import.meta.dirname, '..', 'fixtures', 'raspberry-pi');
   const agent = await startAgent(t, await startServer(t), {

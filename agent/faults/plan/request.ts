@@ -5,7 +5,7 @@
 import type { ServerFault } from 'bramble';
 import { FAULT_KINDS, PARAMETER_RANGES, type Parameter, valuesOf } from '../../../core/base/fault-kinds.ts';
 import type { FaultKind, FaultRequest, FaultView, Sides } from '../../api.ts';
-import { readSides, readSplit } from './sides.ts';
+import { NODE_ID_PATTERN, readSides, readSplit } from './sides.ts';
 
 /** A validated fault that has no backend or id yet. */
 export interface Fault extends Omit<FaultView, 'id' | 'hand' | 'expiresInMs' | 'packets'> {
@@ -19,7 +19,6 @@ export const TTL_SECONDS_MAX = 3_600;
 const FIELDS = ['kind', 'node', 'peer', 'direction', 'sides', 'ttlSeconds', ...Object.keys(PARAMETER_RANGES)];
 /** An internal field of requests between agents. It names the two-sided partition that a link cut belongs to. */
 const SPLIT = 'split';
-const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
 
 /** `node` is the default target node. Returns an error message if the body is invalid. */
 export function readFault(body: unknown, node: string): Fault | string {

@@ -5,10 +5,8 @@
 
 import type { FaultRequest, FaultView, Sides, Split } from '../../api.ts';
 
-const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
+export const NODE_ID_PATTERN = /^[a-z0-9-]{1,32}$/;
 const SPLIT_ID_PATTERN = /^split-[a-z0-9]{1,16}$/;
-
-const isSplitId = (id: string): boolean => SPLIT_ID_PATTERN.test(id);
 
 /** Returns an error message if the value is invalid. */
 export function readSides(value: unknown): Sides | string {
@@ -27,7 +25,8 @@ export function readSides(value: unknown): Sides | string {
 /** Validates the `split` field that one agent forwards to another. */
 export function readSplit(value: unknown): Split | string {
   const { id, sides } = (value ?? {}) as Partial<Record<keyof Split, unknown>>;
-  if (typeof id !== 'string' || !isSplitId(id)) return '"split" needs an "id" such as split-8k2vq';
+  if (typeof id !== 'string' || !SPLIT_ID_PATTERN.test(id))
+    return '"split" needs an "id" such as split-8k2vq';
   const parsedSides = readSides(sides);
   return typeof parsedSides === 'string' ? parsedSides : { id, sides: parsedSides };
 }

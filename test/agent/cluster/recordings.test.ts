@@ -1,13 +1,11 @@
 // An agent collects the other agents' recordings and tolerates bad responses. Concurrent readers share one response.
 
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import test from 'ava';
 import { nodeClock } from '#cli/index.ts';
 import type { NodeReport, Recording } from '../../../agent/api.ts';
 import { Recordings } from '../../../agent/cluster/recordings.ts';
 import { recordedElection } from '../../support/recorded-election.ts';
+import { serve } from '../serve.ts';
 
 test('Recordings: skips older agents and bad responses, converts clocks, and queries each agent once for many readers', async (t) => {
   const [own, other, , , last] = recordedElection().servers;
@@ -17,14 +15,12 @@ test('Recordings: skips older agents and bad responses, converts clocks, and que
     n6: { servers: [last] },
   };
   const asked: string[] = [];
-  const agents = createServer(({ url = '' }, response) => {
+  const agents = await serve(t, ({ url = '' }, response) => {
     asked.push(url);
     const answer = answers[url.split('/')[1]!];
     response.writeHead(answer === undefined ? 404 : 200).end(JSON.stringify(answer ?? {}));
-  }).listen(0, '127.0.0.1');
-  t.teardown(() => void agents.close().closeAllConnections());
-  await once(agents, 'listening');
-  const base = `http://127.0.0.1:${(agents.address() as AddressInfo).port}`;
+  });
+  const base = `http://${agents}`;
   const heard = ['n2', 'n3', 'n4', 'n6'].map((id) => ({
     report: { node: { id, agent: `${base}/${id}` } } as NodeReport,
     msAgo: 0,

@@ -1,5 +1,4 @@
-import { createServer, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { ServerResponse } from 'node:http';
 import test from 'ava';
 import type { NodeReport, ScenarioView } from '../../../agent/api.ts';
 import { eventsBetween } from '../../../agent/cluster/events.ts';
@@ -7,6 +6,7 @@ import { clusterView } from '../../../agent/cluster/view.ts';
 import { readReport } from '../../../agent/collectors/node-report.ts';
 import { OtherAgents } from '../../../agent/collectors/other-agents.ts';
 import { faultView, nodeView } from '../../support/cluster-view.ts';
+import { serve } from '../serve.ts';
 
 const { id, address, role, voter, commitIndex } = nodeView('n2');
 const scenario: ScenarioView = {
@@ -95,12 +95,10 @@ test('OtherAgents: a late response does not replace the response to a later requ
   const asked = new Promise<void>((resolve) => {
     bothAsked = resolve;
   });
-  const agent = createServer((_, response) => {
+  const agent = await serve(t, (_, response) => {
     if (waiting.push(response) === 2) bothAsked();
   });
-  await new Promise<void>((resolve) => agent.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => void agent.close());
-  const others = new OtherAgents('n1', [`127.0.0.1:${(agent.address() as AddressInfo).port}`]);
+  const others = new OtherAgents('n1', [agent]);
   const polls = [others.poll(true), others.poll(false)];
   await asked;
   // The poll for watchers was sent first, whichever request arrived first.

@@ -1,13 +1,12 @@
 // How `bramble fault` turns an agent's refusal into advice that the user can type.
 
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import test from 'ava';
 import { CommandError, EXIT } from '#cli/index.ts';
 import { withFlagNames } from '../../../agent/commands/fault.ts';
 import { readFault } from '../../../agent/faults/plan/request.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { bramble } from '../../support/processes.ts';
+import { serve } from '../serve.ts';
 
 test('withFlagNames: turns field names into flags, and adds the units that the command line needs', (t) => {
   const errorFor = (body: object): string => {
@@ -26,14 +25,19 @@ test('withFlagNames: turns field names into flags, and adds the units that the c
 
 test('fault clear: does not report the fault of an unresponsive agent as cleared', async (t) => {
   const fault = faultView({ kind: 'pause', node: 'n2', peer: null, expiresInMs: 8_000 });
-  const agent = createServer((request, response) => {
+  const agent = await serve(t, (request, response) => {
     const isHere = request.url?.endsWith('here=1');
-    response.end(JSON.stringify({ node: { id: 'n1' }, faults: isHere ? [] : [fault] }));
+    response.end(
+      JSON.stringify({
+        node: { id: 'n1' },
+        nodes: [{ id: 'n2', agent: hung }],
+        faults: isHere ? [] : [fault],
+      }),
+    );
   });
-  await new Promise<void>((resolve) => agent.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => agent.close());
-  const agents = `127.0.0.1:${(agent.address() as AddressInfo).port}`;
-  const { code, stderr } = await bramble(t, ['fault', 'clear', '--agents', agents]);
+  const hung = await serve(t, () => {});
+  const { code, stderr } = await bramble(t, ['fault', 'clear', '--agents', `${hung},${agent}`]);
   t.is(code, EXIT.unreachable);
+  t.true(stderr.includes(`No response from ${hung};`));
   t.regex(stderr, /an agent is not responding: n2 paused \(8 s left\)/);
 });

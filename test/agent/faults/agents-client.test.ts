@@ -1,26 +1,20 @@
 // If an agent rejects the host name in a request, the caller retries with the IP address.
 
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { OtherAgents } from '../../../agent/collectors/other-agents.ts';
 import { AgentsClient } from '../../../agent/faults/agents-client.ts';
 import { eventually } from '../../support/processes.ts';
+import { serve } from '../serve.ts';
 
 /** Starts a fake agent that accepts only its IP address as host. Resolves to its host name and port. */
 async function agent(t: ExecutionContext, asked: string[] = []): Promise<string> {
-  const server = createServer((request, response) => {
+  const server = await serve(t, (request, response) => {
     const host = request.headers.host ?? '';
     asked.push(host.replace(/:\d+$/, ''));
     response.writeHead(host.startsWith('localhost') ? 421 : 200);
     response.end(JSON.stringify({ node: { id: 'n2' } }));
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => {
-    server.closeAllConnections();
-    server.close();
-  });
-  return `localhost:${(server.address() as AddressInfo).port}`;
+  return server.replace('127.0.0.1', 'localhost');
 }
 
 test('AgentsClient: finds an agent that does not know its name', async (t) => {
@@ -42,4 +36,20 @@ test('OtherAgents: keeps using the IP address of an agent that does not know its
   }, 'the agent is polled by IP address');
   await others.poll(false);
   t.is(asked.at(-1), '127.0.0.1');
+});
+
+test('AgentsClient: waits for a slow agent only if no other agent can forward requests to it', async (t) => {
+  const findsSlowAgent = async (knownUrl: string | null): Promise<boolean> => {
+    const viewed = Promise.withResolvers<void>();
+    const quick = await serve(t, ({ url }, response) => {
+      response.end(JSON.stringify({ node: { id: 'n1' }, nodes: [{ id: 'n2', agent: knownUrl }] }));
+      if (url === '/api/status') viewed.resolve();
+    });
+    const slow = await serve(t, async (_, response) => {
+      await viewed.promise;
+      setTimeout(() => response.end('{"node":{"id":"n2"}}'), knownUrl === null ? 100 : 3_000).unref();
+    });
+    return (await new AgentsClient([slow, quick], null).find()).absent.length === 0;
+  };
+  t.deepEqual(await Promise.all([findsSlowAgent(null), findsSlowAgent('http://n2')]), [true, false]);
 });

@@ -1,7 +1,5 @@
 // Which backend injects a fault, and how two agents inject one fault together.
 
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { RefusedError, UnknownOutcomeError } from 'bramble';
 import { processMetrics } from '#cli/process/own-process.ts';
@@ -14,6 +12,7 @@ import type { GuardedInjector } from '../../../agent/faults/guarded-injector.ts'
 import { NodeFaults } from '../../../agent/faults/node-faults.ts';
 import { mergeSplits } from '../../../agent/faults/plan/sides.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { serve } from '../serve.ts';
 import { devicesTo, PEERS } from './plan-kit.ts';
 
 const TOKEN = 'sixteen-letters-';
@@ -30,13 +29,14 @@ interface BenchOptions {
   readonly n2Refuses?: boolean;
   readonly isStuck?: boolean;
   readonly kernelLacksNft?: boolean;
-  readonly server?: LocalServer;
+  /** The parts of a LocalServer that the test needs. */
+  readonly server?: object;
   readonly latestReports?: readonly object[];
 }
 
 async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<Bench> {
   const asked: string[] = [];
-  const agent = createServer((request, response) => {
+  const agent = await serve(t, (request, response) => {
     let body = '';
     request.on('data', (part) => {
       body += part;
@@ -53,9 +53,7 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
       response.end(JSON.stringify(options.n2Refuses ? refusal : { id }));
     });
   });
-  await new Promise<void>((resolve) => agent.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => void agent.close());
-  const url = `http://127.0.0.1:${(agent.address() as AddressInfo).port}`;
+  const url = `http://${agent}`;
   const active: FaultView[] = [];
   const guarded: Pick<GuardedInjector, 'add' | 'end' | 'list'> = {
     add: async ({ target: _, ...fault }: Omit<GuardedFault, 'endsAt'>, ttlMs) => {
@@ -79,13 +77,11 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
   const nodeFaults = new NodeFaults({
     node: 'n1',
     // By default the server does not allow fault injection.
-    server:
-      options.server ??
-      ({
-        isResponsive: false,
-        status: { members },
-        client: { faults: { add: () => Promise.reject(new Error('not allowed')) } },
-      } as unknown as LocalServer),
+    server: (options.server ?? {
+      isResponsive: false,
+      status: { members },
+      client: { faults: { add: () => Promise.reject(new Error('not allowed')) } },
+    }) as LocalServer,
     otherAgents: {
       latestReports: options.latestReports ?? [],
       pollResponsive: async () => {},
@@ -198,7 +194,7 @@ test('NodeFaults: a fault in an unresponsive server counts as cleared at once, a
       return active;
     },
   };
-  const server = { isResponsive: true, client: { faults } } as unknown as LocalServer;
+  const server = { isResponsive: true, client: { faults } };
   const { nodeFaults } = await bench(t, { server });
   t.is((await nodeFaults.list()).length, 1);
   const paused = Object.assign(server, { isResponsive: false });
@@ -214,7 +210,7 @@ test('NodeFaults: the faults of an unresponsive server still expire on time', as
   const fault = { kind: 'loss', peer: null, direction: 'both', delayMs: 0, jitterMs: 0, percent: 5 };
   const active = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
   const server = { isResponsive: true, client: { faults: { list: async () => active } } };
-  const { nodeFaults, clock } = await bench(t, { server: server as unknown as LocalServer });
+  const { nodeFaults, clock } = await bench(t, { server });
   await nodeFaults.list();
   server.isResponsive = false;
   clock.advance(50_000);
@@ -240,7 +236,7 @@ test('NodeFaults: a fault that an unresponsive server may have applied is cleare
     isResponsive: false,
     status: { members: [] },
     client: { faults },
-  } as unknown as LocalServer;
+  };
   const { nodeFaults } = await bench(t, { server });
   await t.throwsAsync(nodeFaults.add({ kind: 'full-disk' }), { message: /its server is not responding$/ });
   t.is(active.length, 1);
@@ -263,7 +259,7 @@ test('NodeFaults: refuses to pause or kill if the server reports an invalid proc
       ...answers,
       status: { members: [], metrics },
       client: { faults },
-    } as unknown as LocalServer;
+    };
     const { nodeFaults, active } = await bench(t, { server });
     for (const kind of ['kill', 'pause']) {
       await t.throwsAsync(nodeFaults.add({ kind }), { message: /is not a valid server PID/ });
@@ -285,7 +281,7 @@ test('NodeFaults: refuses to kill a server on another machine, or one that nothi
       // The server may have restarted with another PID since the last poll.
       poll: async () => void Object.assign(server, { status: { members: [], metrics } }),
       client: { faults: { list: async () => [] } },
-    } as unknown as LocalServer;
+    };
     const { nodeFaults, active } = await bench(t, { server });
     const error = await nodeFaults.add({ kind: 'kill' }).then(() => undefined, String);
     t.is(active.length, error === undefined ? 1 : 0);
@@ -302,7 +298,7 @@ test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops
   const refusing = new RefusedError('Cannot inject corrupt', 4, 'faults-not-allowed');
   const refuses = { add: () => Promise.reject(refusing) };
   const { nodeFaults } = await bench(t, {
-    server: { ...bare, client: { faults: refuses } } as unknown as LocalServer,
+    server: { ...bare, client: { faults: refuses } },
   });
   t.like(await nodeFaults.add(fault), { kind: 'loss', percent: 5, hand: 'tc' });
   await t.throwsAsync(nodeFaults.add(fault), { message: /the same link already has one/ });
@@ -312,7 +308,7 @@ test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops
       { id, fault: taken, remainingMs, hits: 0 },
     ],
   };
-  const other = await bench(t, { server: { ...bare, client: { faults: takes } } as unknown as LocalServer });
+  const other = await bench(t, { server: { ...bare, client: { faults: takes } } });
   t.like(await other.nodeFaults.add(fault), { kind: 'corrupt', hand: 'transport' });
 });
 

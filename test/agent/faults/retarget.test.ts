@@ -9,14 +9,14 @@ const fixed = networkFault({ kind: 'delay', delayMs: 40, peer: null });
 const routed = { ...fixed, target: { ...fixed.target, own: '10.0.0.1:7700' } };
 
 test('withRoutes: when Wi-Fi takes over from the cable, the fault moves and remembers the cable', (t) => {
-  const { target } = withRoutes(routed, () => ({ name: 'wlan0' }));
+  const { target } = withRoutes(routed, () => 'wlan0');
   t.deepEqual([target.devices, target.formerDevices], [{ n2: 'wlan0', n3: 'wlan0' }, ['eth0']]);
 });
 
 test('withRoutes: a fault has no device without a route, and gets it back with the route', (t) => {
   const unrouted = withRoutes(routed, () => null);
   t.deepEqual([unrouted.target.devices, unrouted.target.formerDevices], [{}, ['eth0']]);
-  t.deepEqual(withRoutes(unrouted, () => ({ name: 'eth0' })).target.devices, routed.target.devices);
+  t.deepEqual(withRoutes(unrouted, () => 'eth0').target.devices, routed.target.devices);
 });
 
 test('withRoutes: a device that the user has named serves all peers, including a new member', (t) => {

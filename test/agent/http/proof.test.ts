@@ -1,26 +1,23 @@
 // How a client authenticates without sending the token, and what it does if the agent does not support proofs.
 
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { fetchAuthenticated, LegacyAgentError } from '../../../agent/http/proof.ts';
 import { hmac } from '../../../agent/token.ts';
 import { hmacOfPage } from '../../../web/console/hmac.ts';
+import { serve } from '../serve.ts';
 
 const TOKEN = 'sixteen-letters-';
 
 /** Returns the Authorization headers that reach an agent whose WWW-Authenticate header is `ways`. */
 async function sentTo(t: ExecutionContext, ways: string, allowClearText: boolean): Promise<string[]> {
   const sent: string[] = [];
-  const server = createServer((request, response) => {
+  const server = await serve(t, (request, response) => {
     const { authorization = 'nothing' } = request.headers;
     sent.push(authorization);
     response.writeHead(authorization === 'nothing' ? 401 : 200, { 'www-authenticate': ways });
     response.end('{"error":{"code":"token-required"}}');
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => void server.close());
-  const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/api/faults?here=1`);
+  const url = new URL(`http://${server}/api/faults?here=1`);
   const change = { method: 'DELETE', signal: AbortSignal.timeout(60_000) };
   await fetchAuthenticated(url, change, { token: TOKEN, allowClearText }, hmac).catch((error: unknown) => {
     if (!(error instanceof LegacyAgentError)) throw error;
