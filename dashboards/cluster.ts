@@ -249,6 +249,21 @@ export const cluster = dashboard({
       ],
     },
     {
+      title: 'Automatic backups (empty without any)',
+      panels: [
+        stateTimeline({
+          title: 'Backup too old',
+          description:
+            'Whether the newest backup, or its remote copy, is older than allowed. Red is bad: "journalctl -u bramble-backup" shows why backups fail.',
+          unit: 'none',
+          width: 24,
+          height: 4,
+          queries: [{ expression: expr.backupTooOld, legend: '{{location}}' }],
+          valueLabels: YES_IS_BAD,
+        }),
+      ],
+    },
+    {
       title: 'Limits and errors',
       panels: [
         timeSeries({

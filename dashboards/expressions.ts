@@ -298,9 +298,12 @@ function recipeExpressions({ series }: Promql) {
 
 /** Every node makes backups of the whole cluster, so the newest one counts. */
 function backupExpressions({ series, byCluster }: Promql) {
+  const backupAge = `time() - max by (cluster, location) (${series('bramble_backup_last_success_timestamp_seconds')})`;
+  const backupAgeMax = byCluster('min', series('bramble_backup_max_age_seconds'));
   return {
-    backupAge: `time() - max by (cluster, location) (${series('bramble_backup_last_success_timestamp_seconds')})`,
-    backupAgeMax: byCluster('min', series('bramble_backup_max_age_seconds')),
+    backupAge,
+    backupAgeMax,
+    backupTooOld: `${backupAge} > bool on (cluster) group_left () ${backupAgeMax}`,
   };
 }
 

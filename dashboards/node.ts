@@ -227,6 +227,16 @@ export const node = dashboard({
           ],
           thresholds: ['green', [2_000, 'red']],
         }),
+        stateTimeline({
+          title: 'Gateway',
+          description:
+            'Whether the gateway responds. "down" is bad: HTTP and Python clients must use another node.',
+          unit: 'none',
+          width: 24,
+          height: 4,
+          queries: [{ expression: expr.gatewayUp, legend: '{{node}}' }],
+          valueLabels: { 0: ['down', 'red'], 1: ['up', 'green'] },
+        }),
       ],
     },
     {

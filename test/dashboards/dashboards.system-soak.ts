@@ -2,29 +2,19 @@
 // the provisioned files. Every panel must get data that it can draw, every fault must appear as an annotation, and the
 // right alerts must fire.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
-import type { FaultKind, FaultRequest } from '../../agent/api.ts';
+import { FAULT_KINDS } from '#core/base/fault-kinds.ts';
+import type { FaultRequest } from '../../agent/api.ts';
 import { ALERTS } from '../../dashboards/alerts.ts';
 import type { PanelJson } from '../../dashboards/json.ts';
 import { bramble, eventually } from '../support/processes.ts';
+import { PI } from './pi-node.ts';
 import { committedDashboard, DASHBOARD_NAMES, drawn } from './pictures.ts';
 import { annotationRegions, type TimeWindow, type Variables } from './prometheus.ts';
 import { needsPi, shapeProblems } from './shape.ts';
-import { PI, startTestbed, type Testbed } from './testbed.ts';
+import { startTestbed, type Testbed } from './testbed.ts';
 
-const KINDS: readonly FaultKind[] = [
-  'delay',
-  'loss',
-  'duplicate',
-  'reorder',
-  'corrupt',
-  'rate',
-  'partition',
-  'pause',
-  'kill',
-  'slow-disk',
-  'full-disk',
-];
 /** Longer than any phase, and the longest that a pause may last. The test ends each fault once its effect has shown. */
 const TTL_SECONDS = 60;
 const PATIENCE_MS = 90_000;
@@ -53,6 +43,7 @@ async function injectAndExpect(
   let seen = 0;
   let firing: string[] = [];
   const shown = async (): Promise<boolean> => {
+    await sleep(500);
     const [count] = await testbed.prometheus.query(scraped, { from: 0, to: now() }, null);
     seen = count?.points[0]?.[1] ?? 0;
     firing = await testbed.firing();
@@ -147,6 +138,7 @@ async function panels(t: ExecutionContext, testbed: Testbed, window: TimeWindow)
 }
 
 test('dashboards: with faults of every kind, every panel has data, faults show as regions, and the right alerts fire', async (t) => {
+  t.timeout(15 * 60_000);
   const testbed = await startTestbed(t, { forSecondsMax: FOR_SECONDS_MAX });
   await eventually(
     async () => (await testbed.prometheus.query('up == 1', { from: 0, to: now() }, null)).length >= 8,
@@ -163,7 +155,11 @@ test('dashboards: with faults of every kind, every panel has data, faults show a
   for (const name of DASHBOARD_NAMES) {
     const regions = await annotationRegions(testbed.prometheus, committedDashboard(name), lab, window);
     const lasting = regions.filter((region) => region.to > region.from);
-    t.deepEqual([...new Set(lasting.map(({ labels }) => labels.kind))].sort(), KINDS.toSorted(), name);
+    t.deepEqual(
+      [...new Set(lasting.map(({ labels }) => labels.kind))].sort(),
+      Object.keys(FAULT_KINDS).sort(),
+      name,
+    );
   }
 
   const fired = await testbed.prometheus.query('ALERTS{alertstate="firing"}', window, 5);

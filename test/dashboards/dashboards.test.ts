@@ -9,7 +9,7 @@ import { DASHBOARDS, outdatedFiles } from '../../dashboards/build.ts';
 import type { DashboardJson, PanelJson } from '../../dashboards/json.ts';
 import { lintDashboard, seriesIn } from '../../dashboards/lint.ts';
 import { SERIES_NAMES } from '../../dashboards/metrics.ts';
-import { CAUSES } from './failure-causes.ts';
+import { CAUSES, NODE_CAUSES } from './failure-causes.ts';
 import { FAILURES } from './failure-table.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'dashboards');
@@ -114,11 +114,11 @@ test('provisioning: Grafana knows how often Prometheus scrapes, and both files f
 test('failures: each row of the monitoring page has a cause in the tests, a panel and an alert', (t) => {
   t.deepEqual(
     FAILURES.map(({ failure }) => failure),
-    Object.keys(CAUSES),
+    Object.keys({ ...CAUSES, ...NODE_CAUSES }),
   );
-  for (const { panel, alert } of FAILURES) {
+  for (const { dashboard, panel, alert } of FAILURES) {
     t.true(
-      committed('cluster').panels.some(({ title }) => title === panel),
+      committed(dashboard).panels.some(({ title }) => title === panel),
       panel,
     );
     t.true(

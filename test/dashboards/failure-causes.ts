@@ -1,11 +1,12 @@
-// Causes each failure of the monitoring page's table in a cluster of five, without the agents' knowledge. n1 leads.
+// Causes each failure of the monitoring page's table, without the agents' knowledge.
 
 import { spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from 'bramble';
 import type { KernelNetwork } from '../support/kernel-network.ts';
-import { startProgram, type Teardown } from '../support/processes.ts';
+import { eventually, startProgram, type Teardown } from '../support/processes.ts';
+import type { PiNode } from './pi-node.ts';
 
 export interface Site {
   readonly t: Teardown;
@@ -34,6 +35,7 @@ const firewall =
     return () => nodes.map((node) => network.on(node, 'nft', 'delete table inet owner'));
   };
 
+/** Failures in a cluster of five, which n1 leads. */
 export const CAUSES: Readonly<Record<string, Cause>> = {
   'a server crashes': crash(5),
   'a server hangs': async ({ network }) => {
@@ -71,5 +73,51 @@ export const CAUSES: Readonly<Record<string, Cause>> = {
     await freezer.line(/frozen/);
     await client.kv.put('after-stall', 'value');
     return () => freezer.child.stdin?.end();
+  },
+};
+
+const SENSORS = {
+  power: { path: 'sys/class/hwmon/hwmon1/in0_lcrit_alarm', good: '0', bad: '1' },
+  heat: { path: 'sys/class/thermal/thermal_zone0/temp', good: '45000', bad: '84000' },
+};
+
+export function setSensor({ files }: PiNode, name: keyof typeof SENSORS, state: 'good' | 'bad'): void {
+  writeFileSync(join(files, SENSORS[name].path), SENSORS[name][state]);
+}
+
+/** Lets the periodic job succeed once. */
+export function runJob(client: Client, overdueAfterMs = 3_600_000): Promise<void> {
+  let hasRun = false;
+  return eventually(async () => {
+    await client.jobs.once('report', { everyMs: 1_000, overdueAfterMs }, () => {
+      hasRun = true;
+    });
+    return hasRun;
+  }, 'the job runs');
+}
+
+/** Failures beside a server that stays healthy. */
+export const NODE_CAUSES: Readonly<Record<string, (pi: PiNode, client: Client) => ReturnType<Cause>>> = {
+  'a power supply is too weak': async (pi) => {
+    setSensor(pi, 'power', 'bad');
+    return () => setSensor(pi, 'power', 'good');
+  },
+  'a board overheats': async (pi) => {
+    setSensor(pi, 'heat', 'bad');
+    return () => setSensor(pi, 'heat', 'good');
+  },
+  'a gateway hangs': async ({ gateway }) => {
+    gateway.running.kill('SIGSTOP');
+    return () => gateway.running.kill('SIGCONT');
+  },
+  'backups fail': async ({ backups, backUp }) => {
+    const yesterday = new Date(Date.now() - 86_400_000);
+    utimesSync(join(backups, 'local'), yesterday, yesterday);
+    await backUp(join(backups, 'unplugged-disk'));
+    return () => backUp();
+  },
+  'a periodic job stops running': async (_, client) => {
+    await runJob(client, 1_500);
+    return () => runJob(client);
   },
 };

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 
 export interface FailureRow {
   readonly failure: string;
-  /** A panel of the Cluster dashboard. */
+  readonly dashboard: string;
   readonly panel: string;
   /** The panel's text, or `red` for any value above its last threshold. */
   readonly shows: string;
@@ -14,5 +14,11 @@ export interface FailureRow {
 const page = readFileSync(new URL('../../docs/operations/monitoring.md', import.meta.url), 'utf8');
 
 export const FAILURES: readonly FailureRow[] = [
-  ...page.matchAll(/^\| (.+) \| (.+) \| (.+) \| \[(Bramble\w+)\].* \|$/gm),
-].map(([, failure = '', panel = '', shows = '', alert = '']) => ({ failure, panel, shows, alert }));
+  ...page.matchAll(/^\| (.+) \| (.+?)(?: \(\*(\w+)\*\))? \| (.+) \| \[(Bramble\w+)\].* \|$/gm),
+].map(([, failure = '', panel = '', dashboard = 'Cluster', shows = '', alert = '']) => ({
+  failure,
+  dashboard: dashboard.toLowerCase(),
+  panel,
+  shows,
+  alert,
+}));

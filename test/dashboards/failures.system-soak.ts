@@ -3,24 +3,30 @@
 // Only the rules' waiting times are shortened.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
-import { connect } from 'bramble';
+import { type Client, connect } from 'bramble';
 import { parse } from 'yaml';
 import { rulesFile } from '../../dashboards/build.ts';
 import { KernelNetwork } from '../support/kernel-network.ts';
 import { eventually, freePort, startProgram, type Teardown, temporaryFolder } from '../support/processes.ts';
-import { CAUSES, type Site } from './failure-causes.ts';
+import { CAUSES, NODE_CAUSES, runJob, type Site, setSensor } from './failure-causes.ts';
 import { FAILURES, type FailureRow } from './failure-table.ts';
 import { COLORS, displayValue } from './format.ts';
+import { PI, startPi } from './pi-node.ts';
 import { committedDashboard } from './pictures.ts';
-import { Prometheus } from './prometheus.ts';
+import { Prometheus, type Variables } from './prometheus.ts';
 
 const NODES = [1, 2, 3, 4, 5];
 const TIMEOUT_MS = 180_000;
-const { panels } = committedDashboard('cluster');
+
+/** A Prometheus, and the values of the dashboards' variables. */
+interface Viewer {
+  readonly prometheus: Prometheus;
+  readonly variables: Variables;
+}
 
 async function startSite(t: Teardown, subnet: number): Promise<Site> {
   const folder = temporaryFolder(t);
@@ -39,20 +45,17 @@ async function startSite(t: Teardown, subnet: number): Promise<Site> {
   return { t, network, client, disk };
 }
 
-async function startPrometheus({ t, network }: Site): Promise<Prometheus> {
+/** `targets` is the folder that lists them. */
+async function startPrometheus(t: Teardown, targets: string): Promise<Prometheus> {
   const folder = temporaryFolder(t);
-  for (const name of ['rules', 'targets']) mkdirSync(join(folder, name));
+  mkdirSync(join(folder, 'rules'));
+  symlinkSync(targets, join(folder, 'targets'));
   const shipped = parse(
     readFileSync(new URL('../../dashboards/prometheus/prometheus.yml', import.meta.url), 'utf8'),
   );
   const global = { scrape_interval: '30s', evaluation_interval: '10m' };
-  const targets = NODES.map((node) => ({
-    targets: [network.agentAddressOf(node)],
-    labels: { cluster: 'bramble', node: `n${node}` },
-  }));
   writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify({ ...shipped, global }));
   writeFileSync(join(folder, 'rules', 'bramble.yml'), rulesFile({ forSecondsMax: 10 }));
-  writeFileSync(join(folder, 'targets', 'agents-bramble.yml'), JSON.stringify(targets));
   const address = `127.0.0.1:${await freePort()}`;
   const flags = [
     '--config.file=prometheus.yml',
@@ -64,26 +67,28 @@ async function startPrometheus({ t, network }: Site): Promise<Prometheus> {
 }
 
 /** The newest text and colour of each series in a panel. */
-async function shown(prometheus: Prometheus, title: string): Promise<{ text: string; color: string }[]> {
+async function shown(
+  { prometheus, variables }: Viewer,
+  title: string,
+  dashboard = 'cluster',
+): Promise<{ text: string; color: string }[]> {
   await sleep(500);
-  const panel = panels.find((each) => each.title === title && each.type !== 'row')!;
+  const panel = committedDashboard(dashboard).panels.find(
+    (each) => each.title === title && each.type !== 'row',
+  )!;
   const now = Date.now() / 1_000;
-  const { series, errors } = await prometheus.panelData(
-    panel,
-    { cluster: 'bramble' },
-    { from: now, to: now },
-  );
+  const { series, errors } = await prometheus.panelData(panel, variables, { from: now, to: now });
   if (errors.length > 0) throw new Error(errors.join('\n'));
   return series.map(({ points }) => displayValue(panel, points.at(-1)?.[1] ?? Number.NaN));
 }
 
 /** Waits until the panel shows the failure and its alert fires, or until neither does. */
-async function waitFor(prometheus: Prometheus, row: FailureRow, isFailed: boolean): Promise<void> {
+async function waitFor(viewer: Viewer, row: FailureRow, isFailed: boolean): Promise<void> {
   const firing = `ALERTS{alertname="${row.alert}"${isFailed ? ',alertstate="firing"' : ''}}`;
   let seen = '';
   const holds = async (): Promise<boolean> => {
-    const values = await shown(prometheus, row.panel);
-    const alerts = await prometheus.query(firing, { from: 0, to: Date.now() / 1_000 }, null);
+    const values = await shown(viewer, row.panel, row.dashboard);
+    const alerts = await viewer.prometheus.query(firing, { from: 0, to: Date.now() / 1_000 }, null);
     seen = `${row.panel} shows ${values.map(({ text }) => text).join(', ')}; ${alerts.length} of ${row.alert}`;
     const isShown = values.some(({ text, color }) =>
       row.shows === 'red' ? color === COLORS.red && /\d/.test(text) : text === row.shows,
@@ -97,26 +102,36 @@ async function waitFor(prometheus: Prometheus, row: FailureRow, isFailed: boolea
   );
 }
 
-async function checkFailures(t: ExecutionContext, isBusy: boolean): Promise<void> {
+function keepBusy(t: Teardown, client: Client): void {
+  // Writes fail while there is no quorum.
+  const writer = setInterval(() => client.kv.put('key', 'value').catch(() => {}), 50);
+  t.teardown(() => clearInterval(writer));
+}
+
+async function checkClusterFailures(t: ExecutionContext, isBusy: boolean): Promise<void> {
   t.timeout(30 * 60_000);
   const site = await startSite(t, isBusy ? 4 : 5);
   const { client, network } = site;
-  const prometheus = await startPrometheus(site);
-  // Writes fail while there is no quorum.
-  const writer = isBusy ? setInterval(() => client.kv.put('key', 'value').catch(() => {}), 50) : undefined;
-  t.teardown(() => clearInterval(writer));
+  const targets = NODES.map((node) => ({
+    targets: [network.agentAddressOf(node)],
+    labels: { cluster: 'bramble', node: `n${node}` },
+  }));
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, 'agents-bramble.yml'), JSON.stringify(targets));
+  const viewer = { prometheus: await startPrometheus(t, folder), variables: { cluster: 'bramble' } };
+  if (isBusy) keepBusy(t, client);
   const until = (title: string, pattern: RegExp) =>
     eventually(
-      async () => pattern.test((await shown(prometheus, title))[0]?.text ?? ''),
+      async () => pattern.test((await shown(viewer, title))[0]?.text ?? ''),
       `${title} shows ${pattern}`,
       TIMEOUT_MS,
     );
   await until('Commit rate', isBusy ? /^[1-9]/ : /^0 /);
   await until('Latency (p99)', isBusy ? /s$/ : /^idle$/);
   await until('Alerts now', /^0$/);
-  for (const row of FAILURES) {
+  for (const row of FAILURES.filter(({ failure }) => failure in CAUSES)) {
     await until('Fault tolerance', /^2$/);
-    await waitFor(prometheus, row, false);
+    await waitFor(viewer, row, false);
     await eventually(
       () =>
         client.members.transferLeader('n1').then(
@@ -126,14 +141,37 @@ async function checkFailures(t: ExecutionContext, isBusy: boolean): Promise<void
       'n1 leads',
     );
     const repair = await CAUSES[row.failure]!(site);
-    await waitFor(prometheus, row, true);
+    await waitFor(viewer, row, true);
     t.deepEqual((await network.view()).faults, []);
     await repair();
-    await waitFor(prometheus, row, false);
+    await waitFor(viewer, row, false);
     t.log(row.failure);
   }
 }
 
-test('each failure shows in its panel and fires its alert in an idle cluster', (t) =>
-  checkFailures(t, false));
-test('each failure shows in its panel and fires its alert in a busy cluster', (t) => checkFailures(t, true));
+async function checkNodeFailures(t: ExecutionContext, isBusy: boolean): Promise<void> {
+  t.timeout(30 * 60_000);
+  const targets = temporaryFolder(t);
+  // The agent's count of under-voltage events would keep that alert firing for five minutes.
+  const pi = await startPi(t, targets, { hasFirmware: false });
+  const client = await connect({ servers: [pi.server.address], keyFile: pi.keyFile });
+  t.teardown(() => client.close());
+  for (const sensor of ['power', 'heat'] as const) setSensor(pi, sensor, 'good');
+  await runJob(client);
+  const viewer = { prometheus: await startPrometheus(t, targets), variables: PI };
+  if (isBusy) keepBusy(t, client);
+  for (const row of FAILURES.filter(({ failure }) => failure in NODE_CAUSES)) {
+    await waitFor(viewer, row, false);
+    const repair = await NODE_CAUSES[row.failure]!(pi, client);
+    await t.notThrowsAsync(waitFor(viewer, row, true));
+    await repair();
+    await waitFor(viewer, row, false);
+    t.log(row.failure);
+  }
+}
+
+for (const isBusy of [false, true]) {
+  const claim = `shows in its panel and fires its alert in ${isBusy ? 'a busy' : 'an idle'} cluster`;
+  test(`each failure of a server, link or disk ${claim}`, checkClusterFailures, isBusy);
+  test(`each failure of a board, gateway, backup or job ${claim}`, checkNodeFailures, isBusy);
+}

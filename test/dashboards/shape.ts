@@ -40,9 +40,9 @@ export function shapeProblems({ panel, series, errors }: PanelData, nodes: numbe
   }
 }
 
-/** Whether a panel queries a metric that only a Raspberry Pi has. */
+/** Whether a panel queries a metric that only a deployed Raspberry Pi has. */
 export function needsPi({ targets = [] }: PanelJson): boolean {
   return targets
     .flatMap(({ expr = '' }) => seriesIn(expr))
-    .some((name) => /^bramble_pi_|thermal|scaling_frequency|lcrit/.test(name));
+    .some((name) => /^bramble_(pi|backup)_|thermal|scaling_frequency|lcrit/.test(name));
 }

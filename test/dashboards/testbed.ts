@@ -7,20 +7,9 @@ import { join } from 'node:path';
 import { connect } from 'bramble';
 import type { FaultRequest, FaultView } from '../../agent/api.ts';
 import { rulesFile } from '../../dashboards/build.ts';
-import { freePorts } from '../../lab/local/ports.ts';
-import {
-  acquireMutex,
-  eventually,
-  startBramble,
-  startProgram,
-  startServer,
-  type Teardown,
-  temporaryFolder,
-} from '../support/processes.ts';
-import { raspberryPi } from '../support/raspberry-pi.ts';
+import { acquireMutex, startBramble, type Teardown, temporaryFolder } from '../support/processes.ts';
+import { startPi } from './pi-node.ts';
 import { Prometheus } from './prometheus.ts';
-
-export const PI = { cluster: 'pi', node: 'pi1' } as const;
 
 interface LabJson {
   readonly servers: readonly { readonly id: string; readonly address: string }[];
@@ -45,7 +34,7 @@ export class Testbed {
     this.#token = readFileSync(tokenFile, 'utf8').trim();
   }
 
-  async #expr<T>(method: string, path: string, body?: object): Promise<T> {
+  async #request<T>(method: string, path: string, body?: object): Promise<T> {
     const response = await fetch(`${this.#agent}${path}`, {
       method,
       headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
@@ -57,15 +46,15 @@ export class Testbed {
   }
 
   inject(fault: FaultRequest): Promise<FaultView> {
-    return this.#expr('POST', '/api/faults', fault);
+    return this.#request('POST', '/api/faults', fault);
   }
 
   async heal(): Promise<void> {
-    await this.#expr('DELETE', '/api/faults');
+    await this.#request('DELETE', '/api/faults');
   }
 
   async leader(): Promise<string | null> {
-    return (await this.#expr<{ leader: string | null }>('GET', '/api/status')).leader;
+    return (await this.#request<{ leader: string | null }>('GET', '/api/status')).leader;
   }
 
   /** The alerts that fire now, as `cluster name`. */
@@ -95,7 +84,7 @@ export async function startTestbed(
   };
   const configuration = join(folder, 'monitoring', 'prometheus');
   await writeFile(join(configuration, 'rules', 'bramble.yml'), rulesFile({ forSecondsMax }));
-  await startPi(t, join(configuration, 'targets'));
+  await startPi(t, join(configuration, 'targets'), { hasFirmware: true });
   await lab.line(/"program":"Grafana"/);
   await leave();
   await startRecipes(t, description);
@@ -122,28 +111,4 @@ async function startRecipes(t: Teardown, { servers, keyFile }: LabJson): Promise
     clearInterval(timer);
     await client.close();
   });
-}
-
-async function startPi(t: Teardown, targets: string): Promise<void> {
-  const server = await startServer(t, { flags: ['--cluster', PI.cluster, '--node', PI.node] });
-  const data = join(temporaryFolder(t), 'agent');
-  const files = raspberryPi(t);
-  const agent = startBramble(t, [
-    ...['agent', '--node', PI.node, '--server', server.address, '--insecure', '--data', data],
-    ...['--listen', '127.0.0.1:0', '--sys-root', files],
-  ]);
-  const { address } = JSON.parse(await agent.line(/"event":"listening"/)) as { address: string };
-  const [port] = await freePorts(9_199, 1);
-  const exporterAddress = `127.0.0.1:${port}`;
-  startProgram(t, 'prometheus-node-exporter', [
-    `--path.sysfs=${join(files, 'sys')}`,
-    `--web.listen-address=${exporterAddress}`,
-  ]);
-  const listed = (target: string): string => JSON.stringify([{ targets: [target], labels: PI }]);
-  await writeFile(join(targets, 'agents-pi.yml'), listed(address));
-  await writeFile(join(targets, 'nodes-pi.yml'), listed(exporterAddress));
-  await eventually(
-    async () => (await fetch(`http://${exporterAddress}`).catch(() => null))?.ok === true,
-    'node_exporter',
-  );
 }
