@@ -30,7 +30,7 @@ export function withRoutes(fault: NetworkFault, lookUpDevice = routeDevice): Net
   const devices: Record<string, string> = {};
   try {
     for (const node of peersOf(fault).filter((peer) => peers[peer] !== undefined)) {
-      const device = own === undefined ? used[0] : lookUpDevice(own, peers[node]);
+      const device = own === undefined ? used[0] : lookUpDevice(own, peers[node] as string);
       if (device) devices[node] = device;
     }
   } catch (error) {
