@@ -132,9 +132,15 @@ export class Network {
     if (duplicate > 0 && this.#prng.chance(duplicate)) this.carry(second, route, linkMs);
   }
 
+  /** The socket at an address, unless its process is still starting and does not read it yet. */
+  #listener(address: Address): Socket | undefined {
+    const socket = this.#sockets.get(address);
+    return socket?.handler === null ? undefined : socket;
+  }
+
   /** Returns how long the link delays the datagram, or null if it drops it. */
   #crossLink({ length }: Uint8Array, { host, to }: Route & { readonly host: string }): number | null {
-    const link = this.links.get(`${host}>${this.#sockets.get(to)?.host}`);
+    const link = this.links.get(`${host}>${this.#listener(to)?.host}`);
     if (link === undefined) return 0;
     const { now } = this.#events;
     const queuedMs = Math.max(0, (this.#busyUntil.get(link) ?? 0) - now) + length / link.bytesPerMs;
@@ -144,7 +150,7 @@ export class Network {
   }
 
   #shouldDrop({ host, to }: Route & { readonly host: string }): boolean {
-    const target = this.#sockets.get(to);
+    const target = this.#listener(to);
     if (target === undefined) return true;
     if (this.#cuts.size > 0 && this.#cuts.has(`${host}>${target.host}`)) return true;
     const { loss } = this.conditions;

@@ -1,29 +1,20 @@
 /**
  * One server of a simulated cluster. Its disk and address persist while the production server starts, crashes and
- * restarts. The wiring mirrors cli/server/server-command.ts.
+ * restarts.
  */
 
-import { hex, unhex } from '../../core/base/bytes.ts';
 import { CLUSTER_VERSION, ClusterVersionError } from '../../core/base/cluster-version.ts';
 import type { Logger } from '../../core/base/ports.ts';
 import type { Prng } from '../../core/base/prng.ts';
-import type { LogEntry } from '../../core/raft/types.ts';
-import {
-  FOUNDING_STATE,
-  foundingEntry,
-  replayBacklog,
-  storedConfiguration,
-} from '../../core/server/replica/initial-state.ts';
-import { Discovery, type DiscoveryResult, type Peer } from '../../core/server/replica/peers/discovery.ts';
-import { Server } from '../../core/server/server.ts';
+import { openServer, type ServerPorts } from '../../core/server/open-server.ts';
+import type { Peer } from '../../core/server/replica/peers/discovery.ts';
+import type { Server } from '../../core/server/server.ts';
 import { openStorage } from '../../core/storage/disk-storage.ts';
 import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';
 import { isNoSpace } from '../../core/storage/fs/file-system.ts';
 import { DamageError, type Storage } from '../../core/storage/interface.ts';
 import { RESERVE_FILE_NAME } from '../../core/storage/space.ts';
-import { createEndpoint } from '../../core/transport/endpoint.ts';
-import type { DatagramSocket, Endpoint } from '../../core/transport/interface.ts';
-import { Shaper } from '../../core/transport/shaper.ts';
+import type { Endpoint } from '../../core/transport/interface.ts';
 import { type KeyRing, type newClusterKey, serverKeyRing } from '../../core/wire/keys.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
@@ -186,7 +177,7 @@ export class ServerProcess {
   }
 
   async #run(life: Life): Promise<void> {
-    const { world, prng, rate, node } = this.#options;
+    const { world, prng, rate, node, peers, join } = this.#options;
     const { events } = world;
     const clock = new DriftingClock(events, life, { rate, origin: 1_000 * this.starts });
     const entropy = prng.fork();
@@ -195,71 +186,64 @@ export class ServerProcess {
         if (level !== 'debug') world.log(node, `${message} ${JSON.stringify(fields)}`);
       },
     };
-    const { storage, disk } = await this.#open({ life, clock, entropy, logger });
-    const ports = { life, clock, entropy, logger, storage };
-    const { clusterId, founding } = await this.#resolveCluster(ports);
-    const replayed = await replayBacklog(storage, clock);
-    const socket = world.network.bind(this.address, node, life);
-    const faultInjectors = disk && { disk, shaper: new Shaper(socket, clock, entropy) };
-    const endpoint = this.#endpoint(ports, faultInjectors?.shaper ?? socket, clusterId);
-    this.#options.onEndpoint(endpoint);
-    const server = new Server({
-      node,
-      address: this.address,
-      version: 'simulated',
-      clusterName: 'bramble',
-      insecure: false,
-      clusterId,
-      founding,
-      files: world.files,
-      storage,
-      endpoint,
-      clock,
-      entropy,
-      logger,
-      contacts: [...this.#options.peers.map((peer) => peer.address), ...this.#options.join].filter(
-        (address) => address !== this.address,
-      ),
-      crypto: simulatedCrypto,
-      snapshotAfterEntries: world.snapshotAfterEntries,
-      versionMax: this.versionMax,
-      faultInjectors,
-      replayed,
-      onFatal: (error) => {
-        if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
-        // The server joined after the cluster version was raised. Simulate an administrator who installs the version
-        // that the error message requires.
-        this.kill();
-        this.versionMax = CLUSTER_VERSION;
-        events.after(1_000, null, () => this.start());
+    const ports = { clock, entropy, logger };
+    const opened = await openServer(
+      {
+        ...ports,
+        ...(await this.#openStorage(life, ports)),
+        crypto: simulatedCrypto,
+        network: {
+          listen: async () => world.network.bind(this.address, node, life),
+          ownAddress: () => this.address,
+        },
+        onEndpoint: this.#options.onEndpoint,
+        onFatal: (error) => this.#onFatal(error),
       },
-    });
-    this.server = server;
-    storage.releaseRecovered();
-    this.#options.onServer(server);
-    await server.start();
+      {
+        node,
+        peers,
+        join,
+        version: 'simulated',
+        clusterName: 'bramble',
+        insecure: false,
+        files: world.files,
+        snapshotAfterEntries: world.snapshotAfterEntries,
+        foundingVersion: this.foundingVersion,
+        versionMax: this.versionMax,
+        transport: { keys: this.#keys, bootsMax: { others: world.bootsMax ?? BOOTS_MAX } },
+      },
+    );
+    if (opened.type !== 'opened') throw new Error(`${node} did not start: ${JSON.stringify(opened)}`);
+    this.server = opened.server;
+    this.#options.onServer(opened.server);
+    await opened.server.start();
   }
 
-  async #open({
-    life,
-    clock,
-    entropy,
-    logger,
-  }: Omit<ServerPorts, 'storage'>): Promise<{ storage: Storage; disk: FaultyDisk | null }> {
+  #onFatal(error: Error): void {
+    if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
+    // The server joined after the cluster version was raised. Simulate an administrator who installs the version that
+    // the error message requires.
+    this.kill();
+    this.versionMax = CLUSTER_VERSION;
+    this.#options.world.events.after(1_000, null, () => this.start());
+  }
+
+  async #openStorage(
+    life: Life,
+    ports: Pick<ServerPorts, 'clock' | 'entropy' | 'logger'>,
+  ): Promise<Pick<ServerPorts, 'storage' | 'faultyDisk'>> {
     const { world } = this.#options;
     const mounted = mount(this.disk, life);
-    const disk = world.allowsFaults === true ? new FaultyDisk(mounted, clock) : null;
+    const faultyDisk = world.allowsFaults === true ? new FaultyDisk(mounted, ports.clock) : null;
     const storage = await openStorage({
+      ...ports,
       directory: DATA,
-      clock,
-      entropy,
-      logger,
       reserveBytes: world.reserveBytes ?? RESERVE_BYTES,
       segmentBytes: world.segmentBytes,
       streams: world.streams ?? false,
       // Every second start defers the repair of log files, as a start with thousands of logs does.
       ...(this.starts % 2 === 0 ? { logsCheckedMax: 0 } : {}),
-      fileSystem: disk?.fileSystem ?? mounted,
+      fileSystem: faultyDisk?.fileSystem ?? mounted,
       // Corruption is expected only after an injected bit flip. In any other case the server refuses to start, and the
       // run fails.
       setsDamageAside: this.disk.isDamaged,
@@ -268,72 +252,6 @@ export class ServerProcess {
     this.diskId = storage.recovered.storageId;
     if (storage.recovered.fresh) this.disk.isDamaged = false;
     this.#options.onRecovered(storage);
-    return { storage, disk };
+    return { storage, faultyDisk };
   }
-
-  #endpoint(
-    { clock, entropy, logger }: ServerPorts,
-    socket: DatagramSocket,
-    clusterId: string | null,
-  ): Endpoint {
-    const { world } = this.#options;
-    return createEndpoint({
-      clock,
-      entropy,
-      logger,
-      crypto: simulatedCrypto,
-      keys: this.#keys,
-      role: 'server' as const,
-      socket,
-      bootsMax: { others: world.bootsMax ?? BOOTS_MAX },
-      clusterId: clusterId === null ? null : unhex(clusterId),
-    });
-  }
-
-  async #discover(ports: ServerPorts): Promise<DiscoveryResult> {
-    const { life, clock, logger, storage } = ports;
-    const { world, node, peers, join } = this.#options;
-    const { storageId } = storage.recovered;
-    if (peers.length === 1) return { type: 'found', storageIds: new Map([[node, storageId]]) };
-    const endpoint = this.#endpoint(ports, world.network.bind(this.address, node, life), null);
-    const self = { node, storageId };
-    const discovery = new Discovery({ self, peers, join, clusterName: 'bramble', endpoint, clock, logger });
-    const result = await discovery.result;
-    await endpoint.close();
-    return result;
-  }
-
-  /** Discovers this server's cluster, and bootstraps the cluster if necessary. */
-  async #resolveCluster(
-    ports: ServerPorts,
-  ): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
-    const { entropy, storage } = ports;
-    const { node, peers } = this.#options;
-    const stored = storedConfiguration(storage.recovered);
-    if (stored !== null) return { clusterId: stored.clusterId, founding: null };
-    const result = await this.#discover(ports);
-    if (result.type === 'wrong-cluster') throw new Error(`${node} found a cluster ${result.clusterName}`);
-    if (result.type === 'join') return { clusterId: result.clusterId, founding: null };
-    const members = peers.map((peer) => ({
-      node: peer.id,
-      address: peer.address,
-      voter: true,
-      storageId: result.storageIds.get(peer.id) as string,
-    }));
-    const clusterId = hex(entropy.bytes(16));
-    const version = this.foundingVersion;
-    const founding = foundingEntry({ clusterId, clusterName: 'bramble', version, members });
-    const durable = new Promise<void>((resolve) => storage.onDurable(() => resolve()));
-    storage.write({ hardState: FOUNDING_STATE, entries: [founding] });
-    await durable;
-    return { clusterId, founding };
-  }
-}
-
-interface ServerPorts {
-  readonly life: Life;
-  readonly clock: DriftingClock;
-  readonly entropy: Prng;
-  readonly logger: Logger;
-  readonly storage: Storage;
 }

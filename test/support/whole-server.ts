@@ -5,9 +5,8 @@ import type { Clock, Timer } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import { Client } from '#core/client/client.ts';
 import { nodeCrypto } from '#core/node/crypto.ts';
-import type { LogEntry } from '#core/raft/types.ts';
-import { FOUNDING_STATE, foundingEntry, storedConfiguration } from '#core/server/replica/initial-state.ts';
-import { Server } from '#core/server/server.ts';
+import { openServer } from '#core/server/open-server.ts';
+import type { Server } from '#core/server/server.ts';
 import { openStorage } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { createEndpoint } from '#core/transport/endpoint.ts';
@@ -17,7 +16,6 @@ import { TEST_RESERVE_BYTES, TestLogger, testClock } from './storage-kit.ts';
 
 const SERVER_ADDRESS = '10.0.0.1:7700';
 export const DATA = '/data';
-const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
 /** The real clock, until its owner dies: then nothing is called back any more. */
 class MortalClock implements Clock {
@@ -87,68 +85,47 @@ export async function startWholeServer(options: {
     reserveBytes,
     fileSystem: disk,
   });
-  const known = storedConfiguration(storage.recovered);
-  const clusterId = known?.clusterId ?? CLUSTER_ID;
-  const founding = known === null ? await found(storage) : null;
   const socket = network.socket(SERVER_ADDRESS);
-  const endpoint = createEndpoint({
-    socket,
-    clock,
-    entropy,
-    logger,
-    crypto: nodeCrypto,
-    keys: null,
-    role: 'server' as const,
-    clusterId: Buffer.from(clusterId, 'hex'),
-  });
-  let failed: (error: Error) => void = () => {};
-  const fatal = new Promise<Error>((resolve) => {
-    failed = resolve;
-  });
-  const server = new Server({
-    node: 'n1',
-    address: SERVER_ADDRESS,
-    version: 'test',
-    clusterName: 'bramble',
-    insecure: true,
-    clusterId,
-    founding,
-    contacts: [],
-    files: 2,
-    storage,
-    endpoint,
-    clock,
-    entropy,
-    logger,
-    crypto: nodeCrypto,
-    ...(snapshotAfterEntries === undefined ? {} : { snapshotAfterEntries }),
-    // As in the real program, a fatal error ends the server, and its state in memory is lost.
-    onFatal: (error) => {
-      die();
-      failed(error);
-    },
-  });
   const die = (): void => {
     clock.die();
     void socket.close();
   };
+  const { promise: fatal, resolve: failed } = Promise.withResolvers<Error>();
+  const opened = await openServer(
+    {
+      storage,
+      clock,
+      entropy,
+      logger,
+      crypto: nodeCrypto,
+      network: { listen: async () => socket, ownAddress: () => SERVER_ADDRESS },
+      // As in the real program, a fatal error ends the server, and its state in memory is lost.
+      onFatal: (error) => {
+        die();
+        failed(error);
+      },
+    },
+    {
+      node: 'n1',
+      peers: [],
+      join: [],
+      version: 'test',
+      clusterName: 'bramble',
+      insecure: true,
+      files: 2,
+      foundingVersion: 1,
+      transport: { keys: null },
+      ...(snapshotAfterEntries === undefined ? {} : { snapshotAfterEntries }),
+    },
+  );
+  if (opened.type !== 'opened') throw new Error(`the server did not start: ${opened.type}`);
+  const { server } = opened;
   await server.start();
   const stop = async (): Promise<void> => {
     await server.stop();
     clock.die();
   };
   return { server, storage, logger, fatal, die, stop };
-}
-
-/** A new cluster of one, as the server command bootstraps it. */
-async function found(storage: Storage): Promise<LogEntry> {
-  const { storageId } = storage.recovered;
-  const self = { node: 'n1', storageId, address: SERVER_ADDRESS, voter: true };
-  const entry = foundingEntry({ clusterId: CLUSTER_ID, clusterName: 'bramble', version: 1, members: [self] });
-  const durable = new Promise<void>((resolve) => storage.onDurable(() => resolve()));
-  storage.write({ hardState: FOUNDING_STATE, entries: [entry] });
-  await durable;
-  return entry;
 }
 
 let clients = 0;

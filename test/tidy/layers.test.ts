@@ -13,9 +13,12 @@ const TYPES_ONLY: Readonly<Record<string, RegExp>> = {
   client: /\/state-machine\//,
 };
 
+/** This file connects the server to its transport. lint/layers.jsonc lists what it may import. */
+const START_UP = 'core/server/open-server.ts';
+
 function layerViolations({ path, text }: Source): Violation[] {
   const forbidden = TYPES_ONLY[/^core\/([^/]+)\/.*\.ts$/.exec(path)?.[1] ?? ''];
-  if (forbidden === undefined) return [];
+  if (forbidden === undefined || path === START_UP) return [];
   return [...text.matchAll(/^(?:import|export) (?!type )[^;=(]*? from '([^']+)';/gm)]
     .filter((match) => forbidden.test(match[1]!))
     .map((match) => `${path}:${lineAt(text, match.index)}: may import only types from ${match[1]}`);
