@@ -22,8 +22,8 @@ export interface SessionImage {
   readonly session: number;
   readonly nonce: string;
   readonly profile: SessionProfile;
-  /** The start of the session's request window, or 0 if the session has a request table. */
-  readonly answeredBelow: number;
+  /** The start of the session's request window, or null if the session has a request table. */
+  readonly answeredBelow: number | null;
   /** Sorted by slot in a table, by sequence number in a window. */
   readonly requests: readonly StoredRequest[];
 }

@@ -102,8 +102,8 @@ function* checkSessions(image: MachineImage): Steps<Set<string>> {
     assert(!nonces.has(session.nonce), () => `session ${session.session} has a duplicate nonce`);
     nonces.add(session.nonce);
     previous = session.session;
-    if (session.answeredBelow === 0) checkTable(session);
-    else checkWindow(session);
+    if (session.answeredBelow === null) checkTable(session);
+    else checkWindow(session, session.answeredBelow);
     for (const { sequence, answer } of session.requests) {
       if (answer !== null) continue;
       const request = `${session.session}/${sequence}`;
@@ -125,12 +125,12 @@ function checkTable(session: SessionImage): void {
   }
 }
 
-function checkWindow(session: SessionImage): void {
-  let previous = session.answeredBelow - 1;
+function checkWindow(session: SessionImage, answeredBelow: number): void {
+  let previous = answeredBelow - 1;
   for (const { sequence } of session.requests) {
     assert(sequence > previous, () => `request ${sequence} of session ${session.session} is out of order`);
     assert(
-      sequence < session.answeredBelow + SESSION_WINDOW,
+      sequence < answeredBelow + SESSION_WINDOW,
       () => `request ${sequence} of session ${session.session} is above its window`,
     );
     previous = sequence;

@@ -71,9 +71,9 @@ export class RequestTable implements RequestDeduplicator {
     entry.answer = answer;
   }
 
-  image(): { answeredBelow: number; requests: StoredRequest[] } {
+  image(): { answeredBelow: null; requests: StoredRequest[] } {
     const requests = Array.from(this.#slots, ([slot, entry]) => ({ slot, ...entry }));
     requests.sort((a, b) => a.slot - b.slot);
-    return { answeredBelow: 0, requests };
+    return { answeredBelow: null, requests };
   }
 }

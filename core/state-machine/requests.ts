@@ -18,6 +18,6 @@ export interface RequestDeduplicator {
   begin(request: RequestNumber): void;
   /** Caches the result of a pending request. */
   settle(sequence: number, answer: OperationResult): void;
-  /** If `answeredBelow` is 0, this is a table, sorted by slot. Otherwise it is a window, sorted by sequence number. */
-  image(): { readonly answeredBelow: number; readonly requests: readonly StoredRequest[] };
+  /** A table is sorted by slot, and has no `answeredBelow`. A window is sorted by sequence number. */
+  image(): { readonly answeredBelow: number | null; readonly requests: readonly StoredRequest[] };
 }

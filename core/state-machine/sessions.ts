@@ -141,7 +141,7 @@ export class Sessions {
     this.#next = next;
     for (const { session, nonce, profile, answeredBelow, requests: stored } of sessions) {
       const requests =
-        answeredBelow === 0 ? new RequestTable(stored) : new RequestWindow(answeredBelow, stored);
+        answeredBelow === null ? new RequestTable(stored) : new RequestWindow(answeredBelow, stored);
       this.#insert({ session, nonce, profile, requests });
     }
   }

@@ -1,9 +1,10 @@
 /**
  * The wire format of messages between clients and servers (wire/client-messages.ts).
  *
- *   request  := family u8 (1), request varint, attempt varint, session varint, sequence varint, answeredBelow varint,
+ *   request  := family u8 (1), request varint, attempt varint, session varint, sequence varint, hint varint,
  *               tag u8, the body's fields in the order of the type's declaration
  *   response := family u8 (2), request varint, attempt varint, tag u8, the body's fields
+ *   hint     := 0 for `wantsTable` or `willRetry`, `onlyInTerm` + 1, `unlessRenewedWithinMs` or `answeredBelow`; else 1
  *
  * Decoders are total: for any input they return a message or an error, in time and memory bounded by the input's size.
  *

@@ -29,18 +29,26 @@ export interface ClientName {
   readonly name: string;
 }
 
-export interface ClientRequest {
+/** These share one number in a request's header (request-codec.ts), so a request carries at most one of them. */
+export interface RequestHints {
+  /** In a session with a window: the client has received the responses to all requests below this sequence number. */
+  readonly answeredBelow?: number;
+  /** With open-session: the client supports a table of open requests. Older servers ignore it. */
+  readonly wantsTable?: boolean;
+  /** With a release in a slot: the client retries until it has a final response, so the leader may defer the release. */
+  readonly willRetry?: boolean;
+  /** With an operation in a slot: only the leader of this term, which has the deferred releases, may start it. */
+  readonly onlyInTerm?: number;
+  /** With the lease action `end`: the lease remains if it was renewed within this time. */
+  readonly unlessRenewedWithinMs?: number;
+}
+
+export interface ClientRequest extends RequestHints {
   readonly request: number;
   readonly attempt: number;
   /** 0 for requests without a session: reads, pings and open-session. */
   readonly session: number;
   readonly sequence: number;
-  /**
-   * In a session with a window, the client has received the responses to all requests below this sequence number. With
-   * open-session, 0 requests a table of open requests; older servers ignore that. For a session with a table, see
-   * deferred-release.ts.
-   */
-  readonly answeredBelow: number;
   readonly body: RequestBody;
 }
 
@@ -72,8 +80,7 @@ export type RequestBody =
    * an `action` as malformed:
    * - `join`: the request is part of an acquire
    * - `join-once`: the same, but refused if a grant under this name has ended
-   * - `end`: ends the lease, unless it was renewed in the last `answeredBelow` milliseconds or another client has since
-   *   joined it
+   * - `end`: ends the lease, unless it was renewed within `unlessRenewedWithinMs` or another client has since joined it
    */
   | { readonly type: 'lease'; readonly lease: string; readonly action?: 'join' | 'join-once' | 'end' }
   /** Registers this session's client names, which the leader keeps in memory only. The response is `kept-alive`. */

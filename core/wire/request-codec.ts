@@ -3,7 +3,7 @@
 import { DecodeError, Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX } from '../base/limits.ts';
 import { ADMIN_TAGS, decodeAdmin, encodeAdmin } from './admin-codec.ts';
-import type { ClientRequest, RequestBody } from './client-messages.ts';
+import type { ClientRequest, RequestBody, RequestHints } from './client-messages.ts';
 import { decodeProfile, encodeProfile } from './command-codec.ts';
 import { MESSAGE_FAMILIES } from './families.ts';
 import { decodeFault, encodeFault } from './fault-codec.ts';
@@ -36,7 +36,7 @@ export const SLOT_OPERATION_TAG = 27;
 /** Precedes the tag of a page request that has a listing id. Field: listing varint. */
 const LISTING_TAG = 41;
 
-type RequestHead = Omit<ClientRequest, 'body'>;
+type RequestHead = Omit<ClientRequest, 'body' | keyof RequestHints>;
 export type DecodedRequest =
   | { readonly ok: true; readonly value: ClientRequest }
   /** `head` is null if the header itself is malformed, in which case the server cannot respond. */
@@ -45,7 +45,7 @@ export type DecodedRequest =
 export function encodeRequest(request: ClientRequest): Uint8Array {
   const writer = new Writer();
   writer.u8(MESSAGE_FAMILIES.clientRequest).varint(request.request).varint(request.attempt);
-  writer.varint(request.session).varint(request.sequence).varint(request.answeredBelow);
+  writer.varint(request.session).varint(request.sequence).varint(encodeHint(request));
   const { body } = request;
   if ('listing' in body && body.listing !== undefined) writer.u8(LISTING_TAG).varint(body.listing);
   writeRequestBody(writer, body);
@@ -58,22 +58,42 @@ export function decodeRequest(bytes: Uint8Array): DecodedRequest {
   try {
     const family = reader.u8();
     if (family !== MESSAGE_FAMILIES.clientRequest) reader.fail(`not a request: family ${family}`);
-    head = {
+    const numbers = {
       request: reader.varint(),
       attempt: reader.varint(),
       session: reader.varint(),
       sequence: reader.varint(),
-      answeredBelow: reader.varint(),
     };
+    const hint = reader.varint();
+    head = numbers;
     const tag = reader.u8();
     const body = tag === LISTING_TAG ? readListing(reader) : readRequestBody(reader, tag);
     reader.end();
-    const { request, attempt, session, sequence, answeredBelow } = head;
-    return { ok: true, value: { request, attempt, session, sequence, answeredBelow, body } };
+    return { ok: true, value: withHint(head, hint, body) };
   } catch (error) {
     if (error instanceof DecodeError) return { ok: false, problem: error.message, head };
     throw error;
   }
+}
+
+function encodeHint(hints: RequestHints): number {
+  if (hints.wantsTable === true || hints.willRetry === true) return 0;
+  if (hints.onlyInTerm !== undefined) return hints.onlyInTerm + 1;
+  return hints.unlessRenewedWithinMs ?? hints.answeredBelow ?? 1;
+}
+
+/** The body determines what the hint means. Each result is a literal, because a spread would slow every request. */
+function withHint(head: RequestHead, hint: number, body: RequestBody): ClientRequest {
+  const { request, attempt, session, sequence } = head;
+  if (body.type === 'operation' && body.slot !== undefined) {
+    if (hint > 1) return { request, attempt, session, sequence, body, onlyInTerm: hint - 1 };
+    return { request, attempt, session, sequence, body, willRetry: hint === 0 };
+  }
+  if (body.type === 'open-session' && hint === 0)
+    return { request, attempt, session, sequence, body, wantsTable: true };
+  if (body.type === 'lease' && body.action === 'end')
+    return { request, attempt, session, sequence, body, unlessRenewedWithinMs: hint };
+  return { request, attempt, session, sequence, body, answeredBelow: hint };
 }
 
 function writeRequestBody(writer: Writer, body: RequestBody): void {

@@ -24,7 +24,7 @@ export function peekLeaderRequest(message: Uint8Array): RequestHead | null {
     reader.u8();
     const request = reader.varint();
     const attempt = reader.varint();
-    for (const _ of ['session', 'sequence', 'answeredBelow']) reader.varint();
+    for (const _ of ['session', 'sequence', 'hint']) reader.varint();
     const type = LEADER_REQUEST_TYPES.get(reader.u8());
     return type === undefined ? null : { request, attempt, type };
   } catch (error) {

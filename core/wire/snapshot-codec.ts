@@ -318,7 +318,7 @@ function writeSession(writer: Writer, image: SessionImage): void {
   assert(nonce?.length === NONCE_BYTES, () => `session ${image.session} has no nonce: ${image.nonce}`);
   writer.raw(nonce);
   encodeProfile(writer, image.profile);
-  writer.varint(image.answeredBelow);
+  writer.varint(image.answeredBelow ?? 0);
   writer.list(image.requests, ({ slot, sequence, answer }) => {
     if (slot !== undefined) writer.varint(slot);
     writer.varint(sequence).optional(answer, (cached) => encodeResult(writer, cached));
@@ -336,7 +336,7 @@ function readSession(reader: Reader): SessionImage {
     sequence: reader.varint(),
     answer: reader.optional(() => decodeResult(reader)),
   }));
-  return { session, nonce, profile, answeredBelow, requests };
+  return { session, nonce, profile, answeredBelow: hasTable ? null : answeredBelow, requests };
 }
 
 function writeLock(writer: Writer, image: LockImage): void {

@@ -116,8 +116,8 @@ export const CLIENTS: readonly Mutation[] = [
   {
     title: 'a client sends requests to a new leader before it retries its release',
     file: 'core/client/session/session.ts',
-    from: 'this.#deferredReleases.conditionFor(operation) ?? this.#answeredBelow',
-    to: 'this.#answeredBelow',
+    from: 'this.#deferredReleases.conditionFor(operation) ?? this.#hints',
+    to: 'this.#hints',
     within: 40,
     ...LOST_RELEASES,
   },

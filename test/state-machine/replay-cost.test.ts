@@ -7,7 +7,7 @@ function costOf(operation: Operation): number {
     session: 1,
     nonce: '0'.repeat(32),
     profile: 'default',
-    answeredBelow: 0,
+    answeredBelow: null,
     requests: [],
   } as const;
   const machine = Machine.fromImage({ ...new Machine().image(), nextSession: 2, sessions: [session] });

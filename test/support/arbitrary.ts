@@ -327,14 +327,22 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
   }
 }
 
+function hints(prng: Prng, body: RequestBody): Partial<ClientRequest> {
+  if (body.type === 'open-session') return prng.pick([{ wantsTable: true }, { answeredBelow: 1 }]);
+  if (body.type === 'lease' && body.action === 'end') return { unlessRenewedWithinMs: counter(prng) };
+  if (body.type !== 'operation' || body.slot === undefined) return { answeredBelow: counter(prng) };
+  return prng.pick([{ willRetry: prng.chance(0.5) }, { onlyInTerm: Math.max(1, counter(prng) - 1) }]);
+}
+
 export function request(prng: Prng, type: RequestBody['type'] = prng.pick(REQUEST_TYPES)): ClientRequest {
+  const body = requestBody(prng, type);
   return {
     request: counter(prng),
     attempt: counter(prng),
     session: counter(prng),
     sequence: counter(prng),
-    answeredBelow: counter(prng),
-    body: requestBody(prng, type),
+    body,
+    ...hints(prng, body),
   };
 }
 

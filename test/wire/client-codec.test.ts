@@ -67,8 +67,15 @@ const PING: ClientRequest = {
   body: { type: 'ping' },
 };
 
+test('encodeRequest: each hint has the value that released servers expect', (t) => {
+  const { answeredBelow, ...plain } = PING;
+  const hint = (hints: Partial<ClientRequest>) => encodeRequest({ ...plain, ...hints }).at(-2);
+  t.deepEqual([{}, { answeredBelow }, { wantsTable: true }, { willRetry: true }].map(hint), [1, 8, 0, 0]);
+  t.deepEqual([{ onlyInTerm: 3 }, { unlessRenewedWithinMs: 90 }].map(hint), [4, 90]);
+});
+
 test('decodeRequest: a malformed body still yields the header, so that the server can respond', (t) => {
-  const { body: _, ...head } = PING;
+  const { body: _, answeredBelow: _hint, ...head } = PING;
   const bytes = encodeRequest(PING);
   bytes[bytes.length - 1] = 99;
   const unknown = decodeRequest(bytes);

@@ -17,7 +17,7 @@ import {
   WAITER_SILENT_INTERVALS,
 } from '../../base/limits.ts';
 import type { Operation } from '../../state-machine/commands.ts';
-import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
+import type { RequestBody, RequestHints, ResponseBody } from '../../wire/client-messages.ts';
 import {
   checkLockName,
   checkNonNegativeInteger,
@@ -182,9 +182,9 @@ export class Leases {
     checkWait(withinMs, errorContext.action);
     const { clock } = this.#channel;
     const since = clock.now() - withinMs;
-    const ageMs = (): number => Math.min(COUNTER_MAX, Math.ceil(clock.now() - since));
+    const hints = () => ({ unlessRenewedWithinMs: Math.min(COUNTER_MAX, Math.ceil(clock.now() - since)) });
     try {
-      const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, ageMs).outcome;
+      const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, hints).outcome;
       if (outcome.type === 'response') return false;
       if (outcome.type === 'withdrawn') throw failure(errorContext, outcome, this.#timeoutMs);
       if (outcome.type !== 'refused' || outcome.reason !== 'malformed')
@@ -211,9 +211,9 @@ export class Leases {
     };
   }
 
-  #start(body: RequestBody, answeredBelow = (): number => 1): Exchange {
+  #start(body: RequestBody, hints?: () => RequestHints): Exchange {
     const backoff = adaptiveBackoff(this.#channel.entropy);
-    return this.#channel.start({ body, answeredBelow, backoff, timeoutMs: this.#timeoutMs });
+    return this.#channel.start({ body, hints, backoff, timeoutMs: this.#timeoutMs });
   }
 
   /** Requests the state of a lease, which renews it. */
@@ -246,7 +246,8 @@ export class Leases {
   }
 
   async #open(lease: string, errorContext: RequestContext): Promise<number> {
-    const outcome = await this.#start({ type: 'open-session', nonce: lease, profile: 'lease' }, () => 0)
+    const hints = () => ({ wantsTable: true });
+    const outcome = await this.#start({ type: 'open-session', nonce: lease, profile: 'lease' }, hints)
       .outcome;
     if (outcome.type !== 'response' || outcome.body.type !== 'opened')
       throw this.#failure(errorContext, outcome);

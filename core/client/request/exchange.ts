@@ -14,7 +14,7 @@ import { DATAGRAM_BYTES_MAX, TRANSFER_STALL_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Address } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
-import type { ClientResponse } from '../../wire/client-messages.ts';
+import type { ClientResponse, RequestHints } from '../../wire/client-messages.ts';
 import type { Backoff } from './backoff.ts';
 import type { Outcome } from './outcome.ts';
 import { PartialResponse } from './partial-response.ts';
@@ -26,8 +26,8 @@ export type { Outcome } from './outcome.ts';
 
 export interface ExchangeOptions extends RetryOptions {
   readonly session?: number;
-  /** Returns the `answeredBelow` field of the request header. Called for every attempt, because the value changes. */
-  readonly answeredBelow?: (attempt: number) => number;
+  /** Returns the hint for the request's header. Called for every attempt, because the value changes. */
+  readonly hints?: ((attempt: number) => RequestHints) | undefined;
   /** Called for every ACK, which means that a server is processing the request. */
   readonly onAck?: () => void;
   /** Allows a deferred release. Called each time a leader acknowledges the release without writing it. */
@@ -205,7 +205,7 @@ export class Exchange {
 
   #transmit(to = this.#policy.nextServer): void {
     const { clock, endpoint, tracker } = this.#ports;
-    const { body, session = 0, sequence = 0, answeredBelow } = this.#options;
+    const { body, session = 0, sequence = 0, hints } = this.#options;
     const backoffStep = this.#policy.beforeSend(to);
     const attempt = this.#attempts.count + 1;
     const message = encodeRequest({
@@ -213,8 +213,8 @@ export class Exchange {
       attempt,
       session,
       sequence,
-      answeredBelow: answeredBelow?.(attempt) ?? 1,
       body,
+      ...hints?.(attempt),
     });
     const isSmall = message.length < DATAGRAM_BYTES_MAX / 2;
     const transmission: Transmission = {

@@ -9,7 +9,7 @@
 
 import { ChurnMap } from '../../base/churn.ts';
 import type { Operation } from '../../state-machine/commands.ts';
-import { NO_HINT, onlyInTerm } from '../../wire/deferred-release.ts';
+import type { RequestHints } from '../../wire/client-messages.ts';
 import { lockOf } from '../../wire/lock-of.ts';
 import type { Exchange } from '../request/exchange.ts';
 
@@ -45,17 +45,17 @@ export class DeferredReleases {
   }
 
   /**
-   * Returns a function that computes, for each attempt of a request, the condition on the leader's term
-   * (wire/deferred-release.ts). Null if the request's lock has no pending release.
+   * Returns a function that computes, for each attempt of a request, the condition on the leader's term. Null if
+   * the request's lock has no pending release.
    */
-  conditionFor(operation: Operation): ((attempt: number) => number) | null {
+  conditionFor(operation: Operation): ((attempt: number) => RequestHints) | null {
     const lock = operation.type === 'release' ? null : lockOf(operation);
     if (lock === null || !this.#pending.has(lock)) return null;
     return (attempt) => {
       const releases = this.#pending.get(lock) ?? [];
       // The retry may reach a new leader, so send the releases ahead of it.
       if (attempt > 1) for (const { exchange } of releases) exchange.retransmit();
-      return releases.length === 0 ? NO_HINT : onlyInTerm(Math.min(...releases.map(({ term }) => term)));
+      return releases.length === 0 ? {} : { onlyInTerm: Math.min(...releases.map(({ term }) => term)) };
     };
   }
 }

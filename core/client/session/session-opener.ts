@@ -45,8 +45,7 @@ export class SessionOpener {
     const { timeoutMs, profile, backoff } = this.#options;
     this.#nonce ??= hex(this.#channel.entropy.bytes(16));
     const body = { type: 'open-session', nonce: this.#nonce, profile } as const;
-    // `answeredBelow` 0 requests a session with a slot table. Older servers ignore it.
-    this.#exchange = this.#channel.start({ body, answeredBelow: () => 0, backoff, timeoutMs });
+    this.#exchange = this.#channel.start({ body, hints: () => ({ wantsTable: true }), backoff, timeoutMs });
     const outcome = await this.#exchange.outcome;
     this.#exchange = null;
     if (outcome.type !== 'response') return { failed: outcome };

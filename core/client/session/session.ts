@@ -14,8 +14,7 @@ import { CODES } from '../../base/codes.ts';
 import { KEEP_ALIVE_MS, MEMBER_DISCOVERY_DELAY_MS } from '../../base/limits.ts';
 import type { Entropy, Timer } from '../../base/ports.ts';
 import type { Operation, OperationResult } from '../../state-machine/commands.ts';
-import type { RequestBody } from '../../wire/client-messages.ts';
-import { WILL_RETRY } from '../../wire/deferred-release.ts';
+import type { RequestBody, RequestHints } from '../../wire/client-messages.ts';
 import { adaptiveBackoff, type Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
@@ -48,7 +47,7 @@ export interface BeginOptions {
   readonly mayDefer?: boolean;
 }
 
-type Hooks = Partial<Pick<ExchangeOptions, 'answeredBelow' | 'onDeferred' | 'onSettled'>>;
+type Hooks = Partial<Pick<ExchangeOptions, 'hints' | 'onDeferred' | 'onSettled'>>;
 
 export interface SessionOptions {
   readonly timeoutMs: number;
@@ -134,15 +133,15 @@ export class Session {
     };
     const { backoff, timeoutMs, blocking } = options;
     const beginOptions: BeginOptions = blocking === true ? { backoff, timeoutMs, blocking, onAck } : options;
-    const answeredBelow = this.#deferredReleases.conditionFor(operation) ?? this.#answeredBelow;
-    const exchange = this.#start(body, sequence, beginOptions, { onSettled, answeredBelow });
+    const hints = this.#deferredReleases.conditionFor(operation) ?? this.#hints;
+    const exchange = this.#start(body, sequence, beginOptions, { onSettled, hints });
     return { session: this, sequence, slot, exchange };
   }
 
   /** Sends a release that the leader may acknowledge before it writes it. */
   #release(body: RequestBody, lock: string, sequence: number, options: BeginOptions): Exchange {
     const exchange: Exchange = this.#start(body, sequence, options, {
-      answeredBelow: willRetry,
+      hints: willRetry,
       onDeferred: (term) => {
         this.#deferredReleases.onAcknowledged(lock, { sequence, exchange, term });
         this.#numbers.markQueued(sequence);
@@ -193,7 +192,7 @@ export class Session {
     return this.#start(body, 0, { backoff: adaptiveBackoff(this.entropy), timeoutMs });
   }
 
-  readonly #answeredBelow = (): number => this.#numbers.answeredBelow;
+  readonly #hints = (): RequestHints => ({ answeredBelow: this.#numbers.answeredBelow });
 
   readonly #whenSettled = (outcome: Outcome): void => {
     if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded)
@@ -209,7 +208,7 @@ export class Session {
     body: RequestBody,
     sequence: number,
     options: BeginOptions,
-    { onSettled = this.#whenSettled, answeredBelow = this.#answeredBelow, onDeferred }: Hooks = {},
+    { onSettled = this.#whenSettled, hints = this.#hints, onDeferred }: Hooks = {},
   ): Exchange {
     assert(!this.#ended, () => `session ${this.id} has ended`);
     this.#checkAfterPause(0);
@@ -218,7 +217,7 @@ export class Session {
       body,
       session: this.id,
       sequence,
-      answeredBelow,
+      hints,
       backoff: options.backoff,
       timeoutMs: options.timeoutMs,
       blocking: options.blocking ?? false,
@@ -284,7 +283,7 @@ export class Session {
   }
 }
 
-const willRetry = (): number => WILL_RETRY;
+const willRetry = (): RequestHints => ({ willRetry: true });
 
 function extractResult(outcome: Outcome): OperationResult | null {
   return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;

@@ -48,7 +48,7 @@ export function sessions(count: number, answers: number): Pick<MachineImage, 'se
       session: at + 1,
       nonce: idOf(at, 32),
       profile,
-      answeredBelow: 0,
+      answeredBelow: null,
       requests,
     })),
   };

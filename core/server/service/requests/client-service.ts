@@ -103,7 +103,7 @@ export class ClientService implements LeaderComponent {
     if (!serving && !stale) return responder.refuse(caller, CODES.unavailable, reason);
     switch (body.type) {
       case 'open-session':
-        return handlers.sessionOpens.open(caller, body, request.answeredBelow === 0);
+        return handlers.sessionOpens.open(caller, body, request.wantsTable === true);
       case 'keep-alive':
       case 'introduce':
         if (!sessions.touch(session, caller)) return responder.refuseSession(caller, session);
@@ -125,7 +125,7 @@ export class ClientService implements LeaderComponent {
         if (!sessions.touchToRenew(session, caller)) return responder.refuseSession(caller, session);
         return handlers.groupRenewals.serve(caller, session, body);
       case 'lease':
-        return handlers.namedLeases.serve(caller, body, request.answeredBelow);
+        return handlers.namedLeases.serve(caller, body, request.unlessRenewedWithinMs ?? 0);
       case 'member-add':
       case 'member-remove':
       case 'transfer-leader':

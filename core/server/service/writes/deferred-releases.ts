@@ -79,7 +79,7 @@ export class DeferredReleases implements Proposer {
     if (waiter !== undefined) return false;
     // After a pause, this leader may not know that a successor has already revoked the grant.
     if (!this.#options.policy.hasRecentQuorum()) return false;
-    // At LISTED_HOLDERS_MAX, the released grant would still count and cause the next acquire to be refused.
+    // At HOLDERS_MAX, the released grant would still count and cause the next acquire to be refused.
     const { grants, waiters } = machine.counts;
     return grants + waiters < HOLDERS_MAX && this.#buffered.size < DEFERRED_RELEASES_MAX;
   }

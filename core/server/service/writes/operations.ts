@@ -15,7 +15,6 @@ import type { Clock } from '../../../base/ports.ts';
 import type { Command, Effects, Operation } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { ClientRequest, RequestBody } from '../../../wire/client-messages.ts';
-import { mayStartInTerm, NO_HINT, WILL_RETRY } from '../../../wire/deferred-release.ts';
 import type { Crypto } from '../../../wire/seal.ts';
 import type { Counters } from '../../counters.ts';
 import { isGrowing } from '../../replica/admission.ts';
@@ -55,7 +54,7 @@ export interface OperationsOptions {
   readonly telemetry: Telemetry;
 }
 
-/** Whether the acquire would exceed LISTED_HOLDERS_MAX. A reentrant acquire adds no holder. */
+/** Whether the acquire would exceed HOLDERS_MAX. A reentrant acquire adds no holder. */
 function exceedsHolderLimit(machine: Machine, session: number, { owner, lock }: Acquire): boolean {
   const { grants, waiters } = machine.counts;
   if (grants + waiters < HOLDERS_MAX) return false;
@@ -83,7 +82,7 @@ export class Operations {
     const { operation, slot } = body;
     const machine = this.#options.replica.machine;
     const { memory, counters } = this.#options;
-    const { session, sequence, answeredBelow } = request;
+    const { session, sequence, answeredBelow = 1 } = request;
     const state = machine.requestState(session, sequence, answeredBelow, slot);
     if (state.type === 'no-session') return this.#options.responder.refuseSession(caller, session);
     const deny = (reason: Reason, code: Code = CODES.badRequest): void => {
@@ -136,7 +135,7 @@ export class Operations {
     deny: (reason: Reason, code?: Code) => void,
   ): void {
     const { operation, slot } = body;
-    const { session, sequence, answeredBelow } = request;
+    const { session, sequence, onlyInTerm } = request;
     const { memory, counters, leaseKeeper, quotas } = this.#options;
     // The state machine has not seen the request, but it may be in the log and not applied yet.
     if (memory.pending(session, sequence) !== null) {
@@ -145,7 +144,7 @@ export class Operations {
       return this.#acknowledge(caller, request, operation);
     }
     // A previous leader acknowledged a deferred release of this client. The client must resend that release first.
-    if (slot !== undefined && !mayStartInTerm(this.#options.replica.term, answeredBelow))
+    if (onlyInTerm !== undefined && onlyInTerm !== this.#options.replica.term)
       return this.#options.responder.refuse(caller, CODES.unavailable, 'release-pending');
     // An entry that ends the session is in the log, so this request would not execute. The client's retry learns that
     // the session has ended.
@@ -178,7 +177,7 @@ export class Operations {
   #acknowledge(caller: Caller, request: ClientRequest, operation: Operation): void {
     const { deferredReleases, replica } = this.#options;
     if (operation.type === 'release' && deferredReleases.isBuffered(operation, request)) {
-      if (request.answeredBelow === WILL_RETRY)
+      if (request.willRetry === true)
         return this.#options.responder.respond(caller, { type: 'released-early', term: replica.term });
       if (deferredReleases.flush() !== null) return;
     }
@@ -189,13 +188,13 @@ export class Operations {
   #propose(caller: Caller, request: ClientRequest, { operation, slot }: OperationBody): Reason | null {
     const machine = this.#options.replica.machine;
     const { leaseKeeper, deferredReleases, trimmer } = this.#options;
-    const { session, sequence, answeredBelow } = request;
+    const { session, sequence, answeredBelow = 1 } = request;
     const silent = leaseKeeper.silentWaiters(this.#locksFreedBy(session, operation));
     const command: Command = {
       type: 'request',
       session,
       sequence,
-      answeredBelow: slot === undefined ? answeredBelow : NO_HINT,
+      answeredBelow,
       operation: completeOperation(operation, session, this.#options),
       silent,
       ...(slot === undefined ? {} : { slot }),
@@ -203,9 +202,10 @@ export class Operations {
     };
     // Record this attempt first: it must precede the entry that may grant the lock.
     this.#recordAttempt(caller, request, slot);
-    const willResend = slot !== undefined && answeredBelow === WILL_RETRY;
     const mayBeDeferred =
-      willResend && operation.type === 'release' && leaseKeeper.isLeaseIntact(operation.token);
+      request.willRetry === true &&
+      operation.type === 'release' &&
+      leaseKeeper.isLeaseIntact(operation.token);
     if (mayBeDeferred && deferredReleases.mayDefer(session, operation)) {
       return critical(() => {
         deferredReleases.defer(operation.token, command);
