@@ -93,10 +93,10 @@ export async function takeBackup(user: User): Promise<Backup | null> {
 
 /** Restores the backup onto the disk of the workload's only server. Returns the model of the restored state. */
 export async function restore(workload: Workload, backup: Backup): Promise<Model> {
-  const { cluster, environment } = workload;
+  const { cluster, runner } = workload;
   const { index, term, version, records } = backup;
   const { node, address, disk } = cluster.servers[0] as ServerProcess;
-  const entropy = environment.prng.fork();
+  const entropy = runner.prng.fork();
   const fileSystem = mount(disk, cluster.newLife('restore'));
   const storage = await openStorage({
     directory: DATA,
@@ -106,7 +106,7 @@ export async function restore(workload: Workload, backup: Backup): Promise<Model
     fileSystem,
     reserveBytes: 16_384,
   });
-  const image = restoredImage(backup.image, EPOCH_US + Math.floor(1_000 * environment.events.now));
+  const image = restoredImage(backup.image, EPOCH_US + Math.floor(1_000 * runner.events.now));
   const logs = image.logs.map((log, at): LogInfo => {
     const { id, name, start } = log;
     let [bytes, chain] = [start, 0];

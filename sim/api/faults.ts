@@ -18,13 +18,13 @@ export class Faults {
 
   constructor(workload: Workload) {
     this.#workload = workload;
-    this.#prng = workload.environment.prng.fork();
+    this.#prng = workload.runner.prng.fork();
     this.#remainingFaults = workload.plan.faults.length === 0 ? 0 : this.#prng.between(1, 4);
   }
 
   /** Called when a user begins a call. `isFencedRetry`: the library may retry it in a new session, without its lock. */
   maybeInject(user: User, isFencedRetry: boolean): void {
-    const { plan, cluster, environment } = this.#workload;
+    const { plan, cluster, runner } = this.#workload;
     const prng = this.#prng;
     const shouldSleep = isFencedRetry && plan.faults.includes('client-sleeps');
     if (this.#remainingFaults === 0 || !(shouldSleep || prng.chance(3 / (plan.users * plan.callsPerUser))))
@@ -35,7 +35,7 @@ export class Faults {
     const cancel = cluster.clock.after(isClientFault ? 0 : prng.fraction() * 2 * plan.syncMs[1], () => {
       this.#reverts.delete(revert);
       const server = (prng.chance(0.6) ? cluster.leader : null) ?? prng.pick(cluster.servers);
-      environment.log?.(`fault: ${fault} of ${isClientFault ? user.life.name : server.node}`);
+      runner.log?.(`fault: ${fault} of ${isClientFault ? user.life.name : server.node}`);
       this.injected.push(fault);
       this.#inject(fault, server, user);
     });
@@ -44,8 +44,8 @@ export class Faults {
   }
 
   #inject(fault: Fault, server: ServerProcess, user: User): void {
-    const { cluster, environment } = this.#workload;
-    const { events } = environment;
+    const { cluster, runner } = this.#workload;
+    const { events } = runner;
     const { network, servers } = cluster;
     const prng = this.#prng;
     const forMs = prng.pick([10, 10, 300, 1_200]);
@@ -68,10 +68,7 @@ export class Faults {
         life.paused = true;
         return this.#revertAfter(forMs, () => events.resume(life));
       case 'isolate':
-        return this.#cut(
-          forMs,
-          servers.flatMap(({ node }) => [[node, server.node] as const, [server.node, node] as const]),
-        );
+        return this.#revertAfter(forMs, cluster.isolate(server.node));
       case 'lossy-network':
         network.conditions = {
           loss: prng.pick([0, 0.1, 0.3]),
@@ -88,16 +85,10 @@ export class Faults {
         server.disk.stalledUntil = events.now + 2 * forMs;
         return this.#revertAfter(2 * forMs, () => (server.disk.stalledUntil = 0));
       case 'lost-response':
-        return this.#cut(
-          forMs,
-          servers.map(({ node }) => [node, user.life.name]),
-        );
+        return this.#revertAfter(forMs, network.block(servers, [user.life.name]));
       case 'client-sleeps':
         // The request is executed, its response is lost, and the session ends before the client can retry.
-        this.#cut(
-          50,
-          servers.map(({ node }) => [node, user.life.name]),
-        );
+        this.#revertAfter(50, network.block(servers, [user.life.name]));
         return this.#revertAfter(20, () => {
           if (user.life.paused) return;
           events.sleep(user.life);
@@ -108,18 +99,10 @@ export class Faults {
     }
   }
 
-  #cut(forMs: number, links: readonly (readonly [string, string])[]): void {
-    const { network } = this.#workload.cluster;
-    for (const [from, to] of links) network.cut(from, to, 1);
-    this.#revertAfter(forMs, () => {
-      for (const [from, to] of links) network.cut(from, to, -1);
-    });
-  }
-
   /** Starts a server once the process `life` has ended. */
   async #restart(server: ServerProcess, life: { readonly dead: boolean }): Promise<void> {
-    const { cluster, environment } = this.#workload;
-    if (!(await cluster.waitUntil(() => life.dead, 30_000))) environment.fail(`${server.node} does not stop`);
+    const { cluster, runner } = this.#workload;
+    if (!(await cluster.waitUntil(() => life.dead, 30_000))) runner.fail(`${server.node} does not stop`);
     server.start();
   }
 

@@ -8,12 +8,12 @@
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { FILES_LOCK, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
-import { Prng } from '../../core/base/prng.ts';
 import { convergedMembers } from '../checks/agreement.ts';
+import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
 import { type Backup, restore, takeBackup } from './backups.ts';
-import { Cluster, type Environment } from './cluster.ts';
 import { Faults } from './faults.ts';
 import { checkSteps } from './history.ts';
+import { Incarnation } from './incarnation.ts';
 import {
   converge,
   eventually,
@@ -32,7 +32,6 @@ import { createLog, drawCreateLog, singleWrite } from './operations/requests.ts'
 import { weightedOperations } from './operations/table.ts';
 import { perform } from './operations/writes.ts';
 import { drawPlan, type Plan } from './plan.ts';
-import { type Counts, runScript, type ScriptOptions, type ScriptRun } from './script.ts';
 import { User } from './user.ts';
 import { type IssuedValues, LOGS, Workload } from './workload.ts';
 
@@ -43,28 +42,16 @@ const RUN_MS_MAX = 590_000;
  */
 const UNKNOWN_OUTCOMES_MAX = 6;
 
-export interface ApiOptions extends ScriptOptions {
-  /** Whether this code was loaded with scaled-down limits. */
-  readonly isSmall: boolean;
-}
-
-export interface ApiRun extends ScriptRun {
-  readonly plan: Plan;
-}
-
-export function simulateApi(options: ApiOptions): ApiRun {
-  const { seed, isSmall, log } = options;
-  const prng = new Prng(seed);
-  const plan = drawPlan(prng.fork(), isSmall);
-  log?.(`${isSmall ? 'small' : 'real'} limits, ${JSON.stringify(plan)}`);
-  const run = runScript({ ...options, prng, runMsMax: RUN_MS_MAX }, (environment, counts) =>
-    runIncarnations(environment, plan, counts),
-  );
-  return { ...run, plan };
+/** `isSmall`: whether this code was loaded with scaled-down limits. */
+export function simulateApi(options: RunOptions, isSmall: boolean): Steps<Run> {
+  const runner = new Runner(options);
+  const plan = drawPlan(runner.prng.fork(), isSmall);
+  options.log?.(`${isSmall ? 'small' : 'real'} limits, ${JSON.stringify(plan)}`);
+  return runner.run(runner.script(RUN_MS_MAX, () => runIncarnations(runner, plan)));
 }
 
 /** Runs the original cluster, and then one restored cluster for each restore. */
-async function runIncarnations(environment: Environment, first: Plan, counts: Counts): Promise<void> {
+async function runIncarnations(runner: Runner, first: Plan): Promise<void> {
   const issued: IssuedValues = { tokens: [], revision: 0, clientIds: [], cursors: [] };
   let backup: Backup | null = null;
   for (let incarnation = 0; incarnation <= first.restores; incarnation++) {
@@ -75,7 +62,7 @@ async function runIncarnations(environment: Environment, first: Plan, counts: Co
       callsPerUser: 6,
     };
     const plan: Plan = backup === null ? first : { ...first, ...restored };
-    const workload: Workload = new Workload(environment, plan, new Cluster(environment, plan), issued);
+    const workload: Workload = new Workload(runner, plan, new Incarnation(runner, plan), issued);
     const model = backup === null ? new Model() : await restore(workload, backup);
     if (backup === null) model.createLog(FILE, FILES_LOCK, {});
     // A restored cluster must not reissue a fencing token or revision that a client may still hold.
@@ -92,7 +79,7 @@ async function runIncarnations(environment: Environment, first: Plan, counts: Co
       backup === null && plan.restores > 0,
     );
     backup ??= takenBackup;
-    addCounts(counts, workload, [...faults.injected, ...(incarnation > 0 ? ['restore'] : [])]);
+    addCounts(workload, [...faults.injected, ...(incarnation > 0 ? ['restore'] : [])]);
     workload.cluster.end();
     const problem = [() => checkSteps(model, workload.steps), ...workload.checks].reduce<string | null>(
       (found, check) => found ?? check(),
@@ -100,14 +87,15 @@ async function runIncarnations(environment: Environment, first: Plan, counts: Co
     );
     if (problem !== null) throw new Error(problem);
   }
+  runner.results.verdict = 'linearizable';
 }
 
-function addCounts(counts: Counts, { cluster, outcomes }: Workload, faults: Iterable<string>): void {
-  counts.leaders += cluster.terms.size;
-  counts.entries += cluster.leader?.server?.inside.appliedIndex ?? 0;
-  counts.operations += outcomes.ok + outcomes.refused + outcomes.failed + outcomes.unknown;
-  counts.unknown += outcomes.unknown;
-  for (const kind of faults) counts.faults[kind] = (counts.faults[kind] ?? 0) + 1;
+function addCounts({ runner, cluster, outcomes }: Workload, faults: Iterable<string>): void {
+  runner.results.leaders += cluster.terms.size;
+  runner.results.entries += cluster.leader?.server?.inside.appliedIndex ?? 0;
+  runner.results.operations += outcomes.ok + outcomes.refused + outcomes.failed + outcomes.unknown;
+  runner.results.unknown += outcomes.unknown;
+  for (const kind of faults) runner.countFault(kind);
 }
 
 async function runIncarnation(
@@ -147,9 +135,9 @@ async function runIncarnation(
 
 /** Starts the servers, creates the logs, and limits the disks. Returns the first user. */
 async function prepare(workload: Workload): Promise<User> {
-  const { plan, cluster, environment } = workload;
-  const { prng } = environment;
-  for (const server of cluster.servers.slice(0, plan.servers)) server.start();
+  const { plan, cluster, runner } = workload;
+  const { prng } = runner;
+  cluster.start();
   const isReady = (): boolean => convergedMembers(cluster.servers, cluster.leader) !== null;
   if (workload.has('observers')) {
     // A client that connects before the cluster has bootstrapped must be served as soon as possible.

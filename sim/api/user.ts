@@ -50,17 +50,17 @@ export class User {
 
   constructor(workload: Workload, name: string) {
     this.workload = workload;
-    this.prng = workload.environment.prng;
+    this.prng = workload.runner.prng;
     this.life = workload.cluster.newLife(name);
-    this.clock = new DriftingClock(workload.environment.events, this.life, { rate: 1, origin: 0 });
+    this.clock = new DriftingClock(workload.runner.events, this.life);
     this.client = this.connect();
   }
 
   connect(role: ClientRole = 'client'): Client {
-    const { cluster, plan, environment } = this.workload;
-    const ports = cluster.ports(this.life, role);
+    const { cluster, plan, runner } = this.workload;
+    const ports = cluster.ports(this.life, { role });
     const client = new Client({ ...ports, timeoutMs: plan.timeoutMs, name: this.life.name });
-    environment.observer.onApi?.('client', client);
+    runner.observer.onApi?.('client', client);
     return client;
   }
 
@@ -82,7 +82,7 @@ export class User {
     options: CallOptions = {},
   ): Promise<Call<T>> {
     const { workload } = this;
-    const { log, fail } = workload.environment;
+    const { log, fail } = workload.runner;
     const { minVersion = 1, refusals = [], isFencedRetry = false } = options;
     const label = `${this.life.name} ${description[0]}(${description.slice(1).map(abbreviate).join(', ')})`;
     const version = workload.cluster.version;
@@ -157,7 +157,7 @@ export class User {
 
   /** Fails the run unless `problem` is null. */
   check(call: Call<unknown>, problem: string | null): void {
-    if (problem !== null) this.workload.environment.fail(`${call.label}: ${problem}`);
+    if (problem !== null) this.workload.runner.fail(`${call.label}: ${problem}`);
   }
 }
 

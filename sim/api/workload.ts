@@ -2,8 +2,9 @@
 
 import { RECORD_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Fence } from '../../core/state-machine/commands.ts';
-import type { Cluster, Environment } from './cluster.ts';
+import type { Runner } from '../runner.ts';
 import type { Step } from './history.ts';
+import type { Incarnation } from './incarnation.ts';
 import { type Feature, isFaultFree, type Plan } from './plan.ts';
 
 export const KEYS = ['a', 'b', 'dir/a', 'dir/b', 'count'];
@@ -35,9 +36,9 @@ export interface IssuedValues {
 }
 
 export class Workload {
-  readonly environment: Environment;
+  readonly runner: Runner;
   readonly plan: Plan;
-  readonly cluster: Cluster;
+  readonly cluster: Incarnation;
   readonly issued: IssuedValues;
   readonly steps: Step[] = [];
   /** Checks that need the whole history. Each returns a problem, or null. */
@@ -53,8 +54,8 @@ export class Workload {
   #counter = 0;
   #lastMs = 0;
 
-  constructor(environment: Environment, plan: Plan, cluster: Cluster, issued: IssuedValues) {
-    this.environment = environment;
+  constructor(runner: Runner, plan: Plan, cluster: Incarnation, issued: IssuedValues) {
+    this.runner = runner;
     this.plan = plan;
     this.cluster = cluster;
     this.issued = issued;
@@ -73,17 +74,17 @@ export class Workload {
 
   /** Returns the simulated time, adjusted to increase strictly, so that consecutive calls never count as concurrent. */
   now(): number {
-    this.#lastMs = Math.max(this.environment.events.now, this.#lastMs + 1e-7);
+    this.#lastMs = Math.max(this.runner.events.now, this.#lastMs + 1e-7);
     return this.#lastMs;
   }
 
   /** A number that is unique in the run. */
   uniqueNumber(): number {
-    return ++this.#counter + 1_000 * Math.floor(this.environment.events.now);
+    return ++this.#counter + 1_000 * Math.floor(this.runner.events.now);
   }
 
   drawKey(): string {
-    const { prng } = this.environment;
+    const { prng } = this.runner;
     // The longest allowed key, in four-byte characters.
     return this.plan.sizes.includes('limit') && prng.chance(0.1) ? '🫐'.repeat(128) : prng.pick(KEYS);
   }
@@ -105,7 +106,7 @@ export class Workload {
   }
 
   #drawLength(limit: number): number {
-    const { prng } = this.environment;
+    const { prng } = this.runner;
     switch (prng.chance(0.4) ? 'small' : prng.pick(this.plan.sizes)) {
       case 'empty':
         return 0;

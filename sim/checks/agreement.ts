@@ -14,7 +14,7 @@ export function convergedMembers(
   servers: readonly ServerProcess[],
   leader: ServerProcess | null,
 ): readonly ServerProcess[] | null {
-  const raft = leader?.server?.inside.raft;
+  const raft = leader?.raft;
   if (raft === undefined || !raft.serving) return null;
   const { configuration, log, commitIndex } = raft;
   const members = servers.filter((server) => findMember(configuration, server.node) !== null);

@@ -11,11 +11,10 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { findCommit } from '../../cli/commands/version.ts';
 import { DURATION_FORM, parseDuration } from '../../cli/parsing/durations.ts';
-import { RECIPE_SEEDS_FROM } from '../run.ts';
+import { RECIPE_SEEDS_FROM } from '../faults/simulation.ts';
 import { playgroundUrl } from './playground.ts';
-import { type SeedReport, Summary, toApiReport, toLivenessReport, toReport } from './report.ts';
-import { runApiSeed } from './run-api-seed.ts';
-import { runLivenessSeed, runSeed } from './run-seed.ts';
+import { type SeedReport, Summary, toReport } from './report.ts';
+import { runApiSeed, runLivenessSeed, runSeed } from './run-seed.ts';
 import { shrink } from './shrink.ts';
 
 const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes | --liveness]
@@ -40,57 +39,29 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
 Exit code: 0 if at least one seed ran and none found a violation, otherwise 1.
 `;
 
-interface Plan {
-  readonly first: number;
-  /** The number of seeds to run, or Infinity for as many as fit before `untilMs`. */
-  readonly count: number;
-  readonly step: number;
-  readonly untilMs: number;
-  readonly faults: readonly number[] | null;
-  readonly releasesOnly: boolean;
-  readonly isApi: boolean;
-  readonly isLiveness: boolean;
-  readonly shouldShrink: boolean;
-  readonly shouldLog: boolean;
+type Flags = ReturnType<typeof parse>;
+
+async function reportSeed(seed: number, flags: Flags, faults: readonly number[] | null): Promise<SeedReport> {
+  const options = flags.log ? { log: (line: string) => void process.stderr.write(`${line}\n`) } : {};
+  if (flags.liveness) return toReport(await runLivenessSeed(seed, options), '--liveness');
+  if (flags.api) return toReport(await runApiSeed(seed, options), '--api');
+  if (flags.releases) return toReport(await runSeed(seed, { ...options, releasesOnly: true }), '--releases');
+  const run = await runSeed(seed, { ...options, faults });
+  if (faults !== null) return toReport(run, faultsFlag(faults));
+  if (run.failure === null || flags['no-shrink']) return toReport(run);
+  const shrunk = await shrink(run, (subset) => runSeed(seed, { faults: subset }));
+  return toReport(shrunk.run, faultsFlag(shrunk.faults));
 }
 
-async function* runSeeds(plan: Plan): AsyncGenerator<SeedReport> {
-  const { first, count, step, untilMs, faults, releasesOnly, shouldShrink, shouldLog } = plan;
-  const log = (line: string): void => {
-    if (shouldLog) process.stderr.write(`${line}\n`);
-  };
-  for (let number = 0; number < count && performance.now() < untilMs; number += step) {
-    const seed = first + number;
-    if (plan.isLiveness) {
-      yield toLivenessReport(await runLivenessSeed(seed, shouldLog ? { log } : {}));
-      continue;
-    }
-    if (plan.isApi) {
-      yield toApiReport(await runApiSeed(seed, shouldLog ? { log } : {}));
-      continue;
-    }
-    const run = await runSeed(seed, { faults, releasesOnly, log });
-    if (run.failure === null) yield toReport(run, null);
-    else if (releasesOnly) yield toReport(run, `${replayCommand(seed, null)} --releases`);
-    else if (!shouldShrink || faults !== null) yield toReport(run, replayCommand(seed, faults));
-    else {
-      const shrunk = await shrink(run, (subset) => runSeed(seed, { faults: subset }));
-      yield toReport(shrunk.run, replayCommand(seed, shrunk.faults));
-    }
-  }
-}
-
-function replayCommand(seed: number, faults: readonly number[] | null): string {
-  return `npm run sim -- --seed ${seed}${faults === null ? '' : ` --faults ${faults.join(',') || 'none'}`}`;
-}
+const faultsFlag = (faults: readonly number[]): string => `--faults ${faults.join(',') || 'none'}`;
 
 /** Runs seeds in a child process, which prints one report per line. */
-async function* runInChild(args: readonly string[]): AsyncGenerator<SeedReport> {
+async function runInChild(args: readonly string[], onReport: (report: SeedReport) => void): Promise<void> {
   const child = spawn(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url), ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const closed = once(child, 'close');
-  for await (const line of createInterface({ input: child.stdout })) yield JSON.parse(line) as SeedReport;
+  for await (const line of createInterface({ input: child.stdout })) onReport(JSON.parse(line));
   const [code] = (await closed) as [number | null];
   if (code !== 0 && code !== 1) throw new Error(`a simulator process exited with code ${code}`);
 }
@@ -128,7 +99,7 @@ function parseInteger(text: string, name: string): number {
   throw new Error(`--${name} is ${text}, not a whole number`);
 }
 
-function firstSeed({ seed, recipes }: ReturnType<typeof parse>): number {
+function firstSeed({ seed, recipes }: Flags): number {
   const first = seed === undefined ? seedOfCommit() : parseInteger(seed, 'seed');
   return recipes === true && first < RECIPE_SEEDS_FROM ? first + RECIPE_SEEDS_FROM : first;
 }
@@ -157,14 +128,8 @@ async function main(): Promise<number> {
       : values.faults === 'none'
         ? []
         : values.faults.split(',').map((each) => parseInteger(each, 'faults'));
-  const shouldShrink = values['no-shrink'] !== true;
   const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
-  const shouldLog = values.log === true;
-  const releasesOnly = values.releases === true;
-  const isApi = values.api === true;
-  const isLiveness = values.liveness === true;
-  const modes = { releasesOnly, isApi, isLiveness };
-  const summary = new Summary({ hasMinimums: !releasesOnly && !isApi && !isLiveness });
+  const summary = new Summary({ hasMinimums: !values.releases && !values.api && !values.liveness });
   const printReport = (report: SeedReport): void => {
     summary.add(report);
     if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -174,27 +139,18 @@ async function main(): Promise<number> {
       );
     else if (count === 1) process.stdout.write(`${details(report)}\n`);
   };
-  const drain = async (reports: AsyncIterable<SeedReport>): Promise<void> => {
-    for await (const report of reports) printReport(report);
-  };
   const step = values.step === undefined ? 1 : parseInteger(values.step, 'step');
-  if (jobs === 1)
-    await drain(runSeeds({ first, count, step, untilMs, faults, ...modes, shouldShrink, shouldLog }));
-  else {
-    const sharedArgs = [
-      '--json',
-      '--step',
-      String(jobs),
-      ...(shouldShrink ? [] : ['--no-shrink']),
-      ...(values.for === undefined ? [] : ['--for', values.for]),
-      ...(releasesOnly ? ['--releases'] : []),
-      ...(isApi ? ['--api'] : []),
-      ...(isLiveness ? ['--liveness'] : []),
-    ];
+  if (jobs === 1) {
+    for (let number = 0; number < count && performance.now() < untilMs; number += step)
+      printReport(await reportSeed(first + number, values, faults));
+  } else {
+    const switches = (['no-shrink', 'releases', 'api', 'liveness'] as const).filter((name) => values[name]);
+    const sharedArgs = ['--json', '--step', String(jobs), ...switches.map((name) => `--${name}`)];
+    if (values.for !== undefined) sharedArgs.push('--for', values.for);
     await Promise.all(
       Array.from({ length: jobs }, (_, job) => {
         const seeds = count === Number.POSITIVE_INFINITY ? [] : ['--seeds', String(count - job)];
-        return drain(runInChild([...sharedArgs, ...seeds, '--seed', String(first + job)]));
+        return runInChild([...sharedArgs, ...seeds, '--seed', String(first + job)], printReport);
       }),
     );
   }

@@ -1,49 +1,23 @@
 /** The simulator's output: one report per run, and a summary with coverage figures. */
 
-import type { ScriptRun } from '../api/script.ts';
-import type { ApiRun } from '../api/simulation.ts';
-import type { Run } from '../run.ts';
-import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '../simulation.ts';
+import { ENTRIES_MIN, FAULT_KINDS_MIN, type FaultRun, LEADERS_MIN } from '../faults/simulation.ts';
+import type { Run } from '../runner.ts';
 
-/** A run without its history and schedule. Child processes send it to their parent, and --json prints it. */
-export interface SeedReport extends Omit<Run, 'verdict' | 'faults' | 'schedule' | 'history'> {
-  /** The checker's verdict; null if the run failed before the history was checked. */
-  readonly verdict: string | null;
-  readonly faults: Readonly<Record<string, number>>;
+/** Child processes send this to their parent, and --json prints it. */
+export interface SeedReport extends Run {
   /** The command that replays a failure. */
   readonly replay: string | null;
 }
 
-export function toReport(run: Run, replay: string | null): SeedReport {
-  const { seed, failure, verdict, trace, events, leaders, entries, operations, unknown } = run;
-  const simulatedMs = Math.round(run.simulatedMs);
-  const faults = Object.fromEntries([...run.faults].sort());
+/** Leaves out the history and the schedule. `flags` are those that replay the run, besides its seed. */
+export function toReport(
+  { history: _, schedule: __, ...run }: Run & Partial<FaultRun>,
+  flags = '',
+): SeedReport {
   return {
-    seed,
-    failure,
-    verdict: verdict?.verdict ?? null,
-    trace,
-    simulatedMs,
-    events,
-    leaders,
-    entries,
-    operations,
-    unknown,
-    faults,
-    replay,
+    ...run,
+    replay: run.failure === null ? null : `npm run sim -- --seed ${run.seed} ${flags}`.trim(),
   };
-}
-
-export function toApiReport({ plan: _, ...run }: ApiRun): SeedReport {
-  const { seed, failure } = run;
-  const replay = failure === null ? null : `npm run sim -- --seed ${seed} --api`;
-  const verdict = failure === null ? 'linearizable' : null;
-  return { ...run, simulatedMs: Math.round(run.simulatedMs), verdict, replay };
-}
-
-export function toLivenessReport(run: ScriptRun): SeedReport {
-  const replay = run.failure === null ? null : `npm run sim -- --seed ${run.seed} --liveness`;
-  return { ...run, simulatedMs: Math.round(run.simulatedMs), verdict: null, replay };
 }
 
 export class Summary {

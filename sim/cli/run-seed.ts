@@ -4,9 +4,10 @@
  */
 
 import process from 'node:process';
-import type { ScriptOptions, ScriptRun } from '../api/script.ts';
-import type { Run, RunOptions } from '../run.ts';
-import { simulate } from '../simulation.ts';
+import { atOnce } from '../../core/base/steps.ts';
+import { type FaultOptions, type FaultRun, Simulation } from '../faults/simulation.ts';
+import type { Run, RunOptions } from '../runner.ts';
+import { withSmallLimits } from './small-limits.ts';
 
 /**
  * The function that Node itself calls after each callback. It runs ticks and microtasks until none are left, and
@@ -41,14 +42,26 @@ export function inMacrotask<T>(run: () => T): Promise<T> {
   });
 }
 
-export function runSeed(seed: number, options: Omit<RunOptions, 'seed' | 'settle'> = {}): Promise<Run> {
-  return inMacrotask(() => simulate({ ...options, seed, settle }));
+type Options<T> = Omit<T, 'seed' | 'settle'>;
+
+export function runSeed(seed: number, options: Options<FaultOptions> = {}): Promise<FaultRun> {
+  return inMacrotask(() => atOnce(new Simulation({ ...options, seed, settle }).run()));
 }
 
-export async function runLivenessSeed(
-  seed: number,
-  options: Pick<ScriptOptions, 'log'> = {},
-): Promise<ScriptRun> {
+export async function runLivenessSeed(seed: number, options: Options<RunOptions> = {}): Promise<Run> {
   const { simulateLiveness } = await import('../liveness/simulation.ts');
-  return inMacrotask(() => simulateLiveness({ ...options, seed, settle }));
+  return inMacrotask(() => atOnce(simulateLiveness({ ...options, seed, settle })));
+}
+
+/** One seed of the API simulation in this many uses the real limits, and the others use scaled-down ones. */
+const REAL_LIMITS_EVERY = 5;
+
+const loadApi = () => import('../api/simulation.ts');
+let smallLimitsModule: ReturnType<typeof loadApi> | null = null;
+
+export async function runApiSeed(seed: number, options: Options<RunOptions> = {}): Promise<Run> {
+  const isSmall = seed % REAL_LIMITS_EVERY !== 0;
+  if (isSmall) smallLimitsModule ??= withSmallLimits(loadApi);
+  const { simulateApi } = await (isSmall ? smallLimitsModule! : loadApi());
+  return inMacrotask(() => atOnce(simulateApi({ ...options, seed, settle }, isSmall)));
 }

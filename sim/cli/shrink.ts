@@ -1,11 +1,11 @@
 /** Minimizes the fault schedule of a failing run. */
 
-import type { Run } from '../run.ts';
+import type { FaultRun } from '../faults/simulation.ts';
 
 const RUNS_MAX = 80;
 
 export interface ShrinkResult {
-  readonly run: Run;
+  readonly run: FaultRun;
   /** The remaining faults, as indexes into the seed's schedule. */
   readonly faults: readonly number[];
 }
@@ -15,8 +15,8 @@ export interface ShrinkResult {
  * one bug can have many symptoms.
  */
 export async function shrink(
-  failed: Run,
-  runWith: (faults: readonly number[]) => Promise<Run>,
+  failed: FaultRun,
+  runWith: (faults: readonly number[]) => Promise<FaultRun>,
 ): Promise<ShrinkResult> {
   let best: ShrinkResult = { run: failed, faults: failed.schedule.map((_, index) => index) };
   let runs = 0;

@@ -9,14 +9,15 @@ import type { Conditions } from '../../core/base/fault-kinds.ts';
 import { findMember, votersOf } from '../../core/raft/configuration.ts';
 import type { RaftMessage } from '../../core/raft/messages.ts';
 import { ClientProcess } from '../world/client-process.ts';
+import type { SimulatedCluster } from '../world/cluster.ts';
 import type { Disk } from '../world/disk.ts';
 import { HEALTHY } from '../world/network.ts';
-import { DATA, type ServerProcess, type World } from '../world/server-process.ts';
+import { DATA, type ServerProcess } from '../world/server-process.ts';
 import type { Fault, FaultKind, Trigger } from './schedule.ts';
 
 export interface NemesisOptions {
-  readonly world: Pick<World, 'events' | 'network' | 'log'>;
-  readonly servers: readonly ServerProcess[];
+  readonly cluster: SimulatedCluster;
+  readonly log: ((line: string) => void) | null;
   readonly clients: readonly ClientProcess[];
   /** Requests a membership change or a leadership transfer as an administrator. The request may fail. */
   readonly administer: (
@@ -44,7 +45,7 @@ export class Nemesis {
   constructor(options: NemesisOptions, faults: readonly Fault[]) {
     this.#options = options;
     for (const fault of faults) {
-      options.world.events.after(fault.atMs - options.world.events.now, null, () => {
+      options.cluster.events.after(fault.atMs - options.cluster.events.now, null, () => {
         if (fault.trigger === null) this.inject(fault);
         else this.#faultsAwaitingTrigger.add(fault);
       });
@@ -57,7 +58,7 @@ export class Nemesis {
       if (fault.trigger !== trigger) continue;
       this.#faultsAwaitingTrigger.delete(fault);
       // Wait briefly, so that the message just sent is in flight.
-      this.#options.world.events.after(0.001, null, () => this.inject(fault, at));
+      this.#options.cluster.events.after(0.001, null, () => this.inject(fault, at));
       return;
     }
   }
@@ -81,9 +82,9 @@ export class Nemesis {
   /** Pauses the target of a leadership transfer until long after the leader has aborted the transfer. */
   #pauseTransferTarget(node: string): void {
     this.#pausesTransferTarget = false;
-    const successor = this.#options.servers.find((server) => server.node === node);
+    const successor = this.#options.cluster.servers.find((server) => server.node === node);
     // Wait briefly, so that the transfer request is in flight.
-    this.#options.world.events.after(0.001, null, () => {
+    this.#options.cluster.events.after(0.001, null, () => {
       if (successor !== undefined && !this.#isHealed) this.#pause(successor, TRANSFER_TARGET_PAUSE_MS);
     });
   }
@@ -93,7 +94,7 @@ export class Nemesis {
     this.#isHealed = true;
     this.#faultsAwaitingTrigger.clear();
     for (const undo of [...this.#activeFaults]) undo();
-    for (const server of this.#options.servers) if (server.starts > 0) server.start();
+    for (const server of this.#options.cluster.servers) if (server.starts > 0) server.start();
   }
 
   /**
@@ -103,7 +104,7 @@ export class Nemesis {
   inject(fault: Fault, at: ServerProcess | ClientProcess | null = null): void {
     if (this.#isHealed) return;
     const { atMs, target, ...rest } = fault;
-    this.#options.world.log('fault', `${JSON.stringify({ ...rest, at: at === null ? target : at.host })}`);
+    this.#options.log?.(`fault ${JSON.stringify({ ...rest, at: at === null ? target : at.host })}`);
     if (!this.#apply(fault, at)) return;
     this.faultCounts.set(fault.kind, (this.faultCounts.get(fault.kind) ?? 0) + 1);
   }
@@ -114,33 +115,23 @@ export class Nemesis {
       if (this.#activeFaults.delete(revertOnce)) undo();
     };
     this.#activeFaults.add(revertOnce);
-    this.#options.world.events.after(forMs, null, revertOnce);
+    this.#options.cluster.events.after(forMs, null, revertOnce);
     return true;
-  }
-
-  get leader(): ServerProcess | null {
-    let newestLeader: ServerProcess | null = null;
-    for (const server of this.#options.servers) {
-      const raft = server.server?.inside.raft;
-      if (raft?.role !== 'leader') continue;
-      if (newestLeader === null || raft.term > (newestLeader.server?.inside.raft.term ?? 0))
-        newestLeader = server;
-    }
-    return newestLeader;
   }
 
   #chooseVictim({ target }: Fault, at: ServerProcess | null): ServerProcess | null {
     if (at !== null) return at;
-    const { leader } = this;
+    const leader = this.#options.cluster.elected;
     if (target.role === 'leader' && leader !== null) return leader;
-    const others = this.#options.servers.filter(
+    const others = this.#options.cluster.servers.filter(
       (server) => server.isUp && (target.role === 'any' || server !== leader),
     );
     return others[target.pick % Math.max(1, others.length)] ?? null;
   }
 
   #apply(fault: Fault, at: ServerProcess | ClientProcess | null): boolean {
-    const { servers, clients, administer } = this.#options;
+    const { clients, administer } = this.#options;
+    const { servers } = this.#options.cluster;
     if ('conditions' in fault) return this.#degradeNetwork(fault.conditions, fault.forMs);
     const { kind } = fault;
     switch (kind) {
@@ -185,12 +176,12 @@ export class Nemesis {
     const { forMs } = fault;
     const { disk } = victim;
     const scheduleRestart = (): true => this.#revertAfter(forMs, () => victim.start());
-    const victims = 'allServers' in fault && fault.allServers ? this.#options.servers : [victim];
+    const victims = 'allServers' in fault && fault.allServers ? this.#options.cluster.servers : [victim];
     switch (fault.kind) {
       case 'partition':
         return this.#partition(fault, victim);
       case 'backlog': {
-        const { events, network } = this.#options.world;
+        const { events, network } = this.#options.cluster;
         network.backlogs.set(victim.node, { untilMs: events.now + forMs, clearedMs: fault.clearedMs });
         return this.#revertAfter(forMs, () => network.backlogs.delete(victim.node));
       }
@@ -224,7 +215,7 @@ export class Nemesis {
         return true;
       case 'stalled-disk':
         for (const { disk } of victims) {
-          disk.stalledUntil = this.#options.world.events.now + forMs + 500;
+          disk.stalledUntil = this.#options.cluster.events.now + forMs + 500;
           this.#revertAfter(forMs + 500, () => {
             disk.stalledUntil = 0;
           });
@@ -249,7 +240,7 @@ export class Nemesis {
   }
 
   #degradeNetwork(conditions: Partial<Conditions>, forMs: number): true {
-    const { network } = this.#options.world;
+    const { network } = this.#options.cluster;
     const applyWorstConditions = (): void => {
       const worstValue = (name: keyof Conditions): number =>
         Math.max(HEALTHY[name], ...[...this.#conditions].map((each) => each[name] ?? 0));
@@ -269,34 +260,27 @@ export class Nemesis {
   }
 
   #partition(fault: Extract<Fault, { kind: 'partition' }>, victim: ServerProcess): true {
-    const { servers, world } = this.#options;
-    const { network } = world;
+    const { servers, network, events } = this.#options.cluster;
     const others = servers.filter((server) => server !== victim);
     // Two of five servers may be partitioned together, so that they exchange messages that the majority never sees.
     const isPair = servers.length > 5 && fault.from === 'all' && fault.target.pick % 3 > 0;
     const cutOff = isPair ? [victim, ...others.splice(fault.target.pick % others.length, 1)] : [victim];
     const cutFrom = fault.from === 'all' ? others : others.slice(0, 1);
-    const cut = (change: 1 | -1): void => {
-      for (const { node } of cutOff)
-        for (const other of cutFrom) {
-          if (fault.direction !== 'in') network.cut(node, other.node, change);
-          if (fault.direction !== 'out') network.cut(other.node, node, change);
-        }
-    };
-    cut(1);
+    const [from, to] = fault.direction === 'in' ? [cutFrom, cutOff] : [cutOff, cutFrom];
+    const heal = fault.direction === 'both' ? network.partition(from, to) : network.block(from, to);
     // If the victim's outgoing links are cut, stall its disk too. It then receives the next leader's entries while its
     // own are still being written.
-    const { now } = world.events;
+    const { now } = events;
     if (fault.direction === 'out')
       victim.disk.stalledUntil = Math.max(victim.disk.stalledUntil, now + fault.forMs);
-    return this.#revertAfter(fault.forMs, () => cut(-1));
+    return this.#revertAfter(fault.forMs, heal);
   }
 
   #pause(victim: { readonly life: ServerProcess['life'] }, forMs: number): boolean {
     const { life } = victim;
     if (life === null || life.paused) return false;
     life.paused = true;
-    return this.#revertAfter(forMs, () => this.#options.world.events.resume(life));
+    return this.#revertAfter(forMs, () => this.#options.cluster.events.resume(life));
   }
 
   /**
@@ -306,33 +290,25 @@ export class Nemesis {
    * before it learns of the new leader.
    */
   #isolateWithClients(server: ServerProcess, forMs: number): void {
-    const { clients, servers } = this.#options;
-    const others = servers.filter((host) => host !== server);
+    const { clients, cluster } = this.#options;
+    const others = cluster.servers.filter((host) => host !== server);
     this.#cutOff(server, others, forMs + 100);
     for (const client of clients.filter((_, index) => index % 2 === 0))
       this.#cutOff(client, others, forMs + 2_500);
   }
 
   #cutOff(target: ServerProcess | ClientProcess, from: readonly ServerProcess[], forMs: number): true {
-    const { network } = this.#options.world;
-    const cut = (change: 1 | -1): void => {
-      for (const { host } of from) {
-        network.cut(target.host, host, change);
-        network.cut(host, target.host, change);
-      }
-    };
-    cut(1);
-    return this.#revertAfter(forMs, () => cut(-1));
+    return this.#revertAfter(forMs, this.#options.cluster.network.partition([target], from));
   }
 
   #applyClientFault(client: ClientProcess, fault: Fault): boolean {
     const { kind, forMs } = fault;
-    const { events, network } = this.#options.world;
+    const { events, network } = this.#options.cluster;
     const { life } = client;
     if (life === null || life.paused) return false;
     switch (kind) {
       case 'client-cut':
-        return this.#cutOff(client, this.#options.servers, forMs);
+        return this.#cutOff(client, this.#options.cluster.servers, forMs);
       case 'client-paused':
         return this.#pause(client, forMs);
       case 'client-moved':
@@ -359,7 +335,7 @@ export class Nemesis {
 
   /** Whether the cluster can survive the loss of this disk: all other disks are intact, and a quorum remains. */
   #canLoseDisk(victim: ServerProcess): boolean {
-    const raft = this.leader?.server?.inside.raft;
+    const raft = this.#options.cluster.elected?.raft;
     if (raft === undefined || this.#changesInFlight > 0 || !this.#areDisksIntact()) return false;
     if (findMember(raft.configuration, victim.node) === null) return true;
     // A learner counts too, because the leader may promote it before it learns of the lost disk.
@@ -369,10 +345,12 @@ export class Nemesis {
 
   /** Whether every voter has the disk recorded in the configuration, and the latest configuration is committed. */
   #areDisksIntact(): boolean {
-    const raft = this.leader?.server?.inside.raft;
+    const raft = this.#options.cluster.elected?.raft;
     if (raft === undefined || raft.log.configurationIndex > raft.commitIndex) return false;
     return votersOf(raft.configuration).every((voter) =>
-      this.#options.servers.some((host) => host.node === voter.node && host.diskId === voter.storageId),
+      this.#options.cluster.servers.some(
+        (host) => host.node === voter.node && host.diskId === voter.storageId,
+      ),
     );
   }
 }

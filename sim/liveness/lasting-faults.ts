@@ -84,7 +84,7 @@ async function leaveBehind(stage: Stage, server: ServerProcess): Promise<ServerP
 export async function leaderStays(stage: Stage, forMs = KEPT_MS): Promise<void> {
   let kept = { term: 0, since: stage.now };
   await stage.until(() => {
-    const term = stage.cluster.leader?.server?.inside.raft.term ?? 0;
+    const term = stage.cluster.leader?.raft?.term ?? 0;
     if (term === 0 || term !== kept.term) kept = { term, since: stage.now };
     return stage.now - kept.since >= forMs;
   });

@@ -26,7 +26,7 @@ async function changeLeaders(
   changes: readonly (typeof CHANGES)[number][],
   everyMs: number,
 ): Promise<never> {
-  const { prng, cluster, environment } = stage;
+  const { prng, cluster, runner } = stage;
   const { client } = stage.connect();
   for (;;) {
     await stage.until(() => cluster.leader !== null);
@@ -44,7 +44,7 @@ async function changeLeaders(
     else if (change === 'pause') {
       leader.life!.paused = true;
       await stage.pause(PAUSE_MS);
-      environment.events.resume(leader.life!);
+      runner.events.resume(leader.life!);
     } else {
       leader.kill();
       leader.start();
@@ -54,7 +54,7 @@ async function changeLeaders(
 
 /** Each server stalls for 200 to 700 ms every few seconds, as on a machine that swaps. */
 export async function outlastStalls(stage: Stage): Promise<void> {
-  const { prng, cluster, environment } = stage;
+  const { prng, cluster, runner } = stage;
   stage.recordFault('stalls');
   for (const { life } of cluster.servers)
     void (async () => {
@@ -62,7 +62,7 @@ export async function outlastStalls(stage: Stage): Promise<void> {
         await stage.pause(prng.between(1_000, 5_000));
         life!.paused = true;
         await stage.pause(prng.between(200, 700));
-        environment.events.resume(life!);
+        runner.events.resume(life!);
       }
     })();
   await stage.require('one leader stays for a minute', 240_000, leaderStays(stage, 60_000));

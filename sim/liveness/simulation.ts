@@ -3,8 +3,7 @@
  * while the faults last, within a bound that follows from the delays.
  */
 
-import { Prng } from '../../core/base/prng.ts';
-import { runScript, type ScriptOptions, type ScriptRun } from '../api/script.ts';
+import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
 import { slowDown, speedUp } from './conditions.ts';
 import { boundMs, leaderStays, outlastFaults } from './lasting-faults.ts';
 import { outlastLeaderChanges, outlastStalls } from './leader-changes.ts';
@@ -20,19 +19,17 @@ const SCRIPTS: Readonly<Record<number, (stage: Stage) => Promise<void>>> = {
   9: outlastLeaderChanges,
 };
 
-export function simulateLiveness(options: ScriptOptions): ScriptRun {
-  const { seed } = options;
-  return runScript(
-    { ...options, prng: new Prng(seed), runMsMax: RUN_MS_MAX },
-    async (environment, counts) => {
-      const stage = new Stage(environment, counts);
-      const { cluster } = stage;
-      await form(stage);
-      await (SCRIPTS[seed % 10] ?? outlastFaults)(stage);
-      counts.leaders = cluster.terms.size;
-      counts.entries = Math.max(...cluster.servers.map(({ server }) => server?.inside.appliedIndex ?? 0));
-    },
-  );
+export function simulateLiveness(options: RunOptions): Steps<Run> {
+  const runner = new Runner(options);
+  return runner.run(runner.script(RUN_MS_MAX, () => runScript(new Stage(runner))));
+}
+
+async function runScript(stage: Stage): Promise<void> {
+  const { cluster, runner } = stage;
+  await form(stage);
+  await (SCRIPTS[runner.seed % 10] ?? outlastFaults)(stage);
+  runner.results.leaders = cluster.terms.size;
+  runner.results.entries = Math.max(...cluster.servers.map(({ server }) => server?.inside.appliedIndex ?? 0));
 }
 
 /** Starts a client that knows one server, and then the servers, in some runs seconds apart or with slow links. */

@@ -4,8 +4,8 @@ import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { BrambleError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import { Client } from '../../core/client/client.ts';
-import { Cluster, type Environment } from '../api/cluster.ts';
-import type { Counts } from '../api/script.ts';
+import { Incarnation } from '../api/incarnation.ts';
+import type { Runner } from '../runner.ts';
 import type { Life } from '../world/events.ts';
 
 export const CLIENT_HOST = 'clients';
@@ -13,16 +13,14 @@ export const FAST_SYNC_MS = [0.5, 5] as const;
 export const SNAPSHOT_AFTER_ENTRIES = 40;
 
 export class Stage {
-  readonly environment: Environment;
+  readonly runner: Runner;
   readonly prng: Prng;
-  readonly cluster: Cluster;
-  readonly #counts: Counts;
+  readonly cluster: Incarnation;
 
-  constructor(environment: Environment, counts: Counts) {
-    this.environment = environment;
-    this.prng = environment.prng;
-    this.#counts = counts;
-    this.cluster = new Cluster(environment, {
+  constructor(runner: Runner) {
+    this.runner = runner;
+    this.prng = runner.prng;
+    this.cluster = new Incarnation(runner, {
       servers: this.prng.chance(0.25) ? 5 : 3,
       version: CLUSTER_VERSION,
       upgrade: 'done',
@@ -34,7 +32,7 @@ export class Stage {
   }
 
   get now(): number {
-    return this.environment.events.now;
+    return this.runner.events.now;
   }
 
   pause(ms: number): Promise<void> {
@@ -42,8 +40,8 @@ export class Stage {
   }
 
   recordFault(kind: string, details = ''): void {
-    this.#counts.faults[kind] = (this.#counts.faults[kind] ?? 0) + 1;
-    this.environment.log?.(`fault ${kind} ${details}`);
+    this.runner.countFault(kind);
+    this.runner.log?.(`fault ${kind} ${details}`);
   }
 
   /** Starts a client in its own process. By default it knows all servers. */
@@ -58,19 +56,19 @@ export class Stage {
   /** Repeats a call until it succeeds, as a program does after a timeout. */
   async retry<T>(call: () => Promise<T>): Promise<T> {
     for (; ; await this.pause(100)) {
-      this.#counts.operations += 1;
+      this.runner.results.operations += 1;
       try {
         return await call();
       } catch (error) {
         if (!(error instanceof BrambleError)) throw error;
-        this.environment.log?.(error.message);
+        this.runner.log?.(error.message);
       }
     }
   }
 
   /** Fails the run unless `progress` resolves in time. */
   async require<T>(what: string, withinMs: number, progress: Promise<T>): Promise<T> {
-    const { fail, log } = this.environment;
+    const { fail, log } = this.runner;
     const startedAt = this.now;
     const timer = this.cluster.clock.after(withinMs, () =>
       fail(`not within ${Math.round(withinMs)} ms: ${what}`),

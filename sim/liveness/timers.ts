@@ -13,9 +13,9 @@ export async function startTimers(
   ttlMs: number,
   aliveMs: number,
 ): Promise<Record<string, Promise<void>>> {
-  const { cluster, environment } = stage;
+  const { cluster, runner } = stage;
   const notBefore = (what: string, at: number): void => {
-    if (stage.now < at) environment.fail(`${what} ends ${Math.round(at - stage.now)} ms early`);
+    if (stage.now < at) runner.fail(`${what} ends ${Math.round(at - stage.now)} ms early`);
   };
   const startedAt = stage.now;
   const ends = async (

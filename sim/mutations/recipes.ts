@@ -1,6 +1,6 @@
 // Mutations of elections, consumers and periodic jobs.
 
-import { RECIPE_SEEDS_FROM } from '../run.ts';
+import { RECIPE_SEEDS_FROM } from '../faults/simulation.ts';
 import type { Mutation } from './mutation.ts';
 
 const FOLDER = 'core/client/recipes';

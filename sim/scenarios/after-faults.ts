@@ -1,10 +1,10 @@
 /** Selects, by seed, the slow scenarios that run after the faults have healed. */
 
-import type { Extras } from '../extras.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
+import type { Extras } from '../faults/extras.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { interruptSnapshotFetch } from './broken-fetch.ts';
 import { coldStart } from './cold-start.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 import { rejectFromStaleState } from './denial-from-memory.ts';
 import { changeMembershipEarly } from './early-change.ts';
 import { leaveOneServer } from './last-server.ts';
@@ -15,7 +15,6 @@ import { retryMembershipChange } from './repeated-change.ts';
 import { overwritePendingWrites } from './replaced-write.ts';
 import { regainLeadership } from './second-term.ts';
 import { rejoinWithSlowDisk } from './slow-return.ts';
-import { clientStarter } from './start-client.ts';
 import { deliverDelayedEntries } from './stuck-entries.ts';
 import { suspendClient } from './suspended-client.ts';
 import { stallWithUnappliedEntries } from './unapplied-entries.ts';
@@ -32,7 +31,7 @@ export function* runSlowScenarios(seed: number, context: ScenarioContext): Steps
   if (seed % SUSPENSION_EVERY_SEEDS === 0) yield* suspendClient(context);
   if (seed % LOST_RELEASES_EVERY_SEEDS === 0) yield* loseReleases(seed, context);
   if (seed % STALE_REJECTION_EVERY_SEEDS === 0) yield* rejectFromStaleState(context);
-  if (seed % LATE_RETRY_EVERY_SEEDS === 0) yield* retryAfterTenMinutes(context, clientStarter(context));
+  if (seed % LATE_RETRY_EVERY_SEEDS === 0) yield* retryAfterTenMinutes(context);
 }
 
 interface ConvergedRun {

@@ -4,8 +4,8 @@
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const WORK_MS_MAX = 30_000;
 const RECOVERY_MS_MAX = 30_000;
@@ -14,13 +14,8 @@ const FIRST_LOG = 'a';
 const LATER_LOGS = ['x', 'y', 'z'];
 const RECORDS = 5;
 
-export function* interruptSnapshotFetch({
-  servers,
-  leader,
-  administer,
-  advance,
-  fail,
-}: ScenarioContext): Steps {
+export function* interruptSnapshotFetch(context: ScenarioContext): Steps {
+  const { servers, leader, isServing, administer, advance, fail } = context;
   const oldLeader = leader();
   const inside = oldLeader?.server?.inside;
   if (oldLeader === null || inside === undefined) return;
@@ -50,6 +45,6 @@ export function* interruptSnapshotFetch({
   oldLeader.kill();
   other.kill();
   other.start();
-  if (!(yield* advance(RECOVERY_MS_MAX, () => leader()?.server?.inside.raft.serving === true)))
+  if (!(yield* advance(RECOVERY_MS_MAX, isServing)))
     fail(`${restartedServer.node} and ${other.node} form a majority but do not serve`);
 }

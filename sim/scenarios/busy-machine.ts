@@ -3,8 +3,7 @@
  * requests must not prevent the election of a new leader.
  */
 
-import type { ScenarioContext, Steps } from '../run.ts';
-import type { StartClient } from './start-client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 /** The time to process one datagram with 1% of a core. */
 const DATAGRAM_MS = 8;
@@ -14,9 +13,9 @@ const QUEUED_MS_MAX = 20_000;
 /** Many times the duration of an election without waiters. */
 const ELECTION_MS_MAX = 60_000;
 
-export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartClient): Steps {
-  const { servers, leader, advance, fail } = options;
-  const voters = leader()?.server?.inside.raft.configuration.members.filter(({ voter }) => voter) ?? [];
+export function* waitOnBusyMachine(context: ScenarioContext): Steps {
+  const { servers, leader, isServing, startClient, advance, fail } = context;
+  const voters = leader()?.raft?.configuration.members.filter(({ voter }) => voter) ?? [];
   // With fewer voters, the others cannot elect a leader while this one is down.
   if (voters.length < 3) return;
   let queuedCount = 0;
@@ -54,5 +53,5 @@ export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartC
   writer.dead = true;
   for (const { life } of servers) if (life !== null) life.datagramMs = 0;
   killedLeader?.start();
-  yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+  yield* advance(ELECTION_MS_MAX, isServing);
 }

@@ -6,10 +6,9 @@
 
 import { BrambleError } from '../../core/base/errors.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
 import type { Life } from '../world/events.ts';
 import { HEALTHY } from '../world/network.ts';
-import type { StartClient } from './start-client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const STALL_MS = SESSION_TIMEOUT_MS + 3_000;
 /** The holder's lease outlasts the stall. */
@@ -22,8 +21,8 @@ const DRAIN_MS = 15_000;
 /** The leader resumes this much earlier than the followers, so that it keeps its leadership. */
 const LEADER_HEAD_START_MS = 20;
 
-export function* stallCluster(options: ScenarioContext, startClient: StartClient): Steps {
-  const { events, network, servers, leader, advance, fail } = options;
+export function* stallCluster(context: ScenarioContext): Steps {
+  const { events, network, servers, leader, startClient, advance, fail } = context;
   const grantOrder: number[] = [];
   let arrivedCount = 0;
   let isReleasing = false;
@@ -57,19 +56,19 @@ export function* stallCluster(options: ScenarioContext, startClient: StartClient
     yield* advance(SLACK_MS, () => arrivedCount === 2 + number);
     waiters.push(waiter);
   }
-  const idleClient = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
-  yield* advance(SLACK_MS, () => false);
+  const idleClient = startClient(({ client }) => client.kv.put('idle', 'yes'));
+  yield* advance(SLACK_MS);
   const sessions = (): readonly number[] => leader()?.server?.inside.machine.sessions() ?? [];
   const existingSessions = sessions();
 
   const oldLeader = leader();
   network.conditions = { ...HEALTHY, loss: 1 };
   for (const { life } of servers) if (life !== null) life.paused = true;
-  yield* advance(STALL_MS, () => false);
+  yield* advance(STALL_MS);
   network.conditions = HEALTHY;
   isReleasing = true;
   if (oldLeader?.life != null) events.resume(oldLeader.life);
-  yield* advance(LEADER_HEAD_START_MS, () => false);
+  yield* advance(LEADER_HEAD_START_MS);
   for (const { life } of servers) if (life?.paused === true) events.resume(life);
 
   const isServed = yield* advance(DRAIN_MS, () => grantOrder.length === WAITERS || isIndefinite);

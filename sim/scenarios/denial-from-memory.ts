@@ -5,10 +5,8 @@
  * leadership (denials.ts).
  */
 
-import { votersOf } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
-import { Life } from '../world/events.ts';
-import { clientStarter } from './start-client.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const LOCK = 'awaited';
 const TTL_MS = 1_600;
@@ -17,43 +15,30 @@ const TIMEOUT_MS = 15_000;
 const SERVER_SWEEP_MS = 3_000;
 
 export function* rejectFromStaleState(context: ScenarioContext): Steps {
-  const { events, network, servers, clientProcess, leader, advance } = context;
-  if (!(yield* advance(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
-  const oldLeader = leader();
-  const { server, life: oldLife } = oldLeader ?? {};
-  if (!oldLeader || !server || !oldLife || votersOf(server.inside.raft.configuration).length < 3) return;
-  const others = servers.filter((other) => other !== oldLeader).map(({ node }) => node);
-  const cutOff = (host: string, change: 1 | -1): void => {
-    for (const node of others) {
-      network.cut(host, node, change);
-      network.cut(node, host, change);
-    }
-  };
-  const ignore = (): void => {};
-  const holder = clientStarter(context)(({ client }) =>
-    client.lock(LOCK, { ttlMs: TTL_MS }).then(ignore, ignore),
-  );
+  const { events, network, servers, startClient, advance } = context;
+  const roles = yield* context.awaitRoles(TIMEOUT_MS);
+  if (roles === null) return;
+  const { oldLeader } = roles;
+  const [server, oldLife] = [oldLeader.server!, oldLeader.life!];
+  const others = servers.filter((other) => other !== oldLeader);
+  const holder = startClient(({ client }) => client.lock(LOCK, { ttlMs: TTL_MS }).catch(() => {}));
   yield* advance(TIMEOUT_MS, () => server.inside.machine.lock(LOCK) !== null);
 
-  const waiter = new Life('denied');
   let isGranted = false;
-  events.soon(waiter, () => {
-    const { client } = clientProcess.connect(waiter, waiter.name);
-    const work = async (): Promise<void> => {
-      await client.lock(LOCK, { ttlMs: TTL_MS });
-      cutOff(waiter.name, 1);
-      isGranted = true;
-      await client.kv.put('denied', 'no');
-    };
-    work().catch(ignore);
-  });
+  const work = async (client: Client): Promise<void> => {
+    await client.lock(LOCK, { ttlMs: TTL_MS });
+    network.partition(['denied'], others);
+    isGranted = true;
+    await client.kv.put('denied', 'no');
+  };
+  const waiter = startClient(({ client }) => work(client).catch(() => {}), 'denied');
   yield* advance(TIMEOUT_MS, () => server.inside.machine.lock(LOCK)?.waiters.length === 1);
   holder.dead = true;
   oldLife.paused = true;
-  cutOff(oldLeader.node, 1);
-  if (yield* advance(TIMEOUT_MS, () => isGranted)) yield* advance(SERVER_SWEEP_MS, () => false);
+  const heal = network.partition([oldLeader], others);
+  if (yield* advance(TIMEOUT_MS, () => isGranted)) yield* advance(SERVER_SWEEP_MS);
   events.resume(oldLife);
-  yield* advance(SERVER_SWEEP_MS, () => false);
-  cutOff(oldLeader.node, -1);
+  yield* advance(SERVER_SWEEP_MS);
+  heal();
   waiter.dead = true;
 }

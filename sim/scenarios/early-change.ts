@@ -3,8 +3,8 @@
  * leader must not demote n3 until it has committed an entry of its own term (invariants.ts).
  */
 
-import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const ELECTION_MS_MAX = 10_000;
 /** Longer than the leader takes to conclude that a member has lost its disk. */
@@ -16,7 +16,7 @@ export function* changeMembershipEarly(
   members: readonly ServerProcess[],
 ): Steps {
   const oldLeader = leader();
-  const raft = oldLeader?.server?.inside.raft;
+  const raft = oldLeader?.raft;
   const wipedServer = members.find((member) => member !== oldLeader);
   if (!oldLeader || !raft || !wipedServer) return;
   if (members.length < 3 || raft.configuration.members.some(({ voter }) => !voter)) return;
@@ -26,5 +26,5 @@ export function* changeMembershipEarly(
   if (!(yield* advance(ELECTION_MS_MAX, () => leader() !== null))) return;
   const stalledServers = members.filter((member) => member !== leader() && member !== wipedServer);
   for (const { disk } of stalledServers) disk.stalledUntil = events.now + STALL_MS;
-  yield* advance(STALL_MS, () => false);
+  yield* advance(STALL_MS);
 }

@@ -3,8 +3,8 @@
  * disconnected. No server may accept them; client-guarantees.ts checks this.
  */
 
-import type { ScenarioContext, Steps } from '../run.ts';
 import type { Network } from '../world/network.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 /**
  * Only the first datagrams of a run are recorded, because their senders are the first that servers evict from their
@@ -30,6 +30,6 @@ export class Eavesdropper {
   *replay({ advance }: ScenarioContext): Steps {
     this.#network.overheard = () => {};
     for (const { datagram, from, to } of this.#recorded) this.#network.carry(datagram, { from, to });
-    yield* advance(DELIVERY_MS, () => false);
+    yield* advance(DELIVERY_MS);
   }
 }

@@ -6,7 +6,7 @@
  */
 
 import type { Member } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const ELECTION_MS_MAX = 10_000;
 /** Time for one membership change. The leader rejects concurrent changes, and the administrator retries. */
@@ -15,10 +15,11 @@ const TRIES = 10;
 /** Longer than a leader takes to step down without a quorum. */
 const STEP_DOWN_MS_MAX = 3_000;
 
-export function* leaveOneServer({ network, leader, administer, advance, fail }: ScenarioContext): Steps {
+export function* leaveOneServer(context: ScenarioContext): Steps {
+  const { network, leader, administer, advance, fail } = context;
   /** The members, once their configuration is committed. Empty before that, and while there is no leader. */
   const members = (): readonly Member[] => {
-    const raft = leader()?.server?.inside.raft;
+    const raft = leader()?.raft;
     if (raft?.serving !== true || raft.log.configurationIndex > raft.commitIndex) return [];
     return raft.configuration.members;
   };
@@ -38,10 +39,10 @@ export function* leaveOneServer({ network, leader, administer, advance, fail }: 
   if (last === null || other === undefined) return;
   network.cut(last.node, other.node, 1);
   // Propose directly: a client request would add an entry that n2 must acknowledge first.
-  const raft = last.server?.inside.raft;
+  const raft = last.raft;
   const remaining = raft?.configuration.members.filter(({ node }) => node !== last.node) ?? [];
   raft?.proposeConfiguration({ ...raft.configuration, members: remaining });
-  yield* advance(STEP_DOWN_MS_MAX, () => last.server?.inside.raft.role !== 'leader');
+  yield* advance(STEP_DOWN_MS_MAX, () => last.raft?.role !== 'leader');
   network.cut(last.node, other.node, -1);
   if (!(yield* advance(ELECTION_MS_MAX, hasLeader)))
     fail(`no leader is elected after the removal of ${last.node}, which only that server has in its log`);

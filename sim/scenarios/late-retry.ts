@@ -5,8 +5,7 @@
 
 import { UnavailableError, UnknownOutcomeError } from '../../core/base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../../core/base/limits.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
-import type { StartClient } from './start-client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const SLACK_MS = 10_000;
 
@@ -22,7 +21,8 @@ async function retryUntilDefinite<T>(send: () => Promise<T>): Promise<T> {
   }
 }
 
-export function* retryAfterTenMinutes({ advance, fail }: ScenarioContext, startClient: StartClient): Steps {
+export function* retryAfterTenMinutes(context: ScenarioContext): Steps {
+  const { startClient, advance, fail } = context;
   const offsets: number[] = [];
   const send = function* (): Steps {
     const attempt = offsets.length;
@@ -40,9 +40,9 @@ export function* retryAfterTenMinutes({ advance, fail }: ScenarioContext, startC
     life.dead = true;
   };
   yield* send();
-  yield* advance(FIRST_ANSWER_KEPT_MS / 2, () => false);
+  yield* advance(FIRST_ANSWER_KEPT_MS / 2);
   yield* send();
-  yield* advance(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS, () => false);
+  yield* advance(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS);
   yield* send();
   if (offsets[0] !== offsets[1] || offsets[0] !== offsets[2])
     fail(`a request that is retried within ten minutes gets the offsets ${offsets.join(', ')}`);

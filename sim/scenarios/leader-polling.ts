@@ -4,9 +4,8 @@
  * electing one (busy-machine.ts). Few elections are slow enough to expose that, so this scenario counts the requests.
  */
 
-import type { ScenarioContext, Steps } from '../run.ts';
 import { HEALTHY } from '../world/network.ts';
-import type { StartClient } from './start-client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const WAITERS = 100;
 const QUEUED_MS_MAX = 20_000;
@@ -18,8 +17,8 @@ const MEASUREMENT_MS = 5_000;
 /** About 50 requests are sent if one acquire at a time polls for a leader, and usually over 400 if all do. */
 const REQUESTS_MAX = 300;
 
-export function* countLeaderPolls(options: ScenarioContext, startClient: StartClient): Steps {
-  const { network, servers, leader, advance, fail } = options;
+export function* countLeaderPolls(context: ScenarioContext): Steps {
+  const { network, servers, isServing, startClient, advance, fail } = context;
   let queuedCount = 0;
   let messagesSent = (): number => 0;
   const sharedClient = startClient(async ({ client, endpoint }) => {
@@ -31,28 +30,24 @@ export function* countLeaderPolls(options: ScenarioContext, startClient: StartCl
     await Promise.all(Array.from({ length: WAITERS + 1 }, wait));
   });
   function* count(outage: string): Steps {
-    yield* advance(DETECTION_MS, () => false);
+    yield* advance(DETECTION_MS);
     const before = messagesSent();
-    yield* advance(MEASUREMENT_MS, () => false);
+    yield* advance(MEASUREMENT_MS);
     const requests = messagesSent() - before;
     if (requests > REQUESTS_MAX)
       fail(
         `${WAITERS} pending acquires of one client send ${requests} requests in ${MEASUREMENT_MS} ms while ${outage}`,
       );
   }
-  const cutServers = (change: 1 | -1): void => {
-    for (const from of servers)
-      for (const to of servers) if (from !== to) network.cut(from.node, to.node, change);
-  };
   yield* advance(QUEUED_MS_MAX, () => queuedCount >= WAITERS);
   network.conditions = { ...HEALTHY, loss: 1 };
   yield* count('no server responds');
   network.conditions = HEALTHY;
-  cutServers(1);
+  const heal = network.block(servers, servers);
   // A leader that is the only voter does not step down.
   const isLeaderless = (): boolean => servers.every(({ server }) => server?.inside.raft.serving !== true);
   if (yield* advance(STEP_DOWN_MS_MAX, isLeaderless)) yield* count('no server leads');
-  cutServers(-1);
+  heal();
   sharedClient.dead = true;
-  yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+  yield* advance(ELECTION_MS_MAX, isServing);
 }

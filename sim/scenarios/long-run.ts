@@ -4,12 +4,11 @@
  */
 
 import { CLOCK_DRIFT_MAX, SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
 import type { Life } from '../world/events.ts';
 import { waitOnBusyMachine } from './busy-machine.ts';
 import { stallCluster } from './cluster-stall.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 import { countLeaderPolls } from './leader-polling.ts';
-import { clientStarter, type StartClient } from './start-client.ts';
 
 /** Longer than the session timeout, so that only this lease keeps the session alive. */
 const TTL_MS = SESSION_TIMEOUT_MS + 5_000;
@@ -24,63 +23,49 @@ const SHORT_LOCK = 'ledger';
  */
 const SHORT_TTL_MS = 1_600;
 
-export function* longRun(options: ScenarioContext): Steps {
-  const { leader, advance } = options;
-  yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
-  const startClient = clientStarter(options);
-  yield* crashWaiter(options, startClient);
-  yield* waitBehindWriter(options, startClient);
-  yield* waitForLongLease(options, startClient);
-  yield* stallCluster(options, startClient);
-  yield* countLeaderPolls(options, startClient);
-  yield* waitOnBusyMachine(options, startClient);
+export function* longRun(context: ScenarioContext): Steps {
+  const { isServing, advance } = context;
+  yield* advance(ELECTION_MS_MAX, isServing);
+  yield* crashWaiter(context);
+  yield* waitBehindWriter(context);
+  yield* waitForLongLease(context);
+  yield* stallCluster(context);
+  yield* countLeaderPolls(context);
+  yield* waitOnBusyMachine(context);
 }
 
 /**
  * The leader must neither revoke a grant on behalf of a crashed waiter nor grant that waiter the lock. A try-lock must
  * succeed once the holder's lease has expired.
  */
-function* crashWaiter({ leader, advance, fail }: ScenarioContext, startClient: StartClient): Steps {
+function* crashWaiter(context: ScenarioContext): Steps {
+  const { leader, startClient, advance, fail } = context;
   const tokens = (): string =>
     Array.from(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [], ({ token }) => token).join();
   let isQueued = false;
-  let isHeld = false;
-  let isGranted = false;
-  const holder = startClient(async ({ client }) => {
-    await client.lock(SHORT_LOCK, { ttlMs: SLACK_MS, autoRenew: false });
-    isHeld = true;
-  });
-  if (!(yield* advance(SLACK_MS, () => isHeld)))
+  const holder = startClient(({ client }) => client.lock(SHORT_LOCK, { ttlMs: SLACK_MS, autoRenew: false }));
+  if (!(yield* advance(SLACK_MS, () => holder.isDone)))
     return fail(`no client gets lock ${SHORT_LOCK} on a healthy cluster`);
   holder.dead = true;
   const onQueued = (): void => {
     isQueued = true;
   };
-  const waiter = startClient(({ client }) =>
-    client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS, onQueued }).then(() => {}),
-  );
+  const waiter = startClient(({ client }) => client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS, onQueued }));
   yield* advance(SLACK_MS, () => isQueued);
   waiter.dead = true;
   const heldTokens = tokens();
-  yield* advance(2 * SLACK_MS, () => false);
+  yield* advance(2 * SLACK_MS);
   if (heldTokens === '' || tokens() !== heldTokens)
     return fail(`token ${heldTokens} of lock ${SHORT_LOCK} was revoked on behalf of a crashed waiter`);
-  const next = startClient(async ({ client }) => {
-    await client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS });
-    isGranted = true;
-  });
-  if (!(yield* advance(SHORT_TTL_MS / 2, () => isGranted)))
+  const next = startClient(({ client }) => client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS }));
+  if (!(yield* advance(SHORT_TTL_MS / 2, () => next.isDone)))
     fail(`lock ${SHORT_LOCK} has expired but is not granted to the only live waiter`);
   next.dead = true;
-  yield* advance(2 * SLACK_MS, () => false);
+  yield* advance(2 * SLACK_MS);
   // The try-lock must succeed. If the crashed holder's expired grant still blocked it, the rejection would fail the
   // run.
-  let isAcquired = false;
-  const tryLocker = startClient(async ({ client }) => {
-    await client.lock(SHORT_LOCK, { try: true });
-    isAcquired = true;
-  });
-  yield* advance(SLACK_MS, () => isAcquired);
+  const tryLocker = startClient(({ client }) => client.lock(SHORT_LOCK, { try: true }));
+  yield* advance(SLACK_MS, () => tryLocker.isDone);
   tryLocker.dead = true;
 }
 
@@ -88,46 +73,37 @@ function* crashWaiter({ leader, advance, fail }: ScenarioContext, startClient: S
  * A reader holds a lock, a writer waits for it, and a second reader waits behind the writer. The second reader must not
  * overtake the writer, and must get the lock once the writer has crashed, although no grant ends.
  */
-function* waitBehindWriter({ leader, advance, fail }: ScenarioContext, startClient: StartClient): Steps {
+function* waitBehindWriter(context: ScenarioContext): Steps {
+  const { leader, startClient, advance, fail } = context;
   let arrivedCount = 0;
-  let hasReaderAcquired = false;
   const onQueued = (): void => {
     arrivedCount += 1;
   };
   const holder = startClient(({ client }) => client.lock(SHORT_LOCK, { shared: true }).then(onQueued));
   yield* advance(SLACK_MS, () => arrivedCount === 1);
-  const writer = startClient(({ client }) => client.lock(SHORT_LOCK, { onQueued }).then(() => {}));
+  const writer = startClient(({ client }) => client.lock(SHORT_LOCK, { onQueued }));
   yield* advance(SLACK_MS, () => arrivedCount === 2);
-  const reader = startClient(async ({ client }) => {
-    await client.lock(SHORT_LOCK, { shared: true, onQueued });
-    hasReaderAcquired = true;
-  });
+  const reader = startClient(({ client }) => client.lock(SHORT_LOCK, { shared: true, onQueued }));
   if (!(yield* advance(SLACK_MS, () => arrivedCount === 3)))
     return fail(`only ${arrivedCount} of three clients hold or wait for lock ${SHORT_LOCK}`);
-  if (yield* advance(SLACK_MS, () => hasReaderAcquired))
+  if (yield* advance(SLACK_MS, () => reader.isDone))
     return fail(`a reader got lock ${SHORT_LOCK} ahead of a waiting writer`);
   writer.dead = true;
-  if (!(yield* advance(SLACK_MS, () => hasReaderAcquired)))
+  if (!(yield* advance(SLACK_MS, () => reader.isDone)))
     return fail(`a reader of lock ${SHORT_LOCK} is blocked by a crashed writer`);
   const grants = [...(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [])];
   if (grants.length !== 2)
     return fail(`two readers share lock ${SHORT_LOCK}, but it has ${grants.length} grants`);
   // The first reader's lease expires, while the second keeps renewing its own.
   holder.dead = true;
-  let isAcquired = false;
-  const next = startClient(async ({ client }) => {
-    await client.lock(SHORT_LOCK);
-    isAcquired = true;
-  });
-  if (yield* advance(SLACK_MS, () => isAcquired))
+  const next = startClient(({ client }) => client.lock(SHORT_LOCK));
+  if (yield* advance(SLACK_MS, () => next.isDone))
     fail(`a reader of lock ${SHORT_LOCK} lost it because another reader's lease expired`);
   for (const life of [reader, next]) life.dead = true;
 }
 
-function* waitForLongLease(
-  { events, leader, advance, fail }: ScenarioContext,
-  startClient: StartClient,
-): Steps {
+function* waitForLongLease(context: ScenarioContext): Steps {
+  const { events, leader, startClient, advance, fail } = context;
   let heldUntil = 0;
   const holder = startClient(async ({ client, clock }) => {
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS, autoRenew: false });
@@ -152,7 +128,7 @@ function* waitForLongLease(
     await client.lock(LOCK, { onQueued });
     grantedAt = events.now;
   });
-  const idleClient = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
+  const idleClient = startClient(({ client }) => client.kv.put('idle', 'yes'));
   const newSessions = (): number[] => sessions().filter((session) => !existingSessions.has(session));
   yield* advance(SLACK_MS, () => newSessions().length === 3);
   const openedSessions = newSessions();
@@ -172,15 +148,13 @@ function* waitForLongLease(
       `only the sessions ${openedSessions.join(', ')} are alive, but the leader has ${liveSessions() || 'none'}`,
     );
   // A new leader has not heard from any client yet, and must not expire their sessions for that reason.
-  let isFinished = false;
-  startClient(async ({ client }) => {
+  const administrator = startClient(async ({ client }) => {
     // The leader refuses this if the faults have left only one server.
     await client.members.transferLeader('').catch(() => {});
     await client.close();
-    isFinished = true;
   });
-  yield* advance(SLACK_MS, () => isFinished);
-  yield* advance(SLACK_MS, () => false);
+  yield* advance(SLACK_MS, () => administrator.isDone);
+  yield* advance(SLACK_MS);
   if (liveSessions() !== openedSessions.join(', '))
     return fail(
       `after a leader change, the sessions ${openedSessions.join(', ')} should exist, but the leader has ${liveSessions() || 'none'}`,

@@ -10,10 +10,8 @@ import { BrambleError, RefusedError } from '../../core/base/errors.ts';
 import { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
-import { votersOf } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
-import { clientStarter } from './start-client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const TTL_MS = 600_000;
 const TIMEOUT_MS = 30_000;
@@ -30,42 +28,36 @@ interface Round {
 }
 
 function* loseRelease(context: ScenarioContext, { prng, fault }: Round): Steps {
-  const { leader, advance, fail } = context;
-  if (!(yield* advance(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
-  const raft = leader()?.server?.inside.raft;
-  if (raft === undefined || votersOf(raft.configuration).length < 3) return;
+  const { leader, startClient, advance, fail } = context;
+  if ((yield* context.awaitRoles(TIMEOUT_MS)) === null) return;
   const lock = `let-go-${fault}`;
-  const startClient = clientStarter(context);
   const followUp = prng.pick([reacquire, appendWithReleasedToken, async () => {}]);
   const pauseMs = prng.pick([0, 1, 50, 400]) * prng.fraction();
-  const first = { handle: null as LockHandle | null, hasReleased: false, isFinished: false };
+  const first = { handle: null as LockHandle | null, hasReleased: false };
   const firstLife = startClient(async ({ client, clock }) => {
     first.handle = await acquireWithRetry(client, lock);
     const isAcknowledged = await first.handle.release().then(() => true, ignoreTimeout);
     first.hasReleased = true;
     await clock.pause(pauseMs);
     if (isAcknowledged) await followUp(client, first.handle).catch(ignoreTimeout);
-    first.isFinished = true;
   });
   if (!(yield* advance(TIMEOUT_MS, () => first.hasReleased)))
     return fail(`no client gets lock ${lock} on a healthy cluster`);
 
   const victim = leader();
   const revert = victim === null ? () => {} : inject(context, victim, fault);
-  yield* advance(prng.pick([100, 700, 2_000]) * prng.fraction(), () => false);
+  yield* advance(prng.pick([100, 700, 2_000]) * prng.fraction());
   revert();
-  if (!(yield* advance(TIMEOUT_MS, () => first.isFinished)))
+  if (!(yield* advance(TIMEOUT_MS, () => firstLife.isDone)))
     fail(`the client of lock ${lock} gets no response`);
 
-  let isAcquired = false;
   const secondLife = startClient(async ({ client }) => {
     const { token } = await acquireWithRetry(client, lock);
     if (token <= (first.handle?.token ?? 0))
       throw new Error(`lock ${lock} is granted again with token ${token}`);
     await client.close();
-    isAcquired = true;
   });
-  if (!(yield* advance(TIMEOUT_MS, () => isAcquired)))
+  if (!(yield* advance(TIMEOUT_MS, () => secondLife.isDone)))
     fail(`lock ${lock} is still held by a client that released it`);
   firstLife.dead = true;
   secondLife.dead = true;
@@ -86,14 +78,7 @@ function inject(
     life.paused = true;
     return () => events.resume(life);
   }
-  const cut = (change: 1 | -1): void => {
-    for (const { node } of servers.filter((server) => server !== victim)) {
-      network.cut(victim.node, node, change);
-      network.cut(node, victim.node, change);
-    }
-  };
-  cut(1);
-  return () => cut(-1);
+  return network.partition([victim], servers);
 }
 
 async function acquireWithRetry(client: Client, lock: string): Promise<LockHandle> {

@@ -3,9 +3,9 @@
  * The first request is then retransmitted and must have no effect, because its sequence number has been used.
  */
 
-import { findMember, votersOf } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
-import { Life } from '../world/events.ts';
+import type { Client } from '../../core/client/client.ts';
+import { findMember } from '../../core/raft/configuration.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const ELECTION_MS_MAX = 10_000;
 const NEW_ADDRESS = '10.0.9.9:7700';
@@ -13,46 +13,24 @@ const NEW_ADDRESS = '10.0.9.9:7700';
 const CHANGE_MS_MAX = 900;
 const RESPONSE_MS_MAX = 11_000;
 
-export function* retryMembershipChange({
-  events,
-  network,
-  servers,
-  clientProcess,
-  leader,
-  administer,
-  advance,
-  fail,
-}: ScenarioContext): Steps {
-  const isServing = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* advance(ELECTION_MS_MAX, isServing))) return;
-  const oldLeader = leader();
-  const raft = oldLeader?.server?.inside.raft;
-  const movedServer = servers.find(
-    (candidate) => candidate !== oldLeader && raft?.progress(candidate.node)?.member.voter === true,
-  );
-  if (oldLeader === null || raft === undefined || movedServer === undefined) return;
+export function* retryMembershipChange(context: ScenarioContext): Steps {
+  const { network, startClient, administer, advance, fail } = context;
   // The other voters must be able to commit the changes.
-  if (votersOf(raft.configuration).length < 3) return;
+  const roles = yield* context.awaitRoles();
+  if (roles === null) return;
+  const { oldLeader, raft, follower: movedServer } = roles;
   const { term } = raft;
   const { node, address } = movedServer;
   const hasAddress = (expected: string): boolean =>
     findMember(raft.log.configurationAt(raft.commitIndex), node)?.address === expected;
 
-  const life = new Life('impatient');
   let isConnected = false;
-  let hasResponse = false;
-  events.soon(life, () => {
-    const { client } = clientProcess.connect(life, life.name);
-    const change = async (): Promise<void> => {
-      await client.kv.put('x', 'y');
-      isConnected = true;
-      await client.members.add(node, NEW_ADDRESS);
-    };
-    const end = (): void => {
-      hasResponse = true;
-    };
-    change().then(end, end);
-  });
+  const change = async (client: Client): Promise<void> => {
+    await client.kv.put('x', 'y');
+    isConnected = true;
+    await client.members.add(node, NEW_ADDRESS);
+  };
+  const life = startClient(({ client }) => change(client).catch(() => {}), 'impatient');
   if (!(yield* advance(ELECTION_MS_MAX, () => isConnected)))
     return fail('an administrator is not served on a healthy cluster');
   network.cut(oldLeader.node, life.name, 1);
@@ -60,7 +38,7 @@ export function* retryMembershipChange({
   administer(({ members }) => members.add(node, address));
   const isMovedBack = isMoved && (yield* advance(CHANGE_MS_MAX, () => hasAddress(address)));
   network.cut(oldLeader.node, life.name, -1);
-  yield* advance(RESPONSE_MS_MAX, () => hasResponse);
+  yield* advance(RESPONSE_MS_MAX, () => life.isDone);
   life.dead = true;
   // A different leader would not know the result of the change.
   if (isMovedBack && raft.role === 'leader' && raft.term === term && !hasAddress(address))

@@ -4,8 +4,8 @@
  * written it.
  */
 
-import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const WRITERS = 6;
 /** With a higher snapshot threshold, the scenario would take too long. */
@@ -20,9 +20,9 @@ const PARTITION_MS = 2_000;
 const DRAIN_MS = 20;
 
 export function* overwritePendingWrites(context: ScenarioContext): Steps {
-  const { events, network, servers, leader, administer, snapshotAfterEntries, advance } = context;
+  const { events, network, servers, snapshotAfterEntries, leader, isServing, administer, advance } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, isServing))) return;
   const oldLeader = leader() as ServerProcess;
   const { disk, server } = oldLeader;
   if (server === null) return;
@@ -42,11 +42,11 @@ export function* overwritePendingWrites(context: ScenarioContext): Steps {
     disk.stalledUntil = events.now + STALL_MS;
     disk.hiccupMs = HICCUP_MS;
     yield* advance(SNAPSHOT_DUE_MS_MAX, isSnapshotDue);
-    for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, 1);
-    yield* advance(DRAIN_MS, () => false);
+    const heal = network.block([oldLeader], servers);
+    yield* advance(DRAIN_MS);
     isFinished = true;
-    yield* advance(PARTITION_MS, () => false);
-    for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, -1);
+    yield* advance(PARTITION_MS);
+    heal();
     disk.hiccupMs = 0;
   }
   isFinished = true;

@@ -5,10 +5,7 @@
  */
 
 import { CLOCK_DRIFT_MAX } from '../../core/base/limits.ts';
-import { votersOf } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
-import type { ServerProcess } from '../world/server-process.ts';
-import { clientStarter } from './start-client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const LOCK = 'files';
 const TTL_MS = 1_600;
@@ -19,13 +16,10 @@ const TRIES = 5;
 const TRANSFER_MS = 1_000;
 
 export function* regainLeadership(context: ScenarioContext): Steps {
-  const { network, servers, leader, administer, advance, fail } = context;
-  const isServing = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* advance(ELECTION_MS_MAX, isServing))) return;
-  const oldLeader = leader() as ServerProcess;
-  const raft = oldLeader.server?.inside.raft;
-  if (raft === undefined || votersOf(raft.configuration).length < 3) return;
-  const startClient = clientStarter(context);
+  const { network, servers, leader, isServing, startClient, administer, advance, fail } = context;
+  const roles = yield* context.awaitRoles();
+  if (roles === null) return;
+  const { oldLeader, raft } = roles;
   let isHeld = false;
   let isReleasing = false;
   const holder = startClient(async ({ client, clock }) => {
@@ -37,28 +31,21 @@ export function* regainLeadership(context: ScenarioContext): Steps {
   if (!(yield* advance(SLACK_MS, () => isHeld)))
     return fail(`no client gets lock ${LOCK} on a healthy cluster`);
 
-  const cut = (change: 1 | -1): void => {
-    for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, change);
-  };
-  cut(1);
+  const heal = network.block([oldLeader], servers);
   const { lastIndex } = raft.log;
   isReleasing = true;
   yield* advance(SLACK_MS, () => raft.log.lastIndex > lastIndex);
   holder.dead = true;
   yield* advance(ELECTION_MS_MAX, () => leader() !== oldLeader && isServing());
-  cut(-1);
+  heal();
   for (let tries = 0; tries < TRIES && leader() !== oldLeader; tries++) {
     administer(({ members }) => members.transferLeader(oldLeader.node));
     yield* advance(TRANSFER_MS, () => leader() === oldLeader && isServing());
   }
   if (leader() !== oldLeader) return;
 
-  let isAcquired = false;
-  const next = startClient(async ({ client }) => {
-    await client.lock(LOCK, { ttlMs: TTL_MS });
-    isAcquired = true;
-  });
-  if (!(yield* advance(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isAcquired)))
+  const next = startClient(({ client }) => client.lock(LOCK, { ttlMs: TTL_MS }));
+  if (!(yield* advance(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => next.isDone)))
     fail(`${oldLeader.node} is leader again and never revokes lock ${LOCK}, whose release was overwritten`);
   next.dead = true;
 }

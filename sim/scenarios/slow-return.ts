@@ -3,7 +3,7 @@
  * install one. After the first snapshot, the leader must catch the server up with entries.
  */
 
-import type { ScenarioContext, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const WRITERS = 3;
 const SLOW_SYNC_MS = [15, 25] as const;
@@ -14,10 +14,10 @@ const CATCH_UP_MS_MAX = 5_000;
 const OBSERVATION_MS = 400;
 
 export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
-  const { servers, leader, administer, advance, fail, snapshotAfterEntries } = context;
+  const { servers, snapshotAfterEntries, leader, administer, advance, fail } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
   const currentLeader = leader();
-  const raft = currentLeader?.server?.inside.raft;
+  const raft = currentLeader?.raft;
   const restartedServer = servers.find(
     (candidate) => candidate !== currentLeader && raft?.progress(candidate.node)?.member.voter === true,
   );
@@ -30,7 +30,7 @@ export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
     administer(async ({ kv }) => {
       while (!isFinished) await kv.put(`slow-${writer}`, 'x');
     });
-  yield* advance(DOWNTIME_MS, () => false);
+  yield* advance(DOWNTIME_MS);
   restartedServer.disk.syncMs = SLOW_SYNC_MS;
   restartedServer.start();
   const missedIndex = raft.commitIndex;

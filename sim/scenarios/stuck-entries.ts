@@ -4,17 +4,13 @@
  * the snapshot's records. They extend beyond the snapshot, so n3 must not install those records.
  */
 
-import { votersOf } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
-import type { ServerProcess } from '../world/server-process.ts';
-import { clientStarter } from './start-client.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const LOG = 'late';
 const WRITERS = 4;
 /** A leader has at most 128 appends in flight per follower, so the write rate must be low and snapshots frequent. */
 const WRITE_EVERY_MS = 25;
 const SNAPSHOT_AFTER_MAX = 25;
-const ELECTION_MS_MAX = 10_000;
 /** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
 const UNREACHABLE_MS = 600;
 const ENTRY_DELAY_MS = 1_200;
@@ -23,31 +19,22 @@ const STATE_BEFORE_MS = 1;
 const RECORDS_AFTER_MS = 20;
 
 export function* deliverDelayedEntries(context: ScenarioContext): Steps {
-  const { events, network, servers, leader, advance, snapshotAfterEntries } = context;
+  const { events, network, servers, snapshotAfterEntries, startClient, advance } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
-  const oldLeader = leader() as ServerProcess;
-  const raft = oldLeader.server?.inside.raft;
-  const lagging = servers.find(
-    (candidate) => candidate !== oldLeader && raft?.progress(candidate.node)?.member.voter === true,
-  );
-  if (raft === undefined || lagging === undefined || votersOf(raft.configuration).length < 3) return;
-  const startClient = clientStarter(context);
+  const roles = yield* context.awaitRoles();
+  if (roles === null) return;
+  const { oldLeader, raft, follower: lagging } = roles;
   let isFinished = false;
 
   network.cut(lagging.node, oldLeader.node, 1);
-  yield* advance(UNREACHABLE_MS, () => false);
+  yield* advance(UNREACHABLE_MS);
   const others = servers.filter((candidate) => candidate !== oldLeader && candidate !== lagging);
-  /** Cuts the other followers' responses, so that the leader cannot commit. */
-  const cutResponses = (change: 1 | -1): void => {
-    for (const { node } of others) network.cut(node, oldLeader.node, change);
-  };
   const entriesArriveAt = events.now + ENTRY_DELAY_MS;
   const delayUntil = (untilMs: number): void =>
     void network.backlogs.set(lagging.node, { untilMs, clearedMs: 0 });
   delayUntil(entriesArriveAt);
   const lastReceivedIndex = raft.log.lastIndex;
-  const creator = startClient(({ client }) => client.logs.create(LOG).then(() => {}));
+  const creator = startClient(({ client }) => client.logs.create(LOG));
   const writers = Array.from({ length: WRITERS }, () =>
     startClient(async ({ client, clock }) => {
       while (!isFinished) {
@@ -59,24 +46,24 @@ export function* deliverDelayedEntries(context: ScenarioContext): Steps {
     }),
   );
   yield* advance(entriesArriveAt - events.now, () => raft.log.snapshotIndex > lastReceivedIndex);
-  // The snapshot must not include the last entries in flight.
-  cutResponses(1);
-  yield* advance(2 * WRITE_EVERY_MS, () => false);
+  // The snapshot must not include the last entries in flight, so cut the responses that would commit them.
+  const restoreResponses = network.block(others, [oldLeader]);
+  yield* advance(2 * WRITE_EVERY_MS);
   network.cut(lagging.node, oldLeader.node, -1);
   const remainingMs = (): number => entriesArriveAt - STATE_BEFORE_MS - events.now;
   const isSnapshotOffered = yield* advance(
     remainingMs(),
     () => raft.progress(lagging.node)?.state === 'snapshot',
   );
-  cutResponses(-1);
+  restoreResponses();
   if (isSnapshotOffered) {
     delayUntil(entriesArriveAt - STATE_BEFORE_MS);
-    yield* advance(remainingMs(), () => false);
+    yield* advance(remainingMs());
     delayUntil(entriesArriveAt + RECORDS_AFTER_MS);
   }
-  yield* advance(entriesArriveAt + RECORDS_AFTER_MS - events.now, () => false);
+  yield* advance(entriesArriveAt + RECORDS_AFTER_MS - events.now);
   network.backlogs.delete(lagging.node);
   isFinished = true;
-  yield* advance(UNREACHABLE_MS, () => false);
+  yield* advance(UNREACHABLE_MS);
   for (const life of [creator, ...writers]) life.dead = true;
 }

@@ -7,8 +7,7 @@
  */
 
 import type { LockHandle } from '../../core/client/lock/lock.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
-import { Life } from '../world/events.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const TTL_MS = 8_000;
 const TIMEOUT_MS = 20_000;
@@ -18,28 +17,15 @@ const TIMEOUT_MS = 20_000;
  */
 const DETECTION_MS_MAX = 1_500;
 
-export function* suspendClient({
-  events,
-  network,
-  clientProcess,
-  administer,
-  advance,
-  fail,
-}: ScenarioContext): Steps {
-  const life = new Life('traveller');
+export function* suspendClient(context: ScenarioContext): Steps {
+  const { events, network, startClient, administer, advance, fail } = context;
   let lock: LockHandle | null = null;
-  let isServed = false;
-  const runClient = async (): Promise<void> => {
-    const { client } = clientProcess.connect(life, life.name);
+  const life = startClient(async ({ client }) => {
     const held = await client.lock('luggage', { ttlMs: TTL_MS });
     lock = held;
     await new Promise<void>((resolve) => held.signal.addEventListener('abort', () => resolve()));
     await client.kv.put('arrived', 'yes');
-    isServed = true;
-  };
-  events.soon(life, () => {
-    runClient().catch((error: unknown) => fail(`the suspended client failed: ${(error as Error).message}`));
-  });
+  }, 'traveller');
   if (!(yield* advance(TIMEOUT_MS, () => lock !== null)))
     return fail('the client does not get the lock before its suspension');
   events.sleep(life);
@@ -55,7 +41,7 @@ export function* suspendClient({
   events.resume(life);
   if (!(yield* advance(DETECTION_MS_MAX, () => (lock as LockHandle | null)?.signal.aborted === true)))
     return fail(`a client has not noticed its lost lock ${DETECTION_MS_MAX} ms after it resumed`);
-  if (!(yield* advance(TIMEOUT_MS, () => isServed)))
+  if (!(yield* advance(TIMEOUT_MS, () => life.isDone)))
     return fail('a client that resumes at a new address is not served');
   life.dead = true;
 }

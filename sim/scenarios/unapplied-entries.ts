@@ -4,36 +4,24 @@
  * recovers. n3 must then discard the old entries, which would recreate the log's file.
  */
 
-import { votersOf } from '../../core/raft/configuration.ts';
-import type { ScenarioContext, Steps } from '../run.ts';
-import type { ServerProcess } from '../world/server-process.ts';
+import type { ScenarioContext, Steps } from './context.ts';
 
 const LOG = 'gone';
 /** With a higher snapshot threshold, the scenario would take too long. */
 const SNAPSHOT_AFTER_MAX = 100;
-const ELECTION_MS_MAX = 10_000;
 /** The duration of the disk stall. The snapshot must arrive within it. */
 const STALL_MS = 4_000;
 /** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
 const UNREACHABLE_MS = 600;
 
 export function* stallWithUnappliedEntries(context: ScenarioContext): Steps {
-  const { events, network, servers, leader, administer, advance, snapshotAfterEntries } = context;
+  const { events, network, snapshotAfterEntries, administer, advance } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
-  const oldLeader = leader() as ServerProcess;
-  const raft = oldLeader.server?.inside.raft;
-  const lagging = servers.find(
-    (candidate) => candidate !== oldLeader && raft?.progress(candidate.node)?.member.voter === true,
-  );
-  if (raft === undefined || lagging === undefined || votersOf(raft.configuration).length < 3) return;
+  const roles = yield* context.awaitRoles();
+  if (roles === null) return;
+  const { oldLeader, raft, follower: lagging } = roles;
   const resumesAt = events.now + STALL_MS;
   const remainingMs = (): number => resumesAt - events.now;
-  const cut = (change: 1 | -1): void => {
-    network.cut(lagging.node, oldLeader.node, change);
-    network.cut(oldLeader.node, lagging.node, change);
-  };
-
   lagging.disk.stalledUntil = resumesAt;
   let isCreated = false;
   let isFinished = false;
@@ -42,18 +30,18 @@ export function* stallWithUnappliedEntries(context: ScenarioContext): Steps {
     await client.append(LOG, 'x');
     isCreated = true;
   });
-  const isBehind = (): boolean => isCreated && lagging.server?.inside.raft.commitIndex === raft.commitIndex;
+  const isBehind = (): boolean => isCreated && lagging.raft?.commitIndex === raft.commitIndex;
   yield* advance(remainingMs(), isBehind);
   const lastReceivedIndex = raft.log.lastIndex;
-  cut(1);
-  yield* advance(UNREACHABLE_MS, () => false);
+  const heal = network.partition([lagging], [oldLeader]);
+  yield* advance(UNREACHABLE_MS);
   administer(async (client) => {
     await client.logs.delete(LOG);
     while (!isFinished) await client.kv.put('x', 'y');
   });
   yield* advance(remainingMs(), () => raft.log.snapshotIndex > lastReceivedIndex);
   isFinished = true;
-  cut(-1);
-  yield* advance(remainingMs(), () => false);
+  heal();
+  yield* advance(remainingMs());
   lagging.disk.stalledUntil = 0;
 }

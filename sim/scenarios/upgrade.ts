@@ -119,7 +119,7 @@ export class Upgrade {
 
   /** Whether the new cluster version is committed, which must happen once all members are up and support it. */
   isFinished(leader: ServerProcess | null): boolean {
-    const raft = leader?.server?.inside.raft;
+    const raft = leader?.raft;
     this.#isRaised ||=
       raft !== undefined && raft.log.configurationAt(raft.commitIndex).version === CLUSTER_VERSION;
     return this.#isRaised;

@@ -3,12 +3,8 @@
  * its workload.
  */
 
-import { SILENT_LOGGER } from '../../core/base/ports.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import { Client } from '../../core/client/client.ts';
-import { createEndpoint } from '../../core/transport/endpoint.ts';
-import type { Endpoint } from '../../core/transport/interface.ts';
-import { clientKeyRing } from '../../core/wire/keys.ts';
 import type { RecipeGuarantees } from '../checks/recipe-guarantees.ts';
 import type { ClientProfile } from '../clients/client-profile.ts';
 import { RecipeUser } from '../clients/recipe-user.ts';
@@ -17,15 +13,14 @@ import type { Semaphore } from '../clients/semaphore.ts';
 import { type OnDeadline, SimulatedClient } from '../clients/simulated-client.ts';
 import type { Ends } from '../clients/worker.ts';
 import { DriftingClock } from './clock.ts';
-import { simulatedCrypto } from './crypto.ts';
+import type { ClientPorts, SimulatedCluster } from './cluster.ts';
 import { Life } from './events.ts';
 import { HEALTHY } from './network.ts';
-import type { World } from './server-process.ts';
 
 const START_TIME_MS = Date.UTC(2027, 0, 1);
 
 export interface ClientProcessOptions {
-  readonly world: World;
+  readonly cluster: SimulatedCluster;
   readonly host: string;
   readonly servers: readonly string[];
   readonly prng: Prng;
@@ -42,12 +37,6 @@ export interface ClientProcessOptions {
   /** Called when the client computes a lease deadline on its own clock. */
   readonly onDeadline: OnDeadline;
   readonly onFailure: (error: unknown) => void;
-}
-
-interface ClientPorts {
-  readonly endpoint: Endpoint;
-  readonly clock: DriftingClock;
-  readonly entropy: Prng;
 }
 
 export class ClientProcess {
@@ -70,20 +59,11 @@ export class ClientProcess {
    * Creates a client's endpoint and clock on the host `from`: this process's host, or one that is exempt from faults.
    */
   open(life: Life, from: string): ClientPorts {
-    const { world, prng, rate } = this.#options;
+    const { cluster, prng, rate } = this.#options;
     this.#endpointCount += 1;
-    const clock = new DriftingClock(world.events, life, { rate, origin: 77_000 * this.#endpointCount });
-    const entropy = prng.fork();
-    const endpoint = createEndpoint({
-      clock,
-      entropy,
-      logger: SILENT_LOGGER,
-      crypto: simulatedCrypto,
-      role: 'client' as const,
-      socket: world.network.bind(`${from}:${10_000 + this.#endpointCount}`, from, life),
-      keys: clientKeyRing(simulatedCrypto, world.key),
-    });
-    return { endpoint, clock, entropy };
+    const clock = new DriftingClock(cluster.events, life, { rate, origin: 77_000 * this.#endpointCount });
+    const address = `${from}:${10_000 + this.#endpointCount}`;
+    return cluster.ports(life, { host: from, address, clock, entropy: prng.fork() });
   }
 
   /** Connects a new client to the cluster, or to a subset of its servers. */
@@ -101,7 +81,7 @@ export class ClientProcess {
     if (this.#life !== null || this.#stopping) return;
     const life = new Life(this.host);
     this.#life = life;
-    this.#options.world.events.soon(life, () => {
+    this.#options.cluster.events.soon(life, () => {
       const { recipes = null, onFailure } = this.#options;
       (recipes === null ? this.#work(life) : this.#useRecipes(life, recipes)).catch(onFailure);
     });
@@ -122,11 +102,11 @@ export class ClientProcess {
   }
 
   async #useRecipes(life: Life, guarantees: RecipeGuarantees): Promise<void> {
-    const { world, servers, profile, prng, onGranted } = this.#options;
+    const { cluster, servers, profile, prng, onGranted } = this.#options;
     const ports = this.open(life, this.host);
     // Wall clocks differ by up to two seconds.
     const originMs = START_TIME_MS + prng.between(0, 2_000);
-    const host = { name: this.host, now: () => originMs + world.events.now };
+    const host = { name: this.host, now: () => originMs + cluster.events.now };
     const client = new Client({ ...ports, servers, host, timeoutMs: profile.timeoutMs });
     const isStopping = (): boolean => this.#stopping;
     await new RecipeUser({
@@ -142,7 +122,7 @@ export class ClientProcess {
   }
 
   async #work(life: Life): Promise<void> {
-    const { world, recorder, profile, semaphore, ends, prng, onGranted, onDeadline } = this.#options;
+    const { cluster, recorder, profile, semaphore, ends, prng, onGranted, onDeadline } = this.#options;
     while (!this.#stopping) {
       const { client, clock } = this.connect(life);
       let second: Client | null = null;
@@ -168,7 +148,7 @@ export class ClientProcess {
         await clock.pause(prng.fraction() * profile.pauseMs);
         // Occasionally close the client and reconnect. Do so more often on a faulty network, where the close request
         // may need a retransmission.
-      } while (!this.#stopping && !prng.chance(world.network.conditions === HEALTHY ? 0.05 : 0.3));
+      } while (!this.#stopping && !prng.chance(cluster.network.conditions === HEALTHY ? 0.05 : 0.3));
       await Promise.all([client.close(), (second as Client | null)?.close()]);
     }
     this.kill();

@@ -15,7 +15,7 @@ export class DriftingClock implements Clock {
   readonly #origin: number;
 
   /** `rate`: how many milliseconds pass on this clock in one simulated millisecond. */
-  constructor(events: Events, life: Life, options: { readonly rate: number; readonly origin: number }) {
+  constructor(events: Events, life: Life, options = { rate: 1, origin: 0 }) {
     this.#events = events;
     this.#life = life;
     this.#rate = options.rate;

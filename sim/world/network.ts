@@ -35,6 +35,11 @@ export interface Route {
   readonly to: Address;
 }
 
+/** A host's name, or a process that runs on it. */
+type Host = string | { readonly host: string };
+
+const nameOf = (host: Host): string => (typeof host === 'string' ? host : host.host);
+
 interface Socket {
   address: Address;
   readonly host: string;
@@ -115,6 +120,23 @@ export class Network {
     const count = (this.#cuts.get(route) ?? 0) + change;
     if (count === 0) this.#cuts.delete(route);
     else this.#cuts.set(route, count);
+  }
+
+  /** Cuts the links from each of some hosts to each of others. Returns the function that restores them. */
+  block(from: readonly Host[], to: readonly Host[]): () => void {
+    const cut = (change: 1 | -1): void => {
+      for (const source of from) for (const target of to) this.cut(nameOf(source), nameOf(target), change);
+    };
+    cut(1);
+    return () => cut(-1);
+  }
+
+  /** Like `block`, in both directions. */
+  partition(some: readonly Host[], others: readonly Host[]): () => void {
+    const directions = [this.block(some, others), this.block(others, some)];
+    return () => {
+      for (const heal of directions) heal();
+    };
   }
 
   #send(datagram: Uint8Array, route: Route & { readonly host: string }): void {

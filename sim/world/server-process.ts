@@ -4,18 +4,20 @@
  */
 
 import { CLUSTER_VERSION, ClusterVersionError } from '../../core/base/cluster-version.ts';
+import { SEGMENT_BYTES } from '../../core/base/limits.ts';
 import type { Logger } from '../../core/base/ports.ts';
 import type { Prng } from '../../core/base/prng.ts';
+import type { Raft } from '../../core/raft/raft.ts';
 import { openServer, type ServerPorts } from '../../core/server/open-server.ts';
 import type { Peer } from '../../core/server/replica/peers/discovery.ts';
 import type { Server } from '../../core/server/server.ts';
 import { openStorage } from '../../core/storage/disk-storage.ts';
 import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';
-import { isNoSpace } from '../../core/storage/fs/file-system.ts';
-import { DamageError, type Storage } from '../../core/storage/interface.ts';
+import { type FileSystem, isNoSpace } from '../../core/storage/fs/file-system.ts';
+import type { Storage } from '../../core/storage/interface.ts';
 import { RESERVE_FILE_NAME } from '../../core/storage/space.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
-import { type KeyRing, type newClusterKey, serverKeyRing } from '../../core/wire/keys.ts';
+import { type Key, type KeyRing, serverKeyRing } from '../../core/wire/keys.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
 import { Disk, type PowerCutSurvival } from './disk.ts';
@@ -32,15 +34,17 @@ const BOOTS_MAX = 12;
 /** The smallest reserve file that a server accepts. Simulated disks are small, and writing the file takes time. */
 const RESERVE_BYTES = 16_384;
 
+/** What the servers of a cluster share: their surroundings, their settings, and the hooks that observe them. */
 export interface World {
   readonly events: Events;
   readonly network: Network;
-  readonly key: ReturnType<typeof newClusterKey>;
-  readonly snapshotAfterEntries: number;
+  readonly key: Key;
+  /** The default is so high that only long runs take a snapshot. */
+  readonly snapshotAfterEntries?: number;
   /** The WAL segment size. */
-  readonly segmentBytes: number;
-  /** The number of logs created at bootstrap. */
-  readonly files: number;
+  readonly segmentBytes?: number;
+  /** The number of logs created at bootstrap. Defaults to 1. */
+  readonly files?: number;
   /** The number of client boot ids that a server remembers. Defaults to BOOTS_MAX. */
   readonly bootsMax?: number;
   /** The size of each server's reserve file. Defaults to RESERVE_BYTES. */
@@ -49,7 +53,17 @@ export interface World {
   readonly allowsFaults?: boolean;
   /** Stream the snapshot and the WAL from disk at startup, as a real server does. */
   readonly streams?: boolean;
-  readonly log: (who: string, message: string) => void;
+  readonly log?: (who: string, message: string) => void;
+  /** Called at each start with the recovered storage. */
+  readonly onRecovered?: (server: ServerProcess, storage: Storage) => void;
+  /** Receives the endpoint before the server uses it. */
+  readonly onEndpoint?: (server: ServerProcess, endpoint: Endpoint) => void;
+  /** Called just before the server starts. */
+  readonly onOpened?: (server: ServerProcess, raft: Raft) => void;
+  /** Called after each event of the server's process. */
+  readonly afterEvent?: (server: ServerProcess) => void;
+  /** Called on a fatal error, which includes corruption that the simulator did not inject. */
+  readonly onFailure: (server: ServerProcess, error: Error) => void;
 }
 
 export interface ServerProcessOptions {
@@ -62,17 +76,6 @@ export interface ServerProcessOptions {
   readonly prng: Prng;
   /** The rate of the server's clock (clock.ts). */
   readonly rate: number;
-  /** Called at each start with the recovered storage. */
-  readonly onRecovered: (storage: Storage) => void;
-  /** Called when the server reports corruption that the simulator did not inject. */
-  readonly onDamage: (error: DamageError) => void;
-  /** Called after each event of the server's process. */
-  readonly afterEvent: () => void;
-  /** Receives the endpoint before the server uses it. */
-  readonly onEndpoint: (endpoint: Endpoint) => void;
-  /** Receives the server before it starts. */
-  readonly onServer: (server: Server) => void;
-  readonly onFailure: (error: unknown) => void;
 }
 
 export class ServerProcess {
@@ -82,6 +85,8 @@ export class ServerProcess {
   /** Null while the server is down or recovering. */
   server: Server | null = null;
   storage: Storage | null = null;
+  /** Replaces `disk` from the next start on, for a test that intercepts file system calls. */
+  fileSystem: FileSystem | null = null;
   starts = 0;
   /** When the server last went down, in simulated time. */
   downAt = 0;
@@ -112,6 +117,11 @@ export class ServerProcess {
     return this.node;
   }
 
+  /** Undefined while the server is down or recovering. */
+  get raft(): Raft | undefined {
+    return this.server?.inside.raft;
+  }
+
   get isUp(): boolean {
     return this.#life !== null;
   }
@@ -126,20 +136,17 @@ export class ServerProcess {
   start(): void {
     if (this.#life !== null) return;
     const life = new Life(this.node);
-    life.afterEvent = this.#options.afterEvent;
+    const { world } = this.#options;
+    life.afterEvent = () => world.afterEvent?.(this);
     this.#life = life;
     this.starts += 1;
-    this.#options.world.events.soon(life, () => {
+    world.events.soon(life, () => {
       this.#run(life).catch((error: unknown) => {
         if (life.dead) return;
-        if (error instanceof DamageError) {
-          this.kill();
-          this.#options.onDamage(error);
-        } else if (isNoSpace(error)) {
-          // The disk has no space for the data directory. The server exits, and the service manager restarts it.
-          this.kill();
-          this.#options.world.events.after(1_000, null, () => this.start());
-        } else this.#options.onFailure(error);
+        if (!isNoSpace(error)) return world.onFailure(this, error as Error);
+        // The disk has no space for the data directory. The server exits, and the service manager restarts it.
+        this.kill();
+        world.events.after(1_000, null, () => this.start());
       });
     });
   }
@@ -183,7 +190,7 @@ export class ServerProcess {
     const entropy = prng.fork();
     const logger: Logger = {
       log: (level, message, fields = {}) => {
-        if (level !== 'debug') world.log(node, `${message} ${JSON.stringify(fields)}`);
+        if (level !== 'debug') world.log?.(node, `${message} ${JSON.stringify(fields)}`);
       },
     };
     const ports = { clock, entropy, logger };
@@ -196,7 +203,7 @@ export class ServerProcess {
           listen: async () => world.network.bind(this.address, node, life),
           ownAddress: () => this.address,
         },
-        onEndpoint: this.#options.onEndpoint,
+        onEndpoint: (endpoint) => world.onEndpoint?.(this, endpoint),
         onFatal: (error) => this.#onFatal(error),
       },
       {
@@ -206,8 +213,8 @@ export class ServerProcess {
         version: 'simulated',
         clusterName: 'bramble',
         insecure: false,
-        files: world.files,
-        snapshotAfterEntries: world.snapshotAfterEntries,
+        files: world.files ?? 1,
+        snapshotAfterEntries: world.snapshotAfterEntries ?? 100_000,
         foundingVersion: this.foundingVersion,
         versionMax: this.versionMax,
         transport: { keys: this.#keys, bootsMax: { others: world.bootsMax ?? BOOTS_MAX } },
@@ -215,12 +222,12 @@ export class ServerProcess {
     );
     if (opened.type !== 'opened') throw new Error(`${node} did not start: ${JSON.stringify(opened)}`);
     this.server = opened.server;
-    this.#options.onServer(opened.server);
+    world.onOpened?.(this, opened.server.inside.raft);
     await opened.server.start();
   }
 
   #onFatal(error: Error): void {
-    if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
+    if (!(error instanceof ClusterVersionError)) return this.#options.world.onFailure(this, error);
     // The server joined after the cluster version was raised. Simulate an administrator who installs the version that
     // the error message requires.
     this.kill();
@@ -233,13 +240,13 @@ export class ServerProcess {
     ports: Pick<ServerPorts, 'clock' | 'entropy' | 'logger'>,
   ): Promise<Pick<ServerPorts, 'storage' | 'faultyDisk'>> {
     const { world } = this.#options;
-    const mounted = mount(this.disk, life);
+    const mounted = this.fileSystem ?? mount(this.disk, life);
     const faultyDisk = world.allowsFaults === true ? new FaultyDisk(mounted, ports.clock) : null;
     const storage = await openStorage({
       ...ports,
       directory: DATA,
       reserveBytes: world.reserveBytes ?? RESERVE_BYTES,
-      segmentBytes: world.segmentBytes,
+      segmentBytes: world.segmentBytes ?? SEGMENT_BYTES,
       streams: world.streams ?? false,
       // Every second start defers the repair of log files, as a start with thousands of logs does.
       ...(this.starts % 2 === 0 ? { logsCheckedMax: 0 } : {}),
@@ -251,7 +258,7 @@ export class ServerProcess {
     this.storage = storage;
     this.diskId = storage.recovered.storageId;
     if (storage.recovered.fresh) this.disk.isDamaged = false;
-    this.#options.onRecovered(storage);
+    world.onRecovered?.(this, storage);
     return { storage, faultyDisk };
   }
 }

@@ -12,7 +12,7 @@ inspector.connect();
 inspector.post('Profiler.enable');
 inspector.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 // Only code that is compiled from now on counts its blocks.
-const { Cluster, simulated } = await import('../sim/cluster.ts');
+const { Cluster, simulated } = await import('../support/simulated.ts');
 
 /** The steps of the servers since the last call. */
 function takeSteps(): number {
@@ -125,11 +125,8 @@ function measure({ add, metric, perClient = 250 }: Kind, count: number) {
     syncMs: [0.001, 0.001],
     snapshotAfterEntries: 1e7,
   });
-  const run = (work: (client: Client) => Promise<unknown>): Life => {
-    const running = cluster.client(async (client) => void (await work(client)));
-    cluster.pass(() => running.isDone);
-    return running.life;
-  };
+  const run = (work: (client: Client) => Promise<unknown>): Life =>
+    cluster.run((client, life) => work(client).then(() => life), HOUR_MS);
   run(async (client) => {
     await client.logs.create('log');
     // A lock that is renewed and wanted makes the leader check for expired leases while it is idle.
@@ -144,7 +141,7 @@ function measure({ add, metric, perClient = 250 }: Kind, count: number) {
       await pause(client, 0.1);
     }).dead = true;
   }
-  cluster.pass(() => false, 4_000);
+  cluster.advance(4_000);
   const steps: Record<string, number> = {};
   run(async (client) => {
     for (const [name, work] of Object.entries(WORK)) {

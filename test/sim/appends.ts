@@ -2,9 +2,9 @@
 // and the datagrams of each append. Neither depends on the machine or its load.
 
 import { HEALTHY } from '#sim/world/network.ts';
-import { Cluster, simulated, type Times } from './cluster.ts';
+import { Cluster, type Settings, simulated } from '../support/simulated.ts';
 
-export interface Appends extends Times {
+export interface Appends extends Settings {
   readonly seed: number;
   readonly count: number;
   /** The share of datagrams that is lost in each direction. */
@@ -33,7 +33,7 @@ function run({ seed, count, loss, isOneAway, ...times }: Appends): Took {
   const { events, network } = cluster;
   const tookMs: number[] = [];
   let before = { datagrams: 0, term: 0 };
-  const appending = cluster.client(async (client) => {
+  cluster.run(async (client) => {
     const text = 'x'.repeat(100);
     await client.logs.create('log', {});
     // Let both ends measure their round-trip times before the packet loss starts.
@@ -46,8 +46,7 @@ function run({ seed, count, loss, isOneAway, ...times }: Appends): Took {
       await client.append('log', text);
       tookMs.push(events.now - from);
     }
-  });
-  cluster.pass(() => appending.isDone);
+  }, Number.POSITIVE_INFINITY);
   return {
     tookMs,
     datagrams: (network.sent - before.datagrams) / count,

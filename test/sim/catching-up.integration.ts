@@ -1,14 +1,31 @@
 import test from 'ava';
-import { DATA } from '#sim/world/server-process.ts';
-import { Cluster, simulated } from './cluster.ts';
+import type { Client } from '#core/client/client.ts';
+import { DATA, type ServerProcess } from '#sim/world/server-process.ts';
+import { type Cluster, inCluster } from '../support/simulated.ts';
 
 const QUEUES = Array.from({ length: 12 }, (_, number) => `queue-${number}`);
+const SETTINGS = { latencyMs: [1, 3], syncMs: [0.5, 5], snapshotAfterEntries: 50 } as const;
+const SLOW_LINKS = { latencyMs: [5, 8], snapshotAfterEntries: 50 } as const;
 
-test('SnapshotSender: a follower catches up although each log is trimmed whenever it grows', async (t) => {
-  const lag = await simulated(() => {
-    const cluster = new Cluster(1, { latencyMs: [1, 3], syncMs: [0.5, 5], snapshotAfterEntries: 50 });
-    cluster.pass(() => cluster.leader !== null);
-    const away = cluster.followers[0] as (typeof cluster.followers)[number];
+/** Starts a follower. Rejects unless it applies the leader's present entries within five seconds. */
+function catchUp(cluster: Cluster, away: ServerProcess): Promise<void> {
+  const wanted = cluster.leader!.server!.inside.appliedIndex;
+  away.start();
+  return cluster.until(() => (away.server?.inside.appliedIndex ?? 0) >= wanted, 5_000);
+}
+
+/** Fills a log, and damages one of its records on the leader's disk. */
+async function damageRecord(cluster: Cluster, client: Client, offset: number): Promise<void> {
+  await client.logs.create('queue');
+  for (let count = 0; count < 100; count++) await client.append('queue', 'x');
+  await cluster.pause(1_000);
+  cluster.leader!.disk.read(`${DATA}/files/queue`)!.fill(0, offset, offset + 1);
+}
+
+test('SnapshotSender: a follower catches up although each log is trimmed whenever it grows', (t) =>
+  inCluster(async ({ cluster, pause, until }) => {
+    await until(() => cluster.leader);
+    const away = cluster.followers[0]!;
     for (const queue of QUEUES) {
       cluster.client(async (client) => {
         await client.logs.create(queue);
@@ -18,97 +35,49 @@ test('SnapshotSender: a follower catches up although each log is trimmed wheneve
         }
       });
     }
-    cluster.pass(() => false, 1_000);
+    await pause(1_000);
     away.kill();
-    cluster.pass(() => false, 1_000);
-    const wanted = cluster.leader?.server?.inside.appliedIndex ?? 0;
-    away.start();
-    cluster.pass(() => (away.server?.inside.appliedIndex ?? 0) >= wanted, 5_000);
-    return wanted - (away.server?.inside.appliedIndex ?? 0);
-  });
-  t.true(lag <= 0, `${lag} entries are missing after 5 s`);
-});
+    await pause(1_000);
+    await t.notThrowsAsync(catchUp(cluster, away));
+  }, SETTINGS));
 
-test('SnapshotSender: a leader with corrupt records logs an error, and another server sends them', async (t) => {
-  const errors: string[] = [];
-  const lag = await simulated(() => {
-    const log = (who: string, message: string) => {
-      if (message.includes('damaged')) errors.push(`${who}: ${message}`);
-    };
-    const cluster = new Cluster(1, { latencyMs: [1, 3], syncMs: [0.5, 5], snapshotAfterEntries: 50, log });
-    cluster.pass(() => cluster.leader !== null);
-    const leader = cluster.leader as (typeof cluster.servers)[number];
-    const away = cluster.followers[0] as (typeof cluster.followers)[number];
+test('SnapshotSender: a leader with corrupt records logs an error, and another server sends them', (t) =>
+  inCluster(async ({ cluster, a, until, logged }) => {
+    await until(() => cluster.leader);
+    const away = cluster.followers[0]!;
     away.kill();
-    const writing = cluster.client(async (client) => {
-      await client.logs.create('queue');
-      for (let count = 0; count < 100; count++) await client.append('queue', 'x');
-    });
-    cluster.pass(() => writing.isDone);
-    cluster.pass(() => false, 1_000);
-    leader.disk.read(`${DATA}/files/queue`)?.fill(0, 50, 51);
-    const wanted = leader.server?.inside.appliedIndex ?? 0;
-    away.start();
-    cluster.pass(() => (away.server?.inside.appliedIndex ?? 0) >= wanted, 5_000);
-    return wanted - (away.server?.inside.appliedIndex ?? 0);
-  });
-  t.true(lag <= 0, `${lag} entries are missing after 5 s`);
-  t.is(errors.length, 1);
-  t.regex(errors[0] ?? '', /store\/.*\.data is damaged at offset 50: .*restore this node/);
-});
+    await damageRecord(cluster, a, 50);
+    await catchUp(cluster, away);
+    const errors = logged.filter((message) => message.includes('damaged'));
+    t.is(errors.length, 1);
+    t.regex(errors[0]!, /store\/.*\.data is damaged at offset 50: .*restore this node/);
+  }, SETTINGS));
 
-test('Reads: a record that is damaged at the leader can soon be read from another server', async (t) => {
-  const { text, refusals } = await simulated(() => {
-    const cluster = new Cluster(1, { latencyMs: [1, 3], syncMs: [0.5, 5], snapshotAfterEntries: 50 });
-    cluster.pass(() => cluster.leader !== null);
-    const leader = cluster.leader as (typeof cluster.servers)[number];
-    const writing = cluster.client(async (client) => {
-      await client.logs.create('queue');
-      for (let count = 0; count < 100; count++) await client.append('queue', 'x');
-    });
-    cluster.pass(() => writing.isDone);
-    cluster.pass(() => false, 1_000);
-    leader.disk.read(`${DATA}/files/queue`)?.fill(0, 0, 1);
-    const read = { text: '', refusals: 0 };
-    const reading = cluster.client(async (client) => {
-      while (read.text === '' && read.refusals < 100) {
-        try {
-          read.text = (await client.read('queue')).records[0]?.text ?? 'nothing';
-        } catch {
-          read.refusals++;
-        }
-      }
-    });
-    cluster.pass(() => reading.isDone);
-    return read;
-  });
-  t.is(text, 'x');
-  t.true(refusals > 0, 'it was not damaged');
-});
+test('Reads: a record that is damaged at the leader can soon be read from another server', (t) =>
+  inCluster(async ({ cluster, a, b }) => {
+    await damageRecord(cluster, a, 0);
+    await t.throwsAsync(b.read('queue'));
+    let page = null;
+    for (let tries = 1; page === null && tries < 100; tries++) page = await b.read('queue').catch(() => null);
+    t.is(page?.records[0]?.text, 'x');
+  }, SETTINGS));
 
-test('SnapshotReceiver: a follower whose files are ahead of every snapshot still forms a majority with the new leader', async (t) => {
-  const isServed = await simulated(() => {
-    const cluster = new Cluster(1, { latencyMs: [5, 8], syncMs: [0.5, 2], snapshotAfterEntries: 50 });
-    cluster.pass(() => cluster.leader !== null);
-    const leader = cluster.leader as (typeof cluster.servers)[number];
-    const [away, other] = cluster.followers as [typeof leader, typeof leader];
+test('SnapshotReceiver: a follower whose files are ahead of every snapshot still forms a majority with the new leader', (t) =>
+  inCluster(async ({ cluster, a, until }) => {
+    await until(() => cluster.leader);
+    const leader = cluster.leader!;
+    const [away, other] = cluster.followers as [ServerProcess, ServerProcess];
     away.kill();
-    const writing = cluster.client(async (client) => {
-      for (const log of [...QUEUES, 'first']) {
-        await client.logs.create(log);
-        for (let count = 0; count < 5; count++) await client.append(log, 'x');
-      }
-    });
-    cluster.pass(() => writing.isDone);
-    const { id = 0 } = leader.server?.inside.machine.log('first') ?? {};
+    for (const log of [...QUEUES, 'first']) {
+      await a.logs.create(log);
+      for (let count = 0; count < 5; count++) await a.append(log, 'x');
+    }
+    const { id } = leader.server!.inside.machine.log('first')!;
     away.start();
-    cluster.pass(() => away.storage?.fileState(id)?.count === 5);
+    await until(() => away.storage?.fileState(id)?.count === 5);
     t.is(away.server?.inside.appliedIndex, 0, 'it has records of a snapshot, and not yet the snapshot');
     leader.kill();
     other.kill();
     other.start();
-    cluster.pass(() => cluster.leader !== null, 5_000);
-    return cluster.leader !== null;
-  });
-  t.true(isServed);
-});
+    await until(() => cluster.leader, 5_000);
+  }, SLOW_LINKS));

@@ -3,7 +3,7 @@
 
 import test from 'ava';
 import type { Client } from '#core/client/client.ts';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const put = async (client: Client, caller: number): Promise<void> =>
   void (await client.kv.put(`${caller}`, 'x'));
@@ -11,8 +11,7 @@ const cycle = async (client: Client, name: string): Promise<void> => (await clie
 
 /** Datagrams per operation, by link between the client, the leader and one follower. */
 function datagrams(callers: number, operation: (client: Client, caller: number) => Promise<void>) {
-  const cluster = new Cluster(1, { latencyMs: [0.1, 0.2], syncMs: [0.15, 0.2] });
-  cluster.pass(() => cluster.leader !== null);
+  const cluster = Cluster.formed(1, { latencyMs: [0.1, 0.2], syncMs: [0.15, 0.2] });
   const leader = cluster.leader?.address;
   const follower = cluster.followers[0]?.address;
   let operations = 0;
@@ -25,7 +24,7 @@ function datagrams(callers: number, operation: (client: Client, caller: number) 
   cluster.client(async (client) => {
     await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(client, caller)));
   });
-  cluster.pass(() => false, 200);
+  cluster.advance(200);
   const before = operations;
   const sent = { request: 0, answer: 0, entry: 0, acknowledgement: 0 };
   const { network } = cluster;
@@ -37,7 +36,7 @@ function datagrams(callers: number, operation: (client: Client, caller: number) 
     else if (way.to === leader && !cluster.addresses.includes(way.from)) sent.request++;
     return carry(datagram, way);
   };
-  cluster.pass(() => false, 300);
+  cluster.advance(300);
   return Object.entries(sent).map(([way, count]) => [way, count / (operations - before)] as const);
 }
 

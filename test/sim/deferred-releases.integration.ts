@@ -7,16 +7,15 @@ import type { Client } from '#core/client/client.ts';
 import { runSeed } from '#sim/cli/run-seed.ts';
 import type { Life } from '#sim/world/events.ts';
 import type { ServerProcess } from '#sim/world/server-process.ts';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const TTL_MS = 60_000;
 
 class Fixture {
-  readonly cluster = new Cluster(1, { latencyMs: [0.1, 0.3], syncMs: [15, 15] });
+  readonly cluster = Cluster.formed(1, { latencyMs: [0.1, 0.3], syncMs: [15, 15] });
 
   constructor() {
-    this.cluster.pass(() => this.cluster.leader !== null);
-    this.wait(1_000);
+    this.cluster.advance(1_000);
   }
 
   get leader(): ServerProcess {
@@ -24,7 +23,7 @@ class Fixture {
   }
 
   get lastIndex(): number {
-    return this.leader.server?.inside.raft.log.lastIndex ?? 0;
+    return this.leader.raft?.log.lastIndex ?? 0;
   }
 
   /** Whether the leader's state still has a grant of the lock. */
@@ -32,19 +31,8 @@ class Fixture {
     return this.leader.server?.inside.machine.lock('a') !== null;
   }
 
-  wait(forMs: number): void {
-    this.cluster.pass(() => false, forMs);
-  }
-
-  /** Runs a new client and stops at the event in which it finishes. */
   run<T>(work: (client: Client) => Promise<T>): T {
-    let result: T | undefined;
-    const running = this.cluster.client(async (client) => {
-      result = await work(client);
-    });
-    this.cluster.pass(() => running.isDone, 20_000);
-    if (!running.isDone) throw new Error('the client is not done');
-    return result as T;
+    return this.cluster.run(work, 20_000);
   }
 
   cycle(): void {
@@ -58,14 +46,14 @@ const testRelease = (title: string, check: (t: ExecutionContext, fixture: Fixtur
 testRelease('is acknowledged before it is written, and written within five seconds', (t, fixture) => {
   fixture.cycle();
   const { lastIndex } = fixture;
-  fixture.wait(DEFERRED_RELEASE_DELAY_MS_MAX - 100);
+  fixture.cluster.advance(DEFERRED_RELEASE_DELAY_MS_MAX - 100);
   t.deepEqual([fixture.isHeld, fixture.lastIndex], [true, lastIndex]);
-  fixture.wait(200);
+  fixture.cluster.advance(200);
   t.deepEqual([fixture.isHeld, fixture.lastIndex], [false, lastIndex + 1]);
   const requests = () =>
     fixture.leader.server?.counters.entries().find(({ name }) => name === 'request.operation');
   const before = requests();
-  fixture.wait(3_000);
+  fixture.cluster.advance(3_000);
   t.deepEqual(requests(), before, 'the client no longer retransmits it');
 });
 
@@ -108,11 +96,9 @@ testRelease('is applied before a backup is taken', (t, fixture) => {
 });
 
 testRelease('is written before the leader stops', (t, fixture) => {
-  fixture.run(async (client) => {
-    await (await client.lock('a', { ttlMs: TTL_MS })).release();
-  });
+  fixture.cycle();
   const old = fixture.leader;
-  for (const { node } of fixture.cluster.servers) fixture.cluster.network.cut('client-1', node, 1);
+  fixture.cluster.network.block(['client-1'], fixture.cluster.servers);
   old.stop();
   fixture.cluster.pass(() => fixture.cluster.leader !== null && fixture.leader !== old);
   t.false(fixture.isHeld);
@@ -177,7 +163,7 @@ testRelease(
     const name = fixture.run(async (client) => {
       const lock = await client.lock('a', { ttlMs: TTL_MS });
       await lock.release();
-      for (const { node } of fixture.cluster.servers) fixture.cluster.network.cut('client-1', node, 1);
+      fixture.cluster.network.block(['client-1'], fixture.cluster.servers);
       return lock.release({ durable: true }).catch((error: Error) => error.name);
     });
     t.is(name, 'UnknownOutcomeError');
@@ -194,9 +180,9 @@ for (const change of ['transferLeader', 'remove'] as const) {
     cluster.pass(() => fixture.lastIndex === startIndex, 1_000);
     fixture.run(async () => {
       await lock.release();
-      for (const { node } of cluster.servers) cluster.network.cut('client-1', node, 1);
+      cluster.network.block(['client-1'], cluster.servers);
     });
-    fixture.wait(2_000);
+    fixture.cluster.advance(2_000);
     t.not(fixture.leader, old);
     t.false(fixture.isHeld);
   });
@@ -259,7 +245,7 @@ testRelease('reports a lock that was force-released while the leader was paused'
 
 testRelease('also ends a re-entry that reaches only the next leader', (t, fixture) => {
   const { cluster, leader: old } = fixture;
-  const running = cluster.client(async (client) => {
+  fixture.run(async (client) => {
     const lock = await client.lock('a', { ttlMs: TTL_MS });
     cluster.network.cut('client-1', old.node, 1);
     lock.reenter().catch(() => {});
@@ -267,9 +253,8 @@ testRelease('also ends a re-entry that reaches only the next leader', (t, fixtur
     cluster.network.cut('client-1', old.node, -1);
     await lock.release();
   });
-  cluster.pass(() => running.isDone, 20_000);
   old.kill();
-  fixture.wait(10_000);
+  fixture.cluster.advance(10_000);
   t.false(fixture.isHeld);
 });
 

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { HEALTHY } from '#sim/world/network.ts';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 interface Outage {
   readonly name: string;
@@ -60,9 +60,8 @@ const OUTAGES: readonly Outage[] = [
 
 /** Returns how long the client waits for a response after the cluster has recovered. */
 function outage(seed: number, { injectFault, loss = 0, knowsOne }: Outage): number {
-  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
+  const cluster = Cluster.formed(seed);
   const { events, network } = cluster;
-  cluster.pass(() => cluster.leader !== null);
   let answeredAt = 0;
   const append = async (client: Parameters<Parameters<Cluster['client']>[0]>[0]): Promise<void> => {
     await client.logs.create('log');
@@ -72,12 +71,12 @@ function outage(seed: number, { injectFault, loss = 0, knowsOne }: Outage): numb
     }
   };
   cluster.client(append, knowsOne === true ? [cluster.leader?.address as string] : cluster.addresses);
-  cluster.pass(() => false, 1_500 + seed * 7);
+  cluster.advance(1_500 + seed * 7);
   const { term } = cluster;
   const struckAt = events.now;
   injectFault(cluster);
   network.conditions = { ...HEALTHY, loss };
-  cluster.pass(() => cluster.term > term && (cluster.leader?.server?.inside.raft.term ?? 0) > term);
+  cluster.pass(() => cluster.term > term && (cluster.leader?.raft?.term ?? 0) > term);
   const servesAt = events.now;
   // The old leader may still respond to a request in flight.
   cluster.pass(() => answeredAt > struckAt + 20, 20_000);
@@ -100,21 +99,12 @@ for (const scenario of OUTAGES) {
  * A client acquires a lock during bootstrap. It loses the lock if it retries renewals too slowly after the leader dies.
  */
 function isLost(seed: number): boolean {
-  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
-  let isHeld = false;
-  let isOver = false;
-  cluster.client(async (client) => {
-    const lock = await client.lock('lock');
-    lock.signal.addEventListener('abort', () => {
-      isOver = true;
-    });
-    isHeld = true;
-  });
-  cluster.pass(() => isHeld);
-  cluster.pass(() => false, 1_500 + seed * 31);
+  const cluster = new Cluster(seed);
+  const { signal } = cluster.run((client) => client.lock('lock'));
+  cluster.advance(1_500 + seed * 31);
   cluster.leader?.kill();
-  cluster.pass(() => isOver, 3_000);
-  return isOver;
+  cluster.advance(3_000);
+  return signal.aborted;
 }
 
 test('lock: a grant survives a failover, however long its first response took', async (t) => {

@@ -4,37 +4,23 @@ import test, { type ExecutionContext } from 'ava';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import type { Client } from '#core/client/client.ts';
 import type { ServerProcess } from '#sim/world/server-process.ts';
-import { Cluster, simulated, type Times } from './cluster.ts';
+import { Cluster, type Settings, simulated } from '../support/simulated.ts';
 
 const RECORD = new Uint8Array(20_000);
 const ROOM_BYTES = 600_000;
 
-function run(cluster: Cluster, work: (client: Client) => Promise<unknown>): void {
-  let failure: unknown = new Error('the client did not finish');
-  const running = cluster.client(async (client) => {
-    failure = await work(client).then(
-      () => null,
-      (error: unknown) => error,
-    );
-  });
-  cluster.pass(() => running.isDone, 120_000);
-  if (failure !== null) throw failure;
-}
+const run = (cluster: Cluster, work: (client: Client) => Promise<unknown>) => cluster.run(work, 120_000);
 
-function start(times: Partial<Times> = {}, version = CLUSTER_VERSION): Cluster {
-  const cluster = new Cluster(1, { latencyMs: [0.1, 0.2], syncMs: [0.5, 1], ...times });
-  for (const server of cluster.servers) server.foundingVersion = version;
+function start(settings: Settings = {}): Cluster {
+  const cluster = new Cluster(1, { latencyMs: [0.1, 0.2], syncMs: [0.5, 1], ...settings });
   run(cluster, (client) => client.logs.create('bulk'));
   return cluster;
 }
 
 function limit(cluster: Cluster, servers: readonly ServerProcess[], roomBytes: number): void {
   for (const { disk } of servers) disk.capacityBytes = disk.usedBytes + roomBytes;
-  cluster.pass(() => false, 1_000);
+  cluster.advance(1_000);
 }
-
-const sleep = (client: Client, ms: number): Promise<void> =>
-  new Promise((resolve) => client.clock.after(ms, resolve));
 
 /** Writes until the cluster refuses even after snapshots have freed the write-ahead log. */
 function fill(cluster: Cluster, write: (client: Client, count: number) => Promise<unknown>): number {
@@ -48,7 +34,7 @@ function fill(cluster: Cluster, write: (client: Client, count: number) => Promis
       } catch (error) {
         if ((error as { reason?: string }).reason !== 'disk-full') throw error;
         refusals += 1;
-        await sleep(client, 1_500);
+        await cluster.pause(1_500);
       }
     }
   });
@@ -58,6 +44,14 @@ function fill(cluster: Cluster, write: (client: Client, count: number) => Promis
 const append = (client: Client): Promise<unknown> => client.append('bulk', RECORD);
 const deleteLog = (client: Client): Promise<unknown> => client.logs.delete('bulk');
 
+/** A cluster whose disks the log `bulk` has filled. */
+function startFull(): Cluster {
+  const cluster = start();
+  limit(cluster, cluster.servers, ROOM_BYTES);
+  fill(cluster, append);
+  return cluster;
+}
+
 /** All servers get `freeBytes` back, take a write, and reach the same index. */
 function recovers(t: ExecutionContext, cluster: Cluster, freeBytes: number): void {
   const free = (): number[] => cluster.servers.map(({ disk }) => disk.capacityBytes - disk.usedBytes);
@@ -65,7 +59,7 @@ function recovers(t: ExecutionContext, cluster: Cluster, freeBytes: number): voi
     new Set(cluster.servers.map(({ server }) => server?.inside.appliedIndex)).size;
   cluster.pass(() => Math.min(...free()) >= freeBytes && indexes() === 1, 25_000);
   t.true(Math.min(...free()) >= freeBytes, `free: ${free().join(', ')}`);
-  cluster.pass(() => false, 2_000);
+  cluster.advance(2_000);
   run(cluster, (client) => client.kv.put('after', 'x'));
   cluster.pass(() => indexes() === 1, 5_000);
   t.is(indexes(), 1);
@@ -84,9 +78,7 @@ const REMEDIES = {
 for (const [name, remedy] of Object.entries(REMEDIES)) {
   test.serial(`three full disks accept a new client's ${name}`, (t) =>
     simulated(() => {
-      const cluster = start();
-      limit(cluster, cluster.servers, ROOM_BYTES);
-      fill(cluster, append);
+      const cluster = startFull();
       run(cluster, remedy);
       recovers(t, cluster, ROOM_BYTES / 2);
     }),
@@ -104,13 +96,13 @@ for (const name of ['deletion', 'trim'] as const) {
           limit(cluster, [small], ROOM_BYTES);
           run(cluster, async (client) => {
             await client.logs.create('other');
-            for (let count = 0; count < 60; count++) await append(client).then(() => sleep(client, 100));
+            for (let count = 0; count < 60; count++) await append(client).then(() => cluster.pause(100));
             // These fit only once the follower has removed its own part of the large log.
             for (let count = 0; count < 8; count++) await client.append('other', RECORD);
           });
           if (isDown) small.kill();
           if (isDown) small.start();
-          cluster.pass(() => false, 5_000);
+          cluster.advance(5_000);
           run(cluster, REMEDIES[name]);
           recovers(t, cluster, ROOM_BYTES / 3);
         }),
@@ -126,7 +118,7 @@ test.serial(
       limit(cluster, cluster.followers.slice(0, 1), 400_000);
       run(cluster, async (client) => {
         for (let count = 0; count < 30; count++)
-          await client.kv.put(`key-${count}`, 'v'.repeat(5_000)).then(() => sleep(client, 150));
+          await client.kv.put(`key-${count}`, 'v'.repeat(5_000)).then(() => cluster.pause(150));
         for (let count = 0; count < 6; count++) await append(client);
         for (let count = 0; count < 30; count++) await client.kv.delete(`key-${count}`);
       });
@@ -136,9 +128,7 @@ test.serial(
 
 test.serial('a backup in progress does not keep a deleted log on a full disk', (t) =>
   simulated(() => {
-    const cluster = start();
-    limit(cluster, cluster.servers, ROOM_BYTES);
-    fill(cluster, append);
+    const cluster = startFull();
     run(cluster, (client) => client.state());
     run(cluster, deleteLog);
     recovers(t, cluster, ROOM_BYTES / 2);
@@ -154,7 +144,7 @@ test.serial(
         for (let count = 0; count < 10; count++) await client.kv.put(`key-${count}`, 'v'.repeat(10_000));
         for (let count = 0; count < 30; count++) await append(client);
       });
-      cluster.pass(() => false, 10_000);
+      cluster.advance(10_000);
       limit(cluster, cluster.servers, 0);
       run(cluster, deleteLog);
       recovers(t, cluster, ROOM_BYTES / 2);
@@ -180,7 +170,7 @@ for (const [where, version] of [
 ] as const) {
   test.serial(`at cluster version ${version} a burst leaves the reserves of the ${where} intact`, (t) =>
     simulated(() => {
-      const cluster = start({ syncMs: [50, 100] }, version);
+      const cluster = start({ syncMs: [50, 100], version });
       const reserves = (): unknown[] => cluster.servers.map(({ disk }) => disk.read('/data/reserve')?.length);
       const whole = reserves();
       limit(cluster, cluster[where], 200_000);
@@ -194,9 +184,7 @@ for (const [where, version] of [
 
 test.serial('servers restart on full disks and accept a deletion', (t) =>
   simulated(() => {
-    const cluster = start();
-    limit(cluster, cluster.servers, ROOM_BYTES);
-    fill(cluster, append);
+    const cluster = startFull();
     limit(cluster, cluster.servers, 0);
     for (const server of cluster.servers) server.kill();
     for (const server of cluster.servers) server.start();
@@ -207,15 +195,13 @@ test.serial('servers restart on full disks and accept a deletion', (t) =>
 
 test.serial('session churn does not exhaust the reserve', (t) =>
   simulated(() => {
-    const cluster = start();
-    limit(cluster, cluster.servers, ROOM_BYTES);
-    fill(cluster, append);
+    const cluster = startFull();
     limit(cluster, cluster.servers, 0);
     for (let count = 0; count < 80; count++) {
       run(cluster, async (client) => {
         await client.logs.keep('bulk', {});
         await client.close();
-        await sleep(client, 200);
+        await cluster.pause(200);
       });
     }
     run(cluster, deleteLog);
@@ -225,13 +211,12 @@ test.serial('session churn does not exhaust the reserve', (t) =>
 
 test.serial('a server that has no room for the snapshot that would free a deleted log logs a warning', (t) =>
   simulated(() => {
-    const logged: string[] = [];
-    const cluster = start({ snapshotAfterEntries: 10, log: (_who, message) => void logged.push(message) });
+    const cluster = start({ snapshotAfterEntries: 10 });
     run(cluster, async (client) => {
       for (let count = 0; count < 5; count++) await client.kv.put(`key-${count}`, 'v'.repeat(10_000));
       for (let count = 0; count < 20; count++) await append(client);
     });
-    cluster.pass(() => false, 2_000);
+    cluster.advance(2_000);
     // The reserve file of an earlier release does not cover the next snapshot.
     for (const server of cluster.servers) {
       const { disk } = server;
@@ -241,8 +226,8 @@ test.serial('a server that has no room for the snapshot that would free a delete
       server.start();
     }
     run(cluster, deleteLog);
-    cluster.pass(() => false, 2_000);
-    const warning = logged.findLast((message) => message.includes('no room for a snapshot'));
+    cluster.advance(2_000);
+    const warning = cluster.logged.findLast((message) => message.includes('no room for a snapshot'));
     limit(cluster, cluster.servers, Number(/"neededBytes":(\d+)/.exec(warning ?? '')?.[1] ?? 0));
     recovers(t, cluster, 200_000);
   }),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const FAR = [110, 120] as const;
 
@@ -13,7 +13,7 @@ function farApart(isFarFromTheStart: boolean): { readonly terms: number; readonl
   cluster.client(async (client) => {
     for (; ; writes++) await client.kv.put('key', 'value');
   });
-  cluster.pass(() => false, 10_000);
+  cluster.advance(10_000);
   return { terms: cluster.term - term, writes };
 }
 

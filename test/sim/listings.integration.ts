@@ -5,7 +5,7 @@ import { KV_CHANGES_KEPT } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import type { Write } from '#core/client/data/transaction.ts';
 import type { KvEntry } from '#core/wire/client-messages.ts';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const newCluster = (): Cluster => new Cluster(1, { latencyMs: [0.1, 0.5], syncMs: [0.5, 2] });
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
@@ -16,7 +16,6 @@ function run<T>(
   work: (client: Client) => Promise<T>,
   meanwhile?: (client: Client) => Promise<unknown>,
 ): T {
-  let result: T | undefined;
   let isOver = false;
   if (meanwhile !== undefined) {
     let rounds = 0;
@@ -25,13 +24,9 @@ function run<T>(
     });
     cluster.pass(() => rounds > 0, 30_000);
   }
-  const running = cluster.client(async (client) => {
-    result = await work(client);
-  });
-  cluster.pass(() => running.isDone, 30_000);
+  const result = cluster.run(work, 30_000);
   isOver = true;
-  if (!running.isDone) throw new Error('the client is not done');
-  return result as T;
+  return result;
 }
 
 /** Three pages of keys. The first and the last key hold numbers whose sum is 0. */

@@ -83,13 +83,9 @@ test.serial(
     inCluster(async ({ cluster, a, pause }) => {
       const { lease } = await a.leases.acquire('lock', { ttlMs: 10_000 });
       await pause(1_000);
-      const cut = (change: 1 | -1) => {
-        for (const from of cluster.servers)
-          for (const to of cluster.servers) cluster.network.cut(from.host, to.host, change);
-      };
-      cut(1);
+      const heal = cluster.network.block(cluster.servers, cluster.servers);
       await pause(60_000);
-      cut(-1);
+      heal();
       await pause(3_000);
       const syncs = () => cluster.servers.map(({ disk }) => disk.syncs);
       const before = syncs();

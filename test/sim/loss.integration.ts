@@ -1,8 +1,8 @@
 // The cost of packet loss for one client, in simulated time and thus independent of machine load.
 
 import test from 'ava';
+import { Cluster, simulated } from '../support/simulated.ts';
 import { type Appends, appends } from './appends.ts';
-import { Cluster, simulated } from './cluster.ts';
 
 const LOSS = 0.05;
 
@@ -44,11 +44,10 @@ test('append: with two servers left, the leader stays stable at 20% packet loss'
 
 /** Counts the new terms in 30 s with occasional latency spikes of up to 125 ms. */
 function electionsOnSlowLinks(seed: number): number {
-  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
+  const cluster = Cluster.formed(seed);
   const { events, network, prng } = cluster;
-  cluster.pass(() => cluster.leader !== null);
   cluster.isolate(cluster.followers[0]?.node as string);
-  cluster.pass(() => false, 5_000);
+  cluster.advance(5_000);
   const { term } = cluster;
   const slowDown = (): void => {
     network.latencyMs = [75, 125];
@@ -58,7 +57,7 @@ function electionsOnSlowLinks(seed: number): number {
     });
   };
   slowDown();
-  cluster.pass(() => false, 30_000);
+  cluster.advance(30_000);
   return cluster.term - term;
 }
 

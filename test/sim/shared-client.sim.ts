@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import type { LockHandle } from '#core/index.ts';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 interface Load {
   readonly clients: number;
@@ -24,7 +24,7 @@ const LOADS: readonly Load[] = [
 
 /** Slows the servers down and has all clients write a key within 200 ms. Returns the number of timeouts. */
 function unanswered(seed: number, { clients, datagramMs, killsLeader, withinMs }: Load): number {
-  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
+  const cluster = new Cluster(seed);
   const { events, prng } = cluster;
   const pause = (ms: number) => new Promise<void>((resolve) => events.after(ms, null, resolve));
   cluster.pass(() => cluster.leader !== null);
@@ -40,7 +40,7 @@ function unanswered(seed: number, { clients, datagramMs, killsLeader, withinMs }
       left -= 1;
     });
   }
-  cluster.pass(() => false, SLOW_AT_MS);
+  cluster.advance(SLOW_AT_MS);
   for (const { life } of cluster.servers) if (life !== null) life.datagramMs = datagramMs;
   if (killsLeader) cluster.leader?.kill();
   cluster.pass(() => left === 0, withinMs);
@@ -57,9 +57,8 @@ for (const load of LOADS) {
 
 /** Each client holds a lock with the default ttl when the leader of slow servers dies. Returns how many lose it. */
 function lostLocks(seed: number, clients: number): number {
-  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
+  const cluster = Cluster.formed(seed);
   const { events, prng } = cluster;
-  cluster.pass(() => cluster.leader !== null);
   const locks: LockHandle[] = [];
   for (let number = 0; number < clients; number++) {
     cluster.client(async (client) => {
@@ -69,9 +68,9 @@ function lostLocks(seed: number, clients: number): number {
   }
   cluster.pass(() => locks.length === clients);
   for (const { life } of cluster.servers) if (life !== null) life.datagramMs = 0.5;
-  cluster.pass(() => false, 2_000);
+  cluster.advance(2_000);
   cluster.leader?.kill();
-  cluster.pass(() => false, 6_000);
+  cluster.advance(6_000);
   return locks.filter(({ held }) => !held).length;
 }
 

@@ -1,9 +1,9 @@
 import test from 'ava';
 import { shrink } from '#sim/cli/shrink.ts';
-import type { Run } from '#sim/run.ts';
+import type { FaultRun } from '#sim/faults/simulation.ts';
 
-function runOf(failure: string | null): Run {
-  return { seed: 1, failure, schedule: Array.from({ length: 12 }, () => ({})) } as unknown as Run;
+function runOf(failure: string | null): FaultRun {
+  return { seed: 1, failure, schedule: Array.from({ length: 12 }, () => ({})) } as unknown as FaultRun;
 }
 
 test('shrink: leaves exactly the faults that the failure needs, at any position', async (t) => {

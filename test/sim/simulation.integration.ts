@@ -2,19 +2,21 @@
 
 import test from 'ava';
 import { runSeed } from '#sim/cli/run-seed.ts';
-import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '#sim/simulation.ts';
+import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '#sim/faults/simulation.ts';
 
 test('simulate: a few seeds find no violation, and each reaches the minimum coverage', async (t) => {
   for (const seed of [1, 2, 3]) {
     const run = await runSeed(seed);
     t.is(run.failure, null, `seed ${seed}`);
-    t.is(run.verdict?.verdict, 'linearizable', `seed ${seed}`);
+    t.is(run.verdict, 'linearizable', `seed ${seed}`);
     t.true(
-      run.leaders >= LEADERS_MIN && run.entries >= ENTRIES_MIN && run.faults.size >= FAULT_KINDS_MIN,
+      run.leaders >= LEADERS_MIN &&
+        run.entries >= ENTRIES_MIN &&
+        Object.keys(run.faults).length >= FAULT_KINDS_MIN,
       `seed ${seed}`,
     );
     t.log(
-      `seed ${seed}: ${run.leaders} leaders, ${run.entries} entries, ${[...run.faults.keys()].join(', ')}`,
+      `seed ${seed}: ${run.leaders} leaders, ${run.entries} entries, ${Object.keys(run.faults).join(', ')}`,
     );
   }
 });

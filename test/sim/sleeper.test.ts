@@ -8,7 +8,7 @@ import { Recorder } from '#sim/clients/recorder.ts';
 import { Semaphore } from '#sim/clients/semaphore.ts';
 import { checkHistory, readHistory } from '#sim/index.ts';
 import { ClientProcess } from '#sim/world/client-process.ts';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const LOCK = 'files';
 const HABITS = {
@@ -54,7 +54,7 @@ function hold(cluster: Cluster, recorder: Recorder, isEnough: () => boolean) {
 test('simulate: a client that is suspended for its whole lease and dies on receiving its grant is not a second holder', async (t) => {
   const { heard, history } = await simulated(() => {
     const cluster = new Cluster(1, { latencyMs: [0.1, 0.5], syncMs: [0.5, 2] });
-    const { events, network, key } = cluster;
+    const { events } = cluster;
     const recorder = new Recorder(events);
     const fail = (error: unknown): never => {
       throw error;
@@ -65,15 +65,7 @@ test('simulate: a client that is suspended for its whole lease and dies on recei
     cluster.pass(() => first.isHeld);
     let heard = 0;
     const sleeper: ClientProcess = new ClientProcess({
-      world: {
-        events,
-        network,
-        key,
-        snapshotAfterEntries: 100_000,
-        segmentBytes: 100_000,
-        files: 1,
-        log: () => {},
-      },
+      cluster,
       host: 'sleeper',
       servers: cluster.addresses,
       prng: new Prng(1),

@@ -1,16 +1,15 @@
 // Servers that share their cores with other work, in simulated time: each runs briefly and then stalls for longer.
 
 import test from 'ava';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const RUNS_MS = 20;
 const STANDS_STILL_MS = 380;
 
 /** Counts the new terms and the lost locks in half a minute without any fault. */
 function sharedCores(seed: number): { readonly terms: number; readonly lost: number } {
-  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
+  const cluster = Cluster.formed(seed);
   const { events, prng, servers } = cluster;
-  cluster.pass(() => cluster.leader !== null);
   const about = (ms: number): number => ms * (0.7 + 0.6 * prng.fraction());
   for (const { life } of servers) {
     if (life === null) throw new Error('a server has not started');
@@ -24,7 +23,7 @@ function sharedCores(seed: number): { readonly terms: number; readonly lost: num
     events.after(about(RUNS_MS), null, standStill);
   }
   // The servers first have to measure how late their timers fire.
-  cluster.pass(() => false, 5_000);
+  cluster.advance(5_000);
   const { term } = cluster;
   let lost = 0;
   cluster.client(async (client) => {
@@ -33,7 +32,7 @@ function sharedCores(seed: number): { readonly terms: number; readonly lost: num
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
     }
   });
-  cluster.pass(() => false, 30_000);
+  cluster.advance(30_000);
   return { terms: cluster.term - term, lost };
 }
 

@@ -2,15 +2,14 @@
 
 import test from 'ava';
 import type { Client } from '#core/client/client.ts';
-import { Cluster, simulated } from './cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const SYNC_MS = 15;
 const SECONDS = 2;
 
 /** Lock cycles per second, for callers that each have their own lock. */
 function cyclesPerSecond(callers: number): number {
-  const cluster = new Cluster(1, { latencyMs: [0.1, 0.3], syncMs: [0.97 * SYNC_MS, 1.03 * SYNC_MS] });
-  cluster.pass(() => cluster.leader !== null);
+  const cluster = Cluster.formed(1, { latencyMs: [0.1, 0.3], syncMs: [0.97 * SYNC_MS, 1.03 * SYNC_MS] });
   let cycles = 0;
   const repeat = async (client: Client, caller: number): Promise<void> => {
     for (;;) {
@@ -22,9 +21,9 @@ function cyclesPerSecond(callers: number): number {
   cluster.client(async (client) => {
     await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(client, caller)));
   });
-  cluster.pass(() => false, 1_000);
+  cluster.advance(1_000);
   const before = cycles;
-  cluster.pass(() => false, SECONDS * 1_000);
+  cluster.advance(SECONDS * 1_000);
   return (cycles - before) / SECONDS;
 }
 

@@ -2,14 +2,13 @@
 
 import test from 'ava';
 import { BASE_DATAGRAM_BYTES } from '#core/transport/black-hole.ts';
-import { Cluster, simulated } from '../sim/cluster.ts';
+import { Cluster, simulated } from '../support/simulated.ts';
 
 const SIZES = [1, 440, 470, 600, 1_160, 1_300, 20_000];
 
 function narrowWhileWorking(seed: number, loss: number) {
-  const cluster = new Cluster(seed, { latencyMs: [2, 4], syncMs: [1, 2], snapshotAfterEntries: 50 });
+  const cluster = Cluster.formed(seed, { latencyMs: [2, 4], syncMs: [1, 2], snapshotAfterEntries: 50 });
   const { network } = cluster;
-  cluster.pass(() => cluster.leader !== null);
   const errors: unknown[] = [];
   let isStopping = false;
   let rounds = 0;
@@ -35,17 +34,13 @@ function narrowWhileWorking(seed: number, loss: number) {
   );
   cluster.pass(() => rounds >= 2);
   const behind = cluster.followers[0]?.node as string;
-  const carry = network.carry.bind(network);
-  network.carry = (datagram, way) => void (datagram.length <= BASE_DATAGRAM_BYTES && carry(datagram, way));
+  network.datagramBytesMax = BASE_DATAGRAM_BYTES;
   network.conditions = { ...network.conditions, loss };
   const { term } = cluster;
   // One follower misses enough entries to need a snapshot over the narrow path.
-  const cut = (change: 1 | -1): void => {
-    for (const { node } of cluster.servers) network.cut(node, behind, change);
-  };
-  cut(1);
+  const heal = network.block(cluster.servers, [behind]);
   cluster.pass(() => rounds >= 8 || errors.length > 0);
-  cut(-1);
+  heal();
   isStopping = true;
   cluster.pass(() => clients.every(({ isDone }) => isDone));
   const commits = () => new Set(cluster.servers.map(({ server }) => server?.inside.raft.commitIndex)).size;

@@ -10,13 +10,13 @@ export const FILE = 'file_0';
 
 export async function useCoursework(user: User): Promise<void> {
   const { workload, prng } = user;
-  const { cluster, environment } = workload;
+  const { cluster, runner } = workload;
   const { clock, entropy, ...transport } = cluster.ports(user.life);
   const rpc = new RpcCalls(
     { clock, entropy, open: async () => transport },
     prng.pick(['coursework', 'default']),
   );
-  environment.observer.onApi?.('rpc', rpc);
+  runner.observer.onApi?.('rpc', rpc);
   const isDone = async (name: string, run: () => Promise<Code>): Promise<boolean> => {
     const call = await user.call([`rpc.${name}`], run);
     return call.type === 'ok' && call.value === CODES.done;

@@ -1,7 +1,6 @@
 import test from 'ava';
 import type { Client, ConsumeOptions, RecordHandler } from '#core/index.ts';
-import { startNode } from '../../support/nodes.ts';
-import { inCluster, reasonOf } from '../../support/simulated.ts';
+import { inCluster, reasonOf, startNode } from '../../support/simulated.ts';
 
 const KEY = '_bramble/consumers/jobs@worker';
 

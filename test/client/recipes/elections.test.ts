@@ -1,7 +1,6 @@
 import test from 'ava';
 import type { Client } from '#core/index.ts';
-import { startNode } from '../../support/nodes.ts';
-import { inCluster, reasonOf } from '../../support/simulated.ts';
+import { inCluster, reasonOf, startNode } from '../../support/simulated.ts';
 
 /** Collects what an observer reports: a leader's value, 'none' or 'unknown'. */
 function observe(client: Client, name: string): (string | null)[] {

@@ -1,8 +1,7 @@
 import test from 'ava';
 import type { JobOptions, JobResult } from '#core/index.ts';
-import type { Cluster } from '../../sim/cluster.ts';
-import { forever, startNode } from '../../support/nodes.ts';
-import { inCluster } from '../../support/simulated.ts';
+import type { Cluster } from '../../support/simulated.ts';
+import { forever, inCluster, startNode } from '../../support/simulated.ts';
 
 const DAILY = { everyMs: 86_400_000 };
 

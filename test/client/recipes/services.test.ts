@@ -1,6 +1,5 @@
 import test from 'ava';
-import { startNode } from '../../support/nodes.ts';
-import { inCluster, reasonOf } from '../../support/simulated.ts';
+import { inCluster, reasonOf, startNode } from '../../support/simulated.ts';
 
 test('a watch follows instances that register, die, pause and deregister', async (t) => {
   await inCluster(async ({ cluster, a, b, pause }) => {

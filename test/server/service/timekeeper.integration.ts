@@ -1,6 +1,6 @@
 import test from 'ava';
 import { FIRST_ANSWER_KEPT_MS, FIRST_ANSWERS_BYTES_MAX } from '#core/base/limits.ts';
-import type { Cluster } from '../../sim/cluster.ts';
+import type { Cluster } from '../../support/simulated.ts';
 import { inCluster, reasonOf } from '../../support/simulated.ts';
 
 /** Makes the leader's idempotency table appear to have only 10 kB free. */

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { WRITE_FIELDS } from '#core/client/options/schemas.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
 import { decodeRequest, decodeResponse } from '#core/wire/client-codec.ts';
-import { runApiSeed } from '#sim/cli/run-api-seed.ts';
+import { runApiSeed } from '#sim/cli/run-seed.ts';
 
 const WRITE = ['WriteOptions'];
 const PUT = ['WriteOptions', 'PutOptions'];

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { checkSteps, mismatch, NEVER, type Step } from '#sim/api/history.ts';
 import { Model } from '#sim/api/model.ts';
-import { runApiSeed } from '#sim/cli/run-api-seed.ts';
+import { runApiSeed } from '#sim/cli/run-seed.ts';
 
 test.serial('api simulation: a few seeds find no violation, and a seed replays exactly', async (t) => {
   const runs = [];

@@ -1,7 +1,6 @@
 // Runs one seed in the simulation that should detect a mutation.
 
-import { runApiSeed } from '#sim/cli/run-api-seed.ts';
-import { runLivenessSeed, runSeed } from '#sim/cli/run-seed.ts';
+import { runApiSeed, runLivenessSeed, runSeed } from '#sim/cli/run-seed.ts';
 import type { Mutation } from '../../../sim/mutations/mutation.ts';
 
 /** Returns the violation that the seed finds, or null. */

@@ -7,12 +7,12 @@ import { Prng } from '#core/base/prng.ts';
 import { runSeed } from '#sim/cli/run-seed.ts';
 import type { Scene } from '../../../web/playground/scenes/scene.ts';
 import { SCENES } from '../../../web/playground/scenes/scenes.ts';
-import { simulated } from '../../sim/cluster.ts';
 import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
 import { type FirefoxPage, openFirefox, openInFirefox } from '../../support/firefox.ts';
 import { Student } from '../../support/playground.ts';
 import { makePlayground, Visitor } from '../../support/playground-page.ts';
 import { scale } from '../../support/scale.ts';
+import { simulated } from '../../support/simulated.ts';
 
 const undos: (() => Promise<void> | void)[] = [];
 const forAll = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };

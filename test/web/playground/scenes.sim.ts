@@ -14,9 +14,9 @@ import { SceneDriver } from '../../../web/playground/world/driver.ts';
 import { formatInterventions, parseInterventions } from '../../../web/playground/world/interventions.ts';
 import { Progress } from '../../../web/playground/world/progress.ts';
 import { Recording } from '../../../web/playground/world/recording.ts';
-import { simulated } from '../../sim/cluster.ts';
 import { Student } from '../../support/playground.ts';
 import { scale } from '../../support/scale.ts';
+import { simulated } from '../../support/simulated.ts';
 
 const STUDENTS = fileURLToPath(new URL('students.ts', import.meta.url));
 

@@ -6,18 +6,13 @@
  */
 
 import { BrambleError } from '#core/base/errors.ts';
-import { SILENT_LOGGER } from '#core/base/ports.ts';
-import type { Prng } from '#core/base/prng.ts';
 import { Client } from '#core/client/client.ts';
 import type { LockHandle } from '#core/client/lock/lock-handle.ts';
-import { createEndpoint } from '#core/transport/endpoint.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
 import { decodeRequest, MESSAGE_FAMILIES } from '#core/wire/client-codec.ts';
-import { clientKeyRing } from '#core/wire/keys.ts';
-import { DriftingClock } from '#sim/world/clock.ts';
-import { simulatedCrypto } from '#sim/world/crypto.ts';
-import { Life } from '#sim/world/events.ts';
-import type { World } from '#sim/world/server-process.ts';
+import type { DriftingClock } from '#sim/world/clock.ts';
+import type { SimulatedCluster } from '#sim/world/cluster.ts';
+import { type Events, Life } from '#sim/world/events.ts';
 import type { ClientView } from './view.ts';
 
 export const LOCK = 'files';
@@ -30,20 +25,12 @@ const TTL_MS = 2_000;
  */
 const TIMEOUT_MS = 86_400_000;
 
-export interface SimClientOptions {
-  readonly world: World;
-  readonly name: string;
-  readonly address: string;
-  readonly servers: readonly string[];
-  readonly prng: Prng;
-}
-
 export class SimClient {
   readonly name: string;
   readonly life: Life;
   /** The session ids seen in this client's requests. */
   readonly sessions = new Set<number>();
-  readonly #events: World['events'];
+  readonly #events: Events;
   readonly #clock: DriftingClock;
   readonly #client: Client;
   readonly #pending = new Set<{ readonly text: string }>();
@@ -52,24 +39,14 @@ export class SimClient {
   #appendCount = 0;
   #writeCount = 0;
 
-  constructor({ world, name, address, servers, prng }: SimClientOptions) {
+  constructor(cluster: SimulatedCluster, name: string, address: string) {
     this.name = name;
-    this.#events = world.events;
-    const life = new Life(name);
-    this.life = life;
-    const clock = new DriftingClock(world.events, life, { rate: 1, origin: 0 });
-    this.#clock = clock;
-    const endpoint = createEndpoint({
-      clock,
-      entropy: prng,
-      logger: SILENT_LOGGER,
-      crypto: simulatedCrypto,
-      role: 'client' as const,
-      socket: world.network.bind(address, name, life),
-      keys: clientKeyRing(simulatedCrypto, world.key),
-    });
-    this.#trackSessions(endpoint);
-    this.#client = new Client({ endpoint, clock, entropy: prng, servers, timeoutMs: TIMEOUT_MS });
+    this.#events = cluster.events;
+    this.life = new Life(name);
+    const ports = cluster.ports(this.life, { address });
+    this.#clock = ports.clock;
+    this.#trackSessions(ports.endpoint);
+    this.#client = new Client({ ...ports, timeoutMs: TIMEOUT_MS });
   }
 
   /** Records the client's session ids from its outgoing requests. */

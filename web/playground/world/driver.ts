@@ -3,8 +3,8 @@
  * browser runs microtasks only between its own callbacks.
  */
 
-import type { Run } from '#sim/run.ts';
-import { Simulation } from '#sim/simulation.ts';
+import { Simulation } from '#sim/faults/simulation.ts';
+import type { Run } from '#sim/runner.ts';
 import type { Action, Intervention } from './interventions.ts';
 import { Observer } from './observer.ts';
 import { SceneCluster } from './scene-cluster.ts';
@@ -140,18 +140,18 @@ export class SeedDriver implements Driver {
         if (fault !== undefined) this.#observer.highlight('fault', describeFault(fault));
       },
     });
-    const { events, network, servers } = this.#simulation.inside;
+    const { events, network, servers } = this.#simulation.cluster;
     this.#observer = new Observer({ events, network, servers, clients: [], cuts: new Set() });
     this.#steps = this.#simulation.run();
     this.#observer.sampleAll();
   }
 
   get nowMs(): number {
-    return this.#simulation.inside.events.now;
+    return this.#simulation.cluster.events.now;
   }
 
   get trace(): string {
-    return this.#simulation.inside.events.trace;
+    return this.#simulation.cluster.events.trace;
   }
 
   get has(): Driver['has'] {

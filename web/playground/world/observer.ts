@@ -141,7 +141,7 @@ export class Observer {
     const server = this.#observed.servers.find(({ node }) => node === latest.name);
     if (server !== undefined) {
       this.#sampleServer(server);
-      if (server.server?.inside.raft.serving === true) this.#sampleLocks();
+      if (server.raft?.serving === true) this.#sampleLocks();
     }
     const client = this.#observed.clients.find(({ name }) => name === latest.name);
     if (client !== undefined) this.#sampleClient(client);
@@ -299,10 +299,9 @@ export class Observer {
   #sampleLocks(): void {
     let newestLeader: ServerProcess | null = null;
     for (const process of this.#observed.servers) {
-      const raft = process.server?.inside.raft;
+      const raft = process.raft;
       if (raft?.serving !== true) continue;
-      if (newestLeader === null || raft.term > (newestLeader.server?.inside.raft.term ?? 0))
-        newestLeader = process;
+      if (newestLeader === null || raft.term > (newestLeader.raft?.term ?? 0)) newestLeader = process;
     }
     const inside = newestLeader?.server?.inside;
     if (newestLeader === null || inside === undefined) return;

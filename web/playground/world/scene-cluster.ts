@@ -5,12 +5,10 @@
  * The network is slower than a real one, so that messages are visible on screen.
  */
 
-import { SEGMENT_BYTES } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import { newClusterKey } from '#core/wire/keys.ts';
+import { SimulatedCluster } from '#sim/world/cluster.ts';
 import { Events } from '#sim/world/events.ts';
-import { Network } from '#sim/world/network.ts';
-import { ServerProcess, type World } from '#sim/world/server-process.ts';
+import type { ServerProcess } from '#sim/world/server-process.ts';
 import { SimClient } from './client.ts';
 import type { Action } from './interventions.ts';
 import type { Setting } from './setting.ts';
@@ -24,10 +22,7 @@ const SLOW_SYNC_MS = [280, 320] as const;
 /** The free space of a full disk: enough for a few small writes, but not for the server's reserve file. */
 const FULL_DISK_BYTES = 512;
 
-export class SceneCluster {
-  readonly events: Events;
-  readonly network: Network;
-  readonly servers: readonly ServerProcess[];
+export class SceneCluster extends SimulatedCluster {
   readonly clients: readonly SimClient[];
   /** The cut link directions, as `from>to`. */
   readonly cuts = new Set<string>();
@@ -41,35 +36,18 @@ export class SceneCluster {
    * `settle` drains the microtask queue between events, or is null if the caller does (see the simulator's `Events`).
    */
   constructor(setting: Setting, settle: (() => void) | null) {
-    const prng = new Prng(setting.seed);
-    this.events = new Events(settle);
-    this.network = new Network(this.events, prng.fork());
-    this.network.latencyMs = setting.hasConstantLatency ? CONSTANT_LATENCY_MS : LATENCY_MS;
-    this.#syncMs = setting.hasConstantLatency ? CONSTANT_SYNC_MS : SYNC_MS;
-    const world: World = {
-      events: this.events,
-      network: this.network,
-      key: newClusterKey(prng.fork()),
-      files: 1,
-      segmentBytes: SEGMENT_BYTES,
-      snapshotAfterEntries: 100_000,
-      log: () => {},
-    };
-    const peers = Array.from({ length: setting.servers }, (_, index) => ({
-      id: `n${index + 1}`,
-      address: `10.0.0.${index + 1}:7700`,
-    }));
-    this.servers = peers.map(({ id, address }) => this.#server({ id, address, peers, world, prng }));
-    this.clients = setting.clients.map(
-      (name, index) =>
-        new SimClient({
-          world,
-          name,
-          address: `10.1.0.${index + 1}:10000`,
-          prng: prng.fork(),
-          servers: peers.map((peer) => peer.address),
-        }),
-    );
+    const syncMs = setting.hasConstantLatency ? CONSTANT_SYNC_MS : SYNC_MS;
+    super({
+      events: new Events(settle),
+      prng: new Prng(setting.seed),
+      size: setting.servers,
+      latencyMs: setting.hasConstantLatency ? CONSTANT_LATENCY_MS : LATENCY_MS,
+      syncMs,
+      onFailure: (server, error) => this.#crash(server, error),
+    });
+    this.#syncMs = syncMs;
+    this.start();
+    this.clients = setting.clients.map((name, at) => new SimClient(this, name, `10.1.0.${at + 1}:10000`));
     for (const { atMs, ...act } of setting.script ?? [])
       this.events.at(atMs, null, () => {
         for (const at of this.#resolveTargets(act.at)) {
@@ -84,36 +62,6 @@ export class SceneCluster {
     return this.servers
       .filter(({ server }) => (server?.inside.raft.role === 'leader') === (name === 'leader'))
       .map(({ node }) => node);
-  }
-
-  #server(options: {
-    readonly id: string;
-    readonly address: string;
-    readonly peers: readonly { readonly id: string; readonly address: string }[];
-    readonly world: World;
-    readonly prng: Prng;
-  }): ServerProcess {
-    const { id, address, peers, world, prng } = options;
-    const ignore = (): void => {};
-    const crash = (error: unknown): void => this.#crash(server, error as Error);
-    const server: ServerProcess = new ServerProcess({
-      world,
-      node: id,
-      address,
-      peers,
-      join: [],
-      prng: prng.fork(),
-      rate: 1,
-      onRecovered: ignore,
-      afterEvent: ignore,
-      onEndpoint: ignore,
-      onServer: ignore,
-      onDamage: crash,
-      onFailure: crash,
-    });
-    server.disk.syncMs = this.#syncMs;
-    server.start();
-    return server;
   }
 
   /** A failed assertion terminates the server's process, as in production. */

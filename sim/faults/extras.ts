@@ -3,22 +3,22 @@
  * or a final power cut.
  */
 
-import type { Client } from '../core/client/client.ts';
-import type { Raft } from '../core/raft/raft.ts';
-import type { Machine } from '../core/state-machine/machine.ts';
-import { BackupClient } from './clients/backup-client.ts';
-import { useCoursework } from './clients/coursework.ts';
-import { publish, subscribe } from './clients/log-recreator.ts';
-import { ManyLocks, type ManyLocksOptions } from './clients/many-locks.ts';
-import { runRareOperations } from './clients/rare-operations.ts';
-import type { Recorder } from './clients/recorder.ts';
-import { SharedClient } from './clients/shared-client.ts';
-import { readStale } from './clients/stale-reader.ts';
-import { Watcher } from './clients/watcher.ts';
-import { Upgrade } from './scenarios/upgrade.ts';
-import type { ClientProcess } from './world/client-process.ts';
-import { type Events, Life } from './world/events.ts';
-import type { ServerProcess } from './world/server-process.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { Raft } from '../../core/raft/raft.ts';
+import type { Machine } from '../../core/state-machine/machine.ts';
+import { BackupClient } from '../clients/backup-client.ts';
+import { useCoursework } from '../clients/coursework.ts';
+import { publish, subscribe } from '../clients/log-recreator.ts';
+import { ManyLocks, type ManyLocksOptions } from '../clients/many-locks.ts';
+import { runRareOperations } from '../clients/rare-operations.ts';
+import type { Recorder } from '../clients/recorder.ts';
+import { SharedClient } from '../clients/shared-client.ts';
+import { readStale } from '../clients/stale-reader.ts';
+import { Watcher } from '../clients/watcher.ts';
+import { Upgrade } from '../scenarios/upgrade.ts';
+import type { ClientProcess } from '../world/client-process.ts';
+import { type Events, Life } from '../world/events.ts';
+import type { ServerProcess } from '../world/server-process.ts';
 
 /** Each run has one of these, chosen by its seed modulo eight. */
 const EXTRAS = [

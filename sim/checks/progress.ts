@@ -1,15 +1,13 @@
 // Liveness checks: in every run, a healthy cluster must bootstrap, serve a new client, and converge.
 
-import { RefusedError } from '../core/base/errors.ts';
-import { convergedMembers, describeProgress, findDivergence } from './checks/agreement.ts';
-import type { ScenarioContext, Steps } from './run.ts';
-import type { ServerProcess } from './world/server-process.ts';
+import { RefusedError } from '../../core/base/errors.ts';
+import { RunAborted } from '../runner.ts';
+import type { ScenarioContext, Steps } from '../scenarios/context.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+import { convergedMembers, describeProgress, findDivergence } from './agreement.ts';
 
 /** How long a cluster may take to recover after all faults have healed. */
 export const HEALING_MS_MAX = 60_000;
-
-/** Thrown to abort a run. Its message becomes the run's failure. */
-export class RunAborted extends Error {}
 
 /** Creates the logs that the workload uses. */
 export function* createLogs({ administer, advance, servers }: ScenarioContext): Steps {
