@@ -29,7 +29,7 @@ export interface ClientName {
   readonly name: string;
 }
 
-/** These share one number in a request's header (request-codec.ts), so a request carries at most one of them. */
+/** These share one number in a request's header (client-codec.ts), so a request carries at most one of them. */
 export interface RequestHints {
   /** In a session with a window: the client has received the responses to all requests below this sequence number. */
   readonly answeredBelow?: number;

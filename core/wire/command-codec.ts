@@ -1,21 +1,6 @@
 /**
  * Encodes a Command, the payload of a Raft log entry of type 'command'.
  *
- *   command         := tag u8, then by tag
- *   1 bootstrap     := files varint
- *   2 open-session  := nonce text (the machine refuses one that is malformed), profile u8
- *   3 request       := session varint, sequence varint, answeredBelow varint, silent, operation
- *   4 end-session   := session varint, silent
- *   5 expire        := term varint, count varint, count × (lock text, token varint), silent
- *   6 pass-over     := silent
- *   7 open-session with a table of open requests, as 2
- *   8 request in such a session := session varint, sequence varint, slot varint, silent, operation
- *   9 timestamped request := timeMs varint, then a request as 3 or 8, with its tag
- *  10 trim          := log varint (its id), before varint
- *  11 expire-keys   := timeMs varint
- *  12 compact       := nothing
- *   silent          := count varint, count × (lock text, session varint, owner varint)
- *
  * The WAL's checksum detects torn writes and corruption before a command is decoded.
  *
  * Invariants:
@@ -24,44 +9,93 @@
  * - decodeCommand is total.
  */
 
-import { assert, unreachable } from '../base/assert.ts';
-import { type Decoded, decode, type Reader, utf8Bytes, Writer } from '../base/bytes.ts';
+import { assert } from '../base/assert.ts';
+import { type Decoded, decode, utf8Bytes, Writer } from '../base/bytes.ts';
 import { isVersion5LockName } from '../base/cluster-version.ts';
-import {
-  COMMAND_LIST_MAX,
-  DECODED_NAME_BYTES_MAX,
-  OLD_KEY_PATTERN,
-  OLD_VALUE_BYTES_MAX,
-} from '../base/limits.ts';
-import type { Command, Operation, SessionProfile, UnresponsiveWaiter } from '../state-machine/commands.ts';
+import { COMMAND_LIST_MAX, OLD_KEY_PATTERN, OLD_VALUE_BYTES_MAX } from '../base/limits.ts';
+import type { Command, Operation } from '../state-machine/commands.ts';
+import { type Codec, implied, list, NAME, struct, union, VARINT } from './codec.ts';
 import { lockOf } from './lock-of.ts';
-import { decodeOperation, encodeOperation } from './operation-codec.ts';
+import { FENCE, OPERATION, PROFILE } from './operation-codec.ts';
 
-const TAGS = {
-  bootstrap: 1,
-  'open-session': 2,
-  request: 3,
-  'end-session': 4,
-  expire: 5,
-  'pass-over': 6,
-  trim: 10,
-  'expire-keys': 11,
-  compact: 12,
-} as const satisfies Record<Command['type'], number>;
+/** Asserts the limit when it writes, because no server could decode a longer list from the Raft log. */
+function commandList<T>(what: string, item: Codec<T>): Codec<readonly T[]> {
+  const { read, write } = list(COMMAND_LIST_MAX, item);
+  return {
+    read,
+    write(writer, items) {
+      assert(items.length <= COMMAND_LIST_MAX, () => `too many ${what}: ${items.length}`);
+      write(writer, items);
+    },
+  };
+}
 
-/** The tags for sessions that have a table of open requests. */
-const TABLE_TAGS = { 'open-session': 7, request: 8 } as const;
+const WAITERS = commandList('unresponsive waiters', struct({ lock: NAME, session: VARINT, owner: VARINT }));
+/** The state machine refuses a malformed nonce. */
+const OPEN_SESSION = { nonce: NAME, profile: PROFILE };
 
+const SLOT_REQUEST: Codec<Extract<Command, { type: 'request' }>> = {
+  write(writer, { session, sequence, slot, silent, operation }) {
+    WAITERS.write(writer.varint(session).varint(sequence).varint(slot!), silent);
+    OPERATION.write(writer, operation);
+  },
+  read: (reader) => ({
+    type: 'request',
+    session: reader.varint(),
+    sequence: reader.varint(),
+    answeredBelow: 0,
+    slot: reader.varint(),
+    silent: WAITERS.read(reader),
+    operation: OPERATION.read(reader),
+  }),
+};
+
+/** The extended layouts are for sessions that have a table of open requests. */
+const COMMAND = union<Command>('command', {
+  bootstrap: [1, { files: VARINT }],
+  'open-session': [
+    2,
+    OPEN_SESSION,
+    { tag: 7, when: usesTable, layout: { ...OPEN_SESSION, hasTable: implied(true) } },
+  ],
+  request: [
+    3,
+    { session: VARINT, sequence: VARINT, answeredBelow: VARINT, silent: WAITERS, operation: OPERATION },
+    { tag: 8, when: usesTable, layout: SLOT_REQUEST },
+  ],
+  'end-session': [4, { session: VARINT, silent: WAITERS }],
+  expire: [5, { term: VARINT, grants: commandList('expired grants', FENCE), silent: WAITERS }],
+  'pass-over': [6, { silent: WAITERS }],
+  trim: [10, { log: VARINT, before: VARINT }],
+  'expire-keys': [11, { timeMs: VARINT }],
+  compact: [12, {}],
+});
+
+/** Precedes the tag of a request that has a timestamp. Field: timeMs varint. */
 const TIME_TAG = 9;
 
-type Request = Extract<Command, { type: 'request' }>;
+function usesTable(command: Command): boolean {
+  if (command.type === 'open-session') return command.hasTable === true;
+  return command.type === 'request' && command.slot !== undefined;
+}
 
-const PROFILES = [
-  'default',
-  'coursework',
-  'lease',
-  'named-lease',
-] as const satisfies readonly SessionProfile[];
+export function encodeCommand(command: Command): Uint8Array {
+  const writer = new Writer();
+  if (command.type === 'request' && command.timeMs !== undefined) writer.u8(TIME_TAG).varint(command.timeMs);
+  COMMAND.write(writer, command);
+  return writer.finish();
+}
+
+export function decodeCommand(bytes: Uint8Array): Decoded<Command> {
+  return decode(bytes, (reader) => {
+    const tag = reader.u8();
+    if (tag !== TIME_TAG) return COMMAND.read(reader, tag);
+    const timeMs = reader.varint();
+    const command = COMMAND.read(reader);
+    if (command.type !== 'request') return reader.fail(`${command.type} cannot have a timestamp`);
+    return { ...command, timeMs };
+  });
+}
 
 /** The lowest cluster version that supports this command. */
 export function requiredClusterVersion(command: Command): number {
@@ -77,7 +111,7 @@ export function requiredClusterVersion(command: Command): number {
   if (command.type === 'trim' || (command.type === 'open-session' && command.profile === 'lease')) return 4;
   const requiresVersion3 =
     command.type === 'request' && ['take-back', 'administer'].includes(command.operation.type);
-  if (requiresVersion3 || tagOf(command) !== TAGS[command.type]) return 3;
+  if (requiresVersion3 || usesTable(command)) return 3;
   const requiresVersion2 =
     command.type === 'pass-over' || (command.type === 'request' && command.operation.type === 'fenced');
   return requiresVersion2 ? 2 : 1;
@@ -134,148 +168,4 @@ function requiresVersion4(operation: Operation): boolean {
 /** Whether a value exceeds the size limit of cluster versions below 4. */
 function exceedsOldLimit(value: string): boolean {
   return 3 * value.length > OLD_VALUE_BYTES_MAX && utf8Bytes(value) > OLD_VALUE_BYTES_MAX;
-}
-
-function tagOf(command: Command): number {
-  const isInTable =
-    (command.type === 'open-session' && command.hasTable) ||
-    (command.type === 'request' && command.slot !== undefined);
-  return isInTable ? TABLE_TAGS[command.type as keyof typeof TABLE_TAGS] : TAGS[command.type];
-}
-
-export function encodeCommand(command: Command): Uint8Array {
-  const writer = new Writer();
-  if (command.type === 'request' && command.timeMs !== undefined) writer.u8(TIME_TAG).varint(command.timeMs);
-  writer.u8(tagOf(command));
-  switch (command.type) {
-    case 'bootstrap':
-      writer.varint(command.files);
-      break;
-    case 'open-session':
-      writer.text(command.nonce);
-      encodeProfile(writer, command.profile);
-      break;
-    case 'request':
-      writer
-        .varint(command.session)
-        .varint(command.sequence)
-        .varint(command.slot ?? command.answeredBelow);
-      encodeUnresponsiveWaiters(writer, command.silent);
-      encodeOperation(writer, command.operation);
-      break;
-    case 'end-session':
-      writer.varint(command.session);
-      encodeUnresponsiveWaiters(writer, command.silent);
-      break;
-    case 'expire':
-      assert(
-        command.grants.length <= COMMAND_LIST_MAX,
-        () => `too many grants expire: ${command.grants.length}`,
-      );
-      writer.varint(command.term);
-      writer.list(command.grants, ({ lock, token }) => writer.text(lock).varint(token));
-      encodeUnresponsiveWaiters(writer, command.silent);
-      break;
-    case 'trim':
-      writer.varint(command.log).varint(command.before);
-      break;
-    case 'compact':
-      break;
-    case 'expire-keys':
-      writer.varint(command.timeMs);
-      break;
-    case 'pass-over':
-      encodeUnresponsiveWaiters(writer, command.silent);
-      break;
-    default:
-      unreachable(command);
-  }
-  return writer.finish();
-}
-
-export function decodeCommand(bytes: Uint8Array): Decoded<Command> {
-  return decode(bytes, (reader) => readCommand(reader));
-}
-
-function readCommand(reader: Reader, tag = reader.u8()): Command {
-  switch (tag) {
-    case TAGS.bootstrap:
-      return { type: 'bootstrap', files: reader.varint() };
-    case TAGS['open-session']:
-    case TABLE_TAGS['open-session']:
-      return {
-        type: 'open-session',
-        nonce: reader.text(DECODED_NAME_BYTES_MAX),
-        profile: decodeProfile(reader),
-        ...(tag === TABLE_TAGS['open-session'] ? { hasTable: true } : {}),
-      };
-    case TAGS.request:
-    case TABLE_TAGS.request: {
-      const session = reader.varint();
-      const sequence = reader.varint();
-      const slotOrAnsweredBelow = reader.varint();
-      const silent = decodeUnresponsiveWaiters(reader);
-      const operation = decodeOperation(reader);
-      return tag === TAGS.request
-        ? { type: 'request', session, sequence, answeredBelow: slotOrAnsweredBelow, operation, silent }
-        : {
-            type: 'request',
-            session,
-            sequence,
-            answeredBelow: 0,
-            slot: slotOrAnsweredBelow,
-            operation,
-            silent,
-          };
-    }
-    case TAGS['end-session']:
-      return { type: 'end-session', session: reader.varint(), silent: decodeUnresponsiveWaiters(reader) };
-    case TAGS.expire: {
-      const term = reader.varint();
-      const grants = reader.list(COMMAND_LIST_MAX, () => ({
-        lock: reader.text(DECODED_NAME_BYTES_MAX),
-        token: reader.varint(),
-      }));
-      return { type: 'expire', term, grants, silent: decodeUnresponsiveWaiters(reader) };
-    }
-    case TAGS['pass-over']:
-      return { type: 'pass-over', silent: decodeUnresponsiveWaiters(reader) };
-    case TAGS.trim:
-      return { type: 'trim', log: reader.varint(), before: reader.varint() };
-    case TAGS['expire-keys']:
-      return { type: 'expire-keys', timeMs: reader.varint() };
-    case TAGS.compact:
-      return { type: 'compact' };
-    case TIME_TAG: {
-      const timeMs = reader.varint();
-      const inner = reader.u8();
-      if (inner !== TAGS.request && inner !== TABLE_TAGS.request)
-        return reader.fail(`command ${inner} cannot have a timestamp`);
-      return { ...(readCommand(reader, inner) as Request), timeMs };
-    }
-    default:
-      return reader.fail(`unknown command ${tag}`);
-  }
-}
-
-function encodeUnresponsiveWaiters(writer: Writer, silent: readonly UnresponsiveWaiter[]): void {
-  assert(silent.length <= COMMAND_LIST_MAX, () => `too many silent waiters: ${silent.length}`);
-  writer.list(silent, ({ lock, session, owner }) => writer.text(lock).varint(session).varint(owner));
-}
-
-function decodeUnresponsiveWaiters(reader: Reader): UnresponsiveWaiter[] {
-  return reader.list(COMMAND_LIST_MAX, () => ({
-    lock: reader.text(DECODED_NAME_BYTES_MAX),
-    session: reader.varint(),
-    owner: reader.varint(),
-  }));
-}
-
-export function encodeProfile(writer: Writer, profile: SessionProfile): void {
-  writer.u8(PROFILES.indexOf(profile));
-}
-
-export function decodeProfile(reader: Reader): SessionProfile {
-  const index = reader.u8();
-  return PROFILES[index] ?? reader.fail(`unknown profile ${index}`);
 }

@@ -1,105 +1,71 @@
 /** Encodes the messages in peer-messages.ts, and snapshot payloads. Decoders are total and use bounded memory. */
 
-import { unreachable } from '../base/assert.ts';
 import type { ByteSource } from '../base/byte-streams.ts';
-import { concatBytes, type Decoded, decode, type Reader, Writer } from '../base/bytes.ts';
-import {
-  ACTIVITY_SESSIONS_MAX,
-  ADDRESS_BYTES_MAX,
-  LOGS_MAX,
-  MESSAGE_BYTES_MAX,
-  PAGE_RECORDS_MAX,
-} from '../base/limits.ts';
+import { concatBytes, type Decoded, decode, Writer } from '../base/bytes.ts';
+import { ACTIVITY_SESSIONS_MAX, ADDRESS_BYTES_MAX, LOGS_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
 import type { ServerId } from '../raft/types.ts';
 import type { LogInfo } from '../state-machine/commands.ts';
-import { MESSAGE_FAMILIES } from './families.ts';
-import { decodeLog, encodeLog } from './operation-codec.ts';
-import type { PeerMessage } from './peer-messages.ts';
-
-const TAGS = {
-  who: 1,
-  am: 2,
-  join: 3,
-  'snapshot-offer': 4,
-  'snapshot-fetch': 5,
-  'snapshot-part': 6,
-  'records-fetch': 7,
-  'records-part': 8,
-  'snapshot-result': 9,
-  'no-member': 10,
-  committed: 11,
-  room: 12,
-  'activity-fetch': 13,
-  activity: 14,
-  probe: 16,
-  probed: 17,
-} as const satisfies Record<PeerMessage['type'], number>;
+import {
+  BOOL,
+  BYTES,
+  type Codec,
+  list,
+  MESSAGE_FAMILIES,
+  struct,
+  text,
+  U32,
+  union,
+  VARINT,
+} from './codec.ts';
+import { LOG } from './operation-codec.ts';
+import type { PeerMessage, SessionAges } from './peer-messages.ts';
 
 const PEERS_MAX = 64;
-const NAME_BYTES_MAX = 64;
+const ID_BYTES_MAX = 64;
+
+const ID = text(ID_BYTES_MAX);
+const SERVER = struct<ServerId>({ node: ID, storageId: ID });
+const ADDRESS = text(ADDRESS_BYTES_MAX);
+const COPIED_BYTES: Codec<Uint8Array> = { ...BYTES, read: (reader) => BYTES.read(reader).slice() };
+const RECORDS = { from: SERVER, index: VARINT, log: VARINT, start: VARINT };
+const ACTIVITY = { from: SERVER, term: VARINT, ofTerm: VARINT, after: VARINT };
+const AGES = struct<SessionAges>({ session: VARINT, renewedAgoMs: VARINT, contactAgoMs: VARINT });
+
+const PEER_MESSAGE = union<PeerMessage>('message', {
+  who: [1, { from: SERVER, peers: list(PEERS_MAX, ADDRESS) }],
+  am: [2, { from: SERVER, clusterName: ID, clusterId: ID, peers: list(PEERS_MAX, ADDRESS) }],
+  join: [3, { from: SERVER, address: ADDRESS }],
+  'snapshot-offer': [4, { from: SERVER, term: VARINT, index: VARINT, sizeBytes: VARINT }],
+  'snapshot-fetch': [5, { from: SERVER, index: VARINT, offset: VARINT }],
+  'snapshot-part': [6, { from: SERVER, index: VARINT, offset: VARINT, bytes: COPIED_BYTES }],
+  'records-fetch': [7, { ...RECORDS, chain: U32, any: BOOL }],
+  'records-part': [
+    8,
+    { ...RECORDS, agrees: BOOL, chain: U32, bytes: VARINT, records: list(PAGE_RECORDS_MAX, COPIED_BYTES) },
+  ],
+  'snapshot-result': [9, { from: SERVER, index: VARINT, installed: BOOL }],
+  'no-member': [10, { from: SERVER, seenAt: ADDRESS }],
+  committed: [11, { from: SERVER, index: VARINT, entryTerm: VARINT }],
+  room: [12, { from: SERVER, index: VARINT, bytes: VARINT }],
+  'activity-fetch': [13, ACTIVITY],
+  activity: [
+    14,
+    {
+      ...ACTIVITY,
+      upTo: VARINT,
+      round: VARINT,
+      heardRound: VARINT,
+      index: VARINT,
+      sessions: list(ACTIVITY_SESSIONS_MAX, AGES),
+    },
+  ],
+  probe: [16, { from: SERVER, number: VARINT }],
+  probed: [17, { from: SERVER, number: VARINT }],
+});
 
 export function encodePeerMessage(message: PeerMessage): Uint8Array {
-  const writer = new Writer();
-  writer.u8(MESSAGE_FAMILIES.peer).u8(TAGS[message.type]);
-  writer.text(message.from.node).text(message.from.storageId);
-  switch (message.type) {
-    case 'who':
-      writer.list(message.peers, (peer) => writer.text(peer));
-      break;
-    case 'am':
-      writer.text(message.clusterName).text(message.clusterId);
-      writer.list(message.peers, (peer) => writer.text(peer));
-      break;
-    case 'probe':
-    case 'probed':
-      writer.varint(message.number);
-      break;
-    case 'join':
-      writer.text(message.address);
-      break;
-    case 'no-member':
-      writer.text(message.seenAt);
-      break;
-    case 'snapshot-offer':
-      writer.varint(message.term).varint(message.index).varint(message.sizeBytes);
-      break;
-    case 'snapshot-fetch':
-      writer.varint(message.index).varint(message.offset);
-      break;
-    case 'snapshot-part':
-      writer.varint(message.index).varint(message.offset).bytes(message.bytes);
-      break;
-    case 'records-fetch':
-      writer.varint(message.index).varint(message.log).varint(message.start);
-      writer.u32(message.chain).bool(message.any);
-      break;
-    case 'records-part':
-      writer.varint(message.index).varint(message.log).varint(message.start);
-      writer.bool(message.agrees).u32(message.chain).varint(message.bytes);
-      writer.list(message.records, (record) => writer.bytes(record));
-      break;
-    case 'snapshot-result':
-      writer.varint(message.index).bool(message.installed);
-      break;
-    case 'room':
-      writer.varint(message.index).varint(message.bytes);
-      break;
-    case 'committed':
-      writer.varint(message.index).varint(message.entryTerm);
-      break;
-    case 'activity-fetch':
-      writer.varint(message.term).varint(message.ofTerm).varint(message.after);
-      break;
-    case 'activity':
-      writer.varint(message.term).varint(message.ofTerm).varint(message.after).varint(message.upTo);
-      writer.varint(message.round).varint(message.heardRound).varint(message.index);
-      writer.list(message.sessions, ({ session, renewedAgoMs, contactAgoMs }) =>
-        writer.varint(session).varint(renewedAgoMs).varint(contactAgoMs),
-      );
-      break;
-    default:
-      unreachable(message);
-  }
+  const writer = new Writer().u8(MESSAGE_FAMILIES.peer);
+  PEER_MESSAGE.write(writer, message);
   return writer.finish();
 }
 
@@ -107,113 +73,8 @@ export function decodePeerMessage(bytes: Uint8Array): Decoded<PeerMessage> {
   return decode(bytes, (reader) => {
     const family = reader.u8();
     if (family !== MESSAGE_FAMILIES.peer) reader.fail(`not a message between servers: family ${family}`);
-    const tag = reader.u8();
-    const from = { node: reader.text(NAME_BYTES_MAX), storageId: reader.text(NAME_BYTES_MAX) };
-    return readBody(reader, tag, from);
+    return PEER_MESSAGE.read(reader);
   });
-}
-
-function readBody(reader: Reader, tag: number, from: ServerId): PeerMessage {
-  switch (tag) {
-    case TAGS.who:
-      return { type: 'who', from, peers: reader.list(PEERS_MAX, () => reader.text(ADDRESS_BYTES_MAX)) };
-    case TAGS.am:
-      return {
-        type: 'am',
-        from,
-        clusterName: reader.text(NAME_BYTES_MAX),
-        clusterId: reader.text(NAME_BYTES_MAX),
-        peers: reader.list(PEERS_MAX, () => reader.text(ADDRESS_BYTES_MAX)),
-      };
-    case TAGS.probe:
-      return { type: 'probe', from, number: reader.varint() };
-    case TAGS.probed:
-      return { type: 'probed', from, number: reader.varint() };
-    case TAGS.join:
-      return { type: 'join', from, address: reader.text(ADDRESS_BYTES_MAX) };
-    case TAGS['no-member']:
-      return { type: 'no-member', from, seenAt: reader.text(ADDRESS_BYTES_MAX) };
-    case TAGS.room:
-      return { type: 'room', from, index: reader.varint(), bytes: reader.varint() };
-    case TAGS['activity-fetch']:
-      return {
-        type: 'activity-fetch',
-        from,
-        term: reader.varint(),
-        ofTerm: reader.varint(),
-        after: reader.varint(),
-      };
-    case TAGS.activity:
-      return {
-        type: 'activity',
-        from,
-        term: reader.varint(),
-        ofTerm: reader.varint(),
-        after: reader.varint(),
-        upTo: reader.varint(),
-        round: reader.varint(),
-        heardRound: reader.varint(),
-        index: reader.varint(),
-        sessions: reader.list(ACTIVITY_SESSIONS_MAX, () => ({
-          session: reader.varint(),
-          renewedAgoMs: reader.varint(),
-          contactAgoMs: reader.varint(),
-        })),
-      };
-    default:
-      return readTransfer(reader, tag, from);
-  }
-}
-
-function readTransfer(reader: Reader, tag: number, from: ServerId): PeerMessage {
-  switch (tag) {
-    case TAGS['snapshot-offer']:
-      return {
-        type: 'snapshot-offer',
-        from,
-        term: reader.varint(),
-        index: reader.varint(),
-        sizeBytes: reader.varint(),
-      };
-    case TAGS['snapshot-fetch']:
-      return { type: 'snapshot-fetch', from, index: reader.varint(), offset: reader.varint() };
-    case TAGS['snapshot-part']:
-      return {
-        type: 'snapshot-part',
-        from,
-        index: reader.varint(),
-        offset: reader.varint(),
-        bytes: reader.bytes(MESSAGE_BYTES_MAX).slice(),
-      };
-    case TAGS['records-fetch']:
-      return {
-        type: 'records-fetch',
-        from,
-        index: reader.varint(),
-        log: reader.varint(),
-        start: reader.varint(),
-        chain: reader.u32(),
-        any: reader.bool(),
-      };
-    case TAGS['records-part']:
-      return {
-        type: 'records-part',
-        from,
-        index: reader.varint(),
-        log: reader.varint(),
-        start: reader.varint(),
-        agrees: reader.bool(),
-        chain: reader.u32(),
-        bytes: reader.varint(),
-        records: reader.list(PAGE_RECORDS_MAX, () => reader.bytes(MESSAGE_BYTES_MAX).slice()),
-      };
-    case TAGS['snapshot-result']:
-      return { type: 'snapshot-result', from, index: reader.varint(), installed: reader.bool() };
-    case TAGS.committed:
-      return { type: 'committed', from, index: reader.varint(), entryTerm: reader.varint() };
-    default:
-      return reader.fail(`unknown message ${tag}`);
-  }
 }
 
 export interface SnapshotHead {
@@ -222,6 +83,13 @@ export interface SnapshotHead {
   readonly configuration: Uint8Array;
   readonly logs: readonly LogInfo[];
 }
+
+const SNAPSHOT_HEAD = struct<SnapshotHead>({
+  index: VARINT,
+  term: VARINT,
+  configuration: BYTES,
+  logs: list(LOGS_MAX, LOG),
+});
 
 /** The part of a snapshot that a follower fetches first: everything but the records. */
 export interface SnapshotPayload extends SnapshotHead {
@@ -235,15 +103,9 @@ export class SnapshotBytes {
   readonly #head: Uint8Array;
   readonly #machine: ByteSource;
 
-  constructor({
-    index,
-    term,
-    configuration,
-    logs,
-    machine,
-  }: SnapshotHead & { readonly machine: ByteSource }) {
-    const writer = new Writer().varint(index).varint(term).bytes(configuration);
-    writer.list(logs, (log) => encodeLog(writer, log));
+  constructor({ machine, ...head }: SnapshotHead & { readonly machine: ByteSource }) {
+    const writer = new Writer();
+    SNAPSHOT_HEAD.write(writer, head);
     // The state machine comes last because it is the only large part.
     this.#head = writer.varint(machine.length).finish();
     this.#machine = machine;
@@ -270,12 +132,7 @@ export function encodeSnapshotPayload(payload: SnapshotPayload): Uint8Array {
 }
 
 /** Reads a payload's header, which ends before the state machine's length. */
-export function readSnapshotHead(reader: Reader): SnapshotHead {
-  const index = reader.varint();
-  const term = reader.varint();
-  const configuration = reader.bytes(MESSAGE_BYTES_MAX);
-  return { index, term, configuration, logs: reader.list(LOGS_MAX, () => decodeLog(reader)) };
-}
+export const readSnapshotHead = SNAPSHOT_HEAD.read;
 
 export function decodeSnapshotPayload(bytes: Uint8Array): Decoded<SnapshotPayload> {
   return decode(bytes, (reader) => ({ ...readSnapshotHead(reader), machine: reader.bytes(bytes.length) }));

@@ -7,29 +7,14 @@
  * - Entries are ordered and contiguous. The receiver's Raft log asserts this, so the decoder rejects violations.
  */
 
-import { assert, unreachable } from '../base/assert.ts';
+import { assert } from '../base/assert.ts';
 import { type Decoded, decode, type Reader, Writer } from '../base/bytes.ts';
 import { MESSAGE_BYTES_MAX } from '../base/limits.ts';
-import type { RaftBody, RaftMessage } from '../raft/messages.ts';
+import type { DiskReport, RaftBody, RaftMessage } from '../raft/messages.ts';
 import type { EntryType, LogEntry } from '../raft/types.ts';
-import { MESSAGE_FAMILIES } from './families.ts';
+import { BOOL, type Codec, MESSAGE_FAMILIES, oneOf, struct, union, VARINT } from './codec.ts';
 
-const TAGS = {
-  'pre-vote': 1,
-  'pre-vote-reply': 2,
-  vote: 3,
-  'vote-reply': 4,
-  append: 5,
-  'append-reply': 6,
-  'append-gap': 7,
-  'append-conflict': 8,
-  heartbeat: 9,
-  'heartbeat-reply': 10,
-  transfer: 11,
-  'newer-term': 12,
-} as const satisfies Record<RaftBody['type'], number>;
-
-const ENTRY_TYPES = ['no-op', 'command', 'configuration'] as const satisfies readonly EntryType[];
+const ENTRY_TYPE = oneOf<EntryType>('entry type', ['no-op', 'command', 'configuration']);
 const ENTRIES_MAX = 65_536;
 const NODE_BYTES_MAX = 32;
 const STORAGE_ID_BYTES_MAX = 32;
@@ -39,6 +24,26 @@ const HEAD_BYTES = 256;
 const ENTRY_HEAD_BYTES = 16;
 /** If entry data makes up at least this fraction of a message, entries reference the message instead of copying. */
 const ZERO_COPY_FRACTION_MIN = 1 / 2;
+
+type Append = Extract<RaftBody, { type: 'append' }>;
+
+const ROUNDED: Codec<number> = { ...VARINT, write: (writer, value) => writer.varint(Math.round(value)) };
+const DISK = struct<DiskReport>({ roomy: BOOL, stalledMs: ROUNDED, syncP99Ms: ROUNDED });
+
+const BODY = union<RaftBody>('message', {
+  'pre-vote': [1, { lastIndex: VARINT, lastTerm: VARINT }],
+  'pre-vote-reply': [2, { granted: BOOL }],
+  vote: [3, { lastIndex: VARINT, lastTerm: VARINT, transfer: VARINT }],
+  'vote-reply': [4, { granted: BOOL }],
+  append: [5, { write: writeAppend, read: readAppend }],
+  'append-reply': [6, { durableIndex: VARINT }],
+  'append-gap': [7, { from: VARINT, to: VARINT }],
+  'append-conflict': [8, { previousIndex: VARINT, hintIndex: VARINT, hintTerm: VARINT }],
+  heartbeat: [9, { round: VARINT, commitIndex: VARINT, electionTimeoutMs: ROUNDED, transfersOver: VARINT }],
+  'heartbeat-reply': [10, { round: VARINT, receivedIndex: VARINT, disk: DISK, versionMax: VARINT }],
+  transfer: [11, { number: VARINT }],
+  'newer-term': [12, {}],
+});
 
 /** Estimates the encoded size of the entries, so that the buffer is allocated once. */
 function entriesBytes(body: RaftBody): number {
@@ -51,7 +56,7 @@ export function encodeRaftMessage(message: RaftMessage): Uint8Array {
   const writer = new Writer(HEAD_BYTES + entriesBytes(message.body));
   writer.u8(MESSAGE_FAMILIES.raft);
   writer.text(message.from.node).text(message.from.storageId).text(message.to).varint(message.term);
-  writeBody(writer, message.body);
+  BODY.write(writer, message.body);
   return writer.finish();
 }
 
@@ -62,112 +67,22 @@ export function decodeRaftMessage(bytes: Uint8Array): Decoded<RaftMessage> {
     const from = { node: reader.text(NODE_BYTES_MAX), storageId: reader.text(STORAGE_ID_BYTES_MAX) };
     const to = reader.text(NODE_BYTES_MAX);
     const term = reader.varint();
-    return { from, to, term, body: readBody(reader, term) };
+    const body = BODY.read(reader);
+    const entryTerm = body.type === 'append' ? (body.entries.at(-1)?.term ?? 0) : 0;
+    if (entryTerm > term) reader.fail(`entry term ${entryTerm} is above the message's term ${term}`);
+    return { from, to, term, body };
   });
 }
 
-function writeBody(writer: Writer, body: RaftBody): void {
-  writer.u8(TAGS[body.type]);
-  switch (body.type) {
-    case 'pre-vote':
-      writer.varint(body.lastIndex).varint(body.lastTerm);
-      return;
-    case 'vote':
-      writer.varint(body.lastIndex).varint(body.lastTerm).varint(body.transfer);
-      return;
-    case 'pre-vote-reply':
-    case 'vote-reply':
-      writer.bool(body.granted);
-      return;
-    case 'append':
-      writer.varint(body.previousIndex).varint(body.previousTerm).varint(body.commitIndex);
-      writer.list(body.entries, (entry) => {
-        writer.varint(entry.term).u8(ENTRY_TYPES.indexOf(entry.type)).bytes(entry.data);
-      });
-      return;
-    case 'append-reply':
-      writer.varint(body.durableIndex);
-      return;
-    case 'append-gap':
-      writer.varint(body.from).varint(body.to);
-      return;
-    case 'append-conflict':
-      writer.varint(body.previousIndex).varint(body.hintIndex).varint(body.hintTerm);
-      return;
-    case 'heartbeat':
-      writer.varint(body.round).varint(body.commitIndex).varint(Math.round(body.electionTimeoutMs));
-      writer.varint(body.transfersOver);
-      return;
-    case 'heartbeat-reply':
-      writer.varint(body.round).varint(body.receivedIndex).bool(body.disk.roomy);
-      writer.varint(Math.round(body.disk.stalledMs)).varint(Math.round(body.disk.syncP99Ms));
-      writer.varint(body.versionMax);
-      return;
-    case 'transfer':
-      writer.varint(body.number);
-      return;
-    case 'newer-term':
-      return;
-    default:
-      unreachable(body);
-  }
+function writeAppend(writer: Writer, body: Append): void {
+  writer.varint(body.previousIndex).varint(body.previousTerm).varint(body.commitIndex);
+  writer.list(body.entries, (entry) => {
+    ENTRY_TYPE.write(writer.varint(entry.term), entry.type);
+    writer.bytes(entry.data);
+  });
 }
 
-function readBody(reader: Reader, term: number): RaftBody {
-  const tag = reader.u8();
-  switch (tag) {
-    case TAGS['pre-vote']:
-      return { type: 'pre-vote', lastIndex: reader.varint(), lastTerm: reader.varint() };
-    case TAGS['pre-vote-reply']:
-      return { type: 'pre-vote-reply', granted: reader.bool() };
-    case TAGS.vote:
-      return {
-        type: 'vote',
-        lastIndex: reader.varint(),
-        lastTerm: reader.varint(),
-        transfer: reader.varint(),
-      };
-    case TAGS['vote-reply']:
-      return { type: 'vote-reply', granted: reader.bool() };
-    case TAGS.append:
-      return readAppend(reader, term);
-    case TAGS['append-reply']:
-      return { type: 'append-reply', durableIndex: reader.varint() };
-    case TAGS['append-gap']:
-      return { type: 'append-gap', from: reader.varint(), to: reader.varint() };
-    case TAGS['append-conflict']:
-      return {
-        type: 'append-conflict',
-        previousIndex: reader.varint(),
-        hintIndex: reader.varint(),
-        hintTerm: reader.varint(),
-      };
-    case TAGS.heartbeat:
-      return {
-        type: 'heartbeat',
-        round: reader.varint(),
-        commitIndex: reader.varint(),
-        electionTimeoutMs: reader.varint(),
-        transfersOver: reader.varint(),
-      };
-    case TAGS['heartbeat-reply']:
-      return {
-        type: 'heartbeat-reply',
-        round: reader.varint(),
-        receivedIndex: reader.varint(),
-        disk: { roomy: reader.bool(), stalledMs: reader.varint(), syncP99Ms: reader.varint() },
-        versionMax: reader.varint(),
-      };
-    case TAGS.transfer:
-      return { type: 'transfer', number: reader.varint() };
-    case TAGS['newer-term']:
-      return { type: 'newer-term' };
-    default:
-      return reader.fail(`unknown message ${tag}`);
-  }
-}
-
-function readAppend(reader: Reader, messageTerm: number): RaftBody {
+function readAppend(reader: Reader): Append {
   const messageBytes = reader.position + reader.remaining;
   let dataBytes = 0;
   const previousIndex = reader.varint();
@@ -177,15 +92,13 @@ function readAppend(reader: Reader, messageTerm: number): RaftBody {
   let lastTerm = previousTerm;
   const entries = reader.list(ENTRIES_MAX, (): LogEntry => {
     const term = reader.varint();
-    const type = ENTRY_TYPES[reader.u8()];
-    if (type === undefined) reader.fail('unknown kind of entry');
-    if (term < lastTerm || term > messageTerm)
-      reader.fail(`entry term ${term} is outside the range ${lastTerm} to ${messageTerm}`);
+    const type = ENTRY_TYPE.read(reader);
+    if (term < lastTerm) reader.fail(`entry term ${term} is below the previous term ${lastTerm}`);
     lastTerm = term;
     index += 1;
     const data = reader.bytes(MESSAGE_BYTES_MAX);
     dataBytes += data.length;
-    return { index, term, type: type as EntryType, data };
+    return { index, term, type, data };
   });
   assert(index === previousIndex + entries.length, 'entry count does not match the last index');
   // A view retains the whole message for as long as the Raft log holds the entry. That wastes little if the message is

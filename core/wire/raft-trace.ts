@@ -2,19 +2,13 @@
  * The types and encoding of a server's Raft trace, which lets an operator replay an election. It is sent in the
  * response to `raft-notes`. server/replica/trace-buffer.ts decides what is recorded.
  *
- *   page := startedAtMs float, nowMs float, next varint, skipped bool, more bool, list of events
- *   event := type u8, atMs float, term varint, then
- *            for a state: role u8, leader text, votedFor text
- *            for a message: message u8, peer text, first varint, last varint
- *
  * Invariant: an event contains only server names and numbers, never client data.
  */
 
-import type { Reader, Writer } from '../base/bytes.ts';
-import { DECODED_NAME_BYTES_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
+import { PAGE_RECORDS_MAX } from '../base/limits.ts';
 import type { Role } from '../raft/interface.ts';
 import type { RaftBody, RaftMessage } from '../raft/messages.ts';
-import { readFloat, writeFloat } from './float-codec.ts';
+import { BOOL, FLOAT, list, NAME, oneOf, struct, union, VARINT } from './codec.ts';
 
 /** A summary of a Raft message, used to match the sender's trace event with the receiver's. */
 export interface MessageSummary {
@@ -91,8 +85,6 @@ export function summarizeMessage({ body, term }: RaftMessage): MessageSummary {
   return { message, term, first: number, last: number };
 }
 
-const EVENT_TYPES = ['state', 'sent', 'received'] as const;
-const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
 /** A message type's index in this list is its tag. */
 export const TRACED_MESSAGES: readonly RaftBody['type'][] = [
   'pre-vote',
@@ -109,43 +101,21 @@ export const TRACED_MESSAGES: readonly RaftBody['type'][] = [
   'newer-term',
 ];
 
-export function encodeRaftTrace(writer: Writer, page: RaftNotes): void {
-  writeFloat(writer, page.startedAtMs);
-  writeFloat(writer, page.nowMs);
-  writer.varint(page.next).bool(page.skipped).bool(page.more);
-  writer.list(page.notes, (event) => {
-    writeFloat(writer.u8(EVENT_TYPES.indexOf(event.type)), event.atMs);
-    writer.varint(event.term);
-    if (event.type === 'state') writer.u8(ROLES.indexOf(event.role)).text(event.leader).text(event.votedFor);
-    else
-      writer
-        .u8(TRACED_MESSAGES.indexOf(event.message))
-        .text(event.peer)
-        .varint(event.first)
-        .varint(event.last);
-  });
-}
+const EVENT = { atMs: FLOAT, term: VARINT };
+const ROLE = oneOf<Role>('role', ['follower', 'pre-candidate', 'candidate', 'leader', 'learner']);
+const MESSAGE = { message: oneOf('message', TRACED_MESSAGES), peer: NAME, first: VARINT, last: VARINT };
 
-function decodeTraceEvent(reader: Reader): RaftNote {
-  const name = (): string => reader.text(DECODED_NAME_BYTES_MAX);
-  const type = EVENT_TYPES[reader.u8()] ?? reader.fail('unknown trace event');
-  const atMs = readFloat(reader);
-  const term = reader.varint();
-  if (type === 'state') {
-    const role = ROLES[reader.u8()] ?? reader.fail('unknown role');
-    return { type, atMs, term, role, leader: name(), votedFor: name() };
-  }
-  const message = TRACED_MESSAGES[reader.u8()] ?? reader.fail('unknown message');
-  return { type, atMs, term, message, peer: name(), first: reader.varint(), last: reader.varint() };
-}
+const TRACE_EVENT = union<RaftNote>('trace event', {
+  state: [0, { ...EVENT, role: ROLE, leader: NAME, votedFor: NAME }],
+  sent: [1, { ...EVENT, ...MESSAGE }],
+  received: [2, { ...EVENT, ...MESSAGE }],
+});
 
-export function decodeRaftTrace(reader: Reader): RaftNotes {
-  return {
-    startedAtMs: readFloat(reader),
-    nowMs: readFloat(reader),
-    next: reader.varint(),
-    skipped: reader.bool(),
-    more: reader.bool(),
-    notes: reader.list(PAGE_RECORDS_MAX, () => decodeTraceEvent(reader)),
-  };
-}
+export const RAFT_TRACE = struct<RaftNotes>({
+  startedAtMs: FLOAT,
+  nowMs: FLOAT,
+  next: VARINT,
+  skipped: BOOL,
+  more: BOOL,
+  notes: list(PAGE_RECORDS_MAX, TRACE_EVENT),
+});

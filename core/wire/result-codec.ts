@@ -16,6 +16,7 @@ import type { Reader, Writer } from '../base/bytes.ts';
 import { isCode, REASONS, type Reason } from '../base/codes.ts';
 import { DECODED_BATCH_WRITES_MAX, RESULT_BYTES_MAX } from '../base/limits.ts';
 import type { OperationResult } from '../state-machine/commands.ts';
+import { type Codec, SIGNED } from './codec.ts';
 
 const REASON_INDEX: ReadonlyMap<Reason, number> = new Map(REASONS.map((reason, index) => [reason, index]));
 
@@ -40,7 +41,7 @@ export function encodeResult(writer: Writer, answer: OperationResult): void {
     writer.size - sizeBefore <= RESULT_BYTES_MAX,
     () => `a result of ${writer.size - sizeBefore} bytes is too large`,
   );
-  if (results !== undefined) writer.list(results, (result) => encodeSigned(writer, result));
+  if (results !== undefined) writer.list(results, (result) => SIGNED.write(writer, result));
 }
 
 /** A flag in the code byte: a list of transaction results follows. */
@@ -52,16 +53,7 @@ export function decodeResult(reader: Reader): OperationResult {
   if (!isCode(code)) return reader.fail(`unknown code ${code}`);
   const answer = { code, reason: decodeReason(reader), value: reader.varint(), ttlMs: reader.varint() };
   if (codeByte === code) return answer;
-  return { ...answer, results: reader.list(DECODED_BATCH_WRITES_MAX, () => decodeSigned(reader)) };
+  return { ...answer, results: reader.list(DECODED_BATCH_WRITES_MAX, () => SIGNED.read(reader)) };
 }
 
-export function encodeSigned(writer: Writer, value: number): void {
-  writer.bool(value < 0).varint(Math.abs(value));
-}
-
-export function decodeSigned(reader: Reader): number {
-  const isNegative = reader.bool();
-  const absolute = reader.varint();
-  if (isNegative && absolute === 0) return reader.fail('a negative zero');
-  return isNegative ? -absolute : absolute;
-}
+export const RESULT: Codec<OperationResult> = { write: encodeResult, read: decodeResult };

@@ -16,7 +16,7 @@
  *   section 2: ephemeral keys    := key text, token varint
  *   section 3: semaphore limits  := waits flag, token or place varint, slots varint (of semaphore grants and waiters)
  *   section 4: log retention     := log text, keep, newest mark, marks (each mark: before varint, timeMs varint)
- *   section 5: client ids, section 6: key expiries, as in client-id-and-expiry-codec.ts
+ *   section 5: client ids, section 6: key expiries, as in CLIENT_ID and KEY_EXPIRY below
  *
  * A state that needs nothing from version 2 is written as version 1, so that earlier releases can read it.
  *
@@ -44,6 +44,7 @@ import {
   LOG_MARKS_MAX,
   LOGS_MAX,
   NAME_BYTES_MAX,
+  SEQUENCE_WINDOW,
   SESSION_SLOTS_MAX,
   SESSION_WINDOW,
   SESSIONS_MAX,
@@ -55,6 +56,9 @@ import type { KvChange } from '../state-machine/commands.ts';
 import type {
   AgeMark,
   CachedResultImage,
+  ClientIdImage,
+  EphemeralKeyImage,
+  KeyExpiryImage,
   KvEntryImage,
   LockImage,
   MachineImage,
@@ -62,17 +66,9 @@ import type {
   RetentionImage,
   SessionImage,
 } from '../state-machine/image.ts';
-import { readClientId, readKeyExpiry, writeClientId, writeKeyExpiry } from './client-id-and-expiry-codec.ts';
-import { decodeProfile, encodeProfile } from './command-codec.ts';
-import {
-  decodeLockMode,
-  decodeLog,
-  decodeRetention,
-  encodeLockMode,
-  encodeLog,
-  encodeRetention,
-} from './operation-codec.ts';
-import { decodeResult, encodeResult } from './result-codec.ts';
+import { BOOL, type Codec, list, nullable, struct, text, VARINT } from './codec.ts';
+import { DIGEST, LOCK_MODE, LOG, PROFILE, RETENTION } from './operation-codec.ts';
+import { decodeResult, encodeResult, RESULT } from './result-codec.ts';
 
 const VERSIONS = { first: 1, withSections: 2 } as const;
 const SECTIONS = {
@@ -92,6 +88,49 @@ const NONCE_BYTES = 16;
  */
 const GRANTS_MAX = SESSIONS_MAX * GRANTS_PER_SESSION_MAX;
 
+/** A string of hexadecimal digits, as exactly `size` bytes. */
+const fixedHex = (size: number): Codec<string> => ({
+  write(writer, digits) {
+    const bytes = unhex(digits);
+    assert(bytes?.length === size, () => `not ${size} hexadecimal bytes: ${digits}`);
+    writer.raw(bytes);
+  },
+  read: (reader) => hex(reader.raw(size)),
+});
+
+const NONCE = fixedHex(NONCE_BYTES);
+const KEY = text(KEY_BYTES_MAX);
+const COUNTERS = struct({
+  index: VARINT,
+  nextSession: VARINT,
+  nextToken: VARINT,
+  nextLog: VARINT,
+  revision: VARINT,
+});
+const CHANGE = struct<KvChange>({ key: KEY, value: nullable(text(VALUE_BYTES_MAX)), revision: VARINT });
+const CACHED_RESULT = struct<CachedResultImage>({
+  key: text(IDEMPOTENCY_KEY_BYTES_MAX),
+  digest: fixedHex(DIGEST_BYTES),
+  answer: RESULT,
+  timeMs: VARINT,
+});
+const EPHEMERAL_KEY = struct<EphemeralKeyImage>({ key: KEY, token: VARINT });
+const SEMAPHORE_LIMIT = struct<SemaphoreLimit>({ waits: BOOL, number: VARINT, slots: VARINT });
+const MARK = struct<AgeMark>({ before: VARINT, timeMs: VARINT });
+const LOG_RETENTION = struct<RetentionImage>({
+  log: text(NAME_BYTES_MAX),
+  keep: RETENTION,
+  newest: MARK,
+  marks: list(LOG_MARKS_MAX, MARK),
+});
+const CLIENT_ID = struct<ClientIdImage>({
+  clientId: VARINT,
+  sender: VARINT,
+  usedAtMs: VARINT,
+  responses: list(SEQUENCE_WINDOW, struct({ sequence: VARINT, digest: DIGEST, answer: RESULT })),
+});
+const KEY_EXPIRY = struct<KeyExpiryImage>({ key: KEY, revision: VARINT, atMs: VARINT });
+
 export function encodeMachine(image: MachineImage): Uint8Array {
   const source = atOnce(atOnce(captureMachine(image)));
   return source.subarray(0, source.length);
@@ -104,8 +143,7 @@ export function encodeMachine(image: MachineImage): Uint8Array {
  */
 export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   const out = new SourceWriter();
-  out.writer.varint(image.index).varint(image.nextSession).varint(image.nextToken);
-  out.writer.varint(image.nextLog).varint(image.revision);
+  COUNTERS.write(out.writer, image);
   yield* out.list(image.sessions, writeSession);
   const slots: SemaphoreLimit[] = [];
   yield* out.list(image.locks, (writer, lock) => {
@@ -114,10 +152,10 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   });
   yield* out.list(image.logs, (writer, log) => {
     assert(log.start <= log.count, () => `log ${log.name} is trimmed beyond its end`);
-    encodeLog(writer, log);
+    LOG.write(writer, log);
   });
   out.listLazily(image.entries, writeEntry);
-  out.listLazily(image.changes, writeChange);
+  out.listLazily(image.changes, CHANGE.write);
   const hasSections =
     image.timeMs > 0 ||
     [image.cachedResults, image.ephemeralKeys, image.keeps, slots, image.clientIds, image.keyExpiries].some(
@@ -125,24 +163,20 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
     );
   if (!hasSections) return out.finish(Uint8Array.of(VERSIONS.first));
   out.writer.varint(image.timeMs).u8(SECTIONS.cachedResults);
-  out.listLazily(image.cachedResults, writeCachedResult);
+  out.listLazily(image.cachedResults, CACHED_RESULT.write);
   /** `items` must be immutable, because they are encoded lazily. */
   const section = <T>(tag: number, items: readonly T[], write: (writer: Writer, item: T) => void): void => {
     if (items.length === 0) return;
     out.writer.u8(tag);
     out.listLazily(items, write);
   };
-  section(SECTIONS.ephemeralKeys, image.ephemeralKeys, (writer, { key, token }) =>
-    writer.text(key).varint(token),
-  );
-  section(SECTIONS.slots, slots, (writer, limit) =>
-    writer.bool(limit.waits).varint(limit.number).varint(limit.slots),
-  );
-  section(SECTIONS.keeps, image.keeps, writeRetention);
-  section(SECTIONS.clientIds, image.clientIds, writeClientId);
+  section(SECTIONS.ephemeralKeys, image.ephemeralKeys, EPHEMERAL_KEY.write);
+  section(SECTIONS.slots, slots, SEMAPHORE_LIMIT.write);
+  section(SECTIONS.keeps, image.keeps, LOG_RETENTION.write);
+  section(SECTIONS.clientIds, image.clientIds, CLIENT_ID.write);
   if (image.keyExpiries.length > 0) {
     out.writer.u8(SECTIONS.keyExpiries);
-    yield* out.list(image.keyExpiries, writeKeyExpiry);
+    yield* out.list(image.keyExpiries, KEY_EXPIRY.write);
   }
   out.writer.u8(SECTIONS.end);
   return out.finish(Uint8Array.of(VERSIONS.withSections));
@@ -170,19 +204,13 @@ export function* readMachine(
   const version = yield* input.read((reader) => reader.u8());
   if (version !== VERSIONS.first && version !== VERSIONS.withSections)
     input.fail(`unknown version ${version}`);
-  const counters = yield* input.read((reader) => ({
-    index: reader.varint(),
-    nextSession: reader.varint(),
-    nextToken: reader.varint(),
-    nextLog: reader.varint(),
-    revision: reader.varint(),
-  }));
+  const counters = yield* input.read(COUNTERS.read);
   const tables = {
     sessions: yield* input.list(SESSIONS_MAX + LEASES_MAX, readSession),
     locks: yield* input.list(GRANTS_MAX, readLock),
-    logs: yield* input.list(LOGS_MAX, decodeLog),
+    logs: yield* input.list(LOGS_MAX, LOG.read),
     entries: yield* input.list(KEYS_MAX, (reader) => readEntry(reader, existingValue)),
-    changes: yield* input.list(KV_CHANGES_KEPT, readChange),
+    changes: yield* input.list(KV_CHANGES_KEPT, CHANGE.read),
   };
   const { slots, ...sections } = yield* readSections(input, version === VERSIONS.withSections);
   input.end();
@@ -247,29 +275,22 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
     previousTag = tag;
     switch (tag) {
       case SECTIONS.cachedResults:
-        sections.cachedResults = yield* input.list(CACHED_RESULTS_MAX, readCachedResult);
+        sections.cachedResults = yield* input.list(CACHED_RESULTS_MAX, CACHED_RESULT.read);
         break;
       case SECTIONS.ephemeralKeys:
-        sections.ephemeralKeys = yield* input.list(KEYS_MAX, (reader) => ({
-          key: reader.text(KEY_BYTES_MAX),
-          token: reader.varint(),
-        }));
+        sections.ephemeralKeys = yield* input.list(KEYS_MAX, EPHEMERAL_KEY.read);
         break;
       case SECTIONS.slots:
-        sections.slots = yield* input.list(GRANTS_MAX, (reader) => ({
-          waits: reader.bool(),
-          number: reader.varint(),
-          slots: reader.varint(),
-        }));
+        sections.slots = yield* input.list(GRANTS_MAX, SEMAPHORE_LIMIT.read);
         break;
       case SECTIONS.keeps:
-        sections.keeps = yield* input.list(LOGS_MAX, readRetention);
+        sections.keeps = yield* input.list(LOGS_MAX, LOG_RETENTION.read);
         break;
       case SECTIONS.clientIds:
-        sections.clientIds = yield* input.list(CLIENT_IDS_MAX, readClientId);
+        sections.clientIds = yield* input.list(CLIENT_IDS_MAX, CLIENT_ID.read);
         break;
       case SECTIONS.keyExpiries:
-        sections.keyExpiries = yield* input.list(KEYS_MAX, readKeyExpiry);
+        sections.keyExpiries = yield* input.list(KEYS_MAX, KEY_EXPIRY.read);
         break;
       default:
         input.fail(`unknown section ${tag}`);
@@ -278,46 +299,12 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
   return sections;
 }
 
-function writeRetention(writer: Writer, { log, keep, newest, marks }: RetentionImage): void {
-  const write = ({ before: previousTag, timeMs }: AgeMark) => writer.varint(previousTag).varint(timeMs);
-  encodeRetention(writer.text(log), keep);
-  write(newest);
-  writer.list(marks, write);
-}
-
-function readRetention(reader: Reader): RetentionImage {
-  const read = (): AgeMark => ({ before: reader.varint(), timeMs: reader.varint() });
-  return {
-    log: reader.text(NAME_BYTES_MAX),
-    keep: decodeRetention(reader),
-    newest: read(),
-    marks: reader.list(LOG_MARKS_MAX, read),
-  };
-}
-
-function writeCachedResult(writer: Writer, { key, digest, answer, timeMs }: CachedResultImage): void {
-  const bytes = unhex(digest);
-  assert(bytes?.length === DIGEST_BYTES, () => `idempotency key ${key} has no digest: ${digest}`);
-  writer.text(key).raw(bytes);
-  encodeResult(writer, answer);
-  writer.varint(timeMs);
-}
-
-function readCachedResult(reader: Reader): CachedResultImage {
-  return {
-    key: reader.text(IDEMPOTENCY_KEY_BYTES_MAX),
-    digest: hex(reader.raw(DIGEST_BYTES)),
-    answer: decodeResult(reader),
-    timeMs: reader.varint(),
-  };
-}
+// Sessions, locks and entries are decoded into literals, which take less memory than the objects of `struct`.
 
 function writeSession(writer: Writer, image: SessionImage): void {
   writer.varint(image.session);
-  const nonce = unhex(image.nonce);
-  assert(nonce?.length === NONCE_BYTES, () => `session ${image.session} has no nonce: ${image.nonce}`);
-  writer.raw(nonce);
-  encodeProfile(writer, image.profile);
+  NONCE.write(writer, image.nonce);
+  PROFILE.write(writer, image.profile);
   writer.varint(image.answeredBelow ?? 0);
   writer.list(image.requests, ({ slot, sequence, answer }) => {
     if (slot !== undefined) writer.varint(slot);
@@ -327,8 +314,8 @@ function writeSession(writer: Writer, image: SessionImage): void {
 
 function readSession(reader: Reader): SessionImage {
   const session = reader.varint();
-  const nonce = hex(reader.raw(NONCE_BYTES));
-  const profile = decodeProfile(reader);
+  const nonce = NONCE.read(reader);
+  const profile = PROFILE.read(reader);
   const answeredBelow = reader.varint();
   const hasTable = answeredBelow === 0;
   const requests = reader.list(hasTable ? SESSION_SLOTS_MAX : SESSION_WINDOW, () => ({
@@ -343,12 +330,12 @@ function writeLock(writer: Writer, image: LockImage): void {
   writer.text(image.lock);
   writer.list(image.grants, ({ session, owner, token, mode, depth, ttlMs }) => {
     writer.varint(session).varint(owner).varint(token);
-    encodeLockMode(writer, mode);
+    LOCK_MODE.write(writer, mode);
     writer.varint(depth).varint(ttlMs);
   });
   writer.list(image.waiters, ({ session, owner, mode, sequence, ttlMs, resendMs, place }) => {
     writer.varint(session).varint(owner);
-    encodeLockMode(writer, mode);
+    LOCK_MODE.write(writer, mode);
     writer.varint(sequence).varint(ttlMs).varint(resendMs).varint(place);
   });
 }
@@ -360,14 +347,14 @@ function readLock(reader: Reader): LockImage {
       session: reader.varint(),
       owner: reader.varint(),
       token: reader.varint(),
-      mode: decodeLockMode(reader),
+      mode: LOCK_MODE.read(reader),
       depth: reader.varint(),
       ttlMs: reader.varint(),
     })),
     waiters: reader.list(WAITERS_PER_LOCK_MAX, () => ({
       session: reader.varint(),
       owner: reader.varint(),
-      mode: decodeLockMode(reader),
+      mode: LOCK_MODE.read(reader),
       sequence: reader.varint(),
       ttlMs: reader.varint(),
       resendMs: reader.varint(),
@@ -385,17 +372,4 @@ function readEntry(reader: Reader, existingValue: (key: string) => string | unde
   const value = reader.text(VALUE_BYTES_MAX);
   const existing = existingValue(key);
   return { key, value: existing === value ? existing : value, revision: reader.varint() };
-}
-
-function writeChange(writer: Writer, { key, value, revision }: KvChange): void {
-  writer.text(key).optional(value, (text) => writer.text(text));
-  writer.varint(revision);
-}
-
-function readChange(reader: Reader): KvChange {
-  return {
-    key: reader.text(KEY_BYTES_MAX),
-    value: reader.optional(() => reader.text(VALUE_BYTES_MAX)),
-    revision: reader.varint(),
-  };
 }

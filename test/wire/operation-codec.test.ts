@@ -12,7 +12,7 @@ import {
 } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Operation, OperationResult } from '#core/state-machine/commands.ts';
-import { decodeOperation, encodeOperation } from '#core/wire/operation-codec.ts';
+import { OPERATION } from '#core/wire/operation-codec.ts';
 import { decodeResult, encodeResult } from '#core/wire/result-codec.ts';
 import { answer, OPERATION_TYPES, operation } from '../support/arbitrary.ts';
 import { same } from '../support/same.ts';
@@ -21,7 +21,7 @@ import { fuzzDecoder } from './fuzz.ts';
 
 function bytesOf(one: Operation): Uint8Array {
   const writer = new Writer();
-  encodeOperation(writer, one);
+  OPERATION.write(writer, one);
   return writer.finish();
 }
 
@@ -32,54 +32,54 @@ function bytesOfAnswer(one: OperationResult): Uint8Array {
 }
 
 for (const type of OPERATION_TYPES) {
-  test(`decodeOperation: ${type} round-trips with a canonical encoding`, (t) => {
+  test(`OPERATION.read: ${type} round-trips with a canonical encoding`, (t) => {
     const prng = new Prng(7);
     for (let round = 0; round < scale(2_000); round++) {
       const one = operation(prng, type);
       const bytes = bytesOf(one);
-      const back = decode(bytes, decodeOperation);
+      const back = decode(bytes, OPERATION.read);
       same(t, back, { ok: true, value: one });
       if (back.ok) same(t, bytesOf(back.value), bytes);
     }
   });
 }
 
-test('decodeOperation: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+test('OPERATION.read: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
   fuzzDecoder(t, {
     seed: 8,
     rounds: scale(100_000),
     sample: (prng) => bytesOf(operation(prng)),
-    decode: (bytes) => decode(bytes, decodeOperation),
+    decode: (bytes) => decode(bytes, OPERATION.read),
     encode: bytesOf,
   });
 });
 
-test('decodeOperation: decodes names and values that are too long for the service, so that it can refuse them with a reason', (t) => {
+test('OPERATION.read: decodes names and values that are too long for the service, so that it can refuse them with a reason', (t) => {
   const name = 'n'.repeat(DECODED_NAME_BYTES_MAX);
   const value = 'v'.repeat(DECODED_VALUE_BYTES_MAX);
   const put: Operation = { type: 'kv-put', key: name, value };
-  t.deepEqual(decode(bytesOf(put), decodeOperation), { ok: true, value: put });
+  t.deepEqual(decode(bytesOf(put), OPERATION.read), { ok: true, value: put });
   const data = new Uint8Array(RECORD_BYTES_MAX + 1);
   const append: Operation = { type: 'append', log: 'a', data, fence: null };
-  same(t, decode(bytesOf(append), decodeOperation), { ok: true, value: append });
+  same(t, decode(bytesOf(append), OPERATION.read), { ok: true, value: append });
 });
 
-test('decodeOperation: one byte beyond the hard bounds is refused', (t) => {
+test('OPERATION.read: one byte beyond the hard bounds is refused', (t) => {
   const name = decode(
     bytesOf({ type: 'kv-delete', key: 'n'.repeat(DECODED_NAME_BYTES_MAX + 1) }),
-    decodeOperation,
+    OPERATION.read,
   );
   t.false(name.ok);
   const value = decode(
     bytesOf({ type: 'kv-put', key: 'k', value: 'v'.repeat(DECODED_VALUE_BYTES_MAX + 1) }),
-    decodeOperation,
+    OPERATION.read,
   );
   t.false(value.ok);
 });
 
-test('decodeOperation: an unknown tag, an unknown mode and a trailing byte are refused', (t) => {
-  t.false(decode(Uint8Array.of(0), decodeOperation).ok);
-  t.false(decode(Uint8Array.of(13), decodeOperation).ok);
+test('OPERATION.read: an unknown tag, an unknown mode and a trailing byte are refused', (t) => {
+  t.false(decode(Uint8Array.of(0), OPERATION.read).ok);
+  t.false(decode(Uint8Array.of(13), OPERATION.read).ok);
   const acquire = bytesOf({
     type: 'acquire',
     lock: 'a',
@@ -91,8 +91,8 @@ test('decodeOperation: an unknown tag, an unknown mode and a trailing byte are r
   });
   t.is(acquire[4], 1, 'the offset of the mode');
   acquire[4] = 2;
-  t.false(decode(acquire, decodeOperation).ok);
-  t.false(decode(Uint8Array.of(12, 0), decodeOperation).ok);
+  t.false(decode(acquire, OPERATION.read).ok);
+  t.false(decode(Uint8Array.of(12, 0), OPERATION.read).ok);
 });
 
 test('decodeResult: every code and reason round-trips with a canonical encoding', (t) => {

@@ -7,8 +7,7 @@
 import { ChurnMap } from '../../base/churn.ts';
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../../base/ports.ts';
 import type { Address, Endpoint, Remote } from '../../transport/interface.ts';
-import { decodeResponse } from '../../wire/client-codec.ts';
-import { responseHead } from '../../wire/message-head.ts';
+import { decodeResponse, responseHead } from '../../wire/client-codec.ts';
 import { guardLogger } from '../callbacks.ts';
 import { adaptiveBackoff } from './backoff.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';

@@ -8,7 +8,7 @@
 
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Remote } from '../../transport/interface.ts';
-import { requestHead } from '../../wire/message-head.ts';
+import { requestHead } from '../../wire/client-codec.ts';
 import type { SessionAges } from '../../wire/peer-messages.ts';
 import type { Counters } from '../counters.ts';
 import type { PauseAwareClock } from '../pause-aware-clock.ts';
@@ -18,8 +18,7 @@ import type { ServerOptions } from '../server-options.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { Administration } from './admin/administration.ts';
 import { Backups } from './admin/backups.ts';
-import type { StatusSource } from './admin/diagnostics.ts';
-import { Diagnostics } from './admin/diagnostics.ts';
+import { Diagnostics, type StatusSource } from './admin/diagnostics.ts';
 import { Faults } from './admin/faults.ts';
 import { GroupRenewals } from './leases/group-renewals.ts';
 import { Incidents } from './leases/incidents.ts';
@@ -28,8 +27,7 @@ import { NamedLeases } from './leases/named-leases.ts';
 import { Renewals } from './leases/renewals.ts';
 import { UsedLeases } from './leases/used-leases.ts';
 import { Reads } from './reads/reads.ts';
-import type { RequestHandlers } from './requests/client-service.ts';
-import { ClientService } from './requests/client-service.ts';
+import { ClientService, type RequestHandlers } from './requests/client-service.ts';
 import { NotServingResponder } from './requests/not-serving-responder.ts';
 import { RequestGuard } from './requests/request-guard.ts';
 import { Responder } from './requests/responder.ts';

@@ -14,8 +14,7 @@ import { CODES } from '../../../base/codes.ts';
 import type { Clock, Logger, Timer } from '../../../base/ports.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
-import { encodeResponse } from '../../../wire/client-codec.ts';
-import { requestHead } from '../../../wire/message-head.ts';
+import { encodeResponse, requestHead } from '../../../wire/client-codec.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
 

@@ -9,8 +9,7 @@
 
 import { DATAGRAM_BYTES_MAX } from '../../../base/limits.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
-import { encodeResponse } from '../../../wire/client-codec.ts';
-import { requestHead, responseHead } from '../../../wire/message-head.ts';
+import { encodeResponse, requestHead, responseHead } from '../../../wire/client-codec.ts';
 import type { Counters } from '../../counters.ts';
 
 export class ResponseSender {

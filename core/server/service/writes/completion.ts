@@ -4,7 +4,7 @@ import { hex, Writer } from '../../../base/bytes.ts';
 import { COURSEWORK_TTL_MS, DIGEST_BYTES, TTL_MIN_MS } from '../../../base/limits.ts';
 import type { Operation, WriteOperation } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
-import { encodeOperation } from '../../../wire/operation-codec.ts';
+import { OPERATION } from '../../../wire/operation-codec.ts';
 import type { Crypto } from '../../../wire/seal.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 
@@ -52,7 +52,7 @@ function completeWrite(write: WriteOperation, context: CompletionContext): Write
 function digestOf({ key, operation }: Once, { crypto, replica }: CompletionContext): string {
   const digest = (write: WriteOperation): string => {
     const writer = new Writer();
-    encodeOperation(writer, write);
+    OPERATION.write(writer, write);
     return hex(crypto.digest(writer.finish()).subarray(0, DIGEST_BYTES));
   };
   if (operation.type === 'fenced') return digest(operation.operation);
