@@ -25,16 +25,19 @@ import { Watch } from './cluster/watch.ts';
 import { openLocalServer } from './collectors/local-server.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
 import { Pi } from './collectors/pi.ts';
+import { readJson } from './collectors/read-json.ts';
 import { Recorder } from './collectors/recorder.ts';
 import { GuardedInjector } from './faults/guarded-injector.ts';
 import { kernelTarget, peerAddresses } from './faults/kernel-route.ts';
 import { hostOf } from './faults/local-address.ts';
 import { NodeFaults } from './faults/node-faults.ts';
+import { get } from './http/get.ts';
 import type { Secret } from './http/proof.ts';
 import { AgentServer } from './http/server.ts';
 import { FaultValues } from './metrics/fault-values.ts';
 
 const HEALTH_TIMEOUT_MS = 10_000;
+const HEALTH_BYTES_MAX = 1_024;
 
 /** Runs until shutdown is requested, and resolves to the exit code. */
 export async function runAgent(context: Context): Promise<number> {
@@ -126,8 +129,8 @@ async function endFaults(nodeFaults: NodeFaults, logger: Logger): Promise<void> 
 /** Probes this agent at its own address. Resolves to the problem, or to null if it is healthy. */
 async function checkHealth(url: string): Promise<string | null> {
   try {
-    const { ok, status } = await fetch(url, { signal: AbortSignal.timeout(HEALTH_TIMEOUT_MS) });
-    return ok ? null : `${url} returned HTTP ${status}`;
+    await readJson(await get(url, HEALTH_TIMEOUT_MS), HEALTH_BYTES_MAX);
+    return null;
   } catch (error) {
     return `${url}: ${(error as Error).message}`;
   }

@@ -10,6 +10,7 @@ import * as z from 'zod/mini';
 import type { Recording, ServerRecording } from '../api.ts';
 import { clockShift } from '../collectors/clock-shift.ts';
 import { fault, list, number, readJson, text } from '../collectors/read-json.ts';
+import { get } from '../http/get.ts';
 import { type AgedReport, FRESH_MS } from './view.ts';
 
 /** The minimum time between the end of one build and the start of the next. */
@@ -92,9 +93,7 @@ export class Recordings {
     const { clock } = this.#options;
     try {
       const sentAtMs = clock.now();
-      const response = await fetch(`${url}/api/recording?here=1`, {
-        signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
-      });
+      const response = await get(`${url}/api/recording?here=1`, RESPONSE_TIMEOUT_MS);
       const receivedAtMs = clock.now();
       const [server] = (recording.parse(await readJson(response, RECORDING_BYTES_MAX)) as Recording).servers;
       if (server?.node !== node) return null;

@@ -5,6 +5,7 @@
 
 import * as z from 'zod/mini';
 import type { NodeReport } from '../api.ts';
+import type { GetResponse } from '../http/get.ts';
 import { fault, list, number, readJson, text } from './read-json.ts';
 
 const member = { id: text, address: text, role: text, voter: z.boolean(), commitIndex: number };
@@ -105,6 +106,6 @@ const report = z.object({
 const REPORT_BYTES_MAX = 1_048_576;
 
 /** Throws if the response is not a report. */
-export async function readReport(response: Response): Promise<NodeReport> {
+export async function readReport(response: GetResponse): Promise<NodeReport> {
   return report.parse(await readJson(response, REPORT_BYTES_MAX)) as NodeReport;
 }

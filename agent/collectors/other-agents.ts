@@ -9,6 +9,7 @@ import { nodeClock } from '../../cli/index.ts';
 import type { NodeReport } from '../api.ts';
 import type { AgedReport } from '../cluster/view.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
+import { get } from '../http/get.ts';
 import { readReport } from './node-report.ts';
 
 const RESPONSE_TIMEOUT_MS = 1_000;
@@ -50,8 +51,7 @@ export class OtherAgents {
     if (url === this.ownUrl) return;
     const sequence = ++this.#lastSequence;
     try {
-      const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-      const response = await fetch(`${url}/api/node${live ? '?live=1' : ''}`, { signal });
+      const response = await get(`${url}/api/node${live ? '?live=1' : ''}`, RESPONSE_TIMEOUT_MS);
       if (response.status === MISDIRECTED) return await this.#useAddress(url);
       const report = await readReport(response);
       if (report.node.id === this.#ownNode) this.ownUrl = url;

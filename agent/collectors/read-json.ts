@@ -6,6 +6,7 @@
 
 import * as z from 'zod/mini';
 import { readSplit } from '../faults/plan/sides.ts';
+import type { GetResponse } from '../http/get.ts';
 
 export const text = z.string();
 export const number = z.number();
@@ -42,8 +43,8 @@ export const fault = z.object({
 });
 
 /** Throws if the response is not JSON. Stops reading after `bytesMax` bytes. */
-export async function readJson(response: Response, bytesMax: number): Promise<unknown> {
-  if (!response.ok || response.body === null) throw new TypeError(`HTTP status ${response.status}`);
+export async function readJson(response: GetResponse, bytesMax: number): Promise<unknown> {
+  if (response.body === null) throw new TypeError(`HTTP status ${response.status}`);
   const parts: Uint8Array[] = [];
   let size = 0;
   // Leaving the loop closes the connection.

@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini';
 import { list, readJson, text } from '../collectors/read-json.ts';
+import { get } from '../http/get.ts';
 import { RULES_LOADED } from '../metrics/table.ts';
 import type { AlertView } from './api.ts';
 import type { WebAddress } from './web-address.ts';
@@ -21,8 +22,7 @@ export async function fetchAlerts(
   cluster: string,
 ): Promise<AlertView[] | 'unreachable'> {
   try {
-    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-    const response = await fetch(`${url}/api/v1/alerts`, { signal, headers });
+    const response = await get(`${url}/api/v1/alerts`, RESPONSE_TIMEOUT_MS, headers);
     const { alerts } = alertList.parse(await readJson(response, RESPONSE_BYTES_MAX)).data;
     return alerts
       .filter(({ state, labels }) => state === 'firing' && (labels.cluster ?? cluster) === cluster)
@@ -44,8 +44,7 @@ const queryResult = z.object({ data: z.object({ result: list(z.unknown()) }) });
 export async function lacksRules({ url, headers }: WebAddress, cluster: string): Promise<boolean> {
   try {
     const query = new URLSearchParams({ query: `${RULES_LOADED}{cluster=${JSON.stringify(cluster)}}` });
-    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-    const response = await fetch(`${url}/api/v1/query?${query}`, { signal, headers });
+    const response = await get(`${url}/api/v1/query?${query}`, RESPONSE_TIMEOUT_MS, headers);
     return queryResult.parse(await readJson(response, RESPONSE_BYTES_MAX)).data.result.length === 0;
   } catch {
     return false;
