@@ -1,5 +1,5 @@
-// npm's prepare script. After npm ci in a checkout it links the pinned Node. Before npm installs bramble from a git
-// address or a folder, it also builds the package's files.
+// npm's prepare script. After npm ci in a checkout it links the pinned Node and writes the single-file Python client.
+// Before npm installs bramble from a git address or a folder, it also builds the package's files.
 'use strict';
 
 const { execFileSync } = require('node:child_process');
@@ -8,11 +8,13 @@ const path = require('node:path');
 
 require('./link-node.cjs');
 
+const root = path.join(__dirname, '..');
+const pinned = path.join(root, 'node_modules', '.bin', 'node');
+// Without a pinned Node, link-node.cjs has checked that this one is recent enough. On Windows the link is a script.
+const node = process.platform !== 'win32' && existsSync(pinned) ? pinned : process.execPath;
+const build = (script) =>
+  execFileSync(node, [path.join(root, 'deploy', 'build', script)], { stdio: 'inherit' });
+
+build('python.ts');
 // npm sets this variable when it installs the package as a dependency.
-if (process.env.npm_package_resolved !== undefined) {
-  const root = path.join(__dirname, '..');
-  const pinned = path.join(root, 'node_modules', '.bin', 'node');
-  // Without a pinned Node, link-node.cjs has checked that this one is recent enough. On Windows the link is a script.
-  const node = process.platform !== 'win32' && existsSync(pinned) ? pinned : process.execPath;
-  execFileSync(node, [path.join(root, 'deploy', 'build', 'npm.ts')], { stdio: 'inherit' });
-}
+if (process.env.npm_package_resolved !== undefined) build('npm.ts');

@@ -1,12 +1,12 @@
 /** Routes that need no API token: the index, the OpenAPI description, the Python client and the health checks. */
 
-import { readFileSync } from 'node:fs';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
 import type { GatewayMetrics } from './metrics.ts';
 import { contentTypeOf } from './negotiation.ts';
 import { openApi } from './openapi.ts';
 import { problem, problemTable } from './problem.ts';
+import { bundlePython } from './python-bundle.ts';
 import { json, type Route } from './route.ts';
 import type { Form } from './route-spec.ts';
 import { Description, Index, ProblemTable, Readiness, Status, Text } from './schemas.ts';
@@ -25,11 +25,10 @@ export interface AboutOptions {
 
 const PYTHON_CONTENT = { type: 'text/x-python' };
 
+let bundled: string | undefined;
+
 function pythonClient(version: string): Reply {
-  const text =
-    typeof BRAMBLE_PY === 'string'
-      ? BRAMBLE_PY
-      : readFileSync(new URL('../agent/gateway/bramble.py', import.meta.url), 'utf8');
+  const text = typeof BRAMBLE_PY === 'string' ? BRAMBLE_PY : (bundled ??= bundlePython());
   const body = text.replace(/^__version__ = .*$/m, `__version__ = ${JSON.stringify(version)}`);
   return { status: 200, headers: { 'content-type': contentTypeOf(PYTHON_CONTENT) }, body };
 }

@@ -1,10 +1,8 @@
-// Bundles the whole program, with its web pages, into one CommonJS file. The single binary and the npm package use the
-// same options, but split the program into chunks (launcher.ts).
+// The bundler's options and the embedded web pages, which the single binary and the npm package share (launcher.ts).
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { type BuildOptions, build, type OutputFile } from 'esbuild';
+import type { BuildOptions } from 'esbuild';
+import { bundlePython } from '../../gateway/python-bundle.ts';
 import { packFiles } from '../../lab/monitoring/files.ts';
 import { buildConsole } from '../../web/console/build.ts';
 import { buildPlayground } from '../../web/playground/build.ts';
@@ -56,34 +54,11 @@ export function bundleOptions(isFile: boolean) {
       // Only a checkout needs import.meta.dirname, and the single binary has no URL.
       'import.meta.url': isFile ? OWN_URL : 'undefined',
       'import.meta.dirname': 'undefined',
-      // In a checkout the gateway reads this file.
-      BRAMBLE_PY: JSON.stringify(readFileSync(join(ROOT, 'agent', 'gateway', 'bramble.py'), 'utf8')),
+      // In a checkout the gateway builds this file itself.
+      BRAMBLE_PY: JSON.stringify(bundlePython()),
       BRAMBLE_MONITORING_FILES: JSON.stringify(packFiles()),
     },
   } satisfies BuildOptions;
-}
-
-/**
- * Returns the bundle. `environment`: variables that it sets at startup, overriding the host's. `isFile`: the host's Node
- * runs the bundle from a file named main.js.
- */
-export async function bundleProgram(
-  identity: Identity,
-  environment: Readonly<Record<string, string>> = {},
-  isFile = false,
-): Promise<Uint8Array> {
-  const { console: consolePage, playground } = await embeddedPages();
-  const contents = `import { start } from './bin/commands.ts';
-import { embedPages } from './agent/pages/embedded.ts';
-embedPages({ console: () => '${consolePage}', playground: () => '${playground}' });
-void start(${JSON.stringify(identity)});`;
-  const ownUrl = isFile ? `const ${OWN_URL} = require('node:url').pathToFileURL(__filename).href;` : '';
-  const result = await build({
-    ...bundleOptions(isFile),
-    stdin: { contents, resolveDir: ROOT, sourcefile: 'bramble.ts' },
-    banner: { js: setEnvironment(environment) + ownUrl },
-  });
-  return asciiBytes((result.outputFiles[0] as OutputFile).text);
 }
 
 /** esbuild escapes non-ASCII characters everywhere except in regular expressions. */

@@ -19,7 +19,10 @@ export interface SplitProgram {
   readonly assets: Readonly<Record<string, Uint8Array>>;
 }
 
-/** The parameters are those of `bundleProgram`. */
+/**
+ * `environment`: variables that the program sets at startup, overriding the host's. `isFile`: the host's Node runs it
+ * from a file named main.js.
+ */
 export async function splitProgram(
   identity: Identity,
   environment: Readonly<Record<string, string>> = {},

@@ -20,7 +20,6 @@ export const VERSION_FILES: Readonly<Record<string, RegExp>> = {
   'core/package.json': NPM,
   'agent/package.json': NPM,
   'clients/python/src/bramble/__init__.py': PYTHON,
-  'agent/gateway/bramble.py': PYTHON,
   'ansible/galaxy.yml': /^version: /,
   'deploy/compose/compose.yaml': /localhost\/bramble:/,
   'deploy/helm/bramble/Chart.yaml': /^(?:version|appVersion): /,

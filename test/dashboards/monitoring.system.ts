@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { lacksRules } from '../../agent/console/alerts.ts';
 import type { NodesView } from '../../agent/console/api.ts';
-import { bundleProgram } from '../../deploy/build/bundle.ts';
+import { splitProgram } from '../../deploy/build/launcher.ts';
 import { jsonOf } from '../support/gateways.ts';
 import { type GrafanaReport, install, installGrafana } from '../support/grafana.ts';
 import { acquireMutex, eventually, startBramble, temporaryFolder } from '../support/processes.ts';
@@ -51,7 +51,9 @@ const SMALL_LAB = ['lab', '--monitoring', '--no-workload', '--nodes', '1'];
 test('lab --monitoring: the bundled program provisions Grafana, and ends at the dashboard’s address', async (t) => {
   const folder = temporaryFolder(t);
   const entry = join(folder, 'main.js');
-  writeFileSync(entry, await bundleProgram({ version: '0.0.0', commit: 'test' }, {}, true));
+  const { main, assets } = await splitProgram({ version: '0.0.0', commit: 'test' }, {}, true);
+  for (const [name, content] of Object.entries({ ...assets, 'main.js': main }))
+    writeFileSync(join(folder, name), content);
   const home = join(folder, 'grafana');
   installGrafana(home);
   await acquireMutex(t, 'monitoring');

@@ -37,7 +37,7 @@ test('ruff and mypy --strict find nothing', async (t) => {
   const programs = ['.', import.meta.dirname, join(PYTHON_PACKAGE, '..', '..', 'examples', 'gateway')];
   await succeeds(t, [...ruff, 'format', '--check', '--no-cache', '--exclude', '*.md', ...programs]);
   await succeeds(t, [...ruff, 'check', '--no-cache', ...programs]);
-  await succeeds(t, [join(tools, 'mypy'), 'src', 'tests', 'bundle.py', import.meta.dirname]);
+  await succeeds(t, [join(tools, 'mypy'), 'src', 'tests', import.meta.dirname]);
 });
 
 test('pytest passes', (t) => pytest(t, []));

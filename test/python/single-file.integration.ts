@@ -1,16 +1,35 @@
 // The single file that gateways serve, and programs that were written against the file of f2b6ee89.
 
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { ROOT } from '../../deploy/build/places.ts';
+import { bundlePython } from '../../gateway/python-bundle.ts';
 import { startGateway } from '../support/gateways.ts';
-import { startProgram, startServer } from '../support/processes.ts';
-import { PYTHON_PACKAGE, pythonFolder, startPython } from '../support/python.ts';
+import { startProgram, startServer, temporaryFolder } from '../support/processes.ts';
+import { pythonFolder, startPython } from '../support/python.ts';
 import { release } from '../support/releases.ts';
 
-test('agent/gateway/bramble.py is what the package generates', async (t) => {
-  const { code, stderr } = await startProgram(t, 'python3', [join(PYTHON_PACKAGE, 'bundle.py'), '--check'])
-    .ended;
-  t.deepEqual([code, stderr], [0, '']);
+test('the prepare script leaves an importable bramble.py at its released path', async (t) => {
+  await startProgram(t, process.execPath, [join(ROOT, 'deploy/build/python.ts')]).ended;
+  const folder = join(ROOT, 'agent/gateway');
+  t.is(readFileSync(join(folder, 'bramble.py'), 'utf8'), bundlePython());
+  t.like(await startProgram(t, 'python3', ['-Bc', 'import bramble'], { folder }).ended, {
+    code: 0,
+    stderr: '',
+  });
+});
+
+test('bundlePython: refuses modules that cannot share one namespace', (t) => {
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, 'a.py'), '"""A."""\n\nx = 1\n');
+  const bundle = (code: string) => () => {
+    writeFileSync(join(folder, '__init__.py'), `"""B."""\n\n${code}\n`);
+    bundlePython(folder);
+  };
+  t.throws(bundle('from .a import x\n\ndef x(): ...'), { message: /a\.py also defines x/ });
+  t.throws(bundle('from .a import x as y'), { message: /renames/ });
+  t.throws(bundle('if True:\n    from .a import x'), { message: /not at the top/ });
 });
 
 const earlierProgram = test.macro(async (t, file: 'served' | 'f2b6ee89') => {

@@ -11,13 +11,11 @@
 AsyncClient has the same methods for asyncio. Both need only the standard library of Python 3.9 or later.
 """
 
+import sys
+
 from ._async_client import AsyncClient
-from ._async_stream import AsyncStream
-from ._client import Client
-from ._consumer_run import AsyncConsumerContext, ConsumerContext
-from ._consumers import ConsumerInfo
-from ._elections import AsyncLeadership, ElectionState, Leader, Leadership
-from ._errors import (
+from ._base._async_stream import AsyncStream
+from ._base._errors import (
     AccessDenied,
     ClockError,
     ComparisonFailed,
@@ -30,13 +28,17 @@ from ._errors import (
     TimeLimitExceeded,
     Unavailable,
 )
-from ._job_record import JobInfo, JobRun
-from ._jobs import JobContext, JobResult
-from ._lock import AsyncLock, Lock
-from ._results import Change, Entry, Fence, Holder, LockInfo, LogInfo, Record, Waiter
-from ._semaphore import AsyncSemaphore, Semaphore
-from ._services import AsyncRegistration, Instance, Registration, ServiceState
-from ._transaction import Add, Append, CompareAndSwap, Delete, Put, Write
+from ._base._results import Change, Entry, Fence, Holder, LockInfo, LogInfo, Record, Waiter
+from ._client import Client
+from ._data._transaction import Add, Append, CompareAndSwap, Delete, Put, Write
+from ._locks._lock import AsyncLock, Lock
+from ._locks._semaphore import AsyncSemaphore, Semaphore
+from ._recipes._consumer_run import AsyncConsumerContext, ConsumerContext
+from ._recipes._consumers import ConsumerInfo
+from ._recipes._elections import AsyncLeadership, ElectionState, Leader, Leadership
+from ._recipes._job_record import JobInfo, JobRun
+from ._recipes._jobs import JobContext, JobResult
+from ._recipes._services import AsyncRegistration, Instance, Registration, ServiceState
 
 __version__ = "0.9.0"
 __all__ = [
@@ -93,3 +95,9 @@ __all__ = [
 for _name in __all__:
     if isinstance(globals()[_name], type):
         globals()[_name].__module__ = __name__
+
+# Imports and pickles of release 0.9.0 name each module without its layer, such as `bramble._errors`.
+for _path, _module in sys.modules.copy().items():
+    if _path.startswith(f"{__name__}._"):
+        _name = _path.rpartition(".")[2]
+        globals()[_name] = sys.modules.setdefault(f"{__name__}.{_name}", _module)

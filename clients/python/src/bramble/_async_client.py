@@ -6,20 +6,20 @@ import os
 from collections.abc import Callable, Iterable
 from typing import Literal
 
-from ._async_stream import AsyncStream
-from ._consumer_run import AsyncConsumerContext, ConsumerOptions
-from ._elections import AsyncLeadership, ElectionState
-from ._errors import Error
-from ._followers import KeyWatcher, LogFollower
-from ._gateways import Gateways
-from ._interrupts import StopSignal
-from ._lock import AsyncLock
+from ._base._async_stream import AsyncStream
+from ._base._errors import Error
+from ._base._interrupts import StopSignal
+from ._base._results import Change, Record
+from ._base._runtime import AsyncioRuntime
+from ._base._settings import DEFAULT_URL, Settings
+from ._data._followers import KeyWatcher, LogFollower
+from ._http._gateways import Gateways
+from ._locks._lock import AsyncLock
+from ._locks._semaphore import AsyncSemaphore
 from ._recipes import Recipes
-from ._results import Change, Record
-from ._runtime import AsyncioRuntime
-from ._semaphore import AsyncSemaphore
-from ._services import AsyncRegistration, ServiceState
-from ._settings import DEFAULT_URL, Settings
+from ._recipes._consumer_run import AsyncConsumerContext, ConsumerOptions
+from ._recipes._elections import AsyncLeadership, ElectionState
+from ._recipes._services import AsyncRegistration, ServiceState
 
 
 class AsyncClient(Recipes):

@@ -8,19 +8,19 @@ import os
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Literal
 
-from ._consumer_run import ConsumerContext, ConsumerOptions
-from ._elections import ElectionState, Leadership
-from ._errors import Error, Stopped
-from ._followers import KeyWatcher, LogFollower
-from ._gateways import Gateways
-from ._interrupts import StopSignal, unless_stopped
-from ._lock import Lock
+from ._base._errors import Error, Stopped
+from ._base._interrupts import StopSignal, unless_stopped
+from ._base._results import Change, Record
+from ._base._runtime import BlockingRuntime, T, run_blocking
+from ._base._settings import DEFAULT_URL, Settings
+from ._data._followers import KeyWatcher, LogFollower
+from ._http._gateways import Gateways
+from ._locks._lock import Lock
+from ._locks._semaphore import Semaphore
 from ._recipes import Recipes
-from ._results import Change, Record
-from ._runtime import BlockingRuntime, T, run_blocking
-from ._semaphore import Semaphore
-from ._services import Registration, ServiceState
-from ._settings import DEFAULT_URL, Settings
+from ._recipes._consumer_run import ConsumerContext, ConsumerOptions
+from ._recipes._elections import ElectionState, Leadership
+from ._recipes._services import Registration, ServiceState
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec

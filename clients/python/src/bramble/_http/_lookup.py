@@ -12,7 +12,7 @@ import threading
 from collections.abc import Sequence
 from typing import Any
 
-from ._runtime import Flag, PerProcess, Runtime, now
+from .._base._runtime import Flag, PerProcess, Runtime, now
 
 # How long a result that came too late for its attempt is kept for the next one.
 _LOOKUP_KEPT_S = 30.0

@@ -16,17 +16,17 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from ._arguments import milliseconds_of, text_of
-from ._errors import ClockError, ComparisonFailed, Error, LockLost, TimeLimitExceeded, own_problem
-from ._gateways import logger
-from ._interrupts import StopSignal, check_stop, is_from_signal_handler, unless_stopped
+from .._base._arguments import milliseconds_of, text_of
+from .._base._errors import ClockError, ComparisonFailed, Error, LockLost, TimeLimitExceeded, own_problem
+from .._base._interrupts import StopSignal, check_stop, is_from_signal_handler, unless_stopped
+from .._base._runtime import now
+from .._data._transaction import Put
+from .._http._gateways import logger
+from .._locks._lock import AsyncLock, Lock
 from ._job_record import JobInfo, list_jobs, parse_job_record, running_key
-from ._lock import AsyncLock, Lock
 from ._periods import History, Period, Schedule
 from ._recipe_layout import JOBS, foreign_value_error, lock_name, to_json
 from ._recipe_steps import RecipeSteps, release_quietly
-from ._runtime import now
-from ._transaction import Put
 from ._work import check_time_limit, run_work
 
 _EVERY_MAX_MS = 366 * 86_400_000

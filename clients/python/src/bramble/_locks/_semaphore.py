@@ -7,8 +7,8 @@ import threading
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
+from .._base._runtime import PerProcess, Runtime
 from ._lock import AsyncLock, BaseLock, Lock
-from ._runtime import PerProcess, Runtime
 
 L = TypeVar("L", bound=BaseLock)
 

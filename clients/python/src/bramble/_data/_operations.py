@@ -8,11 +8,11 @@ import operator
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ._arguments import body_of, condition_of, duration_of, has_dot_segment, path_of, with_query
-from ._errors import Error, LockLost, NotFound, own_problem
-from ._gateways import Gateways, Request, Response
-from ._lock import BaseLock
-from ._results import Entry, Fence, LockInfo, LogInfo, Record, lock_info_from, log_info_from, record_from
+from .._base._arguments import body_of, condition_of, duration_of, has_dot_segment, path_of, with_query
+from .._base._errors import Error, LockLost, NotFound, own_problem
+from .._base._results import Entry, Fence, LockInfo, LogInfo, Record, lock_info_from, log_info_from, record_from
+from .._http._gateways import Gateways, Request, Response
+from .._locks._lock import BaseLock
 from ._transaction import Add, CompareAndSwap, Delete, Put, Write, transaction_body
 from ._writer import Writer
 

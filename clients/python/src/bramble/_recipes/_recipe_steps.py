@@ -6,12 +6,12 @@ import contextlib
 import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 
-from ._errors import Error, NotFound, OutcomeUnknown, Unavailable, own_problem
-from ._gateways import Gateways
-from ._lock import AsyncLock, BaseLock, Lock
-from ._operations import Operations
-from ._runtime import AsyncioRuntime, now
-from ._transaction import Put, Write
+from .._base._errors import Error, NotFound, OutcomeUnknown, Unavailable, own_problem
+from .._base._runtime import AsyncioRuntime, now
+from .._data._operations import Operations
+from .._data._transaction import Put, Write
+from .._http._gateways import Gateways
+from .._locks._lock import AsyncLock, BaseLock, Lock
 
 RETRY_PAUSE_S = 0.25
 # How long a write is retried. The limit matters if locks still work but writes fail, as with full disks.

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from .._base._results import seconds_of
 from ._recipe_layout import JOBS, NUMBER, OPTIONAL_NUMBER, has_shape, parse_value
-from ._results import seconds_of
 
 _RECORD_SHAPE: Mapping[str, tuple[type, ...]] = {
     **dict.fromkeys(("everyMs", "overdueAfterMs", "firstRunAt"), NUMBER),

@@ -6,16 +6,16 @@ import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from ._arguments import text_of
-from ._errors import Error
-from ._interrupts import StopSignal
-from ._lock import AsyncLock, BaseLock, Lock
+from .._base._arguments import text_of
+from .._base._errors import Error
+from .._base._interrupts import StopSignal
+from .._base._results import lock_info_from
+from .._base._runtime import now, run_blocking
+from .._data._transaction import Put
+from .._locks._lock import AsyncLock, BaseLock, Lock
 from ._observer import Observer
 from ._recipe_layout import ELECTIONS, NUMBER, lock_name, parse_value, to_json
 from ._recipe_steps import RecipeSteps, release_quietly
-from ._results import lock_info_from
-from ._runtime import now, run_blocking
-from ._transaction import Put
 
 # How long a new holder of the lock gets to publish its value.
 _PUBLISH_S = 0.5

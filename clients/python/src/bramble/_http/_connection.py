@@ -14,10 +14,10 @@ import socket
 import ssl
 from typing import Any
 
-from ._interrupts import CURRENT_STOP, STOP_CHECK_S, check_stop, is_from_signal_handler
+from .._base._interrupts import CURRENT_STOP, STOP_CHECK_S, check_stop, is_from_signal_handler
+from .._base._runtime import Runtime, now
+from .._base._settings import Address
 from ._lookup import resolve_host
-from ._runtime import Runtime, now
-from ._settings import Address
 
 _HEAD_BYTES_MAX = 65_536
 _RECEIVE_BYTES = 65_536

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Generic
 
-from ._arguments import milliseconds_of
-from ._errors import Unavailable
-from ._runtime import Runtime, T, now
+from .._base._arguments import milliseconds_of
+from .._base._errors import Unavailable
+from .._base._runtime import Runtime, T, now
 
 _POLL_S = 0.25
 

@@ -9,10 +9,10 @@ import math
 import threading
 from collections.abc import Awaitable, Callable
 
-from ._arguments import milliseconds_of
-from ._errors import TimeLimitExceeded, own_problem
-from ._lock import BaseLock
-from ._runtime import AsyncioRuntime, now, run_blocking
+from .._base._arguments import milliseconds_of
+from .._base._errors import TimeLimitExceeded, own_problem
+from .._base._runtime import AsyncioRuntime, now, run_blocking
+from .._locks._lock import BaseLock
 
 
 def check_time_limit(time_limit: float | None) -> None:

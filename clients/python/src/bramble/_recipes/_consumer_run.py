@@ -11,16 +11,16 @@ import math
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
+from .._base._errors import Error, own_problem, refusal
+from .._base._interrupts import StopSignal, check_stop, unless_stopped
+from .._base._results import Record
+from .._base._runtime import run_blocking
+from .._data._followers import LogFollower
+from .._data._transaction import Put, Write
+from .._locks._lock import AsyncLock, Lock
 from ._consumer_position import Position, checksum_of, locate, parse_position, position_at
-from ._errors import Error, own_problem, refusal
-from ._followers import LogFollower
-from ._interrupts import StopSignal, check_stop, unless_stopped
-from ._lock import AsyncLock, Lock
 from ._recipe_layout import foreign_value_error
 from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps
-from ._results import Record
-from ._runtime import run_blocking
-from ._transaction import Put, Write
 from ._work import run_work
 
 

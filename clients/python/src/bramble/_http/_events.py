@@ -7,10 +7,10 @@ import os
 from collections.abc import Awaitable, Callable
 from typing import NamedTuple
 
-from ._errors import Unavailable
+from .._base._errors import Unavailable
+from .._base._interrupts import is_from_signal_handler
+from .._base._runtime import T, now
 from ._gateways import Gateways, Request, Response, logger
-from ._interrupts import is_from_signal_handler
-from ._runtime import T, now
 
 # A gateway sends a comment every ten seconds.
 _SILENCE_MAX_S = 15.0

@@ -16,12 +16,12 @@ import ssl
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple
 
-from ._arguments import header_lines
+from .._base._arguments import header_lines
+from .._base._errors import Error, OutcomeUnknown, Unavailable, own_problem, refusal
+from .._base._interrupts import CURRENT_STOP, check_stop, is_from_signal_handler
+from .._base._runtime import PerProcess, Runtime, T, now
+from .._base._settings import Settings
 from ._connection import Connection
-from ._errors import Error, OutcomeUnknown, Unavailable, own_problem, refusal
-from ._interrupts import CURRENT_STOP, check_stop, is_from_signal_handler
-from ._runtime import PerProcess, Runtime, T, now
-from ._settings import Settings
 
 logger = logging.getLogger("bramble")
 

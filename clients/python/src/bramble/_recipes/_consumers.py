@@ -6,14 +6,14 @@ import functools
 import operator
 from typing import Literal, NamedTuple
 
+from .._base._errors import Error, NotFound, OutcomeUnknown, Stopped, TimeLimitExceeded, Unavailable, own_problem
+from .._base._interrupts import is_from_signal_handler, unless_stopped
+from .._data._transaction import Put
+from .._http._gateways import logger
 from ._consumer_position import locate, parse_position, position_at
 from ._consumer_run import ConsumerOptions, ConsumerRun
-from ._errors import Error, NotFound, OutcomeUnknown, Stopped, TimeLimitExceeded, Unavailable, own_problem
-from ._gateways import logger
-from ._interrupts import is_from_signal_handler, unless_stopped
 from ._recipe_layout import CONSUMERS, lock_name
 from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps, release_quietly
-from ._transaction import Put
 from ._work import check_time_limit
 
 

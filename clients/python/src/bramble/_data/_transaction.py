@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable
 from typing import NamedTuple, Union
 
-from ._arguments import body_of, milliseconds_of
+from .._base._arguments import body_of, milliseconds_of
 
 
 class Put(NamedTuple):

@@ -17,10 +17,10 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ._arguments import with_query
-from ._errors import Error, Unavailable, own_problem
-from ._gateways import Gateways, Request, Response, is_transient, lacks_client_ids
-from ._runtime import PerProcess, T, now
+from .._base._arguments import with_query
+from .._base._errors import Error, Unavailable, own_problem
+from .._base._runtime import PerProcess, T, now
+from .._http._gateways import Gateways, Request, Response, is_transient, lacks_client_ids
 
 # The cluster keeps an unused id, and the response to an idempotency key, for ten minutes.
 _ID_IDLE_MAX_S = 240.0

@@ -6,10 +6,10 @@ import functools
 import re
 from typing import NamedTuple
 
-from ._arguments import path_of, with_query
-from ._errors import Error, own_problem
-from ._gateways import Request
-from ._operations import Operations
+from .._base._arguments import path_of, with_query
+from .._base._errors import Error, own_problem
+from .._data._operations import Operations
+from .._http._gateways import Request
 from ._recipe_layout import OPTIONAL_NUMBER, parse_value, to_json
 
 _CHECKSUM_BYTES = 256

@@ -16,11 +16,11 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from ._arguments import duration_of, with_query
-from ._errors import Error, Stopped, own_problem
-from ._gateways import ATTEMPT_TIMEOUT_S, Gateways, Request, Response, logger
-from ._interrupts import StopSignal, check_stop, unless_stopped
-from ._runtime import now
+from .._base._arguments import duration_of, with_query
+from .._base._errors import Error, Stopped, own_problem
+from .._base._interrupts import StopSignal, check_stop, unless_stopped
+from .._base._runtime import now
+from .._http._gateways import ATTEMPT_TIMEOUT_S, Gateways, Request, Response, logger
 from ._watchdog import WATCHDOG
 
 # The servers' clocks may run this much faster than ours.

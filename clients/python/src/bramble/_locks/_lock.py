@@ -6,18 +6,22 @@ import inspect
 import math
 import threading
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
-from ._arguments import milliseconds_of, path_of
-from ._errors import LockLost, LockTimeout, own_problem
-from ._interrupts import StopSignal
+from .._base._arguments import milliseconds_of, path_of
+from .._base._errors import LockLost, LockTimeout, own_problem
+from .._base._interrupts import StopSignal
+from .._base._results import Fence
+from .._base._runtime import Flag, PerProcess, T, now, run_blocking
+from .._http._gateways import Gateways
 from ._lease import Lease, LockOptions
-from ._results import Fence
-from ._runtime import Flag, PerProcess, T, now, run_blocking
 
-if TYPE_CHECKING:
-    from ._client import Client
-    from ._recipe_steps import RecipeSteps
+
+class _LockClient(Protocol):
+    """What a lock needs from either client."""
+
+    _gateways: Gateways
+    _has_watchdog: bool
 
 
 class _Hold(NamedTuple):
@@ -62,7 +66,7 @@ class BaseLock:
 
     def __init__(
         self,
-        client: Client | RecipeSteps,
+        client: _LockClient,
         name: str,
         wait: float | None = None,
         shared: bool = False,

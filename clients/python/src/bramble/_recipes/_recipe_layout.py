@@ -7,8 +7,8 @@ import re
 from collections.abc import Mapping
 from typing import Any, NoReturn
 
-from ._arguments import text_of
-from ._errors import Error, own_problem
+from .._base._arguments import text_of
+from .._base._errors import Error, own_problem
 
 ELECTIONS = "_bramble/elections/"
 SERVICES = "_bramble/services/"

@@ -6,16 +6,16 @@ import os
 import threading
 from typing import NamedTuple
 
-from ._arguments import text_of
-from ._errors import Error
-from ._gateways import logger
-from ._interrupts import StopSignal
-from ._lock import BaseLock
+from .._base._arguments import text_of
+from .._base._errors import Error
+from .._base._interrupts import StopSignal
+from .._base._runtime import run_blocking
+from .._data._transaction import Put
+from .._http._gateways import logger
+from .._locks._lock import BaseLock
 from ._observer import Observer
 from ._recipe_layout import SERVICES, lock_name, parse_value, to_json
 from ._recipe_steps import RecipeSteps, release_quietly
-from ._runtime import run_blocking
-from ._transaction import Put
 
 _REGISTER_PAUSE_S = 1.0
 

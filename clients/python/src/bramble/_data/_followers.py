@@ -8,12 +8,12 @@ import functools
 import json
 from collections.abc import Iterable
 
-from ._arguments import path_of, with_query
-from ._errors import Error, Unavailable
-from ._events import EventStream
-from ._gateways import Request, Response, logger
+from .._base._arguments import path_of, with_query
+from .._base._errors import Error, Unavailable
+from .._base._results import Change, Record, record_from
+from .._http._events import EventStream
+from .._http._gateways import Request, Response, logger
 from ._operations import Operations
-from ._results import Change, Record, record_from
 
 _READY_S = 5.0
 

@@ -16,8 +16,8 @@ import subprocess
 import sys
 from typing import NamedTuple
 
-from ._gateways import Gateways, logger
-from ._interrupts import is_from_signal_handler
+from .._base._interrupts import is_from_signal_handler
+from .._http._gateways import Gateways, logger
 
 # A line is "LEASE JSON" to register a lease, or "LEASE" to forget it. Imports come last, to keep the process small.
 _WATCHDOG_PROGRAM = """# bramble: releases the locks of its parent process when that dies

@@ -1,0 +1,1 @@
+"""Errors, values, settings and the two ways to wait."""

@@ -1,0 +1,1 @@
+"""Requests and event streams, with failover between gateways."""

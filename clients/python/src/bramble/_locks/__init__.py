@@ -1,0 +1,1 @@
+"""Locks and semaphores, and the leases behind them."""

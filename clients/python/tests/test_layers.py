@@ -1,0 +1,23 @@
+"""The layers of the package, and the module paths of release 0.9.0."""
+
+import importlib
+import re
+from pathlib import Path
+
+import bramble
+
+LAYERS = ["_base", "_http", "_locks", "_data", "_recipes"]
+MODULES = list(Path(bramble.__file__).parent.glob("*/*.py"))
+
+
+def test_a_layer_imports_only_earlier_layers() -> None:
+    assert {path.parent.name for path in MODULES} == set(LAYERS)
+    for path in MODULES:
+        imported = re.findall(r"from \.\.(\w*)", path.read_text(encoding="utf-8"))
+        assert set(imported) <= set(LAYERS[: LAYERS.index(path.parent.name)]), path
+
+
+def test_each_module_can_be_imported_without_its_layer() -> None:
+    for path in MODULES:
+        name = path.parent.name if path.stem == "__init__" else path.stem
+        assert importlib.import_module(f"bramble.{name}").__file__ == getattr(bramble, name).__file__ == str(path)
