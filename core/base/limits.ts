@@ -175,6 +175,11 @@ export const FAILOVER_BOUND_MS = 1_000;
  */
 export const ELECTION_TIMEOUT_FLOOR_MS = 150;
 export const ELECTION_TIMEOUT_CEILING_MS = 500;
+/**
+ * After this time without a write or a read, the leader announces the longest of these timeouts and slows its
+ * heartbeats. Renewals, watches and monitoring do not count.
+ */
+export const IDLE_AFTER_MS = 4_000;
 /** A majority serves with round trips between its servers up to this time. */
 export const ROUND_TRIP_MS_MAX = 2_000;
 /** A majority serves with disk syncs up to this time. */

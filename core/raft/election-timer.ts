@@ -53,15 +53,20 @@ export class ElectionTimer {
     this.#fraction = this.#entropy.fraction();
   }
 
-  /** The leader has timed out. Its allowance for stalls says nothing about how long an election takes. */
+  /** The part of the leader's timeout that says how long an election takes: not its allowance for stalls or idleness. */
+  get #leaderElectionMs(): number {
+    return this.timing.idle === undefined ? Math.min(this.leaderTimeoutMs, ELECTION_TIMEOUT_CEILING_MS) : 0;
+  }
+
+  /** The leader has timed out. */
   forgetLeader(): void {
-    this.leaderTimeoutMs = Math.min(this.leaderTimeoutMs, ELECTION_TIMEOUT_CEILING_MS);
+    this.leaderTimeoutMs = this.#leaderElectionMs;
   }
 
   /** The deadline follows the current timeout, so a long wait ends early when the cluster becomes fast again. */
   dueAt(isCandidate: boolean): number {
     const { timeoutMs } = this;
-    const spreadMs = Math.max(this.ownTimeoutMs, Math.min(timeoutMs, ELECTION_TIMEOUT_CEILING_MS));
+    const spreadMs = Math.max(this.ownTimeoutMs, this.#leaderElectionMs);
     const waitMs = isCandidate ? timeoutMs + this.timing.voteWriteMs : timeoutMs;
     return this.#startedAt + waitMs + this.#fraction * spreadMs;
   }

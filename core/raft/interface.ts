@@ -23,6 +23,8 @@ export interface Timing {
   readonly voteWriteMs: number;
   /** Repeated stalls raise a leader's election timeout up to this time. Beyond it, a failover is quicker. */
   readonly stallMsMax: number;
+  /** Set while the cluster is idle: the least timeout that a leader announces, and the least interval of its heartbeats. */
+  readonly idle?: { readonly timeoutMs: number; readonly heartbeatMs: number } | undefined;
 }
 
 export interface RaftStart {

@@ -44,6 +44,8 @@ const DOWN_AFTER_TIMEOUTS = 4;
 const PAUSES_KEPT = 10;
 /** A gap of more than this many heartbeat intervals is a stall. */
 const STALL_HEARTBEATS = 1.5;
+/** After a late reply, rounds for reads go to all members for this many heartbeat intervals. */
+const BROADCAST_HEARTBEATS = 10;
 
 export interface LeadershipPorts {
   readonly self: ServerId;
@@ -68,6 +70,10 @@ export class Leadership {
   #quorumSilenceMs = 0;
   #heartbeatAt = 0;
   #fastRoundAt = 0;
+  /** By how much idleness has lengthened the current heartbeat interval. */
+  #idleMs = 0;
+  /** When a round last lacked its quorum for too long. */
+  #lateAt = Number.NEGATIVE_INFINITY;
   /**
    * The election timeouts that were in effect for recent heartbeat rounds, longest first, and until when each applies.
    */
@@ -132,7 +138,11 @@ export class Leadership {
   /** The election timeout that this leader announces, and uses for its quorum check. */
   get timeoutMs(): number {
     const { ownTimeoutMs, timing } = this.#ports.timer;
-    return Math.max(ownTimeoutMs, Math.min(this.#stallTimeoutMs, timing.stallMsMax));
+    return Math.max(
+      ownTimeoutMs,
+      timing.idle?.timeoutMs ?? 0,
+      Math.min(this.#stallTimeoutMs, timing.stallMsMax),
+    );
   }
 
   get retransmitAt(): number {
@@ -208,9 +218,7 @@ export class Leadership {
 
   // --- rounds --------------------------------------------------------------------------------------------------------
 
-  /**
-   * Runs the quorum check on every round. Rounds for reads run it too, so a steady stream of reads cannot postpone it.
-   */
+  /** Runs the quorum check before every round that goes to all members, so that reads cannot postpone it. */
   tick(now: number, roundIsDue = now >= this.heartbeatAt): void {
     const { transfers } = this.#ports;
     this.#stallTimeoutMs = this.#stalls.timeoutMs(now);
@@ -251,8 +259,8 @@ export class Leadership {
     const nextSilenceMs = silencesMs[quorumSize] ?? Number.POSITIVE_INFINITY;
     const timeoutsAllowed = nextSilenceMs > DOWN_AFTER_TIMEOUTS * electionTimeoutMs ? 2 : 1;
     const silenceMs = silencesMs[quorumSize - 1] as number;
-    if (silenceMs < this.#quorumSilenceMs) this.#recordStall(this.#quorumSilenceMs, now);
-    this.#quorumSilenceMs = silenceMs;
+    if (silenceMs - this.#idleMs < this.#quorumSilenceMs) this.#recordStall(this.#quorumSilenceMs, now);
+    this.#quorumSilenceMs = silenceMs - this.#idleMs;
     return silenceMs <= timeoutsAllowed * electionTimeoutMs;
   }
 
@@ -286,19 +294,15 @@ export class Leadership {
   }
 
   #beginRound(now: number): void {
-    const { local, transfers, timer, send } = this.#ports;
-    const { heartbeatMs } = timer.timing;
+    const { heartbeatMs, idle } = this.#ports.timer.timing;
     const electionTimeoutMs = this.timeoutMs;
     if (now > this.#heartbeatAt) {
       const pause = { from: this.#heartbeatAt, until: now };
       this.#pauses = [...this.#pauses, pause].slice(-PAUSES_KEPT);
     }
-    this.#heartbeatAt = now + heartbeatMs;
-    const replyTimeoutMs = Math.max(
-      LATE_ROUND_TRIPS * this.roundTripMs,
-      heartbeatMs / FAST_ROUNDS_PER_HEARTBEAT,
-    );
-    this.#fastRoundAt = now + Math.min(replyTimeoutMs, heartbeatMs);
+    if (!this.#reads.isAcknowledged && now >= this.#fastRoundAt) this.#lateAt = now;
+    this.#idleMs = Math.max(0, (idle?.heartbeatMs ?? 0) - heartbeatMs);
+    this.#heartbeatAt = now + heartbeatMs + this.#idleMs;
     const longerTimeouts = this.#recentTimeouts.filter(
       (item) => now < item.until && item.timeoutMs > electionTimeoutMs,
     );
@@ -306,15 +310,47 @@ export class Leadership {
       ...longerTimeouts,
       { timeoutMs: electionTimeoutMs, until: now + electionTimeoutMs },
     ];
-    const round = this.#reads.beginRound(now);
-    const fields = {
+    this.#sendRound(this.#followers.members(), electionTimeoutMs, now);
+  }
+
+  /**
+   * A read needs only a majority, so its round goes to the voters that replied first. If they are late, the next round
+   * goes to all members. So does a round that can replace the next heartbeat.
+   */
+  #beginReadRound(now: number): void {
+    const { self, timer } = this.#ports;
+    const { heartbeatMs } = timer.timing;
+    const isHeartbeatNear = this.#heartbeatAt - now < (heartbeatMs + this.#idleMs) / 2;
+    if (
+      isHeartbeatNear ||
+      !this.#reads.isAcknowledged ||
+      now - this.#lateAt < BROADCAST_HEARTBEATS * heartbeatMs
+    )
+      return this.tick(now, true);
+    const voters = [...this.#followers.members()].filter(({ member }) => member.voter);
+    voters.sort((a, b) => b.repliedRound - a.repliedRound || a.roundTripMs - b.roundTripMs);
+    const ownVotes = isVoter(this.#configuration, self) ? 1 : 0;
+    // The next heartbeat is timed for the timeout that was last announced to all.
+    const timeoutMs = this.#recentTimeouts.at(-1)?.timeoutMs ?? this.timeoutMs;
+    this.#sendRound(voters.slice(0, majority(voters.length + ownVotes) - ownVotes), timeoutMs, now);
+  }
+
+  #sendRound(recipients: Iterable<Progress>, electionTimeoutMs: number, now: number): void {
+    const { local, transfers, timer, send } = this.#ports;
+    const { heartbeatMs } = timer.timing;
+    const replyTimeoutMs = Math.max(
+      LATE_ROUND_TRIPS * this.roundTripMs,
+      heartbeatMs / FAST_ROUNDS_PER_HEARTBEAT,
+    );
+    this.#fastRoundAt = Math.min(now + Math.min(replyTimeoutMs, heartbeatMs), this.#heartbeatAt);
+    const heartbeat = {
+      type: 'heartbeat',
+      round: this.#reads.beginRound(now),
       commitIndex: local.commitIndex,
       electionTimeoutMs,
       transfersOver: transfers.abortedUpTo,
-    };
-    for (const { member } of this.#followers.members()) {
-      send(member.node, { type: 'heartbeat', round, ...fields });
-    }
+    } as const;
+    for (const { member } of recipients) send(member.node, heartbeat);
     this.#confirmReads();
   }
 
@@ -451,7 +487,10 @@ export class Leadership {
   /** Sends each member the entries that it lacks. Starts a heartbeat round if a read is waiting for one. */
   replicate(now: number): void {
     this.#followers.sync(now);
-    if (this.#reads.wantsRound(now, this.#ports.timer.timing.heartbeatMs)) this.tick(now, true);
+    const { heartbeatMs, idle } = this.#ports.timer.timing;
+    // The first request after idleness announces the short timeout again.
+    if (this.#idleMs > 0 && idle === undefined) this.tick(now, true);
+    else if (this.#reads.wantsRound(now, heartbeatMs)) this.#beginReadRound(now);
     this.#snapshots.push(...this.#followers.replicate(now));
   }
 

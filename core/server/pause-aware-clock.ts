@@ -11,12 +11,10 @@
 import { RESEND_CEILING_MS } from '../base/limits.ts';
 import type { Clock, Timer } from '../base/ports.ts';
 
-/**
- * The real clock is sampled at least this often. Of the time between two samples, anything beyond SAMPLE_GAP_MS_MAX
- * counts as a pause.
- */
-const SAMPLE_INTERVAL_MS = 100;
-const SAMPLE_GAP_MS_MAX = 2 * SAMPLE_INTERVAL_MS;
+/** A server wakes up at least this often. Even an idle cluster's heartbeats come sooner. */
+export const SLEEP_MS_MAX = 180;
+/** Of the time between two samples of the real clock, anything beyond this counts as a pause. */
+const SAMPLE_GAP_MS_MAX = 200;
 /** After a pause of this length, clients have backed off beyond the retry interval that they announced. */
 const LONG_PAUSE_MS_MIN = 1_000;
 /** How many recent pauses the clock remembers for `since`. */
@@ -28,23 +26,27 @@ export class PauseAwareClock implements Clock {
   #pausedMs = 0;
   #pauses: readonly { readonly from: number; readonly until: number }[] = [];
   #resumedAt = Number.NEGATIVE_INFINITY;
-  #timer: Timer;
+  /** Takes a sample if nothing else has read the clock. */
+  #timer: Timer | null = null;
+  #timerSetAt = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#sampledAt = clock.now();
-    const poll = (): Timer =>
-      clock.after(SAMPLE_INTERVAL_MS, () => {
-        this.now();
-        this.#timer = poll();
-      });
-    this.#timer = poll();
+    this.#setTimer();
+  }
+
+  #setTimer(): void {
+    this.#timer?.cancel();
+    this.#timerSetAt = this.#sampledAt;
+    this.#timer = this.#clock.after(SLEEP_MS_MAX, () => this.now());
   }
 
   now(): number {
     const now = this.#clock.now();
     const pausedMs = now - this.#sampledAt - SAMPLE_GAP_MS_MAX;
     this.#sampledAt = now;
+    if (this.#timer !== null && now - this.#timerSetAt >= SLEEP_MS_MAX / 4) this.#setTimer();
     if (pausedMs > 0) {
       this.#pausedMs += pausedMs;
       this.#pauses = [...this.#pauses, { from: now - pausedMs, until: now }].slice(-PAUSES_KEPT);
@@ -83,7 +85,8 @@ export class PauseAwareClock implements Clock {
   }
 
   stop(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
+    this.#timer = null;
   }
 }
 

@@ -86,11 +86,12 @@ export class Server implements EventLoop, StatusSource {
   turn(): void {
     // Suppresses scheduling, since the rest of this turn handles any new work.
     this.#scheduled = true;
+    this.#options.endpoint.cork?.();
     for (const { remote, message } of this.#inbox.takePeerMessages()) this.#replica.receive(remote, message);
     if (!this.#replica.snapshots.isStateless && !this.#inbox.isEmpty)
       for (const { remote, message } of this.#inbox.takeRequests()) this.#service.receive(remote, message);
     this.#scheduled = false;
-    this.#replica.processReady();
+    this.#replica.endTurn();
     if (!this.#inbox.isEmpty) this.schedule();
     this.#replica.snapshots.saveIfDue();
   }

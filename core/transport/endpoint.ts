@@ -107,6 +107,7 @@ class DatagramEndpoint implements Endpoint {
   #isWanted: IsWanted = () => true;
   #onFound: OnFound = () => {};
   #closed = false;
+  #isCorked = false;
   #hasWarnedOfOtherCluster = false;
 
   constructor(options: EndpointOptions) {
@@ -241,10 +242,15 @@ class DatagramEndpoint implements Endpoint {
 
   #flushSoon(channel: Flushable): void {
     this.#unflushed.push(channel);
-    if (this.#unflushed.length === 1) this.#options.clock.soon(() => this.flush());
+    if (this.#unflushed.length === 1 && !this.#isCorked) this.#options.clock.soon(() => this.flush());
+  }
+
+  cork(): void {
+    this.#isCorked = true;
   }
 
   flush(): void {
+    this.#isCorked = false;
     const unflushed = this.#unflushed;
     this.#unflushed = [];
     for (const channel of unflushed) channel.flush();

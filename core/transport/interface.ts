@@ -111,6 +111,8 @@ export interface Endpoint {
   reply(to: Remote, message: Uint8Array, onSettled?: OnSettled): boolean;
   /** Sends the queued messages now instead of at the end of the event loop turn. Call it when no more will follow. */
   flush(): void;
+  /** Announces a `flush` in this turn of the event loop, which saves the endpoint a turn of its own. */
+  cork?(): void;
   /**
    * Repeats the handshake, because responses are missing and the boot id at the address may have changed. Does nothing
    * if messages already go to `lastSeenBoot`, the boot that last sent from there.

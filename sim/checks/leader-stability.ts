@@ -97,7 +97,7 @@ export class LeaderStability {
     raft.ready = (now) => {
       const result = ready(now);
       if (now - sampledAt < SAMPLE_INTERVAL_MS) return result;
-      const wasPaused = now - sampledAt > ELECTION_TIMEOUT_FLOOR_MS;
+      const wasPaused = now - sampledAt > ELECTION_TIMEOUT_CEILING_MS / 2;
       sampledAt = now;
       if (raft.role !== 'leader' || wasPaused || hasQuorumContact(raft, now)) quorumContactAt = now;
       if (now - quorumContactAt > NO_QUORUM_MS_MAX)

@@ -1,12 +1,13 @@
 /**
- * Periodic maintenance, ten times a second regardless of load: checks the disk, the timing and unresponsive members.
+ * Periodic maintenance: checks the disk, the timing and unresponsive members. It runs when a heartbeat or a request has
+ * woken the server anyway, so that it costs no wake-up and its messages share their datagrams.
  */
 
-import type { Clock, Timer } from '../../base/ports.ts';
+import { IDLE_AFTER_MS } from '../../base/limits.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/interface.ts';
+import { SLEEP_MS_MAX } from '../pause-aware-clock.ts';
 import type { DiskAdmission } from './disk-admission.ts';
-import type { ReadyProcessor } from './interface.ts';
 import type { Membership } from './peers/membership.ts';
 import type { PeerService } from './peers/peer-service.ts';
 import type { Peers } from './peers/peers.ts';
@@ -17,7 +18,9 @@ import type { Ticker } from './ticker.ts';
 import type { Activity } from './time/activity.ts';
 import { timingFor } from './timing.ts';
 
-const INTERVAL_MS = 100;
+/** The bounds of the time between two runs. They enclose two heartbeat intervals of a busy cluster. */
+const INTERVAL_MS_MIN = 80;
+const INTERVAL_MS_MAX = 110;
 
 export interface HousekeepingOptions {
   readonly raft: Raft;
@@ -30,46 +33,60 @@ export interface HousekeepingOptions {
   readonly membership: Membership;
   readonly peerService: PeerService;
   readonly activity: Activity;
-  readonly clock: Clock;
-  readonly replica: ReadyProcessor;
 }
 
 export class Housekeeping {
   readonly syncLatency = new SyncLatency();
   readonly #options: HousekeepingOptions;
-  #timer: Timer | null = null;
+  #ranAt: number;
+  #activeAt: number;
+  #isIdle = false;
 
-  constructor(options: HousekeepingOptions) {
+  constructor(options: HousekeepingOptions, now: number) {
     this.#options = options;
+    this.#ranAt = now - INTERVAL_MS_MAX;
+    this.#activeAt = now;
   }
 
-  /** Runs now, and again every INTERVAL_MS until `stop` is called. */
-  run(): void {
-    const { raft, storage, ticker, peers, policy, snapshots, membership, peerService, clock, replica } =
-      this.#options;
-    this.syncLatency.sample(storage.counters);
-    const syncP99Ms = this.syncLatency.worstMs;
+  /** When the server must wake up for the next run. */
+  get dueAt(): number {
+    return this.#ranAt + (this.#isIdle ? SLEEP_MS_MAX : INTERVAL_MS_MAX);
+  }
+
+  /** Records a write or a read, which ends idleness at once. */
+  recordRequest(now: number): void {
+    this.#activeAt = now;
+    if (this.#isIdle) this.#setTiming(now);
+  }
+
+  #setTiming(now: number): void {
+    const { raft, peers, ticker } = this.#options;
     const { roundTripMs } = raft;
-    raft.setTiming(timingFor({ roundTripMs, linkMs: peers.linkMs, loopLagMs: ticker.lagMs, syncP99Ms }));
-    policy.reportDisk(syncP99Ms, !snapshots.installing);
+    const syncP99Ms = this.syncLatency.worstMs;
+    const measurements = { roundTripMs, linkMs: peers.linkMs, loopLagMs: ticker.lagMs, syncP99Ms };
+    raft.setTiming(timingFor(measurements, now - this.#activeAt));
+  }
+
+  /** Runs unless it has just run. Returns whether it ran. */
+  run(now: number): boolean {
+    if (now - this.#ranAt < INTERVAL_MS_MIN) return false;
+    const { raft, storage, peers, policy, snapshots, membership, peerService } = this.#options;
+    raft.recordPause(now - this.dueAt, now);
+    this.#ranAt = now;
+    if (!raft.hasServingLeader || raft.commitIndex < raft.log.lastIndex) this.#activeAt = now;
+    this.#isIdle = now - this.#activeAt >= IDLE_AFTER_MS;
+    this.syncLatency.sample(storage.counters);
+    this.#setTiming(now);
+    policy.reportDisk(this.syncLatency.worstMs, !snapshots.installing);
     policy.tick();
     this.#options.diskAdmission.tick();
-    snapshots.tick();
+    snapshots.tick(this.#isIdle);
     membership.tick();
     this.#options.activity.tick();
     peers.probe();
     peers.suspectRestarts();
     peerService.requestJoin();
     peerService.updateMovedAddresses();
-    replica.processReady();
-    const dueAt = clock.now() + INTERVAL_MS;
-    this.#timer = clock.after(INTERVAL_MS, () => {
-      raft.recordPause(clock.now() - dueAt, clock.now());
-      this.run();
-    });
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
+    return true;
   }
 }

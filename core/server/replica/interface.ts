@@ -18,7 +18,7 @@ export interface ReplicatedState {
   readonly term: number;
   /** The committed cluster version. */
   readonly version: number;
-  /** The p99 of the event loop's lag. */
+  /** The event loop's longest recent lag. */
   readonly lagMs: number;
   /** True once the server is shutting down and admits no more commands. */
   readonly isStopping: boolean;
@@ -27,6 +27,8 @@ export interface ReplicatedState {
    * linearizable read, or with null if this server is not the leader.
    */
   confirm(done: ConfirmCallback): void;
+  /** A client waits for a read, so the cluster is not idle. */
+  recordRead(): void;
 }
 
 /** The command's index in the Raft log, or the reason why the leader refused it. */

@@ -86,6 +86,8 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   #machine: Machine;
   #appliedIndex: number;
   #valueBytesWritten = 0;
+  /** Raft's timeouts are checked only in the ticker's turn, before which the socket has been read. */
+  #isTicking = false;
   #isStopping = false;
   #hasEnded = false;
 
@@ -142,7 +144,10 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
       loop: options.loop,
     });
     this.#confirmations = new Confirmations(raft);
-    this.#ticker = new Ticker(clock, { nextAt: () => raft.nextTickAt, tick: () => this.#tick() });
+    this.#ticker = new Ticker(clock, {
+      nextAt: () => Math.min(raft.nextTickAt, this.#housekeeping.dueAt),
+      tick: () => this.#tick(),
+    });
     this.#retransmitAlarm = new Alarm(clock, {
       dueAt: () => raft.retransmitAt,
       fire: () => this.processReady(),
@@ -172,20 +177,21 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   #makeHousekeeping(): Housekeeping {
     const { storage, clock } = this.#options.server;
     const { raft, policy, peers, snapshots, membership } = this;
-    return new Housekeeping({
-      raft,
-      storage,
-      clock,
-      policy,
-      diskAdmission: this.diskAdmission,
-      ticker: this.#ticker,
-      peers,
-      snapshots,
-      membership,
-      peerService: this.#peerService,
-      activity: this.activity,
-      replica: this,
-    });
+    return new Housekeeping(
+      {
+        raft,
+        storage,
+        policy,
+        diskAdmission: this.diskAdmission,
+        ticker: this.#ticker,
+        peers,
+        snapshots,
+        membership,
+        peerService: this.#peerService,
+        activity: this.activity,
+      },
+      clock.now(),
+    );
   }
 
   #makeSnapshots(): Snapshots {
@@ -278,19 +284,37 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   }
 
   start(): void {
-    this.#housekeeping.run();
+    this.#housekeeping.run(this.#options.server.clock.now());
+    this.processReady();
   }
 
   receive(remote: Remote, message: Uint8Array): void {
     this.#peerService.receive(remote, message);
   }
 
+  /** Ends a turn of the event loop. Its replies, a due heartbeat and the housekeeping's messages leave together. */
+  endTurn(): void {
+    if (this.#hasEnded) return;
+    const { clock } = this.#options.server;
+    if (this.#isTicking && clock.now() >= this.raft.nextTickAt) this.raft.tick(clock.now());
+    this.#drainRaft();
+    if (!this.#hasEnded && this.#housekeeping.run(clock.now())) this.#drainRaft();
+    this.#flush();
+  }
+
   processReady(): void {
     if (this.#hasEnded) return;
+    this.#drainRaft();
+    this.#flush();
+  }
+
+  #drainRaft(): void {
     const { server } = this.#options;
+    server.endpoint.cork?.();
     for (;;) {
       const now = server.clock.now();
       const ready = this.raft.ready(now);
+      if (ready.entries.length > 0) this.#housekeeping.recordRequest(now);
       this.trace.observeState(now);
       this.servingClock.setRunning(this.raft.hasServingLeader);
       this.activity.accompany(ready.messages);
@@ -301,13 +325,17 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
       this.#listener?.onStepped();
       if (isEmpty(ready)) break;
     }
-    server.endpoint.flush();
+  }
+
+  #flush(): void {
+    this.#options.server.endpoint.flush();
     this.#ticker.schedule();
     this.#retransmitAlarm.reschedule();
   }
 
   #onDurable({ write, index, term: entryTerm }: Durable): void {
     const { clock, endpoint } = this.#options.server;
+    endpoint.cork?.();
     const term = this.#outbox.durable(write);
     this.raft.persisted({ term, index, entryTerm }, clock.now());
     // The leader waits for these acknowledgements, so flush them before applying anything.
@@ -318,9 +346,13 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
 
   #tick(): void {
     if (this.#hasEnded) return;
+    this.#isTicking = true;
     this.#options.loop.turn();
-    this.raft.tick(this.#options.server.clock.now());
-    this.processReady();
+    this.#isTicking = false;
+  }
+
+  recordRead(): void {
+    this.#housekeeping.recordRequest(this.#options.server.clock.now());
   }
 
   confirm(done: ConfirmCallback): void {
@@ -394,7 +426,6 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   /** Stops running Raft and writing. Writes that are already queued are still acknowledged when they become durable. */
   end(): void {
     this.#ticker.cancel();
-    this.#housekeeping.stop();
     this.#retransmitAlarm.cancel();
     this.#hasEnded = true;
   }

@@ -10,9 +10,13 @@ import {
   ELECTION_TIMEOUT_FLOOR_MS,
   ELECTION_TIMEOUT_MS_MAX,
   FAILOVER_BOUND_MS,
+  IDLE_AFTER_MS,
   VOTE_WRITE_MS_MAX,
 } from '../../base/limits.ts';
 import type { Timing } from '../../raft/interface.ts';
+
+/** An idle leader announces its long timeout this long before it slows down, in case some heartbeats are lost. */
+const IDLE_NOTICE_MS = 1_000;
 
 export interface Measurements {
   /** A leader's smoothed round-trip time to the nearest majority, which includes pauses; 0 on other servers. */
@@ -23,33 +27,24 @@ export interface Measurements {
   readonly syncP99Ms: number;
 }
 
-export function timingFor({ roundTripMs, linkMs, loopLagMs, syncP99Ms }: Measurements): Timing {
+/** `quietMs` is the time since the last write or read. */
+export function timingFor(
+  { roundTripMs, linkMs, loopLagMs, syncP99Ms }: Measurements,
+  quietMs = 0,
+): Timing {
   // Ten round trips keep a leader in office through jitter, but about three suffice for an election.
   const unclampedMs = 10 * Math.max(roundTripMs, linkMs / 3) + 2 * loopLagMs;
   const clampedMs = Math.min(Math.max(unclampedMs, ELECTION_TIMEOUT_FLOOR_MS), ELECTION_TIMEOUT_CEILING_MS);
+  const idleHeartbeatMs = quietMs < IDLE_AFTER_MS + IDLE_NOTICE_MS ? 0 : ELECTION_TIMEOUT_CEILING_MS / 3;
   return {
     electionTimeoutMs: Math.min(Math.max(clampedMs, 2 * linkMs), ELECTION_TIMEOUT_MS_MAX),
     // A longer timeout spans more heartbeats instead of slowing them, so that it also tolerates more packet loss.
     heartbeatMs: clampedMs / 3,
     voteWriteMs: Math.min(2 * syncP99Ms, VOTE_WRITE_MS_MAX),
     stallMsMax: Math.min(FAILOVER_BOUND_MS + 10 * linkMs + 3 * syncP99Ms, ELECTION_TIMEOUT_MS_MAX),
+    idle:
+      quietMs < IDLE_AFTER_MS
+        ? undefined
+        : { timeoutMs: ELECTION_TIMEOUT_CEILING_MS, heartbeatMs: idleHeartbeatMs },
   };
-}
-
-const SAMPLES_MAX = 64;
-
-/** The p99 of the newest samples; 0 without any. */
-export class RecentSamples {
-  readonly #samples: number[] = [];
-  #next = 0;
-
-  add(sample: number): void {
-    this.#samples[this.#next % SAMPLES_MAX] = sample;
-    this.#next += 1;
-  }
-
-  get p99(): number {
-    // Of fewer than 100 samples, that is the largest.
-    return Math.max(0, ...this.#samples);
-  }
 }

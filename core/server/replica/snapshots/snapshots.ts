@@ -56,6 +56,8 @@ export interface SnapshotsOptions {
  * less needs no snapshot.
  */
 const LOG_IN_MEMORY_BYTES = 24 * 1_048_576;
+/** An idle server keeps only this much, or the size of its state: beyond that, a snapshot is the smaller transfer. */
+const IDLE_LOG_IN_MEMORY_BYTES = 1_048_576;
 /** A follower with a full disk that has accepted no committed entry for this long is offered a snapshot. */
 const FOLLOWER_STUCK_MS = 3_000;
 /** After a trim, the storage needs up to this long to report the space that a snapshot would free. */
@@ -70,6 +72,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   readonly #recoveredIndex: number;
   /** The state machine's `replayCost` at the last snapshot. A machine that is loaded from one starts at 0. */
   #savedReplayCost = 0;
+  /** The applied index at which this server last shortened its log for idleness. */
+  #idleIndex = 0;
   #saving = false;
   #measuring = false;
   #trimmedAt = Number.NEGATIVE_INFINITY;
@@ -176,7 +180,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
   }
 
   /** Called regularly. Retries offers and requests, measures the state, and shortens the log in memory. */
-  tick(): void {
+  tick(isIdle = false): void {
     const { raft, storage, clock, replica, afterEntries, onFatal } = this.#options;
     this.#sender.tick();
     this.#receiver.tick();
@@ -190,11 +194,12 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
         this.#measuring = false;
       });
     }
-    if (this.#schedule.outgrowsMemory(replica.appliedIndex - raft.snapshotIndex)) {
-      // A small `afterEntries` shortens the log in memory too.
-      const inMemoryBytes = Math.min(LOG_IN_MEMORY_BYTES, afterEntries * 1_024);
-      raft.forget(replica.appliedIndex, inMemoryBytes, clock.now());
-    }
+    const { appliedIndex } = replica;
+    if (isIdle ? appliedIndex === this.#idleIndex : !this.#schedule.outgrowsMemory(appliedIndex - raft.snapshotIndex)) return;
+    if (isIdle) this.#idleIndex = appliedIndex;
+    const idleBytes = isIdle ? Math.max(IDLE_LOG_IN_MEMORY_BYTES, this.#schedule.stateBytes) : Infinity;
+    // A small `afterEntries` shortens the log in memory too.
+    raft.forget(appliedIndex, Math.min(LOG_IN_MEMORY_BYTES, afterEntries * 1_024, idleBytes), clock.now());
   }
 
   /**

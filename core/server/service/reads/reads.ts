@@ -105,6 +105,10 @@ export class Reads implements LongPollReader {
     }
     const run = (): void => this.#run(caller, body, respond);
     if ('stale' in body && body.stale) return run();
+    const isLongPoll = 'waitMs' in body && body.waitMs > 0;
+    // Watches and the agents' lock listings never cease, so they would keep every cluster busy.
+    if (!isLongPoll && body.type !== 'lock-list' && caller.remote.keyClass !== 'observer')
+      this.#options.replica.recordRead();
     this.#options.replica.confirm((index) => {
       if (index === null)
         return respond({ type: 'refused', code: CODES.unavailable, reason: 'no-leader', leader: '' });
