@@ -1,10 +1,11 @@
 // Creates state in a bramble cluster and keeps it. Reads one command, prints `done`, and runs until it is killed:
 //
-//   sessions COUNT         opens sessions
-//   locks COUNT TTL_MS     acquires locks, and exits with an error if it loses one
-//   bytes COUNT            fills the log `bench`
+//   sessions COUNT                  opens sessions
+//   locks COUNT TTL_MS PER_CLIENT   acquires locks, and exits with an error if it loses one
 
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RENEW_FRACTION } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import { Channel } from '#core/client/request/channel.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
@@ -15,8 +16,6 @@ import { connectWithCounters, openEndpoint } from './client.ts';
 import type { Target } from './workloads.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
-const LOCKS_PER_CLIENT = 1_500;
-const RECORD_BYTES = 262_144;
 
 async function forEachIndex(
   count: number,
@@ -46,13 +45,15 @@ async function openSessions(count: number): Promise<void> {
   );
 }
 
-async function acquireLocks(count: number, ttlMs: number): Promise<void> {
+async function acquireLocks(count: number, ttlMs: number, perClient: number): Promise<void> {
   const clients: Client[] = [];
-  while (clients.length * LOCKS_PER_CLIENT < count)
+  while (clients.length * perClient < count)
     clients.push((await connectWithCounters(servers, keyFile)).client);
   await forEachIndex(count, 128, async (index) => {
-    const client = clients[Math.floor(index / LOCKS_PER_CLIENT)] as Client;
-    const { signal } = await client.lock(`held-${index}`, { ttlMs });
+    const client = clients[Math.floor(index / perClient)] as Client;
+    // Separate clients do not renew in step.
+    if (perClient === 1) await sleep((index * ttlMs * RENEW_FRACTION) / count);
+    const { signal } = await client.lock(`held-${perClient}-${index}`, { ttlMs });
     signal.addEventListener('abort', exitOnLoss);
   });
 }
@@ -62,18 +63,10 @@ function exitOnLoss(): never {
   process.exit(1);
 }
 
-async function fillLog(bytes: number): Promise<void> {
-  const { client } = await connectWithCounters(servers, keyFile);
-  await client.logs.create('bench');
-  await forEachIndex(Math.ceil(bytes / RECORD_BYTES), 8, (index) =>
-    client.append('bench', Buffer.alloc(Math.min(RECORD_BYTES, bytes - index * RECORD_BYTES), 'x')),
-  );
-}
-
-const COMMANDS = { sessions: openSessions, locks: acquireLocks, bytes: fillLog };
+const COMMANDS = { sessions: openSessions, locks: acquireLocks };
 for await (const line of createInterface({ input: process.stdin })) {
-  const [name, count, ttlMs] = line.split(' ');
-  await COMMANDS[name as keyof typeof COMMANDS](Number(count), Number(ttlMs));
+  const [name, count, ttlMs, perClient] = line.split(' ');
+  await COMMANDS[name as keyof typeof COMMANDS](Number(count), Number(ttlMs), Number(perClient));
   process.stdout.write('done\n');
 }
 process.exit(0);

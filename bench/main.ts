@@ -12,12 +12,12 @@ import { stopAll } from './processes.ts';
 import { RESULTS_FILE, writeReport } from './report.ts';
 import type { Results } from './results.ts';
 import { Run } from './run.ts';
-import { comparisonSuite, diagnosticSuite, headlineSuite } from './suites.ts';
+import { comparisonSuite, headlineSuite, idleSuite, WITHOUT_TLS } from './suites.ts';
 import { comparisonTable } from './table.ts';
 
 const USAGE = `Usage: npm run bench                      the headline workloads, in about two minutes
-       npm run bench -- --comparison      the manual's whole table, in about a quarter of an hour
-       npm run bench -- --full            also machine baselines, packet loss, CPU profiles and scaling
+       npm run bench -- --comparison      the manual's whole table, in about twenty minutes
+       npm run bench -- --full            the same
        npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
 
   --only TEXT,…   measure only the rows whose id contains a TEXT
@@ -126,11 +126,15 @@ const run = new Run({
   only: only.split(','),
   small,
 });
+const idleRun = new Run({ ...run.options, folder: join(folder, 'idle') });
+if (isComparison) await idleRun.startClusters(WITHOUT_TLS);
 await headlineSuite(run);
 // --only may name any row of the table.
-if (isComparison || only !== '') await comparisonSuite(run);
-if (full) await diagnosticSuite(run);
-if (results.rows.length === 0) fail(`No row's id contains ${only}; some rows need --full`);
+if (isComparison || only !== '') {
+  await comparisonSuite(run);
+  await idleSuite(idleRun);
+}
+if (results.rows.length === 0) fail(`No row's id contains ${only}`);
 process.stdout.write(
   `\n${comparisonTable(results)}\n\nCipher: ${results.ciphers.join(', ') || 'not recorded'}\nResults: ${resultsFile}\n`,
 );

@@ -16,8 +16,11 @@ import {
 } from './processes.ts';
 import { median, type Sample } from './results.ts';
 
-/** Measures the time from SIGKILL of the leader to the first acknowledged write that started after it. */
-export async function measureFailover(cluster: Cluster, kills: number): Promise<Sample[]> {
+/**
+ * Measures the time from SIGKILL of the leader to the first acknowledged write that started after it. The writer pauses
+ * for `idleMs` before each kill.
+ */
+export async function measureFailover(cluster: Cluster, kills: number, idleMs = 0): Promise<Sample[]> {
   const writer = cluster.startClient('watch');
   const samples: Sample[] = [];
   let waiting: { readonly since: number; resolve(outageMs: number): void } | null = null;
@@ -37,8 +40,10 @@ export async function measureFailover(cluster: Cluster, kills: number): Promise<
     for (let kill = 0; kill < kills; kill++) {
       const leader = await cluster.leader();
       // Let the previously killed member catch up, so that it can win the next election.
-      await sleep(1_000);
+      if (idleMs > 0) writer.kill('SIGSTOP');
+      await sleep(Math.max(1_000, idleMs));
       cluster.members[leader]?.kill('SIGKILL');
+      writer.kill('SIGCONT');
       samples.push({ outageMs: await nextWrite() });
       await cluster.restart(leader);
     }
@@ -56,18 +61,21 @@ export async function measureIdle(cluster: Cluster, seconds: number): Promise<Sa
     cluster.members.map((member) => ({
       cpu: threadNanoseconds(member),
       bytes: readUsage(member).writtenBytes,
+      wakeUps: readUsage(member).wakeUps,
     }));
   // The search for the leader is itself a client.
   await sleep(seconds * 100);
   const [before, startedAt] = [read(), performance.now()];
   await sleep(seconds * 1_000);
   const [after, elapsedMs] = [read(), performance.now() - startedAt];
-  const perMs = (field: 'cpu' | 'bytes'): number[] =>
+  const perMs = (field: 'cpu' | 'bytes' | 'wakeUps'): number[] =>
     after.map((end, index) => (end[field] - (before[index]?.[field] ?? 0)) / elapsedMs);
   const percents = perMs('cpu').map((nanoseconds) => nanoseconds / 10_000);
   return {
     leaderPercent: percents[leader] as number,
     followerPercent: median(percents.filter((_, index) => index !== leader)),
+    leaderWakeUps: 1_000 * (perMs('wakeUps')[leader] as number),
+    followerWakeUps: 1_000 * median(perMs('wakeUps').filter((_, index) => index !== leader)),
     bytesPerMinute: 60_000 * Math.max(...perMs('bytes')),
   };
 }

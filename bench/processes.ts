@@ -82,6 +82,8 @@ export interface Usage {
   readonly residentBytes: number;
   /** Resident memory that no file backs (`RssAnon` of proc(5)). */
   readonly privateBytes: number;
+  /** How often a thread has gone to sleep so far. */
+  readonly wakeUps: number;
 }
 
 export function readUsage({ pid }: ChildProcess): Usage {
@@ -93,15 +95,25 @@ export function readUsage({ pid }: ChildProcess): Usage {
     cpuSeconds: (Number(fields[11]) + Number(fields[12])) / 100,
     writtenBytes: Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0),
     residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
+    wakeUps: sumOfThreads(pid, 'status', /^voluntary_ctxt_switches:\s+(\d+)/m),
     privateBytes: Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
   };
 }
 
 /** The CPU time of the live threads in nanoseconds. An idle process uses too little for the ticks of `readUsage`. */
 export function threadNanoseconds({ pid }: ChildProcess): number {
+  return sumOfThreads(pid, 'schedstat', /^(\d+)/);
+}
+
+function sumOfThreads(pid: number | undefined, file: string, pattern: RegExp): number {
   return readdirSync(`/proc/${pid}/task`)
-    .map((thread) => Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')[0]))
+    .map((thread) => Number(pattern.exec(readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'utf8'))?.[1]))
     .reduce((sum, each) => sum + each, 0);
+}
+
+/** The UDP datagrams that all processes of this machine have sent. */
+export function datagramsSent(): number {
+  return Number(/^Udp: (?:\d+ ){3}(\d+)/m.exec(readFileSync('/proc/net/snmp', 'utf8'))?.[1]);
 }
 
 /** The next line of a child's output. Rejects if the child exits first. */

@@ -18,6 +18,11 @@ export type Metric =
   | 'bytesWritten'
   /** Operations per datagram that the clients sent. */
   | 'perDatagram'
+  /** Datagrams of all processes per operation. */
+  | 'datagrams'
+  /** Wake-ups of all threads: per operation, or per second in an idle cluster. */
+  | 'leaderWakeUps'
+  | 'followerWakeUps'
   | 'megabytesPerSecond'
   | 'bytesPerMinute'
   /** CPU use as a percentage of one core. */
@@ -26,7 +31,6 @@ export type Metric =
   | 'residentMebibytes'
   /** Resident memory that is not backed by a file. */
   | 'privateMebibytes'
-  | 'percentOfBusyTime'
   /** The throughput with held locks, relative to the same cluster without them. */
   | 'percentOfBaseline'
   /** A command's duration, and its ratio to that of `node -e 0`. */

@@ -1,7 +1,7 @@
 // Measures one round of a workload: its rate and latency, and the CPU time and disk writes per operation.
 
 import type { Cluster } from './cluster.ts';
-import { readUsage, type Usage } from './processes.ts';
+import { datagramsSent, readUsage, type Usage } from './processes.ts';
 import type { Sample } from './results.ts';
 import type { Workload } from './workloads.ts';
 
@@ -11,7 +11,9 @@ export async function measureRound(cluster: Cluster, workload: Workload, seconds
   const { members } = cluster;
   const leader = await cluster.leader();
   const readings: Usage[][] = [];
+  const sent: number[] = [];
   const result = await cluster.runRound(workload, seconds, () => {
+    sent.push(datagramsSent());
     const gateway = workload.connection === 'gateway' ? cluster.gatewayProcess : null;
     readings.push([...members, ...(gateway === null ? [] : [gateway])].map(readUsage));
   });
@@ -22,6 +24,7 @@ export async function measureRound(cluster: Cluster, workload: Workload, seconds
     after.map((end, index) => end[field] - (before[index]?.[field] ?? 0));
   const cpu = deltas('cpuSeconds');
   const followerCpu = cpu.slice(0, members.length).filter((_, index) => index !== leader);
+  const wakeUps = deltas('wakeUps').slice(0, members.length);
   const gatewayCpu = cpu[members.length];
   const microseconds = (cpuSeconds: number): number => (cpuSeconds * 1e6) / operations;
   return {
@@ -31,10 +34,14 @@ export async function measureRound(cluster: Cluster, workload: Workload, seconds
     leaderMicroseconds: microseconds(cpu[leader] ?? 0),
     followerMicroseconds: microseconds(sum(followerCpu) / followerCpu.length),
     ...(gatewayCpu === undefined ? {} : { gatewayMicroseconds: microseconds(gatewayCpu) }),
+    leaderWakeUps: (wakeUps[leader] ?? 0) / operations,
+    followerWakeUps: (sum(wakeUps) - (wakeUps[leader] ?? 0)) / followerCpu.length / operations,
     clientMicroseconds: microseconds(result.cpuSeconds),
     perCoreSecond: operations / Math.max(0.01, sum(cpu) + result.cpuSeconds),
     bytesWritten: sum(deltas('writtenBytes').slice(0, members.length)) / members.length / operations,
     ...(workload.type === 'append' ? { megabytesPerSecond: (perSecond * workload.sizeBytes) / 1e6 } : {}),
-    ...(datagrams ? { perDatagram: operations / datagrams } : {}),
+    ...(datagrams
+      ? { perDatagram: operations / datagrams, datagrams: ((sent[1] ?? 0) - (sent[0] ?? 0)) / operations }
+      : {}),
   };
 }

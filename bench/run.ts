@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Cluster } from './cluster.ts';
 import { formatRow } from './format.ts';
-import type { Results, Row, Sample, Series, SystemName } from './results.ts';
+import type { Results, Row, Sample, SystemName } from './results.ts';
 import { type SystemOptions, startSystem } from './systems.ts';
 
 const ROOT = fileURLToPath(new URL('../', import.meta.url));
@@ -49,6 +49,11 @@ export class Run {
 
   newFolder(): string {
     return join(this.options.folder, `data-${++this.#folders}`);
+  }
+
+  async startClusters(systems: readonly SystemName[]): Promise<void> {
+    for (const system of systems)
+      if (system === 'bramble' || this.options.hasEtcd) await this.#cluster(system);
   }
 
   /** Stops all clusters. The following rows start new ones with these options. */
@@ -102,17 +107,6 @@ export class Run {
       isInterleaved: rounds > 1,
       failures: entries.flatMap(({ errors }) => errors),
     });
-  }
-
-  /** Measures a row that needs none of the run's clusters. */
-  async measure(id: string, title: string, measure: () => Promise<Series[]>): Promise<void> {
-    if (!this.#shouldMeasure(id, title)) return;
-    const failures: string[] = [];
-    const series = await measure().catch((error: Error) => {
-      failures.push(error.message);
-      return [];
-    });
-    this.#add({ id, title, series, isInterleaved: false, failures });
   }
 
   /** Records why a selected row has no samples. */

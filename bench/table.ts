@@ -39,12 +39,17 @@ const LINES: readonly Line[] = [
   ['append-1', 'bytesWritten', 'B/write', ': disk writes'],
   ['append-64', 'bytesWritten', 'B/write', ': disk writes'],
   ['failover', 'outageMs', 'ms'],
-  ['idle', 'leaderPercent', '% of a core', ' leader: CPU'],
-  ['idle', 'followerPercent', '% of a core', ' follower: CPU'],
-  ...['memory-fresh', 'memory-loaded', 'memory-sessions', 'memory-node'].flatMap((id): Line[] => [
-    [id, 'privateMebibytes', 'MiB', ': private'],
-    [id, 'residentMebibytes', 'MiB', ': resident'],
+  ['failover-idle', 'outageMs', 'ms'],
+  ...['idle', 'idle-locks', 'idle-holders'].flatMap((id): Line[] => [
+    [id, 'leaderPercent', '% of a core', ' leader: CPU'],
+    [id, 'followerPercent', '% of a core', ' follower: CPU'],
   ]),
+  ...['memory-fresh', 'memory-loaded', 'memory-rested', 'memory-sessions', 'memory-node'].flatMap(
+    (id): Line[] => [
+      [id, 'privateMebibytes', 'MiB', ': private'],
+      [id, 'residentMebibytes', 'MiB', ': resident'],
+    ],
+  ),
   ['startup-put', 'timesNode', '× `node -e 0`', ': duration'],
   ['startup-lock', 'timesNode', '× `node -e 0`', ': duration'],
 ];

@@ -215,7 +215,21 @@ func hold(client *clientv3.Client) {
 	held := 0
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		var wanted int
+		var wanted, ttlMs, perClient int
+		if _, err := fmt.Sscanf(lines.Text(), "locks %d %d %d", &wanted, &ttlMs, &perClient); err == nil {
+			var session *concurrency.Session
+			for index := range wanted {
+				if index%perClient == 0 {
+					// Separate clients do not renew in step.
+					time.Sleep(time.Duration(ttlMs/4/wanted) * time.Millisecond)
+					session, err = concurrency.NewSession(connection(index/perClient), concurrency.WithTTL(ttlMs/1000))
+					must(err)
+				}
+				must(concurrency.NewMutex(session, fmt.Sprintf("held-%d-%d", perClient, index)).Lock(client.Ctx()))
+			}
+			fmt.Println("done")
+			continue
+		}
 		_, err := fmt.Sscanf(lines.Text(), "sessions %d", &wanted)
 		must(err)
 		var all sync.WaitGroup

@@ -3,7 +3,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { cpuBreakdown } from '../../bench/profile.ts';
 import {
   PAGE_FILE,
   README_FILE,
@@ -112,24 +111,4 @@ test('spread: the median of an even number of values lies between the two middle
   t.deepEqual(spread([4, 1, 3, 2]), { median: 2.5, min: 1, max: 4 });
   t.deepEqual(spread([7]), { median: 7, min: 7, max: 7 });
   t.is(spread([]), null);
-});
-
-test('cpuBreakdown: native functions count for their caller; idle time and samples outside the interval do not count', (t) => {
-  const frame = (id: number, functionName: string, url: string, children: number[] = []) => ({
-    id,
-    children,
-    callFrame: { functionName, url },
-  });
-  const nodes = [
-    frame(1, '(root)', '', [2, 4, 5]),
-    frame(2, 'step', 'file:///x/core/raft/raft.ts', [3]),
-    frame(3, 'push', ''),
-    frame(4, '(idle)', ''),
-    frame(5, '(garbage collector)', ''),
-  ];
-  const profile = { nodes, startTime: 100, samples: [2, 3, 4, 5, 5], timeDeltas: [10, 20, 50, 10, 1_000] };
-  t.deepEqual(cpuBreakdown(profile, 100, 200), [
-    { name: 'raft', part: 0.75 },
-    { name: 'garbage collection', part: 0.25 },
-  ]);
 });
