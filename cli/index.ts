@@ -39,5 +39,6 @@ export { writePidFile } from './process/pid-file.ts';
 export { spawnSelf } from './process/self.ts';
 export { type ServiceManager, serviceManager } from './process/service-manager.ts';
 export { type Program, runProgram } from './program.ts';
+export { limitHeapGrowth } from './server/heap-growth.ts';
 export { readInsecure } from './server/server-config.ts';
 export { COMMANDS } from './table.ts';

@@ -12,6 +12,7 @@ import {
   cannotListen,
   createLogger,
   EXIT,
+  limitHeapGrowth,
   nodeClock,
   serviceManager,
   watchParentPipe,
@@ -90,6 +91,8 @@ export async function runGateway(context: Context): Promise<number> {
   }
   context.outliveStdout();
   await context.output.json({ event: 'listening', address, pid: process.pid });
+  const onStateLoaded = limitHeapGrowth();
+  onStateLoaded();
   const manager = serviceManager(logger);
   manager.ready(async () => null);
   logger.log('info', 'stopping', { because: await stopRequested });

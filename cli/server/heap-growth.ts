@@ -1,41 +1,59 @@
 /**
- * Limits heap growth when the state is large. V8 lets the heap reach four times its live size before collecting, and
- * the young generation more than 100 MB, which a Raspberry Pi with 200 MB of values cannot afford. A small heap keeps
- * V8's defaults, since more frequent collections would only cost CPU time.
+ * Keeps a process's heap small. By default V8 lets the heap reach four times its live size and the young generation
+ * more than 100 MB, and returns neither when the load ends. A Raspberry Pi cannot afford that.
  */
 
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import process from 'node:process';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-const LARGE_HEAP_BYTES = 48 * 1_048_576;
-/** A large heap may grow by about this much between two collections. */
-const GROWTH_BYTES = 32 * 1_048_576;
+/** Between two collections, the heap may grow by half of its size, but by no more than about this. */
+const GROWTH_BYTES_MAX = 32 * 1_048_576;
+const GROWTH_PERCENT_MAX = 50;
+/** The young generation stops growing at this size. */
+const YOUNG_BYTES_MAX = 16 * 1_048_576;
 const CHECK_INTERVAL_MS = 100;
-/** A heap that changes by less than this between two checks is idle, and checked less often. */
-const IDLE_CHANGE_BYTES = 1_048_576;
-const IDLE_CHECK_INTERVAL_MS = 500;
+const IDLE_CHECK_INTERVAL_MS = 1_000;
+/** A process is idle once it has used less than this share of a core for IDLE_AFTER_MS. */
+const IDLE_CPU_SHARE = 0.15;
+const IDLE_AFTER_MS = 5_000;
 
 /**
- * Call this before the data directory is opened, and call the result once the state is loaded. Until then the young
- * generation does not grow: verifying a long WAL would enlarge it while the heap is still small, and it does not shrink
- * under load.
+ * Call this before loading any state, and call the result afterwards. Until then the young generation does not grow,
+ * which would add to the peak of a restart.
  */
 export function limitHeapGrowth(): () => void {
   let isLoaded = false;
   let currentFlags = '';
-  let lastUsedBytes = 0;
-  const check = (): void => {
-    const { used_heap_size: usedBytes } = getHeapStatistics();
-    const isIdle = Math.abs(usedBytes - lastUsedBytes) < IDLE_CHANGE_BYTES;
-    lastUsedBytes = usedBytes;
-    setTimeout(check, isIdle ? IDLE_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS).unref();
-    const percent = usedBytes < LARGE_HEAP_BYTES ? 0 : 5 * Math.ceil((20 * GROWTH_BYTES) / usedBytes);
-    // 0 and 2 are V8's defaults.
-    const flags = `--heap-growing-percent=${percent} --semi-space-growth-factor=${isLoaded && percent === 0 ? 2 : 1}`;
+  let lastCpuMs = 0;
+  let quietMs = 0;
+  const check = (elapsedMs: number): void => {
+    const { user, system } = process.cpuUsage();
+    const cpuMs = (user + system) / 1_000;
+    quietMs = cpuMs - lastCpuMs < IDLE_CPU_SHARE * elapsedMs ? quietMs + elapsedMs : 0;
+    lastCpuMs = cpuMs;
+    const flags = flagsFor({ isLoaded, isIdle: quietMs >= IDLE_AFTER_MS });
     if (flags !== currentFlags) setFlagsFromString(flags);
     currentFlags = flags;
+    const intervalMs = quietMs < IDLE_CHECK_INTERVAL_MS ? CHECK_INTERVAL_MS : IDLE_CHECK_INTERVAL_MS;
+    setTimeout(check, intervalMs, intervalMs).unref();
   };
-  check();
+  check(0);
   return () => {
     isLoaded = true;
   };
+}
+
+function flagsFor({ isLoaded, isIdle }: { isLoaded: boolean; isIdle: boolean }): string {
+  const spaces = getHeapSpaceStatistics();
+  const usedBytes = spaces.reduce((sum, space) => sum + space.space_used_size, 0);
+  const youngBytes = spaces.find((space) => space.space_name === 'new_space')?.space_size ?? 0;
+  return [
+    `--heap-growing-percent=${Math.min(GROWTH_PERCENT_MAX, 5 * Math.ceil((20 * GROWTH_BYTES_MAX) / usedBytes))}`,
+    `--semi-space-growth-factor=${isLoaded && !isIdle && youngBytes < YOUNG_BYTES_MAX ? 2 : 1}`,
+    // V8 then compacts the heap and returns the free pages. Unlike a forced collection, it marks incrementally, so
+    // heartbeats continue. Versions before Node 24 lack the flag.
+    ...(Number.parseInt(process.versions.node, 10) >= 24
+      ? [`--${isIdle ? '' : 'no-'}memory-saver-mode`]
+      : []),
+  ].join(' ');
 }

@@ -15,7 +15,7 @@
  */
 
 import { assert, unreachable } from '../base/assert.ts';
-import { SNAPSHOT_AFTER_BYTES } from '../base/limits.ts';
+import { SNAPSHOT_AFTER_BYTES, STALL_LIMIT_MS } from '../base/limits.ts';
 import { type Configuration, isVoter, votersOf } from './configuration.ts';
 import { ElectionTimer } from './election-timer.ts';
 import type {
@@ -562,13 +562,13 @@ export class Raft {
   /**
    * Drops applied entries up to `index` from memory without a snapshot; the write-ahead log still has them. A member
    * that lacks them gets a snapshot of the applied state. Keeps the newest `retainedBytes` of entries and, like
-   * `compact`, those that a responsive member still lacks.
+   * `compact`, those that a member still lacks, unless it has been unresponsive for longer than a stall.
    */
   forget(index: number, retainedBytes: number, now: number): void {
     const last = Math.min(index, this.durableIndex);
     if (last <= this.log.snapshotIndex) return;
     const unneededUpTo = Math.min(
-      this.#leadership.neededFrom(last, now),
+      this.#leadership.neededFrom(last, now - STALL_LIMIT_MS),
       this.log.fittingFrom(last, retainedBytes),
     );
     this.#local.compact(Math.max(unneededUpTo, this.log.fittingFrom(last, RETAINED_BYTES_MAX)));

@@ -56,8 +56,9 @@ export interface SnapshotsOptions {
  * less needs no snapshot.
  */
 const LOG_IN_MEMORY_BYTES = 24 * 1_048_576;
-/** An idle server keeps only this much, or the size of its state: beyond that, a snapshot is the smaller transfer. */
-const IDLE_LOG_IN_MEMORY_BYTES = 1_048_576;
+/** Beside a small state, the log in memory shrinks to this size, plus BUSY_LOG_ENTRIES unless the cluster is idle. */
+const LOG_IN_MEMORY_BYTES_MIN = 1_048_576;
+const BUSY_LOG_ENTRIES = 5_000;
 /** A follower with a full disk that has accepted no committed entry for this long is offered a snapshot. */
 const FOLLOWER_STUCK_MS = 3_000;
 /** After a trim, the storage needs up to this long to report the space that a snapshot would free. */
@@ -181,7 +182,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
 
   /** Called regularly. Retries offers and requests, measures the state, and shortens the log in memory. */
   tick(isIdle = false): void {
-    const { raft, storage, clock, replica, afterEntries, onFatal } = this.#options;
+    const { storage, replica, onFatal } = this.#options;
     this.#sender.tick();
     this.#receiver.tick();
     this.#offerToStuckFollowers();
@@ -194,12 +195,21 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
         this.#measuring = false;
       });
     }
+    this.#shortenLog(isIdle);
+  }
+
+  /** A follower that lacks the dropped entries needs a snapshot, so the larger the state, the more of them stay. */
+  #shortenLog(isIdle: boolean): void {
+    const { raft, clock, replica, afterEntries } = this.#options;
     const { appliedIndex } = replica;
-    if (isIdle ? appliedIndex === this.#idleIndex : !this.#schedule.outgrowsMemory(appliedIndex - raft.snapshotIndex)) return;
-    if (isIdle) this.#idleIndex = appliedIndex;
-    const idleBytes = isIdle ? Math.max(IDLE_LOG_IN_MEMORY_BYTES, this.#schedule.stateBytes) : Infinity;
+    if (appliedIndex === this.#idleIndex) return;
     // A small `afterEntries` shortens the log in memory too.
-    raft.forget(appliedIndex, Math.min(LOG_IN_MEMORY_BYTES, afterEntries * 1_024, idleBytes), clock.now());
+    const bytesMax = Math.min(LOG_IN_MEMORY_BYTES, afterEntries * 1_024);
+    const bytesMin = Math.min(bytesMax, Math.max(LOG_IN_MEMORY_BYTES_MIN, this.#schedule.stateBytes));
+    if (isIdle) this.#idleIndex = appliedIndex;
+    else if (this.#schedule.outgrowsMemory(appliedIndex - raft.snapshotIndex))
+      raft.forget(appliedIndex, bytesMax, clock.now());
+    raft.forget(isIdle ? appliedIndex : appliedIndex - BUSY_LOG_ENTRIES, bytesMin, clock.now());
   }
 
   /**
