@@ -7,8 +7,9 @@ import { isAbsolute, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { compileCache, ROOT } from './compile-cache.ts';
 import { CAPACITY_PER_CORE, CHECKS, inStartOrder, type Job, jobOf, PREPARE } from './jobs.ts';
-import { KINDS, kindsNamed } from './kinds.ts';
+import { KINDS, kindOf, kindsNamed } from './kinds.ts';
 import { type Outcome, outcomeOf } from './outcome.ts';
+import { ResultRecord } from './record.ts';
 import { schedule } from './schedule.ts';
 import { groupFiles, selectFiles } from './select.ts';
 
@@ -21,6 +22,7 @@ An AREA is a folder below test/, such as storage or gateway. A FILE runs whateve
   -c, --concurrency N  how many processes run at a time; a system test counts as two
       --tier LIST      tiers (quick, ci, long) or kinds (${Object.keys(KINDS).join(', ')})
       --checks         also run lint and types, unless an area or a file is named
+      --fresh          also run the long tier's files that have passed at this commit
       --list           print the selected files and run nothing`;
 
 const OPTIONS = {
@@ -29,6 +31,7 @@ const OPTIONS = {
   concurrency: { type: 'string', short: 'c' },
   tier: { type: 'string' },
   checks: { type: 'boolean' },
+  fresh: { type: 'boolean' },
   list: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const;
@@ -40,7 +43,12 @@ interface Plan {
   readonly isMatching: boolean;
   /** How many files are left out because they need root. */
   readonly leftOut: number;
+  readonly record: ResultRecord | null;
+  /** The files that are not run again, because they have passed at this commit. */
+  readonly resumed: ReadonlyMap<string, Outcome>;
 }
+
+const isLong = (name: string): boolean => KINDS[kindOf(name) ?? 'test'].tier === 'long';
 
 /** Returns null if the arguments ask only for a listing. */
 function planOf(args: string[]): Plan | null {
@@ -59,7 +67,15 @@ function planOf(args: string[]): Plan | null {
   const all = groupFiles(files, (file) => readFileSync(join(ROOT, file), 'utf8'));
   const groups = all.filter(({ kind }) => !KINDS[kind].needsRoot || process.getuid?.() === 0);
   if (groups.length === 0) throw new Error('all of the selected tests need root');
-  const tests = inStartOrder(groups.map((group) => jobOf(group, values.match ?? [])));
+  const record = values.match === undefined && files.some(isLong) ? ResultRecord.open() : null;
+  const isNamed = (file: string): boolean => filters.some((filter) => file.endsWith(filter));
+  const resumed = new Map(
+    Object.entries((!values.fresh && record?.read()) || {}).filter(
+      ([file, { failed }]) => failed === 0 && files.includes(file) && !isNamed(file),
+    ),
+  );
+  const pending = groups.filter(({ name }) => !resumed.has(name));
+  const tests = inStartOrder(pending.map((group) => jobOf(group, values.match ?? [])));
   const isWhole = filters.length === 0 && values.match === undefined;
   const prepare = isWhole && tests.some(({ after }) => after === PREPARE.name) ? [PREPARE] : [];
   return {
@@ -68,6 +84,8 @@ function planOf(args: string[]): Plan | null {
     isVerbose: values.verbose ?? files.length === 1,
     isMatching: values.match !== undefined,
     leftOut: all.length - groups.length,
+    record,
+    resumed,
   };
 }
 
@@ -99,8 +117,18 @@ function execute(job: Job, isStreamed: boolean): Promise<[string, boolean]> {
 const secondsSince = (startMs: number): string => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`;
 
 /** Returns the exit code. */
-async function run({ jobs, capacity, isVerbose, isMatching, leftOut }: Plan): Promise<number> {
-  const outcomes = new Map<string, Outcome>();
+async function run({
+  jobs,
+  capacity,
+  isVerbose,
+  isMatching,
+  leftOut,
+  record,
+  resumed,
+}: Plan): Promise<number> {
+  const outcomes = new Map(resumed);
+  if (resumed.size > 0)
+    console.log(`Resuming: ${resumed.size} files have passed at this commit. --fresh runs them again.`);
   const isStreamed = isVerbose && jobs.length === 1;
   await schedule(jobs, capacity, async (job) => {
     const startMs = performance.now();
@@ -108,9 +136,11 @@ async function run({ jobs, capacity, isVerbose, isMatching, leftOut }: Plan): Pr
     const matchedNothing = isMatching && /Couldn.t find any matching tests/.test(output);
     const outcome = outcomeOf(output, succeeded || matchedNothing);
     outcomes.set(job.name, outcome);
+    if (isLong(job.name))
+      record?.add(job.name, { ...outcome, seconds: Math.round((performance.now() - startMs) / 1_000) });
     if (matchedNothing) return;
     if (isVerbose && !isStreamed) console.log(output);
-    const progress = `[${outcomes.size}/${jobs.length}]`.padStart(9);
+    const progress = `[${outcomes.size}/${resumed.size + jobs.length}]`.padStart(9);
     const tests = outcome.passed + outcome.failed;
     const count =
       job.command[0] === 'npm' || job === PREPARE ? '' : `${tests} ${tests === 1 ? 'test' : 'tests'}, `;

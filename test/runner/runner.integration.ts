@@ -1,5 +1,6 @@
 // The runner as a whole, on a small checkout whose tests fail in different ways.
 
+import { execSync } from 'node:child_process';
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -8,7 +9,7 @@ import { ROOT } from './compile-cache.ts';
 
 const PASSING = "test('works', (t) => { t.log('a log'); t.is(1, 1); });";
 
-async function runTests(t: ExecutionContext, files: Record<string, string>, ...args: string[]) {
+function checkout(t: ExecutionContext, files: Record<string, string>): string {
   const folder = temporaryFolder(t);
   const filter = (path: string): boolean => !/runner\.\w+\.ts$/.test(path);
   for (const name of ['test/runner', 'ava.config.js'])
@@ -20,6 +21,13 @@ async function runTests(t: ExecutionContext, files: Record<string, string>, ...a
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, `import test from 'ava';\n${text}\n`);
   }
+  return folder;
+}
+
+const runTests = (t: ExecutionContext, files: Record<string, string>, ...args: string[]) =>
+  runIn(t, checkout(t, files), ...args);
+
+async function runIn(t: ExecutionContext, folder: string, ...args: string[]) {
   const { code, stdout } = await startProgram(t, process.execPath, ['test/runner/main.ts', ...args], {
     folder,
   }).ended;
@@ -60,4 +68,26 @@ test.serial('runner: --match runs only the tests with that title, and fails if t
   const files = { 'a/one.test.ts': PASSING, 'a/two.test.ts': other, 'b/three.test.ts': other };
   t.like(await runTests(t, files, '-m', 'works'), { code: 0, last: '1 passed, 0 failed' });
   t.like(await runTests(t, files, '-m', 'absent'), { code: 1, last: '0 passed, 0 failed' });
+});
+
+test.serial('runner: the long tier repeats only what has not passed with the same files', async (t) => {
+  const folder = checkout(t, {
+    'a/good.soak.ts': PASSING,
+    'a/bad.soak.ts': "test('fails', (t) => t.fail());",
+  });
+  writeFileSync(join(folder, '.gitignore'), '.artifacts\n');
+  execSync('git init -q && git add . && git -c user.name=a -c user.email=a@example.org commit -qm a', {
+    cwd: folder,
+  });
+  const runsGoodFile = async (...args: string[]) => {
+    const { text, last } = await runIn(t, folder, '--tier', 'long', ...args);
+    t.is(last, '1 passed, 1 failed');
+    return text.includes('good.soak.ts');
+  };
+  t.deepEqual(
+    [await runsGoodFile(), await runsGoodFile(), await runsGoodFile('--fresh')],
+    [true, false, true],
+  );
+  writeFileSync(join(folder, 'changed'), '');
+  t.true(await runsGoodFile());
 });
