@@ -3,7 +3,15 @@
  * start faster.
  */
 
-import { CONFIG_FLAG, type Command, EXIT, type Flag, fromFolder, JSON_FLAG } from '../../cli/index.ts';
+import {
+  CONFIG_FLAG,
+  type Command,
+  EXIT,
+  type Flag,
+  fromFolder,
+  JSON_FLAG,
+  limitHeapGrowth,
+} from '../../cli/index.ts';
 
 import { SEND_TOKEN_FLAG } from '../token.ts';
 
@@ -125,6 +133,7 @@ export const AGENT: Command = {
   ],
   async run(context) {
     const { runAgent } = await import('../run-agent.ts');
+    limitHeapGrowth();
     return runAgent(context);
   },
 };

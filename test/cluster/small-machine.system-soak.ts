@@ -1,0 +1,116 @@
+// Three nodes, each with a server, an agent and a gateway, carry ordinary load within the limits of a small board.
+
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import test from 'ava';
+import { connect, type Lock } from '#core/index.ts';
+import { TOKEN } from '../support/agents.ts';
+import { programFor } from '../support/build.ts';
+import { limited } from '../support/cgroup.ts';
+import { bramble, freePort, type Running, temporaryFolder } from '../support/processes.ts';
+
+const LIMITS = { cores: 0.25, bytes: 256_000_000 };
+const SYNC_MS = 30;
+const LOAD_MS = 600_000;
+
+test('a quarter of a core and 256 MB per node: no election, lost lock or killed process in ten minutes', async (t) => {
+  t.timeout(2 * LOAD_MS);
+  const folder = temporaryFolder(t);
+  const program = await programFor();
+  const [keyFile, tokenFile] = [join(folder, 'cluster.key'), join(folder, 'agent.token')];
+  await bramble(t, ['key', 'new', keyFile]);
+  writeFileSync(tokenFile, TOKEN, { mode: 0o600 });
+  const address = async () => `127.0.0.1:${await freePort()}`;
+  const nodes = [];
+  for (const id of ['n1', 'n2', 'n3'])
+    nodes.push({
+      id,
+      server: await address(),
+      agent: await address(),
+      gateway: await address(),
+      group: limited(t, id, LIMITS),
+    });
+  const servers = nodes.map(({ server }) => server);
+  const peers = nodes.map(({ id, server }) => `${id}=${server}`).join();
+  const agents = nodes.map(({ id, agent }) => `${id}=http://${agent}`).join();
+  const processes: Running[] = [];
+  const started = nodes.map(async ({ id, server, agent, gateway, group }) => {
+    const data = join(folder, id);
+    // Each node has its own copy of the program, whose pages count against its limit.
+    await group.start('dd', [`if=${program}`, `of=${data}.bin`, 'bs=1M', 'conv=fsync']).ended;
+    chmodSync(`${data}.bin`, 0o755);
+    for (const line of [
+      `server --node ${id} --listen ${server} --data ${data} --peers ${peers} --allow-fault-injection`,
+      `gateway --listen ${gateway} --servers ${servers.join()} --open`,
+      `agent --node ${id} --listen ${agent} --data ${data}-agent --server ${server} --agents ${agents} --gateway http://${gateway} --token-file ${tokenFile}`,
+    ]) {
+      const running = group.start(`${data}.bin`, [...line.split(' '), '--key-file', keyFile]);
+      processes.push(running);
+      await running.line(/"event":"listening"/);
+    }
+  });
+  await Promise.all(started);
+  const request = async (host: string, path: string, options: RequestInit = {}) => {
+    const response = await fetch(`http://${host}${path}`, options);
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${path}: ${text}`);
+  };
+  const newClient = async () => {
+    const client = await connect({ servers, keyFile, timeoutMs: 60_000 });
+    t.teardown(() => client.close());
+    return client;
+  };
+  const client = await newClient();
+  await client.logs.create('events');
+  const body = JSON.stringify({ kind: 'slow-disk', delayMs: SYNC_MS, ttlMs: 2 * LOAD_MS });
+  for (const { agent } of nodes)
+    await request(agent, '/api/faults', {
+      method: 'POST',
+      body,
+      headers: { authorization: `Bearer ${TOKEN}` },
+    });
+  const locks: Lock[] = [];
+  while (locks.length < 10) locks.push(await (await newClient()).lock(`held-${locks.length}`));
+  const { term } = await client.status();
+
+  const endsAt = performance.now() + LOAD_MS;
+  const every = async (intervalMs: number, act: () => unknown) => {
+    while (performance.now() < endsAt) await Promise.all([act(), sleep(intervalMs)]);
+  };
+  // The writers rest for half of each minute, so that the cluster also becomes idle and compacts its heaps.
+  const whileBusy = (act: () => Promise<unknown>) => () => performance.now() % 60_000 < 30_000 && act();
+  let peakBytes = 0;
+  await Promise.all([
+    every(
+      100,
+      whileBusy(() => client.append('events', 'x'.repeat(200))),
+    ),
+    every(
+      500,
+      whileBusy(async () => (await client.lock('job')).release()),
+    ),
+    ...nodes.flatMap(({ id, agent, gateway, group }) => [
+      every(
+        500,
+        whileBusy(async () => {
+          await request(gateway, `/v1/kv/${id}`, { method: 'PUT', body: 'value' });
+          await request(gateway, `/v1/kv/${id}`);
+        }),
+      ),
+      every(5_000, () => request(agent, '/metrics')),
+      every(1_000, () => {
+        peakBytes = Math.max(peakBytes, group.privateBytes());
+      }),
+    ]),
+  ]);
+  t.log(`a node's private memory peaked at ${Math.round(peakBytes / 1e6)} MB`);
+  t.deepEqual(
+    {
+      elections: (await client.status()).term - term,
+      lost: locks.filter(({ held }) => !held).length,
+      ended: processes.filter(({ hasEnded }) => hasEnded).map(({ stderr }) => stderr),
+    },
+    { elections: 0, lost: 0, ended: [] },
+  );
+});
