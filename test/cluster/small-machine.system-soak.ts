@@ -4,7 +4,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
-import { connect, type Lock } from '#core/index.ts';
+import { connect } from '#core/index.ts';
 import { TOKEN } from '../support/agents.ts';
 import { programFor } from '../support/build.ts';
 import { limited } from '../support/cgroup.ts';
@@ -33,7 +33,7 @@ test('a quarter of a core and 256 MB per node: no election, lost lock or killed 
     });
   const servers = nodes.map(({ server }) => server);
   const peers = nodes.map(({ id, server }) => `${id}=${server}`).join();
-  const agents = nodes.map(({ id, agent }) => `${id}=http://${agent}`).join();
+  const agents = nodes.map(({ agent }) => agent).join();
   const processes: Running[] = [];
   const started = nodes.map(async ({ id, server, agent, gateway, group }) => {
     const data = join(folder, id);
@@ -70,7 +70,7 @@ test('a quarter of a core and 256 MB per node: no election, lost lock or killed 
       body,
       headers: { authorization: `Bearer ${TOKEN}` },
     });
-  const locks: Lock[] = [];
+  const locks = [];
   while (locks.length < 10) locks.push(await (await newClient()).lock(`held-${locks.length}`));
   const { term } = await client.status();
 
