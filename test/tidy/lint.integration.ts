@@ -43,7 +43,7 @@ test('lint: enforces the layers, determinism, lengths and the absence of import 
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), code);
   }
-  for (const path of ['biome.json', 'lint', 'package.json', 'core/package.json'])
+  for (const path of ['biome.jsonc', 'lint', 'package.json', 'core/package.json'])
     cpSync(join(ROOT, path), join(folder, path), { recursive: true });
 
   const biome = join(ROOT, 'node_modules', '.bin', 'biome');
