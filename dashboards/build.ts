@@ -20,14 +20,11 @@ export function rulesFile(options?: Parameters<typeof ruleGroups>[0]): string {
   return header + stringify(ruleGroups(options), { lineWidth: 0 });
 }
 
-/** The Ansible role needs its own copy, because an installed collection cannot follow a link out of its folder. */
+/**
+ * The files live in the Ansible role, because a collection that is installed from git cannot follow a link out of its
+ * folder. grafana/ and prometheus/ in this folder link to them.
+ */
 const ROLE_FILES = join(dashboardsDirectory, '..', 'ansible', 'roles', 'monitoring', 'files');
-
-const HANDWRITTEN_FILES = [
-  'grafana/provisioning/dashboards/bramble.yaml',
-  'grafana/provisioning/datasources/bramble.yaml',
-  'prometheus/prometheus.yml',
-];
 
 /** Every generated file, by its path. */
 function generatedFiles(): Map<string, string> {
@@ -38,14 +35,7 @@ function generatedFiles(): Map<string, string> {
     ]),
     ['prometheus/rules/bramble.yml', rulesFile()],
   ];
-  const copied = HANDWRITTEN_FILES.map((path): [string, string] => [
-    path,
-    readFileSync(join(dashboardsDirectory, path), 'utf8'),
-  ]);
-  return new Map([
-    ...generated.map(([path, text]) => [join(dashboardsDirectory, path), text] as const),
-    ...[...generated, ...copied].map(([path, text]) => [join(ROLE_FILES, path), text] as const),
-  ]);
+  return new Map(generated.map(([path, text]) => [join(ROLE_FILES, path), text]));
 }
 
 /** The generated files that are missing or out of date. */
