@@ -142,7 +142,7 @@ const TOKEN: Command = {
     'bramble gateway token display --may read',
   ],
   async run(context) {
-    const { createToken } = await import('./token-commands.ts');
+    const { createToken } = await import('./access/token-commands.ts');
     return createToken(context);
   },
 };
@@ -155,7 +155,7 @@ const TOKEN_LIST: Command = {
   flags: [TOKENS_FLAG, JSON_FLAG],
   examples: ['bramble gateway token list --tokens /etc/bramble/tokens.json'],
   async run(context) {
-    const { listTokens } = await import('./token-commands.ts');
+    const { listTokens } = await import('./access/token-commands.ts');
     return listTokens(context);
   },
 };
@@ -172,7 +172,7 @@ const TOKEN_REVOKE: Command = {
   exitNotes: ['1 the file has no such token.'],
   examples: ['bramble gateway token revoke thermostat'],
   async run(context) {
-    const { revokeToken } = await import('./token-commands.ts');
+    const { revokeToken } = await import('./access/token-commands.ts');
     return revokeToken(context);
   },
 };

@@ -18,28 +18,28 @@ import {
   watchParentPipe,
 } from '../cli/index.ts';
 import { ownNames } from '../http/own-names.ts';
-import { aboutRoutes } from './about.ts';
-import { Access } from './access.ts';
+import { Access } from './access/access.ts';
+import { Tokens } from './access/tokens.ts';
 import { type CertificateFiles, type GatewayConfig, readCertificate, readGatewayConfig } from './config.ts';
-import { Dispatcher } from './dispatch.ts';
-import { Feeds } from './feed.ts';
-import { KEY_LIST_ROUTES } from './key-lists.ts';
-import { KEY_PAGE_ROUTES } from './key-pages.ts';
-import { KEY_ROUTES } from './keys.ts';
-import { LeaseAcquires } from './lease-acquires.ts';
-import { LeaseStreams } from './lease-streams.ts';
-import { LEASE_ROUTES } from './leases.ts';
-import { Listings } from './listings.ts';
-import { LOCK_ROUTES } from './locks.ts';
-import { LOG_READ_ROUTES } from './log-reads.ts';
-import { LOG_ROUTES } from './logs.ts';
-import { GatewayMetrics } from './metrics.ts';
-import { recipeRoutes } from './recipes.ts';
-import type { Route } from './route.ts';
+import { GatewayMetrics } from './http/metrics.ts';
+import { aboutRoutes } from './routes/about.ts';
+import { KEY_LIST_ROUTES } from './routes/key-lists.ts';
+import { KEY_PAGE_ROUTES } from './routes/key-pages.ts';
+import { KEY_ROUTES } from './routes/keys.ts';
+import { LEASE_ROUTES } from './routes/leases.ts';
+import { LOCK_ROUTES } from './routes/locks.ts';
+import { LOG_READ_ROUTES } from './routes/log-reads.ts';
+import { LOG_ROUTES } from './routes/logs.ts';
+import { recipeRoutes } from './routes/recipes.ts';
+import { TOKEN_ROUTE } from './routes/token-route.ts';
+import { TRANSACTION_ROUTES } from './routes/transactions.ts';
+import { Dispatcher } from './routing/dispatch.ts';
+import type { Route } from './routing/route.ts';
 import { GatewayServer } from './server.ts';
-import { TOKEN_ROUTE } from './token-route.ts';
-import { Tokens } from './tokens.ts';
-import { TRANSACTION_ROUTES } from './transactions.ts';
+import { Feeds } from './state/feed.ts';
+import { LeaseAcquires } from './state/lease-acquires.ts';
+import { LeaseStreams } from './state/lease-streams.ts';
+import { Listings } from './state/listings.ts';
 
 /** How often the certificate files are checked for a renewal. */
 const CERTIFICATE_POLL_MS = 60_000;

@@ -12,12 +12,12 @@ import type { Socket } from 'node:net';
 import type { Clock, Logger } from 'bramble';
 import type { State } from '../http/connections.ts';
 import { type Certificate, HEADER_BYTES_MAX, HttpServer } from '../http/server.ts';
-import type { Dispatcher } from './dispatch.ts';
-import { Exchange, type SharedState } from './exchange.ts';
-import { jsonText, type Reply, type Stream } from './messages.ts';
-import type { GatewayMetrics } from './metrics.ts';
-import { badRequest, type Problem, problem, problemOf } from './problem.ts';
-import { SlowReaders } from './stream-writer.ts';
+import { Exchange, type SharedState } from './http/exchange.ts';
+import { jsonText, type Reply, type Stream } from './http/messages.ts';
+import type { GatewayMetrics } from './http/metrics.ts';
+import { badRequest, type Problem, problem, problemOf } from './http/problem.ts';
+import { SlowReaders } from './http/stream-writer.ts';
+import type { Dispatcher } from './routing/dispatch.ts';
 
 /** The maximum number of open connections, including TLS handshakes. */
 export const CONNECTIONS_MAX = 2_048;

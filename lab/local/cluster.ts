@@ -14,7 +14,7 @@ import { labApiToken } from '../../agent/console/lab-api-token.ts';
 import { heldForMs } from '../../agent/faults/process.ts';
 import { hmac } from '../../agent/token.ts';
 import { type Context, EXIT, main } from '../../cli/index.ts';
-import { parseEntries, RIGHTS, readTokensFile } from '../../gateway/tokens.ts';
+import { parseEntries, RIGHTS, readTokensFile } from '../../gateway/access/tokens.ts';
 import { Child, StartError } from './child.ts';
 import { labVariable } from './lab-command.ts';
 import { freePorts, loadPorts, PORT_DEFAULT, savePorts } from './ports.ts';

@@ -11,7 +11,7 @@ import { parse } from 'yaml';
 import { nodeCrypto } from '#core/node/crypto.ts';
 import { deriveKey, type Key, parseKeyFile } from '#core/wire/keys.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
-import { parseTokens } from '../../gateway/tokens.ts';
+import { parseTokens } from '../../gateway/access/tokens.ts';
 import { PLAYBOOKS } from '../support/nodes/deployment.ts';
 import { temporaryFolder } from '../support/processes.ts';
 

@@ -1,9 +1,9 @@
 // Which requests a gateway admits.
 
 import test from 'ava';
-import { Access, checkScope, isInScope } from '../../gateway/access.ts';
-import { Problem } from '../../gateway/problem.ts';
-import { ANONYMOUS, type Principal, parseTokens } from '../../gateway/tokens.ts';
+import { Access, checkScope, isInScope } from '../../gateway/access/access.ts';
+import { ANONYMOUS, type Principal, parseTokens } from '../../gateway/access/tokens.ts';
+import { Problem } from '../../gateway/http/problem.ts';
 
 const sensor: Principal = {
   name: 'sensor',

@@ -1,7 +1,7 @@
 // Followers of one source share its new items, and miss none.
 
 import test from 'ava';
-import { Feed, Feeds, type Source } from '../../gateway/feed.ts';
+import { Feed, Feeds, type Source } from '../../gateway/state/feed.ts';
 
 /** A source of the numbers from 1 on, which the test releases. It counts the iterators that wait for the next one. */
 class Numbers {

@@ -1,9 +1,9 @@
 // The gateway's time-based and size-based decisions.
 
 import test from 'ava';
-import { LeaseAcquires } from '../../gateway/lease-acquires.ts';
-import { LeaseStreams } from '../../gateway/lease-streams.ts';
-import { Listings } from '../../gateway/listings.ts';
+import { LeaseAcquires } from '../../gateway/state/lease-acquires.ts';
+import { LeaseStreams } from '../../gateway/state/lease-streams.ts';
+import { Listings } from '../../gateway/state/listings.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 test('LeaseStreams: a connection that is seen closed after a stall may have broken at its start', (t) => {

@@ -2,8 +2,8 @@
 
 import { Validator } from '@seriousme/openapi-schema-validator';
 import test from 'ava';
-import { GatewayMetrics } from '../../gateway/metrics.ts';
-import { openApi } from '../../gateway/openapi.ts';
+import { GatewayMetrics } from '../../gateway/http/metrics.ts';
+import { openApi } from '../../gateway/routing/openapi.ts';
 import { allRoutes } from '../../gateway/run-gateway.ts';
 
 const routes = allRoutes({ version: '1.2.3', isOpen: true, metrics: new GatewayMetrics() });

@@ -1,13 +1,13 @@
 // How the gateway reads a request's headers.
 
 import test from 'ava';
-import { Call, type Components } from '../../gateway/call.ts';
-import type { Request } from '../../gateway/messages.ts';
-import { negotiate } from '../../gateway/negotiation.ts';
-import { CLIENT, holderOptions } from '../../gateway/parameters.ts';
-import type { Route } from '../../gateway/route.ts';
-import type { Form } from '../../gateway/route-spec.ts';
-import { ANONYMOUS, type Principal } from '../../gateway/tokens.ts';
+import { ANONYMOUS, type Principal } from '../../gateway/access/tokens.ts';
+import type { Request } from '../../gateway/http/messages.ts';
+import { CLIENT, holderOptions } from '../../gateway/routes/parameters.ts';
+import { Call, type Components } from '../../gateway/routing/call.ts';
+import { negotiate } from '../../gateway/routing/negotiation.ts';
+import type { Route } from '../../gateway/routing/route.ts';
+import type { Form } from '../../gateway/routing/route-spec.ts';
 
 test('holderOptions: names the holder by its token and its client header, or else by its user agent', (t) => {
   const thermostat: Principal = { ...ANONYMOUS, name: 'thermostat', isAuthenticated: true };

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { Writable } from 'node:stream';
 import test from 'ava';
-import { SlowReaders, StreamWriter } from '../../gateway/stream-writer.ts';
+import { SlowReaders, StreamWriter } from '../../gateway/http/stream-writer.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 /** Readers that each have one piece waiting, and take it only when told to. */

@@ -20,6 +20,7 @@ const CASES: readonly (readonly [string, string, string | null])[] = [
   ['core/client/socket.ts', imports('node:dgram'), 'noNodejsModules'],
   ['web/tests.ts', imports('../test/support/a.ts'), 'noRestrictedImports'],
   ['gateway/internals.ts', imports('../core/client/client.ts'), 'noRestrictedImports'],
+  ['gateway/http/upwards.ts', imports('../routes/a.ts'), 'noRestrictedImports'],
   ['examples/internals.ts', imports('#core/index.ts'), 'noRestrictedImports'],
   ['core/server/clock.ts', 'export const a = Date.now();', 'noJsRestrictedProperties'],
   ['agent/faults/clock.ts', 'export const a = Date.now();', 'noJsRestrictedProperties'],

@@ -5,8 +5,7 @@
 
 import { CODE_TABLE } from '../../../core/base/codes.ts';
 import { REASON_TABLE } from '../../../core/base/reasons.ts';
-import { type GatewayReason, problem, refused } from '../../../gateway/problem.ts';
-import { OWN_REASON_ADVICE } from '../../../gateway/reasons.ts';
+import { type GatewayReason, OWN_REASON_ADVICE, problem, refused } from '../../../gateway/http/problem.ts';
 import { blocks, code, escapeProse, table } from '../markdown.ts';
 
 function reasonSections(rows: readonly (readonly [string, string, string, string])[]): string[] {

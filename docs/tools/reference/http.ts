@@ -1,9 +1,9 @@
 /** The reference of the gateway's routes and schemas, and of the agent's routes. */
 
 import { AGENT_ROUTES } from '../../../agent/http/routes.ts';
-import { GatewayMetrics } from '../../../gateway/metrics.ts';
-import { openApi } from '../../../gateway/openapi.ts';
-import type { Route } from '../../../gateway/route.ts';
+import { GatewayMetrics } from '../../../gateway/http/metrics.ts';
+import { openApi } from '../../../gateway/routing/openapi.ts';
+import type { Route } from '../../../gateway/routing/route.ts';
 import { allRoutes } from '../../../gateway/run-gateway.ts';
 import { blocks, code, escapeProse, sentence, slug, table } from '../markdown.ts';
 

@@ -1,0 +1,158 @@
+/**
+ * The API token file, which defines each token's rights and name prefixes.
+ *
+ *   { "thermostat": { "token": "…", "may": ["read", "write"], "prefixes": ["home/", "home-"] } }
+ *
+ * Prefixes apply to the names of keys, logs and locks. Without `prefixes`, a token covers all names. `may` defaults to
+ * read and write.
+ *
+ * Invariant: if a changed file is invalid, the previous tokens stay in effect.
+ */
+
+import { hash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import type { Logger } from 'bramble';
+import { badConfiguration, openToOthers } from '../../cli/index.ts';
+
+export const RIGHTS = ['read', 'write', 'administer'] as const;
+export type Right = (typeof RIGHTS)[number];
+
+export interface Principal {
+  readonly name: string;
+  /** Whether the client presented a known API token. False for the anonymous principal. */
+  readonly isAuthenticated: boolean;
+  /** The principal's rights. */
+  readonly may: readonly Right[];
+  /** The name prefixes that the principal is limited to, or null for all names. */
+  readonly prefixes: readonly string[] | null;
+}
+
+/** The principal of a request that needs no API token. */
+export const ANONYMOUS: Principal = { name: 'anybody', isAuthenticated: false, may: RIGHTS, prefixes: null };
+
+/** A client could guess a shorter token. */
+const TOKEN_CHARACTERS_MIN = 16;
+
+export interface TokenEntry {
+  readonly token: string;
+  readonly may?: readonly Right[];
+  readonly prefixes?: readonly string[];
+}
+
+/** Tokens are looked up by digest, which prevents timing attacks. */
+const digest = (token: string): string => hash('sha256', token);
+
+function problemWith(entry: Partial<TokenEntry> | null): string | null {
+  if (typeof entry !== 'object' || entry === null) return 'must be an object with "token"';
+  const { token, may, prefixes, ...others } = entry;
+  const [unknownField] = Object.keys(others);
+  if (unknownField !== undefined)
+    return `has an unknown field "${unknownField}"; known are token, may and prefixes`;
+  if (typeof token !== 'string' || token.length < TOKEN_CHARACTERS_MIN || /[^\x21-\x7e]/.test(token)) {
+    return `needs a "token" of at least ${TOKEN_CHARACTERS_MIN} visible ASCII characters`;
+  }
+  if (may !== undefined && !(Array.isArray(may) && may.every((right) => RIGHTS.includes(right)))) {
+    return `has "may", which must be a list of ${RIGHTS.join(', ')}`;
+  }
+  const arePrefixesValid =
+    Array.isArray(prefixes) && prefixes.length > 0 && prefixes.every((item) => typeof item === 'string');
+  if (prefixes !== undefined && !arePrefixesValid) return 'has "prefixes", which must be a list of strings';
+  return null;
+}
+
+export function readTokensFile(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw badConfiguration(`Cannot read the tokens in ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** Returns the entries by name. Throws if the text is not a valid token file. */
+export function parseEntries(text: string, path: string): Map<string, TokenEntry> {
+  let json: unknown;
+  try {
+    json = JSON.parse(text.replace(/^\ufeff/, ''));
+  } catch (error) {
+    // The message may quote the file, and with it a secret.
+    const where = /line \d+ column \d+/.exec((error as Error).message)?.[0];
+    throw badConfiguration(`Cannot read the tokens in ${path}: invalid JSON${where ? ` at ${where}` : ''}`);
+  }
+  if (typeof json !== 'object' || json === null || Array.isArray(json)) {
+    throw badConfiguration(`The tokens in ${path} must be one JSON object, by name`);
+  }
+  for (const [name, value] of Object.entries(json)) {
+    const entryProblem = problemWith(value);
+    if (entryProblem !== null) throw badConfiguration(`The token "${name}" in ${path} ${entryProblem}`);
+  }
+  return new Map(Object.entries(json));
+}
+
+/** Returns the principals by token digest. The file may be empty after its last token was revoked. */
+export function parseTokens(text: string, path: string): ReadonlyMap<string, Principal> {
+  const principals = new Map<string, Principal>();
+  for (const [name, entry] of parseEntries(text, path)) {
+    const { token, may = ['read', 'write'], prefixes = null } = entry;
+    const id = digest(token);
+    const duplicate = principals.get(id);
+    if (duplicate !== undefined) {
+      throw badConfiguration(`The tokens "${duplicate.name}" and "${name}" in ${path} are the same`);
+    }
+    principals.set(id, { name, isAuthenticated: true, may, prefixes });
+  }
+  return principals;
+}
+
+export class Tokens {
+  readonly #path: string;
+  readonly #logger: Logger;
+  #principals: ReadonlyMap<string, Principal>;
+  /** Identifies the file's content at the last check, so that an error is logged only once. */
+  #version: string;
+
+  /** Throws a CommandError if the file cannot be used. */
+  constructor(path: string, logger: Logger) {
+    this.#path = path;
+    this.#logger = logger;
+    this.#version = this.#readVersion();
+    this.#principals = this.#read();
+    const warning = openToOthers('file of tokens', path, statSync(path).mode);
+    if (warning !== null) logger.log('warn', warning);
+  }
+
+  /** Returns the token's principal, or null if the token is unknown. */
+  find(token: string): Principal | null {
+    return this.#principals.get(digest(token)) ?? null;
+  }
+
+  /** Reloads the file if it has changed. Returns true if new tokens took effect. */
+  reload(): boolean {
+    const version = this.#readVersion();
+    if (version === this.#version) return false;
+    this.#version = version;
+    try {
+      this.#principals = this.#read();
+      this.#logger.log('info', `Reloaded the tokens in ${this.#path}`);
+      return true;
+    } catch (error) {
+      this.#logger.log('error', `${(error as Error).message}; the previous tokens stay`);
+      return false;
+    }
+  }
+
+  #readVersion(): string {
+    try {
+      const { ctimeMs, size, ino } = statSync(this.#path);
+      return `${ctimeMs} ${size} ${ino}`;
+    } catch {
+      return 'unreadable';
+    }
+  }
+
+  #read(): ReadonlyMap<string, Principal> {
+    const principals = parseTokens(readTokensFile(this.#path), this.#path);
+    if (principals.size === 0)
+      this.#logger.log('warn', `${this.#path} has no tokens, so every client is refused`);
+    return principals;
+  }
+}

@@ -1,0 +1,115 @@
+/** Routes that list elections, log consumers and periodic jobs, for the console and for the agent's metrics. */
+
+import type { Client } from 'bramble';
+import * as z from 'zod';
+import { isLocalAddress } from '../../http/local-addresses.ts';
+import { paced } from '../../http/paced.ts';
+import { isInScope } from '../access/access.ts';
+import type { Reply } from '../http/messages.ts';
+import { problem } from '../http/problem.ts';
+import { Signed as int64 } from '../http/schemas.ts';
+import type { Call } from '../routing/call.ts';
+import { json, type Route } from '../routing/route.ts';
+
+/** Bounds the series that an agent exports for consumers, and for jobs. */
+const SERIES_MAX = 100;
+/** Requests without an API token share one read for at least this long, so that they cannot load the servers. */
+const METRICS_VALID_MS = 4_000;
+
+const text = z.string();
+const time = int64.describe('Milliseconds since 1970.');
+const lag = { log: text, name: text, lag: int64 };
+const success = { name: text, lastSuccessAt: time.nullable(), overdue: z.boolean() };
+const Run = z
+  .object({
+    node: text,
+    attempt: int64,
+    startedAt: time,
+    status: text.describe('`running`, `succeeded`, `failed` or `lost`.'),
+    exitCode: int64.nullable(),
+  })
+  .meta({ id: 'JobRun' });
+
+const Recipes = z
+  .object({
+    elections: z.array(
+      z.object({ name: text, value: text.nullable(), token: int64 }).meta({ id: 'Election' }),
+    ),
+    consumers: z.array(z.object({ ...lag, offset: int64, state: text }).meta({ id: 'Consumer' })),
+    jobs: z.array(
+      z
+        .object({ ...success, everyMs: int64, everyMonths: int64.optional(), lastRun: Run })
+        .meta({ id: 'Job' }),
+    ),
+  })
+  .meta({ id: 'Recipes' });
+
+const RecipeMetrics = z
+  .object({
+    consumers: z.array(z.object(lag).meta({ id: 'ConsumerLag' })),
+    jobs: z.array(z.object(success).meta({ id: 'JobSuccess' })),
+    omitted: z.object({ consumers: int64, jobs: int64 }).meta({ id: 'OmittedRecipes' }),
+  })
+  .meta({ id: 'RecipeMetrics' });
+
+async function list({ client, principal }: Call): Promise<Reply> {
+  const [elections, consumers, jobs] = await Promise.all([
+    client.elections.list(),
+    client.consumers.list(),
+    client.jobs.list(),
+  ]);
+  const visible = {
+    elections: elections.filter(({ name }) => isInScope(principal, name)),
+    consumers: consumers.filter(({ log }) => isInScope(principal, log)),
+    jobs: jobs.filter(({ name }) => isInScope(principal, name)),
+  };
+  // Parsing drops the fields that the schema does not declare.
+  return json(Recipes, Recipes.parse(visible));
+}
+
+async function readMetrics(client: Client): Promise<Reply> {
+  const [consumers, jobs] = await Promise.all([client.consumers.list(), client.jobs.list()]);
+  const beyondLimit = ({ length }: readonly unknown[]): number => Math.max(0, length - SERIES_MAX);
+  const metrics = {
+    consumers: consumers.toSorted((a, b) => b.lag - a.lag).slice(0, SERIES_MAX),
+    jobs: jobs.toSorted((a, b) => Number(b.overdue) - Number(a.overdue)).slice(0, SERIES_MAX),
+    omitted: { consumers: beyondLimit(consumers), jobs: beyondLimit(jobs) },
+  };
+  return json(RecipeMetrics, RecipeMetrics.parse(metrics));
+}
+
+/** Needs no API token, since it reveals only what the node's agent then publishes in /metrics. */
+function sharedMetrics(): Route['run'] {
+  let read: (() => Promise<Reply>) | null = null;
+  return async ({ client, parts, request: { peer, headers } }) => {
+    if (!isLocalAddress(peer) || headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined)
+      throw problem('not-allowed', 'Only the gateway’s own machine may read these metrics; use /v1/recipes');
+    read ??= paced(parts.clock, METRICS_VALID_MS, () => readMetrics(client));
+    return read();
+  };
+}
+
+export const recipeRoutes = (): readonly Route[] => [
+  {
+    id: 'listRecipes',
+    method: 'GET',
+    path: '/v1/recipes',
+    summary: 'List elections, log consumers and periodic jobs',
+    details: 'Lists only those in the API token’s scope. A consumer belongs to the scope of its log.',
+    right: 'read',
+    parameters: [],
+    responses: { 200: { help: 'The three lists, sorted by name', schema: Recipes } },
+    run: list,
+  },
+  {
+    id: 'getRecipeMetrics',
+    method: 'GET',
+    path: '/v1/recipe-metrics',
+    summary: 'Get consumer lag and overdue jobs, for the node’s agent',
+    details: `Only for clients on the gateway’s machine. It has the ${SERIES_MAX} consumers that lag most, and ${SERIES_MAX} jobs, overdue ones first.`,
+    right: null,
+    parameters: [],
+    responses: { 200: { help: 'Names and numbers, without values', schema: RecipeMetrics } },
+    run: sharedMetrics(),
+  },
+];

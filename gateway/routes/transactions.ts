@@ -1,0 +1,122 @@
+/** Transactions over HTTP, and the client ids that make any write safe to retry. */
+
+import { CODES, type Write } from 'bramble';
+import type * as z from 'zod';
+import { BATCH_WRITES_MAX, parseJson, withoutUnsetFields } from '../../cli/index.ts';
+import { checkRight } from '../access/access.ts';
+import type { Reply } from '../http/messages.ts';
+import { badRequest, refused } from '../http/problem.ts';
+import { IssuedClientId, Results, WRITES, type Write as WriteSchema, Writes } from '../http/schemas.ts';
+import { validate } from '../http/validation.ts';
+import type { Call } from '../routing/call.ts';
+import { checkCharset } from '../routing/headers.ts';
+import { json, type Route } from '../routing/route.ts';
+import { checkIncrement } from './keys.ts';
+import { ownerOf, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
+
+/** Exceeds the servers' transaction size limit, including JSON quoting and base64. */
+const BODY_BYTES_MAX = 4 * 1_048_576;
+
+const KINDS = Object.keys(WRITES) as (keyof typeof WRITES)[];
+/** These pass unknown fields to the client library, which refuses only those that resemble an option. */
+const LEGACY_WRITES = Object.fromEntries(
+  KINDS.map((kind) => [kind, WRITES[kind].loose()]),
+) as unknown as typeof WRITES;
+
+/** Selects the schema by the operation's kind, so that an error names a field and not five alternatives. */
+function parseWrite(call: Call, input: unknown, index: number): Write {
+  const label = `Write ${index + 1}`;
+  const { isLegacy } = call.parts;
+  const fields = typeof input === 'object' && input !== null ? withoutUnsetFields(input, isLegacy) : {};
+  const kind = KINDS.find((item) => item in fields);
+  if (kind === undefined) throw badRequest(`${label} must be an object with one of ${KINDS.join(', ')}`);
+  // The scope is checked for one name only, and a key's value is never decoded.
+  const misplaced = [...KINDS, ...(kind === 'append' ? [] : ['encoding'])].find(
+    (name) => name !== kind && name in fields,
+  );
+  if (misplaced !== undefined) throw badRequest(`${label} has the unknown field "${misplaced}"`);
+  const schema = (isLegacy ? LEGACY_WRITES : WRITES)[kind];
+  const write = validate<z.output<typeof WriteSchema>>(schema, fields, label);
+  call.checkScope(Reflect.get(write, kind), kind === 'append' ? 'name' : 'key');
+  if ('add' in write) checkIncrement(call, write.by ?? 1);
+  if ('cas' in write && write.expect !== null)
+    checkRight(call.principal, 'read', ', so it cannot compare values');
+  if (!('append' in write)) return write;
+  const { data, encoding, ...rest } = write;
+  if (data === '') throw sizeRefusal(`${label}: a record has at least 1 byte`);
+  return { ...rest, data: encoding === undefined ? data : fromBase64(data, label) };
+}
+
+/**
+ * A `bad-size` refusal with status 400. The default for that reason, 413, applies only to content that is too large.
+ */
+export const sizeRefusal = (detail: string) => refused(CODES.badRequest, 'bad-size', detail, 400);
+
+/**
+ * Accepts both base64 alphabets, with or without padding and line breaks. Node would silently skip invalid characters.
+ */
+function fromBase64(text: string, label: string): Buffer {
+  const bytes = Buffer.from(text, 'base64');
+  const digits = text
+    .replace(/\s/g, '')
+    .replace(/={1,2}$/, '')
+    .replaceAll('+', '-')
+    .replaceAll('/', '_');
+  if (bytes.length > 0 && bytes.toString('base64url') === digits) return bytes;
+  throw badRequest(`${label}: data is not valid base64`);
+}
+
+function parseJsonBody({ request, body, parts }: Call): unknown {
+  checkCharset(request.headers, body, parts.isLegacy);
+  try {
+    return (parts.isLegacy ? JSON.parse : parseJson)(new TextDecoder('utf-8', { fatal: true }).decode(body));
+  } catch (error) {
+    throw badRequest(`The body is not valid JSON in UTF-8: ${(error as Error).message}`);
+  }
+}
+
+async function runTransaction(call: Call): Promise<Reply> {
+  const input = parseJsonBody(call);
+  if (!Array.isArray(input)) throw badRequest('The body must be a JSON array of writes');
+  if (input.length === 0 || input.length > BATCH_WRITES_MAX) {
+    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}`);
+  }
+  const writes = input.map((item, index) => parseWrite(call, item, index));
+  const { results } = await call.client.write(writes, writeOptionsOf(call));
+  const isHidden = (index: number): boolean => !call.may('read') && 'add' in (writes[index] as Write);
+  return json(Results, { results: results.map((result, index) => (isHidden(index) ? null : result)) });
+}
+
+async function newClient(call: Call): Promise<Reply> {
+  const clientId = await call.client.newClientId({ sender: ownerOf(call) });
+  return json(IssuedClientId, { clientId }, { status: 201 });
+}
+
+export const TRANSACTION_ROUTES: readonly Route[] = [
+  {
+    id: 'write',
+    method: 'POST',
+    path: '/v1/writes',
+    summary: 'Run a transaction: several writes, all or none',
+    details:
+      'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied.',
+    right: 'write',
+    parameters: WRITE_PARAMETERS,
+    body: { help: 'The writes', bytesMax: BODY_BYTES_MAX, content: { 'application/json': Writes } },
+    responses: { 200: { help: 'The result of each write', schema: Results } },
+    run: runTransaction,
+  },
+  {
+    id: 'createClientId',
+    method: 'POST',
+    path: '/v1/clients',
+    summary: 'Get a client id for numbered, idempotent writes',
+    details:
+      'Send the id and a sequence number with each write. The cluster executes each number once, and keeps the responses to the newest ones. An older number is refused with `sequence-too-old`, and an expired id with `client-id-unknown`. Only the API token that got the id can use it. Needs cluster version 5.',
+    right: 'write',
+    parameters: [],
+    isIdempotent: true,
+    responses: { 201: { help: 'The id', schema: IssuedClientId } },
+    run: newClient,
+  },
+];
