@@ -3,7 +3,7 @@
  * disconnected. No server may accept them; client-guarantees.ts checks this.
  */
 
-import type { Network } from '../world/network.ts';
+import type { Network, Passing } from '../world/network.ts';
 import type { ScenarioContext, Steps } from './context.ts';
 
 /**
@@ -16,19 +16,20 @@ const DELIVERY_MS = 50;
 
 export class Eavesdropper {
   readonly #network: Network;
-  readonly #recorded: { readonly datagram: Uint8Array; readonly from: string; readonly to: string }[] = [];
+  readonly #recorded: Passing[] = [];
 
   constructor(network: Network) {
     this.#network = network;
-    network.overheard = (datagram, from, to) => {
+    network.filter = ({ datagram, from, to }) => {
       const isForServer = from.startsWith('10.1.') && to.endsWith(':7700');
       if (isForServer && this.#recorded.length < RECORDED_MAX)
         this.#recorded.push({ datagram: datagram.slice(), from, to });
+      return true;
     };
   }
 
   *replay({ advance }: ScenarioContext): Steps {
-    this.#network.overheard = () => {};
+    this.#network.filter = null;
     for (const { datagram, from, to } of this.#recorded) this.#network.carry(datagram, { from, to });
     yield* advance(DELIVERY_MS);
   }

@@ -114,7 +114,7 @@ export class Disk {
 
   /** Replaces the disk with a new, empty one. */
   wipe(): void {
-    this.#names = new Map([['/', this.#newInode('directory')]]);
+    this.#names = new Map([['/', this.newInode('directory')]]);
     this.#durableNames = new Map(this.#names);
     this.#unsyncedNames = [];
     this.usedBytes = 0;
@@ -122,7 +122,7 @@ export class Disk {
     this.#powerCutCount += 1;
   }
 
-  #newInode(type: FileStatus['type'], target = ''): Inode {
+  newInode(type: FileStatus['type'], target = ''): Inode {
     this.#inodeCount += 1;
     return new Inode(this.#inodeCount, type, target);
   }
@@ -179,12 +179,16 @@ export class Disk {
     return `boot ${this.#bootCount}`;
   }
 
-  // --- file system operations, called only by mounted.ts -------------------------------------------------
+  // --- file system operations, for the mounted disk -----------------------------------------------------
 
   node(path: string, operation: string): Inode {
     const node = this.#names.get(path);
     if (node === undefined) throw fileSystemError('ENOENT', operation, path);
     return node;
+  }
+
+  get names(): ReadonlyMap<string, Inode> {
+    return this.#names;
   }
 
   find(path: string): Inode | null {
@@ -217,7 +221,7 @@ export class Disk {
 
   add(path: string, type: FileStatus['type'], target = ''): Inode {
     if (this.#names.get(parentOf(path))?.type !== 'directory') throw fileSystemError('ENOENT', 'make', path);
-    const node = this.#newInode(type, target);
+    const node = this.newInode(type, target);
     this.name(path, node);
     return node;
   }

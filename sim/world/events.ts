@@ -82,6 +82,11 @@ export class Events {
     return [this.#hash, this.#hash2].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
   }
 
+  /** The number of timers that have neither run nor been cancelled. */
+  get timers(): number {
+    return this.#heap.filter(({ run }) => run !== null).length;
+  }
+
   /** Schedules `run` after `delayMs` in the process `life`, or outside any process if `life` is null. */
   after(delayMs: number, life: Life | null, run: () => void): Timer {
     return this.at(this.now + Math.max(0, delayMs), life, run);

@@ -6,7 +6,7 @@
 import type { Conditions } from '../../core/base/fault-kinds.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Address, DatagramSocket } from '../../core/transport/interface.ts';
-import type { Events, Life } from './events.ts';
+import { type Events, Life } from './events.ts';
 
 export const HEALTHY: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
 
@@ -24,6 +24,8 @@ export interface Link {
   readonly delayMs: number;
   readonly loss: number;
   readonly bytesPerMs: number;
+  /** Defaults to LINK_QUEUE_MS_MAX. */
+  readonly queueMs?: number;
 }
 
 /** A link drops the datagrams that would wait longer than this for its bandwidth. */
@@ -33,6 +35,10 @@ const LINK_QUEUE_MS_MAX = 200;
 export interface Route {
   readonly from: Address;
   readonly to: Address;
+}
+
+export interface Passing extends Route {
+  readonly datagram: Uint8Array;
 }
 
 /** A host's name, or a process that runs on it. */
@@ -56,8 +62,8 @@ export class Network {
   /** Larger datagrams are dropped silently, as in a tunnel that filters ICMP. */
   datagramBytesMax = Number.POSITIVE_INFINITY;
   sent = 0;
-  /** Called with every datagram that leaves a host. */
-  overheard: (datagram: Uint8Array, from: Address, to: Address) => void = () => {};
+  /** Called with every datagram that leaves a host. If it returns false, the datagram is lost. */
+  filter: ((passing: Passing) => boolean) | null = null;
   /** Called with every datagram that leaves a host and its arrival time, or null if it is dropped. */
   onSent: ((datagram: Uint8Array, route: Route, arrivesAt: number | null) => void) | null = null;
   #addressChanges = 0;
@@ -81,7 +87,7 @@ export class Network {
   }
 
   /** Opens a socket for a process on a host. Throws if a live process holds the address, which is a simulator bug. */
-  bind(address: Address, host: string, life: Life): DatagramSocket {
+  bind(address: Address, host = address, life = new Life(host)): DatagramSocket {
     const existing = this.#sockets.get(address);
     if (existing !== undefined && !existing.life.dead) throw new Error(`${address} is already in use`);
     const socket: Socket = { address, host, life, handler: null, receiveQueue: [] };
@@ -139,9 +145,14 @@ export class Network {
     };
   }
 
+  /** Sends a copy as if from `from`. No socket needs to have that address. */
+  send(datagram: Uint8Array, from: Address, to: Address): void {
+    this.#send(datagram.slice(), { host: from, from, to });
+  }
+
   #send(datagram: Uint8Array, route: Route & { readonly host: string }): void {
     this.sent += 1;
-    this.overheard(datagram, route.from, route.to);
+    if (this.filter?.({ datagram, from: route.from, to: route.to }) === false) return;
     const linkMs = this.links.size === 0 ? 0 : this.#crossLink(datagram, route);
     if (linkMs === null || datagram.length > this.datagramBytesMax || this.#shouldDrop(route)) {
       this.onSent?.(datagram, route, null);
@@ -166,7 +177,7 @@ export class Network {
     if (link === undefined) return 0;
     const { now } = this.#events;
     const queuedMs = Math.max(0, (this.#busyUntil.get(link) ?? 0) - now) + length / link.bytesPerMs;
-    if (queuedMs > LINK_QUEUE_MS_MAX) return null;
+    if (queuedMs > (link.queueMs ?? LINK_QUEUE_MS_MAX)) return null;
     this.#busyUntil.set(link, now + queuedMs);
     return this.#prng.chance(link.loss) ? null : queuedMs + link.delayMs;
   }
@@ -205,7 +216,8 @@ export class Network {
       const socket = this.#sockets.get(to);
       if (socket === undefined || socket.life.dead || socket.life.isAsleep || socket.handler === null) return;
       // The end of the authentication tag serves as a hash of the datagram.
-      this.#events.note(new DataView(datagram.buffer, datagram.byteOffset).getUint32(datagram.length - 4));
+      if (datagram.length >= 4)
+        this.#events.note(new DataView(datagram.buffer, datagram.byteOffset).getUint32(datagram.length - 4));
       const { life, receiveQueue } = socket;
       const deliver = (): void => socket.handler?.(datagram, from);
       if (life.datagramMs === 0 && receiveQueue.length === 0) this.#events.soon(life, deliver);

@@ -53,6 +53,8 @@ export interface World {
   readonly allowsFaults?: boolean;
   /** Stream the snapshot and the WAL from disk at startup, as a real server does. */
   readonly streams?: boolean;
+  /** Replaces the simulated disk at each start, for a test that intercepts file system calls. */
+  readonly fileSystem?: () => FileSystem;
   readonly log?: (who: string, message: string) => void;
   /** Called at each start with the recovered storage. */
   readonly onRecovered?: (server: ServerProcess, storage: Storage) => void;
@@ -85,8 +87,8 @@ export class ServerProcess {
   /** Null while the server is down or recovering. */
   server: Server | null = null;
   storage: Storage | null = null;
-  /** Replaces `disk` from the next start on, for a test that intercepts file system calls. */
-  fileSystem: FileSystem | null = null;
+  /** A change takes effect at the next start. */
+  snapshotAfterEntries: number;
   starts = 0;
   /** When the server last went down, in simulated time. */
   downAt = 0;
@@ -102,6 +104,7 @@ export class ServerProcess {
 
   constructor(options: ServerProcessOptions) {
     this.#options = options;
+    this.snapshotAfterEntries = options.world.snapshotAfterEntries ?? 100_000;
     this.node = options.node;
     this.address = options.address;
     this.disk = new Disk(options.world.events, options.prng.fork());
@@ -214,7 +217,7 @@ export class ServerProcess {
         clusterName: 'bramble',
         insecure: false,
         files: world.files ?? 1,
-        snapshotAfterEntries: world.snapshotAfterEntries ?? 100_000,
+        snapshotAfterEntries: this.snapshotAfterEntries,
         foundingVersion: this.foundingVersion,
         versionMax: this.versionMax,
         transport: { keys: this.#keys, bootsMax: { others: world.bootsMax ?? BOOTS_MAX } },
@@ -240,7 +243,7 @@ export class ServerProcess {
     ports: Pick<ServerPorts, 'clock' | 'entropy' | 'logger'>,
   ): Promise<Pick<ServerPorts, 'storage' | 'faultyDisk'>> {
     const { world } = this.#options;
-    const mounted = this.fileSystem ?? mount(this.disk, life);
+    const mounted = world.fileSystem?.() ?? mount(this.disk, life);
     const faultyDisk = world.allowsFaults === true ? new FaultyDisk(mounted, ports.clock) : null;
     const storage = await openStorage({
       ...ports,

@@ -8,11 +8,11 @@ import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { Disk } from '#sim/world/disk.ts';
 import { mount } from '#sim/world/mounted.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
-import { temporaryDirectory } from '../support/storage-kit.ts';
+import { temporaryFolder } from '../support/processes.ts';
 import { runningWorld } from './world.ts';
 
 const MAKERS: Record<string, (t: ExecutionContext) => Promise<{ fileSystem: FileSystem; root: string }>> = {
-  realFileSystem: async (t) => ({ fileSystem: realFileSystem, root: await temporaryDirectory(t) }),
+  realFileSystem: async (t) => ({ fileSystem: realFileSystem, root: temporaryFolder(t) }),
   MountedDisk: async (t) => {
     const { events, life } = runningWorld(t);
     const fileSystem = mount(new Disk(events, new Prng(1)), life);
@@ -155,7 +155,7 @@ for (const [name, make] of Object.entries(MAKERS)) {
 }
 
 test('realFileSystem.makeDirectory: other users of the machine cannot access the directory', async (t) => {
-  const root = await temporaryDirectory(t);
+  const root = temporaryFolder(t);
   await realFileSystem.makeDirectory(`${root}/data`);
   t.is((await stat(`${root}/data`)).mode & 0o007, 0);
 });

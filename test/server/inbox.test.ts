@@ -4,7 +4,6 @@ import { Inbox } from '#core/server/inbox.ts';
 import type { Remote } from '#core/transport/interface.ts';
 import { MESSAGE_FAMILIES } from '#core/wire/client-codec.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import { StoppedClock } from '../support/stopped-clock.ts';
 
 const remote = {} as Remote;
 const request = { remote, message: new Uint8Array([MESSAGE_FAMILIES.clientRequest]) };
@@ -19,7 +18,7 @@ test('Inbox: when it is full of client requests, it still accepts messages from 
 });
 
 test('Inbox: a slow server processes few requests per turn, and loses none', (t) => {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const inbox = new Inbox(clock);
   for (let count = 0; count < 100; count++) inbox.add(request);
   const turns: number[] = [];

@@ -8,10 +8,10 @@ import type { Raft } from '#core/raft/raft.ts';
 import { CLIENT_RETRY_MS_MAX, PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { Policy } from '#core/server/replica/policy.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { StoppedClock } from '../support/stopped-clock.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 
 test('PauseAwareClock: advances with the clock, but not while the server is paused', (t) => {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const pauseAwareClock = new PauseAwareClock(clock);
   const before = pauseAwareClock.now();
   clock.advance(5_000);
@@ -26,7 +26,7 @@ test('PauseAwareClock: advances with the clock, but not while the server is paus
 
 test('PauseAwareClock: never runs faster than the clock, however the process is paused', (t) => {
   const prng = new Prng(1);
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const pauseAwareClock = new PauseAwareClock(clock);
   for (let step = 0; step < 2_000; step++) {
     const from = { real: clock.now(), counted: pauseAwareClock.now() };
@@ -38,7 +38,7 @@ test('PauseAwareClock: never runs faster than the clock, however the process is 
 });
 
 test('PauseAwareClock: a timer does not count the time for which the server was paused', (t) => {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const pauseAwareClock = new PauseAwareClock(clock);
   let isOver = false;
   pauseAwareClock.after(1_000, () => {
@@ -53,7 +53,7 @@ test('PauseAwareClock: a timer does not count the time for which the server was 
 });
 
 test('PauseAwareClock: records when the server resumed after a long pause, but ignores a short pause', (t) => {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const pauseAwareClock = new PauseAwareClock(clock);
   clock.stop(500);
   clock.advance(100);
@@ -66,7 +66,7 @@ test('PauseAwareClock: records when the server resumed after a long pause, but i
 
 /** A leader n1 with a recent reply from n2. The test then sends a join request as n2 with another disk. */
 function leader() {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const pauseAwareClock = new PauseAwareClock(clock);
   const heardAt = clock.now();
   const self = { node: 'n1', storageId: 'n1' };

@@ -6,11 +6,18 @@ import type { Retention } from '#core/state-machine/commands.ts';
 import type { Snapshot, Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, type CrashState, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
-import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
+import {
+  abandonedClock,
+  DurableWatch,
+  entry,
+  LogModel,
+  newStorage,
+  openOn,
+  writeDurably,
+} from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, openAt, TINY } from './record-kit.ts';
 import { modelAfter, type Progress, recover, run, type Step, TRIMS, toEffect, toEntry } from './steps.ts';
 
-const clock = abandonedClock;
 /**
  * How many logs are checked at startup. With none, the files are repaired in the background, as with thousands of logs.
  */
@@ -60,10 +67,10 @@ async function check(t: ExecutionContext, disk: FaultyFileSystem, plan: Plan): P
     await next.close();
   }
   await storage.close();
-  const names = [...disk.contents().keys()].filter((path) => path.includes('/files/')).sort();
+  const names = disk.paths('/files/');
   const wanted = [...expected.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();
   t.deepEqual(names, wanted, `${about}: names`);
-  const snapshots = [...disk.contents().keys()].filter((path) => path.endsWith('.snapshot'));
+  const snapshots = disk.paths('.snapshot');
   t.true(snapshots.length <= 1, `${about}: ${snapshots}`);
   for (const { info, records } of expected.logs.values()) {
     const plain = disk.get(`${DIRECTORY}/files/${info.name}`);
@@ -182,18 +189,18 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
 test('saveSnapshot: survives a power cut at every call while a snapshot replaces the log', async (t) => {
   const received = (model: LogModel): Snapshot => model.snapshot(50, 9);
   const script = async (fileSystem: FaultyFileSystem, progress: { index: number; voted: boolean }) => {
-    const storage = await openTest(DIRECTORY, { clock, fileSystem });
-    const watch = new DurableWatch(storage);
-    await watch.reach(
-      storage.write({ entries: [entry(1), entry(2)], hardState: { term: 1, votedFor: 'a', commitIndex: 0 } }),
-    );
+    const storage = await openOn(fileSystem);
+    await writeDurably(storage, {
+      entries: [entry(1), entry(2)],
+      hardState: { term: 1, votedFor: 'a', commitIndex: 0 },
+    });
     progress.index = 2;
-    await watch.reach(storage.write({ hardState: { term: 9, votedFor: null, commitIndex: 0 } }));
+    await writeDurably(storage, { hardState: { term: 9, votedFor: null, commitIndex: 0 } });
     progress.index = 3;
     const saved = storage.saveSnapshot(received(new LogModel()));
-    await watch.reach(storage.write({ hardState: { term: 9, votedFor: 'b', commitIndex: 0 } }));
+    await writeDurably(storage, { hardState: { term: 9, votedFor: 'b', commitIndex: 0 } });
     progress.voted = true;
-    await watch.reach(storage.write({ entries: [entry(51, 'behind', 9)] }));
+    await writeDurably(storage, { entries: [entry(51, 'behind', 9)] });
     progress.index = 51;
     await saved;
     await storage.close();
@@ -208,7 +215,7 @@ test('saveSnapshot: survives a power cut at every call while a snapshot replaces
     for (const left of CRASH_STATES) {
       const about = `crash at ${crashAt}, names ${left.names}, data ${left.data}`;
       const after = disk.powerCut(left);
-      const storage = await openTest(DIRECTORY, { clock, fileSystem: after });
+      const storage = await openOn(after);
       const { recovered } = storage;
       const last = recovered.entries.at(-1)?.index ?? recovered.snapshot?.index ?? 0;
       t.true(last >= (progress.index === 3 ? 2 : progress.index), about);
@@ -218,19 +225,16 @@ test('saveSnapshot: survives a power cut at every call while a snapshot replaces
       // The log accepts new entries after the recovery.
       const next = entry(last + 1, 'next', 10);
       await new DurableWatch(storage).reach(storage.write({ entries: [next] }));
-      const again = await openTest(DIRECTORY, { clock, fileSystem: after.reboot() });
+      const again = await openOn(after.reboot());
       t.deepEqual(again.recovered.entries.at(-1), next, about);
     }
   }
 });
 
 test('saveSnapshot: keeps the files that a snapshot needs, even if their log is trimmed before the snapshot is durable', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { clock, fileSystem });
-  const watch = new DurableWatch(storage);
-  const model = new LogModel();
+  const { fileSystem, storage, model } = await newStorage({ clock: abandonedClock });
   for (const [at, step] of WORKLOAD.slice(0, 3).entries()) {
-    await watch.reach(storage.write({ entries: [toEntry(at + 1, step)] }));
+    await writeDurably(storage, { entries: [toEntry(at + 1, step)] });
     storage.applyFiles([toEffect(model, step)]);
   }
   let encoded: (machine: Uint8Array) => void = () => {};
@@ -243,14 +247,13 @@ test('saveSnapshot: keeps the files that a snapshot needs, even if their log is 
   await storage.filesWritten();
   encoded(utf8('machine'));
   t.true(await saved);
-  const again = await openTest(DIRECTORY, { clock: abandonedClock, fileSystem: fileSystem.reboot() });
+  const again = await openOn(fileSystem.reboot());
   const records = await again.readRecords(1, { from: 0, to: 2, bytesMax: 100 });
   t.deepEqual(records.map(utf8Text), ['one', 'two']);
 });
 
 test('saveSnapshot: writes no snapshot file until the entries that it covers are durable', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
+  const { fileSystem, storage } = await newStorage();
   let release = (): void => {};
   const held = new Promise<void>((resolve) => {
     release = resolve;
@@ -259,7 +262,7 @@ test('saveSnapshot: writes no snapshot file until the entries that it covers are
   storage.write({ entries: [entry(1)] });
   const saved = storage.saveSnapshot(new LogModel().snapshot(1));
   for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
-  t.false([...fileSystem.contents().keys()].some((path) => path.includes('/snapshots/')));
+  t.deepEqual(fileSystem.paths('/snapshots/'), []);
   release();
   t.true(await saved);
   await storage.close();
@@ -267,7 +270,7 @@ test('saveSnapshot: writes no snapshot file until the entries that it covers are
 
 test('saveSnapshot: once a snapshot that conflicts with the log survives a power cut, no entry of that log is recovered', async (t) => {
   const script = async (fileSystem: FaultyFileSystem) => {
-    const storage = await openTest(DIRECTORY, { clock, fileSystem });
+    const storage = await openOn(fileSystem);
     storage.write({ entries: [entry(1), entry(2), entry(3)] });
     await storage.saveSnapshot(new LogModel().snapshot(2, 9));
     await storage.close();
@@ -279,15 +282,14 @@ test('saveSnapshot: once a snapshot that conflicts with the log survives a power
     disk.crashAt = crashAt;
     await Promise.race([disk.crashed, script(disk)]);
     for (const left of CRASH_STATES) {
-      const { recovered } = await openTest(DIRECTORY, { clock, fileSystem: disk.powerCut(left) });
+      const { recovered } = await openOn(disk.powerCut(left));
       if (recovered.snapshot !== null) t.deepEqual(recovered.entries, [], `crash at ${crashAt}`);
     }
   }
 });
 
 test('saveSnapshot: a vote does not wait for a snapshot that replaces the log, but later entries do', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
+  const { fileSystem, storage } = await newStorage();
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
   let encoded: (machine: Uint8Array) => void = () => {};
@@ -308,7 +310,7 @@ test('saveSnapshot: a vote does not wait for a snapshot that replaces the log, b
   t.true(behind < later);
   await storage.close();
   t.deepEqual(watch.last, { write: later, index: 51, term: 9 });
-  const { recovered } = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
+  const { recovered } = await openOn(fileSystem.reboot());
   t.deepEqual(recovered.hardState, { ...vote, term: 11 });
   t.deepEqual(recovered.entries, [entry(51, 'behind', 9)]);
 });

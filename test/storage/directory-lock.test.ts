@@ -9,10 +9,11 @@ import { lockFile } from '#core/storage/fs/flock.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { DamageError } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
-import { abandonedClock, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
+import { temporaryFolder } from '../support/processes.ts';
+import { abandonedClock, openTest, TestLogger } from '../support/storage-kit.ts';
 
 test('openStorage: a directory that is open is refused, naming the process, and is free after close', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const first = await openTest(directory);
   const error = await t.throwsAsync(openTest(directory), { instanceOf: DirectoryInUseError });
   t.is(error?.processId, process.pid);
@@ -23,7 +24,7 @@ test('openStorage: a directory that is open is refused, naming the process, and 
 });
 
 test('openStorage: when many callers open one directory at once, exactly one succeeds', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => openTest(directory)));
   const opened = outcomes.filter((outcome) => outcome.status === 'fulfilled');
   t.is(opened.length, 1);
@@ -34,7 +35,7 @@ test('openStorage: when many callers open one directory at once, exactly one suc
 });
 
 test('openStorage: takes over a lock left by a dead process, by an earlier process with the same id, or before a reboot', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   for (const owner of [
     '4194305 1@x',
     `${process.pid} 1@x`,
@@ -91,7 +92,7 @@ async function lockElsewhere(t: ExecutionContext, path: string): Promise<() => P
 }
 
 test('openStorage: leaves a directory untouched while a process in another container has it open, and opens it after a kill', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   await (await openTest(directory)).close();
   const kill = await lockElsewhere(t, `${directory}/locked`);
   // This is how the other container's process id looks to this process.
@@ -111,7 +112,7 @@ test('openStorage: leaves a directory untouched while a process in another conta
 });
 
 test('lockFile: when the holder releases the lock, at most one of the competing callers gets it', async (t) => {
-  const path = `${await temporaryDirectory(t)}/locked`;
+  const path = `${temporaryFolder(t)}/locked`;
   const first = await lockFile(path);
   t.is(first.type, 'held');
   t.is((await lockFile(path)).type, 'taken');
@@ -124,13 +125,13 @@ test('lockFile: when the holder releases the lock, at most one of the competing 
 });
 
 test('lockFile: reports why it cannot create the file', async (t) => {
-  const lock = await lockFile(`${await temporaryDirectory(t)}/absent/locked`);
+  const lock = await lockFile(`${temporaryFolder(t)}/absent/locked`);
   t.is(lock.type, 'impossible');
   t.regex(lock.type === 'impossible' ? lock.problem : '', /ENOENT/);
 });
 
 test('openStorage: if the kernel cannot lock files, it relies on the lock link alone and warns', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const lock: FileSystem['lock'] = async () => ({ type: 'impossible', problem: 'No locks available' });
   const logger = new TestLogger();
   const storage = await openTest(directory, { fileSystem: { ...realFileSystem, lock }, logger });
@@ -141,7 +142,7 @@ test('openStorage: if the kernel cannot lock files, it relies on the lock link a
 });
 
 test('openStorage: respects a lock link to a process that /proc hides, unless the machine has rebooted since', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const processStart = async (id: number) => (id === 77 ? '?@now' : realFileSystem.processStart(id));
   const fileSystem = { ...realFileSystem, processStart };
   await symlink('77 123@now', `${directory}/lock`);
@@ -154,7 +155,7 @@ test('openStorage: respects a lock link to a process that /proc hides, unless th
 });
 
 test('openStorage: on a Mac, a process that reuses the id of a dead owner does not block the directory', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const starts = new Map([
     [77, 'alive Thu Dec 24 17:12:01 2026'],
     [realFileSystem.processId, 'alive Thu Dec 24 18:00:00 2026'],

@@ -3,10 +3,11 @@ import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { ForeignFilesError } from '#core/storage/directory/ownership.ts';
 import { DamageError } from '#core/storage/interface.ts';
-import { openTest, temporaryDirectory } from '../support/storage-kit.ts';
+import { temporaryFolder } from '../support/processes.ts';
+import { openTest } from '../support/storage-kit.ts';
 
 async function folderWith(t: ExecutionContext, paths: readonly string[]): Promise<string> {
-  const folder = await temporaryDirectory(t);
+  const folder = temporaryFolder(t);
   for (const path of paths) {
     await mkdir(dirname(join(folder, path)), { recursive: true });
     if (path.endsWith('/')) await mkdir(join(folder, path));

@@ -5,76 +5,66 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { connect } from '#core/index.ts';
-import { FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
-import { MemoryNetwork } from '../support/memory-network.ts';
-import { eventually, startBramble, startServer, temporaryFolder } from '../support/processes.ts';
-import { testClock } from '../support/storage-kit.ts';
-import { connectWhole, startWholeServer } from '../support/whole-server.ts';
+import type { ServerProcess } from '#sim/world/server-process.ts';
+import { fileError } from '../support/faulty-file-system.ts';
+import { startBramble, startServer, temporaryFolder } from '../support/processes.ts';
+import { type WholeServer, withWholeServer } from '../support/whole-server.ts';
 
 const PRELOAD = fileURLToPath(new URL('../support/failing-fdatasync.ts', import.meta.url));
 
-async function whole(seed: number) {
-  const disk = new FaultyFileSystem();
-  const network = new MemoryNetwork({ clock: testClock, seed });
-  const server = await startWholeServer({ disk, network, seed });
-  return { disk, network, server };
-}
-
 test('server: exits when a sync fails, and does not acknowledge the waiting write', async (t) => {
-  const { disk, network, server } = await whole(1);
-  t.teardown(() => server.die());
-  const client = connectWhole(network, { timeoutMs: 3_000 });
-  t.teardown(() => client.close());
-  await client.logs.create('open');
-  await client.append('open', 'before\n');
-  let failures = 0;
-  disk.intercept = ({ operation, path }) => {
-    if (operation !== 'sync') return;
-    failures += 1;
-    throw fileError('EIO', operation, path);
+  const fatal = Promise.withResolvers<Error>();
+  // As in the real program, a fatal error ends the server, and its state in memory is lost.
+  const onFailure = (server: ServerProcess, error: Error): void => {
+    server.kill();
+    fatal.resolve(error);
   };
-  const appending = client.append('open', 'during\n');
-  t.regex((await server.fatal).message, /EIO/);
-  t.is(failures, 1, 'a failed sync is not retried');
-  const error = (await t.throwsAsync(appending)) as Error & { definite: boolean };
-  t.false(error.definite, 'its outcome is unknown to the client');
+  const scenario = async ({ disk, client }: WholeServer) => {
+    await client.logs.create('open');
+    await client.append('open', 'before\n');
+    let failures = 0;
+    disk.intercept = ({ operation, path }) => {
+      if (operation !== 'sync') return;
+      failures += 1;
+      throw fileError('EIO', operation, path);
+    };
+    const appending = client.append('open', 'during\n');
+    t.regex((await fatal.promise).message, /EIO/);
+    t.is(failures, 1, 'a failed sync is not retried');
+    const error = (await t.throwsAsync(appending)) as Error & { definite: boolean };
+    t.false(error.definite, 'its outcome is unknown to the client');
+  };
+  await withWholeServer(scenario, { onFailure });
 });
 
-test('server: after a sync fails for lack of space, it acknowledges nothing until a later sync succeeds', async (t) => {
-  const { disk, network, server } = await whole(2);
-  t.teardown(() => server.die());
-  const client = connectWhole(network);
-  t.teardown(() => client.close());
-  await client.logs.create('open');
-  await client.append('open', 'before\n');
-  let failures = 0;
-  disk.intercept = ({ operation, path }) => {
-    if (operation !== 'sync' || !path.includes('/wal/')) return;
-    failures += 1;
-    throw fileError('ENOSPC', operation, path);
-  };
-  let acknowledged = false;
-  const appending = client.append('open', 'during\n').then((done) => {
-    acknowledged = true;
-    return done;
-  });
-  await eventually(() => failures >= 3, 'the sync is retried');
-  t.false(acknowledged);
-  const cut = disk.powerCut({ names: 'synced', data: 'synced' });
-  disk.intercept = () => {};
-  t.is((await appending).offset, 1);
+test('server: after a sync fails for lack of space, it acknowledges nothing until a later sync succeeds', (t) =>
+  withWholeServer(async ({ disk, client, b: reader, until, restart }) => {
+    await client.logs.create('open');
+    await client.append('open', 'before\n');
+    let failures = 0;
+    disk.intercept = ({ operation, path }) => {
+      if (operation !== 'sync' || !path.includes('/wal/')) return;
+      failures += 1;
+      throw fileError('ENOSPC', operation, path);
+    };
+    let acknowledged = false;
+    const appending = client.append('open', 'during\n').then((done) => {
+      acknowledged = true;
+      return done;
+    });
+    await until(() => failures >= 3);
+    t.false(acknowledged);
+    const cut = disk.powerCut({ names: 'synced', data: 'synced' });
+    disk.intercept = () => {};
+    t.is((await appending).offset, 1);
 
-  // A power cut before the successful sync would have left nothing of the write.
-  server.die();
-  const again = await startWholeServer({ disk: cut, network, seed: 3 });
-  t.teardown(() => again.die());
-  const reader = connectWhole(network);
-  t.teardown(() => reader.close());
-  t.deepEqual(
-    (await reader.read('open')).records.map((record) => record.text),
-    ['before\n'],
-  );
-});
+    // A power cut before the successful sync would have left nothing of the write.
+    await restart(cut);
+    t.deepEqual(
+      (await reader.read('open')).records.map((record) => record.text),
+      ['before\n'],
+    );
+  }));
 
 test('bramble server: exits with 1 and a message when fdatasync fails', async (t) => {
   const folder = temporaryFolder(t);

@@ -8,13 +8,12 @@ import { quarantine } from '#core/storage/directory/quarantine.ts';
 import { rootedFileSystem } from '#core/storage/fs/file-system.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { DamageError } from '#core/storage/interface.ts';
-import { DurableWatch, entries, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
+import { temporaryFolder } from '../support/processes.ts';
+import { DurableWatch, entries, openTest, TestLogger } from '../support/storage-kit.ts';
 
 /** A directory with a log, whose identity is damaged. */
-async function damaged(
-  t: Parameters<typeof temporaryDirectory>[0],
-): Promise<{ directory: string; id: string }> {
-  const directory = await temporaryDirectory(t);
+async function damaged(t: Parameters<typeof temporaryFolder>[0]): Promise<{ directory: string; id: string }> {
+  const directory = temporaryFolder(t);
   const storage = await openTest(directory);
   await new DurableWatch(storage).reach(storage.write({ entries: entries(1, 20) }));
   await storage.close();
@@ -61,7 +60,7 @@ test('openStorage: after a crash during the quarantine, the directory still coun
 });
 
 test('quarantine: gives up on a disk that is corrupted repeatedly', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const fileSystem = rootedFileSystem(realFileSystem, directory, () => {});
   for (let count = 1; count <= 5; count++) t.is(await quarantine(fileSystem), `damaged-${count}`);
   t.is(await quarantine(fileSystem), null);

@@ -8,14 +8,9 @@ import type { Clock } from '#core/base/ports.ts';
 import { DamageError } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import {
-  abandonedClock,
-  LogModel,
-  openTest,
-  TestLogger,
-  temporaryDirectory,
-} from '../support/storage-kit.ts';
-import { DIRECTORY, dataFiles, makeLog, open, openAt, save, TINY } from './record-kit.ts';
+import { temporaryFolder } from '../support/processes.ts';
+import { abandonedClock, LogModel, openOn, openTest, TestLogger } from '../support/storage-kit.ts';
+import { DIRECTORY, dataFiles, makeLog, openAt, save, TINY } from './record-kit.ts';
 
 test('openStorage: a bit flipped in any file below the manifest is corruption, reported with file and offset', async (t) => {
   const { disk } = await makeLog(['alpha', 'b', 'gamma', 'delta']);
@@ -29,7 +24,7 @@ test('openStorage: a bit flipped in any file below the manifest is corruption, r
       copy[at] = (copy[at] as number) ^ (1 << (at % 8));
       damaged.put(path, copy);
       const before = [...damaged.contents()].map(([name, content]) => [name, content.toString('hex')]);
-      const error = await t.throwsAsync(open(damaged), { instanceOf: DamageError }, `${path} at ${at}`);
+      const error = await t.throwsAsync(openOn(damaged), { instanceOf: DamageError }, `${path} at ${at}`);
       t.deepEqual(
         [...damaged.contents()].map(([name, content]) => [name, content.toString('hex')]),
         before,
@@ -49,17 +44,17 @@ test('openStorage: a record file that is missing or truncated is corruption', as
     const whole = disk.get(path);
     const missing = disk.reboot();
     missing.drop(path);
-    const gone = await t.throwsAsync(open(missing), { instanceOf: DamageError });
+    const gone = await t.throwsAsync(openOn(missing), { instanceOf: DamageError });
     t.is(gone?.file, `store/${name}`);
     for (let size = 0; size < whole.length; size++) {
       const cut = disk.reboot();
       cut.put(path, whole.subarray(0, size));
-      const error = await t.throwsAsync(open(cut), { instanceOf: DamageError }, `${name} cut to ${size}`);
+      const error = await t.throwsAsync(openOn(cut), { instanceOf: DamageError }, `${name} cut to ${size}`);
       t.is(error?.file, `store/${name}`);
     }
     const longer = disk.reboot();
     longer.put(path, Buffer.concat([whole, Buffer.from('rest of a write that no snapshot covers')]));
-    await (await open(longer)).close();
+    await (await openOn(longer)).close();
     t.deepEqual(longer.get(path), whole, 'data beyond the manifest is truncated');
   }
 });
@@ -67,17 +62,17 @@ test('openStorage: a record file that is missing or truncated is corruption', as
 test('openStorage: does not fall back from a corrupt snapshot to an older one', async (t) => {
   const { disk, model } = await makeLog(['alpha']);
   const older = [...disk.contents()].find(([path]) => path.includes('/snapshots/'));
-  const storage = await open(disk);
+  const storage = await openOn(disk);
   await save(storage, model, 2);
   await storage.close();
   const newer = [...disk.contents().keys()].find((path) => path.includes('/snapshots/')) ?? '';
   disk.put(older?.[0] ?? '', older?.[1] ?? Buffer.alloc(0));
   const both = disk.reboot();
-  const opened = await open(both);
+  const opened = await openOn(both);
   t.is(opened.recovered.snapshot?.index, 2, 'the newer of two intact snapshots is used');
-  t.is([...both.contents().keys()].filter((path) => path.includes('/snapshots/')).length, 1);
+  t.is(both.paths('/snapshots/').length, 1);
   disk.put(newer, disk.get(newer).subarray(0, 50));
-  const error = await t.throwsAsync(open(disk.reboot()), { instanceOf: DamageError });
+  const error = await t.throwsAsync(openOn(disk.reboot()), { instanceOf: DamageError });
   t.is(error?.file, newer.slice(DIRECTORY.length + 1));
 });
 
@@ -88,7 +83,7 @@ test('openStorage: data beyond the startup verification limit is scrubbed later,
   const bytes = Buffer.from(disk.get(path));
   bytes[300_000 + 17] = 0;
   disk.put(path, bytes);
-  await t.throwsAsync(open(disk.reboot()), { instanceOf: DamageError }, 'verified at startup by default');
+  await t.throwsAsync(openOn(disk.reboot()), { instanceOf: DamageError }, 'verified at startup by default');
   const logger = new TestLogger();
   const storage = await openTest(DIRECTORY, { fileSystem: disk, logger, verifyBytesMax: 1_000_000 });
   const error = await t.throwsAsync(storage.readRecords(1, { from: 1, to: 2, bytesMax: 10 }), {
@@ -147,7 +142,7 @@ test('openStorage: a log whose file is replaced before the scrub reaches it is n
 });
 
 test('openStorage: keeps foreign files in files/, and moves one aside with a warning if a log needs its name', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const first = await openTest(directory);
   const model = new LogModel();
   first.applyFiles([model.create(1, 'a'), model.append(1, 'x'), model.create(2, 'b'), model.append(2, 'y')]);
@@ -177,13 +172,13 @@ test('openStorage: keeps foreign files in files/, and moves one aside with a war
 });
 
 test('openStorage: restores the hard links in a directory that was copied without them, so each log is stored once', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const first = await openTest(directory);
   const model = new LogModel();
   first.applyFiles([model.create(1, 'a'), model.append(1, 'abc'), model.create(2, 'b')]);
   await save(first, model, 1);
   await first.close();
-  const copy = await temporaryDirectory(t);
+  const copy = temporaryFolder(t);
   await cp(directory, copy, { recursive: true });
   t.is((await stat(`${copy}/files/a`)).nlink, 1);
   const logger = new TestLogger();
@@ -200,7 +195,7 @@ test('applyFiles: a file is not rewritten from a damaged record, and the server 
   const storage = await openAt(disk, {}, { ...TINY, logger });
   const failures: Error[] = [];
   storage.onFatal((error) => failures.push(error));
-  disk.get(`${DIRECTORY}/files/a`).fill(0, 60, 61);
+  disk.put(`${DIRECTORY}/files/a`, disk.get(`${DIRECTORY}/files/a`).fill(0, 60, 61));
   storage.applyFiles([model.trim(1, 1)]);
   await storage.filesWritten();
   t.true(logger.has('trimmed records stay on the disk'));
@@ -230,13 +225,13 @@ test('openStorage: a segment that is missing, truncated or modified is corruptio
       const damaged = disk.reboot();
       if (content === null) damaged.drop(path);
       else damaged.put(path, content);
-      await t.throwsAsync(open(damaged), { instanceOf: DamageError }, path);
+      await t.throwsAsync(openOn(damaged), { instanceOf: DamageError }, path);
     }
   }
 });
 
 test("readRecords: detects that another program wrote into a log's file", async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const storage = await openTest(directory);
   const model = new LogModel();
   storage.applyFiles([model.create(1, 'a'), model.append(1, 'abc'), model.append(1, 'def')]);
@@ -255,9 +250,9 @@ test("readRecords: detects that another program wrote into a log's file", async 
 
 test('readRecords: a record that ends before it begins is reported as damaged, not as trimmed', async (t) => {
   const { disk } = await makeLog(['one', 'two', 'three']);
-  const storage = await open(disk);
+  const storage = await openOn(disk);
   // The end of the first record, after the header's 64 bytes.
-  disk.get(`${DIRECTORY}/store/1-1.index`).fill(1, 66, 67);
+  disk.put(`${DIRECTORY}/store/1-1.index`, disk.get(`${DIRECTORY}/store/1-1.index`).fill(1, 66, 67));
   const range = { from: 1, to: 2, bytesMax: 100 };
   const error = await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
   t.is(error?.file, 'store/1-1.index');
@@ -265,7 +260,7 @@ test('readRecords: a record that ends before it begins is reported as damaged, n
 
 for (const logsCheckedMax of [100, 0]) {
   test(`openStorage: keeps a foreign folder in store/ when a start checks ${logsCheckedMax} logs`, async (t) => {
-    const directory = await temporaryDirectory(t);
+    const directory = temporaryFolder(t);
     const storage = await openTest(directory);
     const model = new LogModel();
     storage.applyFiles([model.create(1, 'a'), model.append(1, 'alpha')]);
@@ -292,7 +287,7 @@ test('openStorage: if a log is trimmed to its end before its damaged index is ch
 });
 
 test('openStorage: damage that is found while the server runs is quarantined by the next start', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const logger = new TestLogger();
   const options = { logger, logsCheckedMax: 0, setsDamageAside: true };
   const first = await openTest(directory, options);

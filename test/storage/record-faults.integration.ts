@@ -141,7 +141,7 @@ class Run {
   /** files/ has the retained records of each log and nothing else, and deleted logs have left no file. */
   #checkFiles(): void {
     const logs = [...this.#model.logs.values()];
-    const paths = [...this.#disk.contents().keys()].filter((path) => path.includes('/files/'));
+    const paths = this.#disk.paths('/files/');
     assert.equal(paths.length, logs.length);
     for (const { info } of logs) {
       assert.deepEqual(this.#disk.get(`${DIRECTORY}/files/${info.name}`), this.#model.plain(info.id));

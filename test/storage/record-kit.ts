@@ -3,15 +3,22 @@
 import type { Retention } from '#core/state-machine/commands.ts';
 import type { StorageOptions } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { FaultyFileSystem } from '../support/faulty-file-system.ts';
-import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
+import type { FaultyFileSystem } from '../support/faulty-file-system.ts';
+import {
+  abandonedClock,
+  DIRECTORY,
+  entry,
+  type LogModel,
+  newStorage,
+  openTest,
+  writeDurably,
+} from '../support/storage-kit.ts';
 
-export const DIRECTORY = '/data';
+export { DIRECTORY };
 
 /** Makes a snapshot of the model at `index`, so that everything is in the files. */
 export async function save(storage: Storage, model: LogModel, index: number): Promise<void> {
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(index)] }));
+  await writeDurably(storage, { entries: [entry(index)] });
   if (!(await storage.saveSnapshot(model.snapshot(index)))) throw new Error('no snapshot');
 }
 
@@ -20,9 +27,7 @@ export async function makeLog(
   texts: readonly string[],
   trim = 0,
 ): Promise<{ disk: FaultyFileSystem; model: LogModel }> {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
-  const model = new LogModel();
+  const { fileSystem, storage, model } = await newStorage();
   storage.applyFiles([model.create(1, 'a'), ...texts.map((text) => model.append(1, text))]);
   if (trim > 0) storage.applyFiles([model.trim(1, trim)]);
   await save(storage, model, 1);
@@ -58,8 +63,4 @@ export async function assertRecords(storage: Storage, model: LogModel): Promise<
     const isSame = found.length === info.count - info.start && Buffer.concat(found).equals(model.plain(id));
     if (!isSame) throw new Error(`log ${id} has ${found.length} records, or others than ${records.length}`);
   }
-}
-
-export function open(disk: FaultyFileSystem): Promise<Storage> {
-  return openTest(DIRECTORY, { fileSystem: disk, clock: abandonedClock });
 }

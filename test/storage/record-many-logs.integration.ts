@@ -10,10 +10,12 @@ import {
   DurableWatch,
   entry,
   LogModel,
+  newStorage,
+  openOn,
   openTest,
   TestLogger,
 } from '../support/storage-kit.ts';
-import { assertRecords, DIRECTORY, makeLog, open, save } from './record-kit.ts';
+import { assertRecords, DIRECTORY, makeLog, save } from './record-kit.ts';
 
 /** Counts what a storage does to the logs' files. */
 function counting(fileSystem: FaultyFileSystem): { opened: number; written: number } {
@@ -49,9 +51,7 @@ test('applyFiles: opens the files of many new logs once each, also when it appli
 });
 
 test('HandleCache: with 100 logs the open files stay within their limit', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
-  const model = new LogModel();
+  const { fileSystem, storage, model } = await newStorage();
   for (let id = 1; id <= 100; id++) storage.applyFiles([model.create(id, `file_${id}`)]);
   for (let round = 0; round < 3; round++) {
     for (let id = 1; id <= 100; id++) storage.applyFiles([model.append(id, `${id}:${round} `)]);
@@ -133,7 +133,7 @@ test('openStorage: a segment that a crash has left does not become part of a lat
   const storage = await openTest(DIRECTORY, { fileSystem: disk, logsCheckedMax: 0, clock: abandonedClock });
   storage.applyFiles([model.append(1, 'gamma'), model.append(1, 'delta')]);
   await save(storage, model, 2);
-  const again = await open(disk.powerCut({ names: 'synced', data: 'synced' }));
+  const again = await openOn(disk.powerCut({ names: 'synced', data: 'synced' }));
   await t.notThrowsAsync(assertRecords(again, model));
   await Promise.all([storage.close(), again.close()]);
 });
@@ -159,7 +159,7 @@ test('openStorage: a log takes over files that a power cut has torn at any byte,
       storage.applyFiles(news, 2);
       await save(storage, model, 2);
       await storage.close();
-      const again = await open(torn.reboot());
+      const again = await openOn(torn.reboot());
       const records = await again.readRecords(2, { from: 0, to: 9, bytesMax: 99 });
       t.deepEqual(records.map(utf8Text), texts, `${path} with ${size} bytes`);
       await again.close();

@@ -7,18 +7,20 @@ import { CLOSE_FILES_MS, FILE_CHUNK_BYTES, RECORD_BYTES_MAX, RECORDS_SYNC_BYTES 
 import { Prng } from '#core/base/prng.ts';
 import { FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
+import { temporaryFolder } from '../support/processes.ts';
 import {
-  DurableWatch,
   entry,
   LogModel,
+  newStorage,
+  openOn,
   openTest,
   TestLogger,
-  temporaryDirectory,
+  writeDurably,
 } from '../support/storage-kit.ts';
-import { assertRecords, DIRECTORY, makeLog, open, openAt, save, TINY } from './record-kit.ts';
+import { assertRecords, DIRECTORY, makeLog, openAt, save } from './record-kit.ts';
 
 test('readRecords: reads any range of 10,000 small records', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const storage = await openTest(directory);
   const model = new LogModel();
   const texts = Array.from({ length: 10_000 }, (_, at) => `record ${at}\n`);
@@ -43,7 +45,7 @@ test('readRecords: reads any range of 10,000 small records', async (t) => {
 });
 
 test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const storage = await openTest(directory);
   const model = new LogModel();
   const random = new Prng(3);
@@ -68,7 +70,7 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
 });
 
 test('readRecords: a trimmed log keeps its record numbers, and after a small trim its file', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   const storage = await openTest(directory);
   const model = new LogModel();
   const texts = Array.from({ length: 100 }, (_, at) => `<${at}>`);
@@ -103,7 +105,7 @@ test('readRecords: a trimmed log keeps its record numbers, and after a small tri
 
 test('readRecords: an in-flight read survives the trim, the deletion and the snapshot that follow', async (t) => {
   const { disk, model } = await makeLog(['one', 'two', 'three']);
-  const storage = await open(disk);
+  const storage = await openOn(disk);
   const range = { from: 0, to: 3, bytesMax: 100 };
   const first = storage.readRecords(1, range);
   storage.applyFiles([model.trim(1, 2)]);
@@ -113,18 +115,12 @@ test('readRecords: an in-flight read survives the trim, the deletion and the sna
   t.deepEqual((await first).map(utf8Text), ['one', 'two', 'three']);
   t.deepEqual((await second).map(utf8Text), ['three']);
   await save(storage, model, 3);
-  t.false(
-    [...disk.contents().keys()].some((path) => path.includes('/store/')),
-    'and then the files are gone',
-  );
+  t.deepEqual(disk.paths('/store/'), [], 'and then the files are gone');
 });
 
 test('close: a snapshot that is still syncing the files of many logs is aborted, and nothing is lost', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1)] }));
-  const model = new LogModel();
+  const { fileSystem, storage, model } = await newStorage();
+  await writeDurably(storage, { entries: [entry(1)] });
   const logs = 50;
   for (let id = 1; id <= logs; id++)
     storage.applyFiles([model.create(id, `log-${id}`), model.append(id, 'x')]);
@@ -149,12 +145,9 @@ for (const [what, at] of [
   ['from another server whose records are being synced', { folder: '/store/', index: 9 }],
 ] as const) {
   test(`close: a snapshot ${what} is aborted, and nothing is lost`, async (t) => {
-    const fileSystem = new FaultyFileSystem();
-    const storage = await openTest(DIRECTORY, { fileSystem });
+    const { fileSystem, storage, model } = await newStorage();
     storage.onFatal((error) => t.fail(error.message));
-    const watch = new DurableWatch(storage);
-    await watch.reach(storage.write({ entries: [entry(1)] }));
-    const model = new LogModel();
+    await writeDurably(storage, { entries: [entry(1)] });
     storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
     let closed: Promise<void> | null = null;
     fileSystem.intercept = ({ operation, path }) => {
@@ -191,9 +184,7 @@ test('close: a shutdown on a slow disk leaves the record files incomplete, and t
 });
 
 test('applyFiles: unsynced records do not accumulate until the next snapshot', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
-  const model = new LogModel();
+  const { fileSystem, storage, model } = await newStorage();
   let waiting = 0;
   let most = 0;
   fileSystem.intercept = ({ operation, path, bytes }) => {
@@ -213,8 +204,7 @@ test('applyFiles: keeps the records of logs that are created and written during 
   const fileSystem = new FaultyFileSystem();
   const storage = await openAt(fileSystem, {});
   storage.onFatal((error) => t.fail(error.message));
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1)] }));
+  await writeDurably(storage, { entries: [entry(1)] });
   const model = new LogModel();
   storage.applyFiles([model.create(1, 'a')]);
   for (let count = 0; count < 8; count++) storage.applyFiles([model.append(1, `${count}`.repeat(600_000))]);

@@ -8,6 +8,7 @@ import type { StorageOptions } from '#core/storage/disk-storage.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { temporaryFolder } from '../support/processes.ts';
 import { release } from '../support/releases.ts';
 import { scale } from '../support/scale.ts';
 import {
@@ -16,7 +17,6 @@ import {
   openTest,
   TEST_RESERVE_BYTES,
   TestLogger,
-  temporaryDirectory,
 } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, dataFiles, openAt, save, TINY } from './record-kit.ts';
 import { modelAfter, recover, run, TRIMS } from './steps.ts';
@@ -128,7 +128,7 @@ test('the segments of 0.9.0 become one whole file, even after a power cut at any
 });
 
 test('f2b6ee89 refuses a directory with segments, and does not quarantine it', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryFolder(t);
   await run(await openSegmenting({ directory }), PLAN, { durable: 0 });
   const before = await readdir(directory, { recursive: true });
   await t.throwsAsync(openOld({ directory, setsDamageAside: true }));

@@ -7,14 +7,14 @@ import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { SectorWriter } from '#core/storage/wal/sector-writer.ts';
-import { temporaryDirectory } from '../support/storage-kit.ts';
+import { temporaryFolder } from '../support/processes.ts';
 
 const SIZE = 16_384;
 
 test.serial(
   'writeDurably: records over zeros, other writes between them, and a file that was reopened',
   async (t) => {
-    const path = `${await temporaryDirectory(t)}/log`;
+    const path = `${temporaryFolder(t)}/log`;
     const prng = new Prng(7);
     const expected = new Uint8Array(SIZE);
     await (await realFileSystem.open(path, 'create')).close();
@@ -39,7 +39,7 @@ test.serial(
 test.serial(
   'SectorWriter: writes sectors instead of pages, and only where it knows that the file holds zeros',
   async (t) => {
-    const path = `${await temporaryDirectory(t)}/log`;
+    const path = `${temporaryFolder(t)}/log`;
     const file = await open(path, 'w+');
     await file.write(new Uint8Array(SIZE));
     await file.sync();
@@ -69,7 +69,7 @@ test.serial(
 // Other systems do not report how much address space a process has.
 const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
 onLinux('SectorWriter: creating many WAL segments does not leak address space', async (t) => {
-  const path = `${await temporaryDirectory(t)}/log`;
+  const path = `${temporaryFolder(t)}/log`;
   await (await open(path, 'w+')).close();
   const gigabytes = () =>
     Number(/^VmSize:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1]) / 1e6;

@@ -7,15 +7,18 @@ import { Prng } from '#core/base/prng.ts';
 import { openStorage } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { type Call, FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
+import { eventually } from '../support/processes.ts';
 import { same } from '../support/same.ts';
 import {
-  abandonedClock,
   DurableWatch,
   entry,
   LogModel,
+  newStorage,
+  openOn,
   openTest,
   TestLogger,
   testClock,
+  writeDurably,
 } from '../support/storage-kit.ts';
 import { DIRECTORY } from './record-kit.ts';
 
@@ -23,14 +26,6 @@ const RESERVE = 262_144;
 
 function open(fileSystem: FaultyFileSystem, logger = new TestLogger()): Promise<Storage> {
   return openTest(DIRECTORY, { fileSystem, logger, reserveBytes: RESERVE });
-}
-
-async function until(what: string, holds: () => boolean): Promise<void> {
-  const end = performance.now() + 20_000;
-  while (!holds()) {
-    if (performance.now() > end) throw new Error(`waited 20 s for: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
 }
 
 /** Fills the disk until only `bytes` are free. */
@@ -44,45 +39,41 @@ test('Space: on a full disk the storage shrinks the reserve file, so that small 
   const fileSystem = new FaultyFileSystem();
   const logger = new TestLogger();
   const storage = await open(fileSystem, logger);
-  const watch = new DurableWatch(storage);
   t.is(storage.space, 'ok');
   t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, RESERVE);
   await leaveFree(fileSystem, 0);
-  for (let index = 1; index <= 500; index++) await watch.reach(storage.write({ entries: [entry(index)] }));
+  for (let index = 1; index <= 500; index++) await writeDurably(storage, { entries: [entry(index)] });
   t.true(storage.counters.noSpace > 0);
   t.true(fileSystem.get(`${DIRECTORY}/reserve`).length < RESERVE);
   t.is(storage.space, 'low');
   await leaveFree(fileSystem, 4 * RESERVE);
-  await until('the reserve file is refilled', () => storage.space === 'ok');
+  await eventually(() => storage.space === 'ok', 'the reserve file is refilled');
   t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, RESERVE);
   t.true(logger.has('disk space is low') && logger.has('disk space is ok'));
-  const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
+  const again = await openOn(fileSystem.reboot());
   t.is(again.recovered.entries.length, 500);
   await storage.close();
 });
 
 test('Space: when the reserve is used up too, writes wait, lose nothing, and resume automatically', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
+  const { fileSystem, storage } = await newStorage({ reserveBytes: RESERVE });
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
   await leaveFree(fileSystem, 8_192);
   const big = storage.write({ entries: [entry(2, 'x'.repeat(RESERVE + 100_000))] });
   const small = storage.write({ entries: [entry(3)] });
-  await until('the write waits', () => storage.space === 'full');
+  await eventually(() => storage.space === 'full', 'the write waits');
   t.is(watch.last?.write, 1, 'nothing is reported that is not durable');
   t.true(storage.unpersistedBytes > RESERVE);
   t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, 0);
   // A power cut at this point must leave exactly what was durable.
   const cut = fileSystem.powerCut({ names: 'all', data: 'all' });
   cut.capacityBytes = Infinity;
-  t.deepEqual((await openTest(DIRECTORY, { fileSystem: cut, clock: abandonedClock })).recovered.entries, [
-    entry(1),
-  ]);
+  t.deepEqual((await openOn(cut)).recovered.entries, [entry(1)]);
   await leaveFree(fileSystem, 10 * RESERVE);
   await watch.reach(Math.max(big, small));
   t.is(storage.unpersistedBytes, 0);
-  await until('the reserve file is refilled', () => storage.space === 'ok');
+  await eventually(() => storage.space === 'ok', 'the reserve file is refilled');
   await storage.close();
   const again = await open(fileSystem.reboot());
   t.deepEqual(
@@ -99,13 +90,12 @@ for (const [what, sizeBytes] of Object.entries({ small: 10, large: PREALLOCATE_B
     for (let room = 0; room < PREALLOCATE_BYTES; room += 8_192) {
       const fileSystem = new FaultyFileSystem();
       const storage = await openTest(DIRECTORY, { fileSystem, reserveBytes: RESERVE });
-      const watch = new DurableWatch(storage);
       await leaveFree(fileSystem, room);
-      for (const one of [entry(1), written]) await watch.reach(storage.write({ entries: [one] }));
+      for (const one of [entry(1), written]) await writeDurably(storage, { entries: [one] });
       // The log continues in a new segment, so the previous segment must end with its last batch.
       t.true(await storage.saveSnapshot(new LogModel().snapshot(1)));
       await storage.close();
-      const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
+      const again = await openOn(fileSystem.reboot());
       same(t, again.recovered.entries, [written], `room ${room}`);
     }
   });
@@ -114,8 +104,7 @@ for (const [what, sizeBytes] of Object.entries({ small: 10, large: PREALLOCATE_B
 test('openStorage: starts on a disk without a free byte, and writes small entries using the reserve', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const first = await open(fileSystem);
-  const watch = new DurableWatch(first);
-  await watch.reach(first.write({ entries: [entry(1, 'z'.repeat(5_000))] }));
+  await writeDurably(first, { entries: [entry(1, 'z'.repeat(5_000))] });
   await leaveFree(fileSystem, 0);
   // Tears the last batch, so that recovery has something to cut.
   const disk = fileSystem.reboot();
@@ -127,7 +116,7 @@ test('openStorage: starts on a disk without a free byte, and writes small entrie
   same(t, storage.recovered.entries, [entry(1, 'z'.repeat(5_000))]);
   const again = new DurableWatch(storage);
   await again.reach(storage.write({ entries: [entry(2, 'release'.repeat(1_000))] }));
-  await until('space is reported as low', () => storage.space === 'low');
+  await eventually(() => storage.space === 'low', 'space is reported as low');
   await storage.close();
   await first.close();
 });
@@ -148,18 +137,14 @@ test('openStorage: a fresh directory on a small file system gets a reserve file 
     const storage = await openStorage({ directory: DIRECTORY, ...ports });
     const reserveFileBytes = fileSystem.contents().get(`${DIRECTORY}/reserve`)?.length;
     t.deepEqual({ capacityBytes, reserveFileBytes, space: storage.space }, expected);
-    const watch = new DurableWatch(storage);
-    await watch.reach(storage.write({ entries: [entry(1)] }));
+    await writeDurably(storage, { entries: [entry(1)] });
     await storage.close();
   }
 });
 
 test('saveSnapshot: aborts when the disk is full, and loses nothing', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
-  const model = new LogModel();
+  const { fileSystem, storage, model } = await newStorage({ reserveBytes: RESERVE });
+  await writeDurably(storage, { entries: [entry(1), entry(2)] });
   storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
   t.true(await storage.saveSnapshot(model.snapshot(1)));
   await leaveFree(fileSystem, 0);
@@ -167,11 +152,8 @@ test('saveSnapshot: aborts when the disk is full, and loses nothing', async (t) 
   t.false(await storage.saveSnapshot(large));
   t.is(storage.counters.snapshots, 1);
   t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, RESERVE, 'the reserve is kept for essential writes');
-  t.false(
-    [...fileSystem.contents().keys()].some((path) => path.endsWith('.new')),
-    'no partial snapshot occupies space',
-  );
-  const cut = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
+  t.deepEqual(fileSystem.paths('.new'), [], 'no partial snapshot occupies space');
+  const cut = await openOn(fileSystem.reboot());
   t.is(cut.recovered.snapshot?.index, 1);
   t.deepEqual(cut.recovered.entries, [entry(2)]);
   await leaveFree(fileSystem, 10 * RESERVE);
@@ -180,16 +162,13 @@ test('saveSnapshot: aborts when the disk is full, and loses nothing', async (t) 
 });
 
 test('applyFiles: records wait in memory while the disk is full, are readable, and get written later', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1)] }));
-  const model = new LogModel();
+  const { fileSystem, storage, model } = await newStorage({ reserveBytes: RESERVE });
+  await writeDurably(storage, { entries: [entry(1)] });
   storage.applyFiles([model.create(1, 'a')]);
   await leaveFree(fileSystem, 0);
   const records = Array.from({ length: 6 }, (_, at) => `${at}`.repeat(100_000));
   storage.applyFiles(records.map((record) => model.append(1, record)));
-  await until('the files wait for room', () => storage.space === 'full');
+  await eventually(() => storage.space === 'full', 'the files wait for room');
   t.false(await storage.saveSnapshot(model.snapshot(1)), 'a snapshot is refused instead of waiting');
   const found = await storage.readRecords(1, { from: 0, to: 6, bytesMax: 1_000_000 });
   t.deepEqual(
@@ -197,17 +176,14 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
     records,
   );
   await leaveFree(fileSystem, 20 * RESERVE);
-  await until('there is room', () => storage.space === 'ok');
+  await eventually(() => storage.space === 'ok', 'there is room');
   await storage.close();
   t.deepEqual(fileSystem.get(`${DIRECTORY}/files/a`), model.plain(1));
 });
 
 test('saveSnapshot: a snapshot that is refused because its records wait for room does not delay later work', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  const model = new LogModel();
-  await watch.reach(storage.write({ entries: [entry(1)] }));
+  const { fileSystem, storage, model } = await newStorage({ reserveBytes: RESERVE });
+  await writeDurably(storage, { entries: [entry(1)] });
   await leaveFree(fileSystem, 0);
   storage.applyFiles([model.create(1, 'a'), model.append(1, 'x'.repeat(2 * RESERVE))]);
   const saved = storage.saveSnapshot(model.snapshot(1));
@@ -223,13 +199,11 @@ test('saveSnapshot: a snapshot that is refused because its records wait for room
 });
 
 test('close: returns while writes wait for room, and keeps what was durable', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1)] }));
+  const { fileSystem, storage } = await newStorage({ reserveBytes: RESERVE });
+  await writeDurably(storage, { entries: [entry(1)] });
   await leaveFree(fileSystem, 0);
   storage.write({ entries: [entry(2, 'x'.repeat(2 * RESERVE))] });
-  await until('the write waits', () => storage.space === 'full');
+  await eventually(() => storage.space === 'full', 'the write waits');
   await storage.close();
   const disk = fileSystem.reboot();
   disk.capacityBytes = Infinity;
@@ -241,13 +215,10 @@ test('close: returns while writes wait for room, and keeps what was durable', as
 
 for (const what of ['state', 'records']) {
   test(`close: returns while the ${what} of another server's snapshot waits for free space, and the old log stays intact`, async (t) => {
-    const fileSystem = new FaultyFileSystem();
-    const storage = await open(fileSystem);
+    const { fileSystem, storage, model } = await newStorage({ reserveBytes: RESERVE });
     const failures: Error[] = [];
     storage.onFatal((error) => failures.push(error));
-    const watch = new DurableWatch(storage);
-    await watch.reach(storage.write({ entries: [entry(1)] }));
-    const model = new LogModel();
+    await writeDurably(storage, { entries: [entry(1)] });
     const large = 'x'.repeat(2 * RESERVE);
     model.create(1, 'a');
     storage.stage([{ type: 'begin', id: 1, name: 'a', start: 0, bytes: 0, chain: 0 }]);
@@ -260,7 +231,7 @@ for (const what of ['state', 'records']) {
     const machine = utf8(what === 'state' ? large : 'small');
     const saved = storage.saveSnapshot({ ...model.snapshot(50, 9), machine });
     storage.write({ entries: [entry(51, 'behind', 9)] });
-    await until('it waits', () => storage.space === 'full');
+    await eventually(() => storage.space === 'full', 'it waits');
     await storage.close();
     t.false(await saved);
     t.deepEqual(failures, []);
@@ -276,9 +247,8 @@ test('saveSnapshot: a directory that cannot be synced for lack of space is fatal
   for (const folder of ['wal', 'snapshots']) {
     const fileSystem = new FaultyFileSystem();
     const storage = await openTest(DIRECTORY, { fileSystem, reserveBytes: 0 });
-    const watch = new DurableWatch(storage);
     const model = new LogModel();
-    await watch.reach(storage.write({ entries: [entry(1)] }));
+    await writeDurably(storage, { entries: [entry(1)] });
     fileSystem.intercept = ({ operation, path }) => {
       if (operation === 'syncDirectory' && path.endsWith(folder)) throw fileError('ENOSPC', operation, path);
     };
@@ -286,7 +256,7 @@ test('saveSnapshot: a directory that cannot be synced for lack of space is fatal
     fileSystem.intercept = () => {};
     storage.write({ entries: [entry(2)] });
     await storage.close();
-    const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
+    const again = await openOn(fileSystem.reboot());
     t.true(again.recovered.snapshot?.index === 1 || again.recovered.entries.length === 1, folder);
   }
 });
@@ -294,8 +264,7 @@ test('saveSnapshot: a directory that cannot be synced for lack of space is fatal
 const FAILURES: readonly Call['operation'][] = ['write', 'sync'];
 for (const operation of FAILURES) {
   test(`Wal: a failing ${operation} is fatal once, and nothing is reported durable or retried`, async (t) => {
-    const fileSystem = new FaultyFileSystem();
-    const storage = await open(fileSystem);
+    const { fileSystem, storage } = await newStorage({ reserveBytes: RESERVE });
     const watch = new DurableWatch(storage);
     const errors: Error[] = [];
     storage.onFatal((error) => errors.push(error));
@@ -308,7 +277,7 @@ for (const operation of FAILURES) {
     };
     storage.write({ entries: [entry(2)] });
     storage.write({ hardState: { term: 5, votedFor: 'x', commitIndex: 0 } });
-    await until('the failure is reported', () => errors.length > 0);
+    await eventually(() => errors.length > 0, 'the failure is reported');
     fileSystem.intercept = () => {};
     storage.write({ entries: [entry(3)] });
     await t.throwsAsync(storage.saveSnapshot(new LogModel().snapshot(1)), { message: /failed/ });
@@ -317,18 +286,16 @@ for (const operation of FAILURES) {
     t.is(errors.length, 1);
     t.is((errors[0] as Error & { code?: string }).code, 'EIO');
     t.is(watch.last?.write, 1);
-    const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
+    const again = await openOn(fileSystem.reboot());
     t.false(again.recovered.sealed);
     t.deepEqual(again.recovered.entries[0], entry(1));
   });
 }
 
 test('applyFiles: a failing write into a record file is fatal once', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
+  const { fileSystem, storage, model } = await newStorage({ reserveBytes: RESERVE });
   const errors: Error[] = [];
   storage.onFatal((error) => errors.push(error));
-  const model = new LogModel();
   fileSystem.intercept = (call) => {
     if (call.path.endsWith('.data') && call.operation === 'write') throw fileError('EIO', 'write', call.path);
   };
@@ -338,7 +305,7 @@ test('applyFiles: a failing write into a record file is fatal once', async (t) =
     model.create(2, 'b'),
     model.append(2, 'x'),
   ]);
-  await until('the failure is reported', () => errors.length > 0);
+  await eventually(() => errors.length > 0, 'the failure is reported');
   await storage.close();
   t.is(errors.length, 1);
 });

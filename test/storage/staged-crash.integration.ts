@@ -9,7 +9,7 @@ import type { Clock } from '#core/base/ports.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
-import { abandonedClock, DurableWatch, entry, LogModel, openTest } from '../support/storage-kit.ts';
+import { abandonedClock, entry, LogModel, openOn, openTest, writeDurably } from '../support/storage-kit.ts';
 import { DIRECTORY } from './record-kit.ts';
 
 const clock = abandonedClock;
@@ -68,11 +68,10 @@ async function receive(storage: Storage): Promise<void> {
 }
 
 async function live(disk: FaultyFileSystem, progress: { snapshot: number }): Promise<void> {
-  const storage = await openTest(DIRECTORY, { clock, fileSystem: disk });
-  const watch = new DurableWatch(storage);
+  const storage = await openOn(disk);
   const model = new LogModel();
   storage.applyFiles(begin(model));
-  await watch.reach(storage.write({ entries: [entry(1)] }));
+  await writeDurably(storage, { entries: [entry(1)] });
   await storage.saveSnapshot(model.snapshot(1));
   progress.snapshot = 1;
   await receive(storage);
@@ -119,7 +118,7 @@ async function compare(
     t.deepEqual(texts, records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
     t.deepEqual(disk.get(`${DIRECTORY}/files/${info.name}`), fileOf(id), `${about}: ${info.name}`);
   }
-  const names = [...disk.contents().keys()].filter((path) => path.includes('/files/')).sort();
+  const names = disk.paths('/files/');
   const wanted = [...model.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();
   if (!mayHaveMore) t.deepEqual(names, wanted, `${about}: names`);
 }
@@ -161,7 +160,7 @@ async function checkEveryCrash(t: ExecutionContext, logsCheckedMax: number): Pro
 test('stage: a new log takes over the name of an older log, and files/ keeps no extra file', async (t) => {
   const disk = new FaultyFileSystem();
   await live(disk, { snapshot: 0 });
-  const files = [...disk.contents().keys()].filter((path) => path.includes('/files/')).sort();
+  const files = disk.paths('/files/');
   t.deepEqual(
     files,
     ['a', 'b', 'c', 'd', 'e'].map((name) => `${DIRECTORY}/files/${name}`),
@@ -170,12 +169,12 @@ test('stage: a new log takes over the name of an older log, and files/ keeps no 
 
 test('stage: a link points to the newest log that has it, whichever of them is created, trimmed or deleted', async (t) => {
   const disk = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { clock, fileSystem: disk });
+  const storage = await openOn(disk);
   const model = new LogModel();
   const leadsTo = async (records: string) => {
     await storage.filesWritten();
     t.is(disk.get(`${DIRECTORY}/files/a`).toString(), records);
-    t.deepEqual([...disk.contents().keys()].filter((path) => path.includes('/files/')).length, 1);
+    t.deepEqual(disk.paths('/files/').length, 1);
   };
   storage.stage([
     { type: 'begin', id: 3, name: 'a', start: 0, bytes: 0, chain: 0 },

@@ -4,7 +4,7 @@ import { utf8, utf8Text } from '#core/base/bytes.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import type { FileEffect } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { DurableWatch, entry, LogModel } from '../support/storage-kit.ts';
+import { entry, LogModel, writeDurably } from '../support/storage-kit.ts';
 
 /** A tiny state machine: each entry names a step, and the model holds the result of the steps so far. */
 export type Step =
@@ -43,11 +43,10 @@ export async function run(
   progress: Progress,
 ): Promise<void> {
   const { steps, snapshotsAfter } = plan;
-  const watch = new DurableWatch(storage);
   const { model, count } = recover(storage);
   for (let at = count; at < steps.length; at++) {
     const step = steps[at] as Step;
-    await watch.reach(storage.write({ entries: [toEntry(at + 1, step)] }));
+    await writeDurably(storage, { entries: [toEntry(at + 1, step)] });
     progress.durable = at + 1;
     storage.applyFiles([toEffect(model, step)]);
     await storage.filesWritten();
@@ -56,7 +55,7 @@ export async function run(
     // The next steps continue while the snapshot is in flight.
     const next = steps[at + 1];
     if (next !== undefined) {
-      await watch.reach(storage.write({ entries: [toEntry(at + 2, next)] }));
+      await writeDurably(storage, { entries: [toEntry(at + 2, next)] });
       progress.durable = at + 2;
       storage.applyFiles([toEffect(model, next)]);
       at += 1;

@@ -8,13 +8,24 @@ import { decodeSegmentHeader, stampRecord, writeRecord } from '#core/storage/wal
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { recordOffsets, recordsOf } from '../support/segment.ts';
-import { abandonedClock, DurableWatch, entries, entry, LogModel, openTest } from '../support/storage-kit.ts';
+import {
+  abandonedClock,
+  DurableWatch,
+  entries,
+  entry,
+  LogModel,
+  newStorage,
+  openTest,
+  writeDurably,
+} from '../support/storage-kit.ts';
 import { DIRECTORY } from './record-kit.ts';
 
 const FIRST = `${DIRECTORY}/wal/0000000000000001.wal`;
 const SECOND = `${DIRECTORY}/wal/0000000000000002.wal`;
 
-function open(fileSystem: FaultyFileSystem, segmentBytes = 1_000_000): Promise<Storage> {
+const OPTIONS = { clock: abandonedClock, segmentBytes: 1_000_000 };
+
+function open(fileSystem: FaultyFileSystem, segmentBytes = OPTIONS.segmentBytes): Promise<Storage> {
   return openTest(DIRECTORY, { clock: abandonedClock, fileSystem, segmentBytes });
 }
 
@@ -25,8 +36,7 @@ async function writeBatches(
 ): Promise<FaultyFileSystem> {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem, options.segmentBytes);
-  const watch = new DurableWatch(storage);
-  for (const batch of batches) await watch.reach(storage.write({ entries: batch }));
+  for (const batch of batches) await writeDurably(storage, { entries: batch });
   if (options.close === true) await storage.close();
   const disk = fileSystem.reboot();
   // Strip the preallocated zeros, so that a test knows each byte.
@@ -108,8 +118,7 @@ test('recoverLog: a WAL truncated at every byte of its last batch gives exactly 
 
 /** After a torn tail the log is written and read like any other. */
 async function assertWritable(t: ExecutionContext, disk: FaultyFileSystem, storage: Storage): Promise<void> {
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(6, 'after', 2)] }));
+  await writeDurably(storage, { entries: [entry(6, 'after', 2)] });
   const again = await open(disk.reboot());
   t.deepEqual(again.recovered.entries, [...ACKNOWLEDGED, entry(6, 'after', 2)]);
 }
@@ -182,9 +191,8 @@ test('recoverLog: a write after a clean shutdown unseals the WAL, so a torn last
   const disk = await writeBatches(BATCHES.slice(0, -1), { close: true });
   const storage = await open(disk);
   t.true(storage.recovered.sealed);
-  const watch = new DurableWatch(storage);
   const size = disk.get(FIRST).length;
-  await watch.reach(storage.write({ entries: [entry(6)] }));
+  await writeDurably(storage, { entries: [entry(6)] });
   const after = disk.reboot();
   const whole = recordsOf(after.get(FIRST));
   t.deepEqual((await open(after)).recovered.entries, [...ACKNOWLEDGED, entry(6)]);
@@ -242,13 +250,11 @@ test('recoverLog: a segment that is missing or misnamed is corruption', async (t
 });
 
 test('recoverLog: a missing segment after the snapshot is corruption, even if older segments exist', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
+  const { fileSystem, storage } = await newStorage(OPTIONS);
+  await writeDurably(storage, { entries: [entry(1), entry(2)] });
   const first = Uint8Array.from(fileSystem.get(FIRST));
   t.true(await storage.saveSnapshot(new LogModel().snapshot(2)));
-  await watch.reach(storage.write({ entries: [entry(3)] }));
+  await writeDurably(storage, { entries: [entry(3)] });
   const disk = withFile(fileSystem, FIRST, recordsOf(first));
   disk.drop(SECOND);
   await assertDamage(t, disk, { file: SECOND, offset: 0, about: 'entry 3 was durable' });
@@ -283,8 +289,7 @@ test('recoverLog: data that look like a record of the log are not mistaken for o
   stampRecord({ ...head.header, salt: new Uint8Array(16) }, 400, forged);
   const data = concatBytes([copied, forged, utf8('brmblwal'), copied]);
   const storage = await open(disk);
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(6, data)] }));
+  await writeDurably(storage, { entries: [entry(6, data)] });
   const whole = recordsOf(disk.get(FIRST));
   t.deepEqual((await open(disk.reboot())).recovered.entries.at(-1), entry(6, data));
   for (const size of [whole.length - 1, whole.length - 5, whole.length - copied.length]) {
@@ -300,22 +305,21 @@ test('recoverLog: data that look like a record of the log are not mistaken for o
 test('Wal: small batches overwrite preallocated zeros, which never remain after a seal or in a full segment', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem, 3 * PREALLOCATE_BYTES);
-  const watch = new DurableWatch(storage);
   const sizes = new Set<number>();
   let index = 0;
   for (let batch = 0; batch < 50; batch++) {
-    await watch.reach(storage.write({ entries: [entry(++index, 'x'.repeat(1_000))] }));
+    await writeDurably(storage, { entries: [entry(++index, 'x'.repeat(1_000))] });
     sizes.add(fileSystem.get(FIRST).length);
   }
   t.is(sizes.size, 1, [...sizes].join(' '));
   const grown = fileSystem.get(FIRST).length;
-  await watch.reach(storage.write({ entries: [entry(++index, 'y'.repeat(PREALLOCATE_BYTES))] }));
+  await writeDurably(storage, { entries: [entry(++index, 'y'.repeat(PREALLOCATE_BYTES))] });
   t.true(fileSystem.get(FIRST).length < grown + PREALLOCATE_BYTES, 'a large batch preallocates nothing');
   const beforeCrash = await open(fileSystem.reboot(), 3 * PREALLOCATE_BYTES);
   t.is(beforeCrash.recovered.entries.length, index);
   t.is(beforeCrash.recovered.cutBytes, 0, 'zeros are not a torn batch');
   while (!fileSystem.contents().has(SECOND)) {
-    await watch.reach(storage.write({ entries: [entry(++index, 'z'.repeat(2_000))] }));
+    await writeDurably(storage, { entries: [entry(++index, 'z'.repeat(2_000))] });
   }
   await storage.close();
   for (const path of [FIRST, SECOND]) t.deepEqual(fileSystem.get(path), recordsOf(fileSystem.get(path)));
@@ -325,8 +329,7 @@ test('Wal: small batches overwrite preallocated zeros, which never remain after 
 });
 
 test('Wal: a write begins at once, and writes that arrive during its sync share the next sync', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
+  const { fileSystem, storage } = await newStorage(OPTIONS);
   const watch = new DurableWatch(storage);
   let release = () => {};
   const held = new Promise<void>((resolve) => {
@@ -357,8 +360,7 @@ test('Wal: a write begins at once, and writes that arrive during its sync share 
 });
 
 test('Wal: if several votes share a batch, the last one counts', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
+  const { fileSystem, storage } = await newStorage(OPTIONS);
   const watch = new DurableWatch(storage);
   const votes = [1, 2, 3].map((term) => ({ term, votedFor: `n${term}`, commitIndex: 0 }));
   // The first is written at once, and the others together after it.
@@ -369,10 +371,8 @@ test('Wal: if several votes share a batch, the last one counts', async (t) => {
 });
 
 test('Wal: an idle storage writes nothing', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: entries(1, 5) }));
+  const { fileSystem, storage } = await newStorage(OPTIONS);
+  await writeDurably(storage, { entries: entries(1, 5) });
   const { calls } = fileSystem;
   const { bytesWritten } = storage.counters;
   // Runs many turns of the event loop, and enough time for every timer to fire.
@@ -390,9 +390,8 @@ test('Wal: an idle storage writes nothing', async (t) => {
 test('Wal: starts a new segment when one is full, and gives an oversized batch its own segment', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem, 2_000);
-  const watch = new DurableWatch(storage);
   const written = [entry(1), entry(2, 'x'.repeat(5_000)), ...entries(3, 60)];
-  for (const one of written) await watch.reach(storage.write({ entries: [one] }));
+  for (const one of written) await writeDurably(storage, { entries: [one] });
   const segments = [...fileSystem.contents()].filter(([path]) => path.includes('/wal/'));
   t.true(segments.length > 2);
   const again = await open(fileSystem.reboot(), 2_000);
@@ -400,13 +399,10 @@ test('Wal: starts a new segment when one is full, and gives an oversized batch i
 });
 
 test('recoverLog: an entry may replace the end of a segment that a snapshot has made obsolete', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  const model = new LogModel();
-  await watch.reach(storage.write({ entries: entries(1, 4) }));
+  const { fileSystem, storage, model } = await newStorage(OPTIONS);
+  await writeDurably(storage, { entries: entries(1, 4) });
   t.true(await storage.saveSnapshot(model.snapshot(1)));
-  await watch.reach(storage.write({ entries: [entry(3, 'of the next leader', 2)] }));
+  await writeDurably(storage, { entries: [entry(3, 'of the next leader', 2)] });
   t.true(await storage.saveSnapshot(model.snapshot(2)));
   t.false([...fileSystem.contents()].some(([path]) => path === FIRST));
   const again = await open(fileSystem.reboot());
@@ -414,14 +410,11 @@ test('recoverLog: an entry may replace the end of a segment that a snapshot has 
 });
 
 test('recoverLog: a later entry may replace even more of a segment that a snapshot has made obsolete', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const watch = new DurableWatch(storage);
-  const model = new LogModel();
-  await watch.reach(storage.write({ entries: entries(1, 5) }));
+  const { fileSystem, storage, model } = await newStorage(OPTIONS);
+  await writeDurably(storage, { entries: entries(1, 5) });
   t.true(await storage.saveSnapshot(model.snapshot(1)));
-  await watch.reach(storage.write({ entries: [entry(4, 'of the next leader', 2)] }));
-  await watch.reach(storage.write({ entries: entries(2, 4, 3) }));
+  await writeDurably(storage, { entries: [entry(4, 'of the next leader', 2)] });
+  await writeDurably(storage, { entries: entries(2, 4, 3) });
   t.true(await storage.saveSnapshot(model.snapshot(2, 3)));
   t.false([...fileSystem.contents()].some(([path]) => path === FIRST));
   const again = await open(fileSystem.reboot());
@@ -435,11 +428,11 @@ test('openStorage: a power cut after each write loses nothing that was durable',
   for (let round = 1; round <= 20; round++) {
     const storage = await open(disk, 500);
     t.deepEqual(storage.recovered.entries, all);
-    const watch = new DurableWatch(storage);
     const next = entry(round, 'z'.repeat(round * 10));
-    await watch.reach(
-      storage.write({ entries: [next], hardState: { term: round, votedFor: `n${round}`, commitIndex: 0 } }),
-    );
+    await writeDurably(storage, {
+      entries: [next],
+      hardState: { term: round, votedFor: `n${round}`, commitIndex: 0 },
+    });
     all.push(next);
     disk = disk.powerCut({ names: 'synced', data: 'synced' });
   }

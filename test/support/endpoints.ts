@@ -1,4 +1,4 @@
-// Endpoints on a network in memory. Their keys are real, and all other randomness comes from a seed.
+// Endpoints on the simulator's network. Their keys are real, and all other randomness comes from a seed.
 
 import { utf8Text } from '#core/base/bytes.ts';
 import type { Entropy } from '#core/base/ports.ts';
@@ -8,8 +8,8 @@ import { nodeCrypto } from '#core/node/crypto.ts';
 import { createEndpoint, type EndpointOptions } from '#core/transport/endpoint.ts';
 import type { Address, Endpoint, Remote } from '#core/transport/interface.ts';
 import { clientKeyRing, deriveKey, type Key, newClusterKey, serverKeyRing } from '#core/wire/keys.ts';
+import { type Link, Network, type Passing } from '#sim/world/network.ts';
 import { ManualClock } from './manual-clock.ts';
-import { type Conditions, MemoryNetwork, type Passing } from './memory-network.ts';
 
 export const CLUSTER_ID = new Uint8Array(16).fill(0xc1);
 export const CLUSTER_KEY: Key = newClusterKey(new Prng(0x5eed));
@@ -30,7 +30,7 @@ export interface Party {
 
 /** An endpoint at `address` that keeps what it receives, until a test sets a handler of its own. */
 export function party(options: {
-  network: MemoryNetwork;
+  network: Network;
   clock: ManualClock;
   entropy: Entropy;
   address: Address;
@@ -42,7 +42,7 @@ export function party(options: {
   const keys =
     role === 'server' ? serverKeyRing(nodeCrypto, CLUSTER_KEY) : clientKeyRing(nodeCrypto, CLIENT_KEY);
   const endpoint = createEndpoint({
-    socket: network.socket(address),
+    socket: network.bind(address),
     clock,
     entropy,
     crypto: nodeCrypto,
@@ -61,16 +61,26 @@ export const SERVER_ADDRESS = '10.0.0.1:7700';
 export const CLIENT_ADDRESS = '10.0.0.9:40000';
 
 /** A server and a client. */
-export function pair(
-  options: {
-    seed: number;
-    insecure?: boolean;
-    server?: Partial<EndpointOptions>;
-    client?: Partial<EndpointOptions>;
-  } & Partial<Conditions>,
-) {
+export function pair(options: {
+  seed: number;
+  insecure?: boolean;
+  server?: Partial<EndpointOptions>;
+  client?: Partial<EndpointOptions>;
+  /** Probabilities, per direction. */
+  loss?: number;
+  duplicate?: number;
+  corrupt?: number;
+  /** Each datagram takes a random time in this range. */
+  delayMs?: readonly [number, number];
+  line?: Pick<Link, 'bytesPerMs' | 'queueMs'>;
+}) {
   const clock = new ManualClock();
-  const network = new MemoryNetwork({ clock, ...options });
+  const network = new Network(clock.events, new Prng(options.seed));
+  const { loss = 0, duplicate = 0, corrupt = 0, delayMs = [0, 0], line } = options;
+  network.conditions = { loss, duplicate, corrupt, delayMs: 0 };
+  network.latencyMs = delayMs;
+  for (const link of [`${SERVER_ADDRESS}>${CLIENT_ADDRESS}`, `${CLIENT_ADDRESS}>${SERVER_ADDRESS}`])
+    if (line) network.links.set(link, { ...line, delayMs: 0, loss: 0 });
   const entropy = new Prng(options.seed + 1_000_000);
   const common = { network, clock, entropy, insecure: options.insecure ?? false };
   const server = party({ ...common, address: SERVER_ADDRESS, role: 'server', more: options.server ?? {} });
@@ -79,7 +89,7 @@ export function pair(
 }
 
 /** Keeps a copy of every datagram that passes from now on. */
-export function record(network: MemoryNetwork): Passing[] {
+export function record(network: Network): Passing[] {
   const passed: Passing[] = [];
   network.filter = (passing) => {
     passed.push({ ...passing, datagram: passing.datagram.slice() });

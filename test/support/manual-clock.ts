@@ -1,101 +1,63 @@
-// A clock that advances only when a test moves it. Its order is deterministic: `soon` callbacks run before time passes,
-// and timers run by their due times. Timers that are due together run in the order in which they were set.
+// A clock on the simulator's event queue that advances only when a test moves it.
 
 import type { Clock, Timer } from '#core/base/ports.ts';
-
-interface Pending {
-  readonly due: number;
-  readonly order: number;
-  readonly callback: () => void;
-}
+import { Events } from '#sim/world/events.ts';
 
 export class ManualClock implements Clock {
-  #now: number;
-  #order = 0;
-  #soon: (() => void)[] = [];
-  readonly #timers = new Set<Pending>();
+  readonly events = new Events(() => {});
+  #stoppedMs = 0;
 
   constructor(startMs = 1_000) {
-    this.#now = startMs;
+    this.events.now = startMs;
   }
 
   now(): number {
-    return this.#now;
+    return this.events.now + this.#stoppedMs;
   }
 
   after(delayMs: number, callback: () => void): Timer {
-    const pending = { due: this.#now + Math.max(0, delayMs), order: this.#order++, callback };
-    this.#timers.add(pending);
-    return { cancel: () => this.#timers.delete(pending) };
+    return this.events.after(delayMs, null, callback);
   }
 
   soon(callback: () => void): void {
-    this.#soon.push(callback);
+    this.events.soon(null, callback);
   }
 
   /** Timers that are set and not yet due. */
   get timers(): number {
-    return this.#timers.size;
+    return this.events.timers;
   }
 
   /** Runs what is due now, without letting time pass. Throws if that never ends. */
   settle(): void {
-    for (let turns = 0; this.#turn(this.#now); turns++) {
+    for (let turns = 0; this.events.step(this.events.now); turns++) {
       if (turns > 1_000_000) throw new Error('the clock does not settle: something calls soon for ever');
     }
   }
 
   /** Lets `ms` pass, running everything that comes due on the way. */
   advance(ms: number): void {
-    const end = this.#now + ms;
-    this.settle();
-    for (let next = this.#next(); next !== null && next.due <= end; next = this.#next()) {
-      this.#now = Math.max(this.#now, next.due);
-      this.settle();
-    }
-    this.#now = end;
-    this.settle();
-  }
-
-  /** Simulates a process pause: timers that become due run at the next `advance`. */
-  skip(ms: number): void {
-    this.#now += ms;
+    const end = this.events.now + ms;
+    while (this.events.step(end)) this.settle();
+    this.events.now = end;
   }
 
   /** Lets time pass, event by event, until `condition` holds; throws if it does not within `withinMs`. */
   advanceUntil(condition: () => boolean, withinMs: number): void {
-    const end = this.#now + withinMs;
-    this.settle();
-    while (!condition()) {
-      const next = this.#next();
-      if (next === null || next.due > end) {
+    const end = this.events.now + withinMs;
+    for (this.settle(); !condition(); this.settle()) {
+      if (!this.events.step(end))
         throw new Error(`the condition does not hold after ${withinMs} ms (${this.timers} timers are left)`);
-      }
-      this.#now = Math.max(this.#now, next.due);
-      this.settle();
     }
   }
 
-  #next(): Pending | null {
-    let first: Pending | null = null;
-    for (const timer of this.#timers) {
-      if (first === null || timer.due < first.due || (timer.due === first.due && timer.order < first.order))
-        first = timer;
-    }
-    return first;
+  /** Simulates a process pause: timers that become due run at the next `advance`. */
+  skip(ms: number): void {
+    this.events.now += ms;
   }
 
-  #turn(until: number): boolean {
-    if (this.#soon.length > 0) {
-      const batch = this.#soon;
-      this.#soon = [];
-      for (const callback of batch) callback();
-      return true;
-    }
-    const next = this.#next();
-    if (next === null || next.due > until) return false;
-    this.#timers.delete(next);
-    next.callback();
-    return true;
+  /** Like `skip`, but each timer keeps its remaining delay, and so fires `ms` late. */
+  stop(ms: number): void {
+    this.#stoppedMs += ms;
   }
 }

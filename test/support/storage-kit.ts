@@ -1,8 +1,5 @@
-// Shared helpers for storage tests: a clock, a logger, temporary directories, and entries to write.
+// Shared helpers for storage tests: a clock, a logger, and entries to write.
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { utf8 } from '#core/base/bytes.ts';
 import { crc32c } from '#core/base/crc32c.ts';
 import type { Clock, LogFields, Logger, LogLevel } from '#core/base/ports.ts';
@@ -10,8 +7,10 @@ import { Prng } from '#core/base/prng.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import type { FileEffect, LogInfo } from '#core/state-machine/commands.ts';
 import { openStorage, type StorageOptions } from '#core/storage/disk-storage.ts';
+import type { FileSystem } from '#core/storage/fs/file-system.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import type { Durable, Snapshot, Storage, WriteNumber } from '#core/storage/interface.ts';
+import { FaultyFileSystem } from './faulty-file-system.ts';
 
 export const testClock: Clock = {
   now: () => performance.now(),
@@ -45,17 +44,6 @@ export class TestLogger implements Logger {
   }
 }
 
-interface Teardown {
-  teardown(work: () => Promise<void> | void): void;
-}
-
-/** A temporary directory, removed after the test. */
-export async function temporaryDirectory(t: Teardown): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'bramble-storage-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
-  return directory;
-}
-
 /** The reserve is small, because tests create many storages and each really writes its reserve file. */
 export const TEST_RESERVE_BYTES = 4_096;
 
@@ -69,6 +57,31 @@ export function openTest(directory: string, options: Partial<StorageOptions> = {
     reserveBytes: TEST_RESERVE_BYTES,
     ...options,
   });
+}
+
+export const DIRECTORY = '/data';
+
+/** Opens a storage in memory. A test need not close it. */
+export function openOn(
+  fileSystem: FileSystem = new FaultyFileSystem(),
+  options: Partial<StorageOptions> = {},
+): Promise<Storage> {
+  return openTest(DIRECTORY, { fileSystem, clock: abandonedClock, ...options });
+}
+
+/** A new storage in memory, with a model of its logs. */
+export async function newStorage(options: Partial<StorageOptions> = {}) {
+  const fileSystem = new FaultyFileSystem();
+  return {
+    fileSystem,
+    storage: await openTest(DIRECTORY, { fileSystem, ...options }),
+    model: new LogModel(),
+  };
+}
+
+/** Resolves when the write is durable. It replaces any DurableWatch of the storage. */
+export function writeDurably(storage: Storage, change: Parameters<Storage['write']>[0]): Promise<void> {
+  return new DurableWatch(storage).reach(storage.write(change));
 }
 
 export function entry(index: number, data: string | Uint8Array = `entry ${index}`, term = 1): LogEntry {

@@ -151,7 +151,7 @@ test('packet loss, reordering and an outage do not reduce the size', (t) => {
     echo(1_000);
     t.is(way()?.datagramBytes, DATAGRAM_BYTES_MAX);
   }
-  network.conditions.loss = 1;
+  network.conditions = { ...network.conditions, loss: 1 };
   client.endpoint.send(server.address, new Uint8Array(50_000));
   clock.advance(20_000);
   t.is(way()?.datagramBytes, DATAGRAM_BYTES_MAX);

@@ -128,8 +128,7 @@ test('Endpoint: late duplicates of a finished message are acknowledged and not d
   client.endpoint.send(server.address, Uint8Array.of(1));
   clock.advance(100);
   // The first acknowledgements are lost, so that the whole message is sent again.
-  let lost = 0;
-  network.filter = ({ from }) => from !== server.address || lost++ >= 8;
+  network.filter = ({ from }) => from !== server.address || client.endpoint.counters.fragmentsResent >= 4;
   let delivered = 0;
   client.endpoint.send(server.address, new Uint8Array(5_000), () => delivered++);
   clock.advance(5_000);

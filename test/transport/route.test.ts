@@ -66,7 +66,7 @@ test('Endpoint.reply: insecure: a client gets its complete response, but a spoof
 for (const insecure of [true, false]) {
   test(`Endpoint.send: ${insecure ? 'insecure' : 'keyed'}: a large message reaches a server that alternates between two source addresses`, (t) => {
     const { clock, network, entropy, server } = pair({ seed: 3, insecure, delayMs: [1, 1] });
-    const socket = network.socket('10.0.0.2:7700');
+    const socket = network.bind('10.0.0.2:7700');
     let isOwnMessage = false;
     // As behind NAT: acknowledgements come from the address that was contacted, the server's own messages from another.
     const send = socket.send.bind(socket);

@@ -8,7 +8,7 @@ import { encodeCommand } from '#core/wire/command-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
 import { FaultyFileSystem } from '../../support/faulty-file-system.ts';
 import { same } from '../../support/same.ts';
-import { abandonedClock, DurableWatch, openTest } from '../../support/storage-kit.ts';
+import { abandonedClock, openTest, writeDurably } from '../../support/storage-kit.ts';
 
 const CLUSTER = { clusterId: '1'.repeat(32), clusterName: 'bramble', version: 4, members: [] };
 const LAST = 20;
@@ -36,12 +36,11 @@ for (const { snapshotAt, commitIndex, replayedTo } of [
   test(`replayBacklog: applies a long log's older entries from the disk, at most up to commit index ${commitIndex}`, async (t) => {
     const options = { fileSystem: new FaultyFileSystem(), clock: abandonedClock, segmentBytes: 4_000_000 };
     const first = await openTest('/data', options);
-    const watch = new DurableWatch(first);
     const machine = new Machine();
     for (let index = 1; index <= LAST; index++) {
       const entry = entryAt(index);
       const hardState = { term: 1, votedFor: null, commitIndex: Math.min(commitIndex, index - 1) };
-      await watch.reach(first.write({ hardState, entries: [entry] }));
+      await writeDurably(first, { hardState, entries: [entry] });
       if (entry.type === 'command' && index <= replayedTo)
         first.applyFiles(machine.apply({ index, term: 1, command: commandAt(index) }).files);
       if (index !== snapshotAt) continue;

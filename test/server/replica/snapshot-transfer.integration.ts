@@ -7,13 +7,12 @@ import { Prng } from '#core/base/prng.ts';
 import { SnapshotReceiver } from '#core/server/replica/snapshots/snapshot-receiver.ts';
 import { SnapshotSender } from '#core/server/replica/snapshots/snapshot-sender.ts';
 import type { FileEffect, LogInfo } from '#core/state-machine/commands.ts';
-import type { RecordsState } from '#core/storage/interface.ts';
+import type { RecordsState, Storage } from '#core/storage/interface.ts';
 import { decodePeerMessage, type SnapshotHead } from '#core/wire/peer-codec.ts';
 import type { PeerMessage } from '#core/wire/peer-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { MemoryDisk, MemoryStorage } from '../../support/memory-storage.ts';
 import { scale } from '../../support/scale.ts';
-import { LogModel } from '../../support/storage-kit.ts';
+import { LogModel, openOn } from '../../support/storage-kit.ts';
 
 const FOLLOWER = { node: 'f', storageId: '2'.repeat(32) };
 const STEPS = 60;
@@ -44,13 +43,16 @@ function makeHistory(prng: Prng): History {
   return { effects, manifests };
 }
 
+const openStorage = () => openOn(undefined, { clock: new ManualClock() });
+
 /** A follower's files, and how far it has applied the history. */
 class Follower {
-  readonly storage = new MemoryStorage(new MemoryDisk());
+  readonly storage: Storage;
   readonly #history: History;
   applied = 0;
 
-  constructor(history: History) {
+  constructor(history: History, storage: Storage) {
+    this.storage = storage;
     this.#history = history;
   }
 
@@ -120,7 +122,7 @@ async function fetchFrom(
     peers: { send: (_node, message) => deliver(message, sender) },
   });
   for (const [at, { applied, turns }] of leaders.entries()) {
-    const storage = new MemoryStorage(new MemoryDisk());
+    const storage = await openStorage();
     storage.applyFiles(history.effects.slice(0, applied));
     const readRecords = storage.readRecords.bind(storage);
     // On a full disk, trimmed records can vanish before the leader reads them. It then takes another snapshot.
@@ -189,7 +191,7 @@ test('SnapshotReceiver: the follower’s files end up matching the leader’s lo
   for (let seed = 1; seed <= scale(1_000); seed++) {
     const prng = new Prng(seed);
     const history = makeHistory(prng);
-    const follower = new Follower(history);
+    const follower = new Follower(history, await openStorage());
     follower.applyTo(prng.between(0, 30));
     const leaders = [prng.between(0, 60), 2_000].map((turns) => ({
       applied: prng.between(31, STEPS),

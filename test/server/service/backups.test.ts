@@ -2,14 +2,14 @@ import test from 'ava';
 import { Backups } from '#core/server/service/admin/backups.ts';
 import type { SnapshotPayload } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { MemoryDisk, MemoryStorage } from '../../support/memory-storage.ts';
+import { openOn } from '../../support/storage-kit.ts';
 
 test('Backups: a resent request gets the same snapshot again, and a new request gets a new one', async (t) => {
   let taken = 0;
   let finish: () => void = () => {};
   const backups = new Backups({
     clock: new ManualClock(),
-    storage: new MemoryStorage(new MemoryDisk()),
+    storage: await openOn(),
     snapshots: {
       take: async (): Promise<SnapshotPayload> => {
         const index = ++taken;
@@ -44,7 +44,7 @@ test('Backups: all requests that arrive while the server takes a snapshot share 
   let index = 0;
   const backups = new Backups({
     clock: new ManualClock(),
-    storage: new MemoryStorage(new MemoryDisk()),
+    storage: await openOn(),
     snapshots: {
       take: async (): Promise<SnapshotPayload> => {
         const parts = { term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };

@@ -11,7 +11,6 @@ import { Machine } from '#core/state-machine/machine.ts';
 import type { Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { StoppedClock } from '../../support/stopped-clock.ts';
 import { stubbedClientService } from './stubbed-client-service.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
@@ -112,7 +111,7 @@ test('a new leader starts the session timeouts when it begins to serve', (t) => 
 });
 
 test('sessions survive a pause of their server, even if their messages are lost meanwhile', (t) => {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const { leaseKeeper, proposed } = contended(clock);
   const ended = (): number => proposed.filter(({ type }) => type === 'end-session').length;
   leaseKeeper.startServing();

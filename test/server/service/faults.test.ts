@@ -6,7 +6,6 @@ import { FAULTS_MAX } from '#core/base/faults.ts';
 import { type FaultInjectors, Faults } from '#core/server/service/admin/faults.ts';
 import type { DiskCondition } from '#core/storage/fs/faulty-disk.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { StoppedClock } from '../../support/stopped-clock.ts';
 
 const member = (node: string) => ({ node, storageId: node, address: `${node}:1`, voter: true });
 const delay: ServerFault = {
@@ -91,7 +90,7 @@ test('Faults: the server refuses an invalid fault with a reason that names the p
 });
 
 test('Faults: a fault expires even while the server is paused', (t) => {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const { add, faults } = bench(true, clock);
   add('a', {}, 5_000);
   clock.stop(60_000);

@@ -7,7 +7,6 @@ import { SessionMemory } from '#core/server/service/sessions/session-memory.ts';
 import type { Command, Waiter } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { StoppedClock } from '../../support/stopped-clock.ts';
 
 const TTL_MS = 2_000;
 const REQUESTER = { lock: 'a', session: 2, owner: 1, mode: 'exclusive' } as const;
@@ -198,7 +197,7 @@ test('LeaseKeeper: a reader joins the current readers once the writer ahead of i
 });
 
 test('LeaseKeeper: after a pause, the leader gives waiters time to retry before it treats them as unresponsive', (t) => {
-  const clock = new StoppedClock();
+  const clock = new ManualClock();
   const { leaseKeeper, pauseAwareClock, machine, acquire } = crowd(0, 2, clock);
   for (const session of [1, 2, 3]) acquire(session, 'b', 'exclusive');
   clock.advance(2 * CLIENT_RETRY_MS_MAX);
