@@ -36,9 +36,19 @@ export interface NetworkOptions {
   readonly wildcardNode?: number;
   /** The data directories that are not temporary folders, by node. */
   readonly data?: Readonly<Record<number, string>>;
+  /** The command that runs bramble. */
+  readonly program?: readonly string[];
 }
 
-const DEFAULTS = { subnet: 0, nodes: [1, 2, 3], agents: [1], port: 7_700, wildcardNode: 0, data: {} };
+const DEFAULTS = {
+  subnet: 0,
+  nodes: [1, 2, 3],
+  agents: [1],
+  port: 7_700,
+  wildcardNode: 0,
+  data: {},
+  program: [process.execPath, ENTRY],
+};
 
 async function makeNetwork(t: Teardown, network: KernelNetwork): Promise<void> {
   const { nodes, subnet } = network.options;
@@ -142,7 +152,7 @@ export class KernelNetwork {
   }
 
   async #start(node: number, args: readonly string[]): Promise<Running> {
-    const running = this.startOn(node, process.execPath, ENTRY, ...args, '--node', `n${node}`, '--insecure');
+    const running = this.startOn(node, ...this.options.program, ...args, '--node', `n${node}`, '--insecure');
     await running.line(/"event":"listening"/);
     return running;
   }

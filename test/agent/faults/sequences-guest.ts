@@ -3,14 +3,18 @@
 
 import { rejects, strictEqual } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Way } from '../../support/kernel-network.ts';
+import { KernelNetwork, type Way } from '../../support/kernel-network.ts';
 import { eventually } from '../../support/processes.ts';
-import { runSequence, startClusters } from './sequences.ts';
+import { runSequence } from './sequences.ts';
 
 // Everything ends when the guest switches off.
 const t = { teardown: () => {} };
-const clusters = await startClusters(t, 0);
-const network = clusters[0]!;
+// Each process is costly here, so netem-guest.ts checks a second cluster, without any.
+const network = await KernelNetwork.start(t, {
+  agents: [1, 2, 3],
+  wildcardNode: 2,
+  program: [process.env.PROGRAM!],
+});
 const link = { peer: 'n2', direction: 'out', ttlSeconds: 3_600 };
 
 /** Waits until n2 measures more on its link to n1 than n3 does, by at least `excess`. */
@@ -36,5 +40,5 @@ network.inside('tc', 'qdisc', 'add', 'dev', 'eth0', 'root', 'handle', '5:', 'pfi
 await rejects(network.add({ kind: 'delay', delayMs: 1, ...link }), /that bramble did not create/);
 network.inside('tc', 'qdisc', 'del', 'dev', 'eth0', 'root', 'handle', '5:');
 
-const steps = await runSequence(t, clusters, { backend: 'tc', seed: Number(process.env.SEED), rounds: 2 });
+const steps = await runSequence(t, [network], { backend: 'tc', seed: Number(process.env.SEED), rounds: 2 });
 process.stdout.write(`\nRESULT ${JSON.stringify(steps)}\n`, () => process.exit(0));

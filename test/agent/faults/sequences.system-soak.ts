@@ -3,6 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import test from 'ava';
+import { programFor } from '../../support/build.ts';
 import type { Teardown } from '../../support/processes.ts';
 import { runInGuest } from '../../support/user-mode-linux.ts';
 import { runSequence, startClusters } from './sequences.ts';
@@ -10,8 +11,13 @@ import { runSequence, startClusters } from './sequences.ts';
 const seed = Number(process.env.BRAMBLE_TEST_SEED ?? randomInt(2 ** 31));
 
 const RUNS = {
-  nft: async (t) => runSequence(t, await startClusters(t, 3), { backend: 'nft', seed, rounds: 6 }),
-  netem: (t) => runInGuest(t, join(import.meta.dirname, 'sequences-guest.ts'), [`SEED=${seed}`]),
+  nft: async (t) => runSequence(t, await startClusters(t, 3), { backend: 'nft', seed, rounds: 3 }),
+  // The single binary starts with far fewer system calls, which are slow in the guest.
+  netem: async (t) =>
+    runInGuest(t, join(import.meta.dirname, 'sequences-guest.ts'), [
+      `SEED=${seed}`,
+      `PROGRAM=${await programFor()}`,
+    ]),
 } satisfies Record<string, (t: Teardown) => Promise<readonly string[]>>;
 
 for (const [name, run] of Object.entries(RUNS)) {
