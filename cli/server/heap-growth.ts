@@ -3,6 +3,7 @@
  * more than 100 MB, and returns neither when the load ends. A Raspberry Pi cannot afford that.
  */
 
+import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
@@ -13,8 +14,8 @@ const GROWTH_PERCENT_MAX = 50;
 const YOUNG_BYTES_MAX = 16 * 1_048_576;
 const CHECK_INTERVAL_MS = 100;
 const IDLE_CHECK_INTERVAL_MS = 1_000;
-/** A process is idle once it has used less than this share of a core for IDLE_AFTER_MS. */
-const IDLE_CPU_SHARE = 0.15;
+/** A process is idle once its event loop has been busy for less than this share of IDLE_AFTER_MS. */
+const IDLE_SHARE = 0.2;
 const IDLE_AFTER_MS = 5_000;
 
 /**
@@ -24,13 +25,12 @@ const IDLE_AFTER_MS = 5_000;
 export function limitHeapGrowth(): () => void {
   let isLoaded = false;
   let currentFlags = '';
-  let lastCpuMs = 0;
+  let lastActiveMs = 0;
   let quietMs = 0;
   const check = (elapsedMs: number): void => {
-    const { user, system } = process.cpuUsage();
-    const cpuMs = (user + system) / 1_000;
-    quietMs = cpuMs - lastCpuMs < IDLE_CPU_SHARE * elapsedMs ? quietMs + elapsedMs : 0;
-    lastCpuMs = cpuMs;
+    const { active } = performance.eventLoopUtilization();
+    quietMs = active - lastActiveMs < IDLE_SHARE * elapsedMs ? quietMs + elapsedMs : 0;
+    lastActiveMs = active;
     const flags = flagsFor({ isLoaded, isIdle: quietMs >= IDLE_AFTER_MS });
     if (flags !== currentFlags) setFlagsFromString(flags);
     currentFlags = flags;
