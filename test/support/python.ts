@@ -14,9 +14,12 @@ export const PYTHON_PACKAGE = join(import.meta.dirname, '..', '..', 'clients', '
 
 const ENVIRONMENTS = join(import.meta.dirname, '..', '..', '.artifacts', 'python');
 
-/** The marker file comes last, so an interrupted installation starts again. */
+/**
+ * The marker file comes last, so an interrupted installation starts again. pip must compile the sources: under
+ * PYTHONDONTWRITEBYTECODE, each process would otherwise compile what it imports.
+ */
 const INSTALL = `[ -e "$1/complete" ] && exit
-"$3" -m venv --clear "$1" && "$1/bin/pip" install --quiet --no-compile -r "$2" && touch "$1/complete"`;
+"$3" -m venv --clear "$1" && "$1/bin/pip" install --quiet -r "$2" && touch "$1/complete"`;
 
 /**
  * Resolves to the `bin` folder of a virtual environment with the packages that `python-SET.txt` pins. It is installed
@@ -25,7 +28,10 @@ const INSTALL = `[ -e "$1/complete" ] && exit
 export async function pythonTools(set: string, python = 'python3'): Promise<string> {
   const requirements = join(import.meta.dirname, `python-${set}.txt`);
   const { stdout: version } = await run(python, ['-VV']);
-  const hash = createHash('sha256').update(version).update(readFileSync(requirements)).digest('hex');
+  const hash = createHash('sha256')
+    .update(INSTALL + version)
+    .update(readFileSync(requirements))
+    .digest('hex');
   const folder = join(ENVIRONMENTS, `${set}-${hash.slice(0, 12)}`);
   mkdirSync(ENVIRONMENTS, { recursive: true });
   await run('flock', [`${folder}.lock`, 'sh', '-c', INSTALL, 'sh', folder, requirements, python]);
