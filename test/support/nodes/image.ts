@@ -16,8 +16,9 @@ export async function cachedImage(name: string, script: string, ...args: readonl
   const path = join(CACHE, `${name}-${digest}`);
   if (existsSync(path)) return path;
   mkdirSync(CACHE, { recursive: true });
-  // A concurrent test run waits for the lock, and then finds the finished image.
-  const make = `[ -e "$1" ] || sh "$0" "$@"`;
+  // A concurrent test run waits for the lock, and then finds the finished image. Without a mount namespace, an
+  // interrupted mmdebstrap would leave /proc and /sys mounted in the folder, and every later build would fail.
+  const make = `[ -e "$1" ] || unshare --mount sh "$0" "$@"`;
   await promisify(execFile)('flock', [`${path}.lock`, 'sh', '-c', make, script, path, ...args], {
     timeout: 45 * 60_000,
     maxBuffer: 64 * 1024 * 1024,

@@ -3,7 +3,6 @@
 #
 # root.sh FOLDER: FOLDER appears only when it is complete.
 set -eu
-[ ! -d "$1" ] || exit 0
 rm -rf "$1.part"
 # A prefix is complete only once its wineserver has exited.
 mmdebstrap --quiet --variant=minbase --mode=root --aptopt='Acquire::Languages "none"' --dpkgopt=force-unsafe-io \

@@ -1,10 +1,8 @@
 // Runs Windows programs under Debian 13's Wine, in namespaces whose only network is loopback.
 
-import { hash } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { output } from '../containers/network.ts';
-import { CACHE } from '../nodes/image.ts';
+import { cachedImage } from '../nodes/image.ts';
 import { type Running, startProgram, type Teardown, temporaryFolder } from '../processes.ts';
 
 const RECIPE = join(import.meta.dirname, 'root.sh');
@@ -34,9 +32,7 @@ export interface Wine {
 }
 
 export async function startWine(t: Teardown): Promise<Wine> {
-  const root = join(CACHE, `wine-${hash('sha256', readFileSync(RECIPE)).slice(0, 12)}`);
-  mkdirSync(CACHE, { recursive: true });
-  await output(t, 'flock', [`${root}.lock`, 'sh', RECIPE, root]);
+  const root = await cachedImage('wine', RECIPE);
   const [folder, overlay] = [temporaryFolder(t), temporaryFolder(t)];
   const flags = ['--net', '--mount', '--uts', '--pid', '--kill-child'];
   const holder = startProgram(t, 'unshare', [...flags, 'sh', '-ec', BOOT, root, folder, overlay], {
