@@ -9,7 +9,7 @@ import { CHART, chartName, packageChart } from '../../deploy/helm/chart.ts';
 import { kubernetesProgram, startControlPlane } from '../support/containers/control-plane.ts';
 import { Kubelet } from '../support/containers/kubelet.ts';
 import { ContainerNetwork, output } from '../support/containers/network.ts';
-import { imageArchive, unpackImage } from '../support/containers/runtime.ts';
+import { bind, Container, imageArchive, unpackImage } from '../support/containers/runtime.ts';
 import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
 const NAMESPACE = 'locks';
@@ -39,8 +39,6 @@ test.serial('chart: helm lint passes, the options render, and invalid values are
     'Service',
     'ServiceMonitor',
     'StatefulSet',
-    'ValidatingAdmissionPolicy',
-    'ValidatingAdmissionPolicyBinding',
   ]);
   t.true(rendered.includes(`"images.example/bramble:${identityOfCheckout().version}"`));
   const { data } = objects.find(({ metadata }) => metadata.name === 'home-bramble-dashboard-cluster');
@@ -91,87 +89,112 @@ async function install(t: ExecutionContext, values = 'dashboards.enabled=true', 
   };
   const keys = async () =>
     (await get<{ data: Record<string, string> }>('/api/v1', 'secrets/bramble-keys')).data;
-  return { plane, network, kubelet, chart, claims, helm, get, bramble, rolledOut, keys };
+  return { image, plane, network, kubelet, chart, claims, helm, get, bramble, rolledOut, keys };
+}
+
+type Installed = Awaited<ReturnType<typeof install>>;
+
+/** The pods keep serving through a rolling update that changes every address. */
+async function update(t: ExecutionContext, installed: Installed): Promise<void> {
+  const { network, kubelet, chart, helm, get, bramble, rolledOut, keys } = installed;
+  const [firstKeys, firstPods] = [await keys(), [...kubelet.ready.values()]];
+  for (const pod of firstPods) {
+    t.true(await pod.passes('livenessProbe'));
+    for (const { process } of pod.containers.values()) t.notRegex(process.stderr, /chmod|cannot lock/);
+  }
+  const budget = () =>
+    get<{ status: { disruptionsAllowed: number } }>('/apis/policy/v1', 'poddisruptionbudgets/bramble');
+  await kubelet.until(async () => (await budget()).status.disruptionsAllowed === 1, 'one pod may be evicted');
+
+  const { token } = JSON.parse(atob(firstKeys['tokens.json']!)).admin;
+  let writes = 0;
+  await helm('upgrade', chart, '--set', 'podAnnotations.round=second');
+  await kubelet.until(async () => {
+    const pods = [...kubelet.ready.values()];
+    const url = `http://${pods[writes % pods.length]?.address}:7780/v1/kv/count`;
+    const flags = ['--header', `Authorization: Bearer ${token}`, '-X', 'PUT', '-d', String(++writes)];
+    t.not(await network.curl(url, ...flags), null, `write ${writes}`);
+    return pods.length === 3 && !pods.some((pod) => firstPods.includes(pod));
+  }, 'every pod is replaced');
+  await rolledOut(3);
+  t.deepEqual(kubelet.readyAtStops, [2, 2, 2]);
+  t.deepEqual(await keys(), firstKeys);
+  t.is(Number(await bramble('kv', 'get', 'count')), writes);
+  t.log(`${writes} writes during the update`, await bramble('status'));
+}
+
+/** Renders the chart as Argo CD does, and runs its hook beside three pods. */
+async function checkHook(
+  t: ExecutionContext,
+  { image, plane, network, chart, helm }: Installed,
+): Promise<void> {
+  const { namespace } = await network.attach(200);
+  const sync = async (values: string) => {
+    const rendered = await helm('template', chart, '--api-versions', 'batch/v1/Job', '--set', values);
+    const job = parseAllDocuments(rendered)
+      .find((each) => each.get('kind') === 'Job')
+      ?.toJS();
+    if (job === undefined) return null;
+    await plane.api(`/apis/batch/v1/namespaces/${NAMESPACE}/jobs?fieldValidation=Strict`, 'POST', job);
+    const [{ command, args }] = job.spec.template.spec.containers;
+    const mounts = [bind(network.resolvConf, '/etc/resolv.conf', true)];
+    const options = { entrypoint: command, command: args, mounts, namespace, isReadOnly: true };
+    const { code, stderr } = await new Container(t, image, options).process.ended;
+    return `${code} ${stderr}`.trim();
+  };
+  t.regex(`${await sync('replicas=2')}`, /^1 Cannot reduce replicas to 2 while bramble-2 runs/);
+  for (const values of ['replicas=3', 'replicas=9', 'replicas=1,fullnameOverride=new'])
+    t.is(await sync(values), '0');
+  for (const values of ['scaleDownTo=2', 'scaleDownCheck=false'])
+    t.is(await sync(`replicas=2,${values}`), null);
+}
+
+/** The cluster replaces a lost volume, grows, and shrinks only on confirmation. */
+async function resize(t: ExecutionContext, installed: Installed): Promise<void> {
+  const { plane, kubelet, chart, claims, helm, get, bramble, rolledOut } = installed;
+  await bramble('kv', 'put', 'greeting', 'hello');
+  const old = kubelet.ready.get('bramble-0')!;
+  await plane.api(`/api/v1/namespaces/${NAMESPACE}/pods/bramble-0`, 'DELETE');
+  await old.containers.get('server')!.process.ended;
+  // The pod's gateway is still in its preStop hook, so no new pod uses the volume yet.
+  rmSync(join(claims, 'data-bramble-0'), { recursive: true });
+  await kubelet.until(() => kubelet.ready.size === 3, 'the new pod is ready');
+  await rolledOut(3);
+
+  await helm('upgrade', chart, '--set', 'replicas=4');
+  const admit = async (): Promise<unknown> => {
+    const { status } = await get<{ status: { podIP: string } }>('/api/v1', 'pods/bramble-3');
+    return bramble('members', 'add', `bramble-3=${status.podIP}:7700`);
+  };
+  await kubelet.until(
+    () =>
+      admit().then(
+        () => true,
+        () => false,
+      ),
+    'the new server is admitted',
+  );
+  await rolledOut(4);
+
+  await t.throwsAsync(helm('upgrade', chart, '--set', 'replicas=3'), { message: /members remove/ });
+  await bramble('members', 'remove', 'bramble-3');
+  await helm('upgrade', chart, '--set', 'replicas=3,scaleDownTo=3');
+  await rolledOut(3);
+  t.regex(await bramble('kv', 'get', 'greeting'), /^hello/);
 }
 
 test.serial(
-  'chart: the pods form a cluster, and keep serving through a rolling update that changes every address',
+  'chart: a cluster survives an update and a lost volume, grows, and shrinks on confirmation',
   async (t) => {
-    const { network, kubelet, chart, helm, get, bramble, rolledOut, keys } = await install(t);
+    const installed = await install(t);
+    const { kubelet, chart, helm, rolledOut, keys } = installed;
     try {
       await rolledOut(3);
-      const [firstKeys, firstPods] = [await keys(), [...kubelet.ready.values()]];
-      for (const pod of firstPods) {
-        t.true(await pod.passes('livenessProbe'));
-        for (const { process } of pod.containers.values()) t.notRegex(process.stderr, /chmod|cannot lock/);
-      }
-      const budget = () =>
-        get<{ status: { disruptionsAllowed: number } }>('/apis/policy/v1', 'poddisruptionbudgets/bramble');
-      await kubelet.until(
-        async () => (await budget()).status.disruptionsAllowed === 1,
-        'one pod may be evicted',
-      );
-
-      const { token } = JSON.parse(atob(firstKeys['tokens.json']!)).admin;
-      let writes = 0;
-      await helm('upgrade', chart, '--set', 'podAnnotations.round=second');
-      await kubelet.until(async () => {
-        const pods = [...kubelet.ready.values()];
-        const url = `http://${pods[writes % pods.length]?.address}:7780/v1/kv/count`;
-        const flags = ['--header', `Authorization: Bearer ${token}`, '-X', 'PUT', '-d', String(++writes)];
-        t.not(await network.curl(url, ...flags), null, `write ${writes}`);
-        return pods.length === 3 && !pods.some((pod) => firstPods.includes(pod));
-      }, 'every pod is replaced');
-      await rolledOut(3);
-      t.deepEqual(kubelet.readyAtStops, [2, 2, 2]);
-      t.deepEqual(await keys(), firstKeys);
-      t.is(Number(await bramble('kv', 'get', 'count')), writes);
-      t.log(`${writes} writes during the update`, await bramble('status'));
-
+      const firstKeys = await keys();
+      for (const step of [checkHook, update, resize]) await step(t, installed);
       await helm('uninstall');
       await helm('install', chart);
       t.deepEqual(await keys(), firstKeys, 'the keys outlive the release, as the volumes do');
-    } finally {
-      kubelet.stop();
-    }
-  },
-);
-
-test.serial(
-  'chart: the cluster replaces a lost volume, grows, and shrinks only on confirmation',
-  async (t) => {
-    const { plane, kubelet, chart, claims, helm, get, bramble, rolledOut } = await install(t);
-    try {
-      await rolledOut(3);
-      await bramble('kv', 'put', 'greeting', 'hello');
-      const old = kubelet.ready.get('bramble-0')!;
-      await plane.api(`/api/v1/namespaces/${NAMESPACE}/pods/bramble-0`, 'DELETE');
-      await old.containers.get('server')!.process.ended;
-      // The pod's gateway is still in its preStop hook, so no new pod uses the volume yet.
-      rmSync(join(claims, 'data-bramble-0'), { recursive: true });
-      await kubelet.until(() => kubelet.ready.size === 3, 'the new pod is ready');
-      await rolledOut(3);
-
-      await helm('upgrade', chart, '--set', 'replicas=4');
-      const admit = async (): Promise<unknown> => {
-        const { status } = await get<{ status: { podIP: string } }>('/api/v1', 'pods/bramble-3');
-        return bramble('members', 'add', `bramble-3=${status.podIP}:7700`);
-      };
-      await kubelet.until(
-        () =>
-          admit().then(
-            () => true,
-            () => false,
-          ),
-        'the new server is admitted',
-      );
-      await rolledOut(4);
-
-      await t.throwsAsync(helm('upgrade', chart, '--set', 'replicas=3'), { message: /members remove/ });
-      await bramble('members', 'remove', 'bramble-3');
-      await helm('upgrade', chart, '--set', 'replicas=3,scaleDownTo=3');
-      await rolledOut(3);
-      t.regex(await bramble('kv', 'get', 'greeting'), /^hello/);
     } finally {
       kubelet.stop();
     }
@@ -236,15 +259,10 @@ test.serial('chart: a backup is restored, and the gateways serve it over TLS', a
 });
 
 test.serial(
-  'chart: after helm template, the API server refuses an unconfirmed reduction and a new key',
+  'chart: with helm template, --dry-run=server and the admission policy each prevent an unconfirmed reduction and a new key',
   async (t) => {
     const { api, helm } = await startControlPlane(t);
     await helm('install', 'other', CHART);
-    t.notRegex(
-      await helm('get', 'manifest', 'other'),
-      /AdmissionPolicy/,
-      'helm install needs no cluster-wide rights',
-    );
     const paths = {
       Secret: '/api/v1/namespaces/default/secrets',
       StatefulSet: '/apis/apps/v1/namespaces/default/statefulsets',
@@ -252,12 +270,17 @@ test.serial(
       ValidatingAdmissionPolicyBinding:
         '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings',
     };
-    const render = async (values: string) => {
-      const documents = parseAllDocuments(await helm('template', 'bramble', CHART, '--set', values));
+    const render = async (values: string, ...flags: string[]) => {
+      const args = ['bramble', CHART, '--set', `admissionPolicy=true,${values}`, ...flags];
+      const documents = parseAllDocuments(await helm('template', ...args));
       return Object.fromEntries(documents.map((each) => [each.get('kind'), each.toJS()]));
     };
     const [five, three] = [await render('replicas=5'), await render('replicas=3')];
     for (const [kind, path] of Object.entries(paths)) await api(path, 'POST', five[kind]);
+    const connected = ['--dry-run=server', '--no-hooks'];
+    await t.throwsAsync(render('replicas=3', ...connected), { message: /members remove/ });
+    t.deepEqual(await render('replicas=5', ...connected), five);
+
     const [set, secret] = [`${paths.StatefulSet}/bramble`, `${paths.Secret}/bramble-keys`];
     await eventually(
       () => api(`${set}?dryRun=All`, 'PATCH', three.StatefulSet).then(() => false, Boolean),

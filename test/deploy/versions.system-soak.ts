@@ -31,11 +31,7 @@ for (const end of ['oldest', 'newest'] as const) {
     new RegExp(`^\\| ${name} \\| (?<oldest>\\S+) \\| (?<newest>\\S+) `, 'm').exec(MANUAL)?.groups?.[end];
 
   test.serial(`the manual lists the ${end} tested versions`, async (t) => {
-    t.deepEqual(['Debian', 'Helm'].map(listed), [
-      DEBIAN[end].version,
-
-      HELM[end],
-    ]);
+    t.deepEqual(['Debian', 'Helm'].map(listed), [DEBIAN[end].version, HELM[end]]);
     const ansible = await run(t, join(await ansibleFolder(end), 'ansible'), ['--version']);
     t.is(/core (\d+\.\d+)/.exec(ansible)?.[1], listed('ansible-core'));
   });
@@ -64,6 +60,9 @@ for (const end of ['oldest', 'newest'] as const) {
   test.serial(`the ${end} Helm accepts and renders the chart`, async (t) => {
     const helm = await condaProgram(`kubernetes-helm=${HELM[end]}`, 'helm');
     await run(t, helm, ['lint', '--strict', CHART]);
-    t.regex(await run(t, helm, ['template', 'home', CHART]), /^kind: StatefulSet$/m);
+    // Any other kind would need a right that the users of 0.9.0 may not have.
+    const kinds = (await run(t, helm, ['template', 'home', CHART])).match(/(?<=^kind: ).*/gm);
+    t.deepEqual([...new Set(kinds)].sort(), ['PodDisruptionBudget', 'Secret', 'Service', 'StatefulSet']);
+    t.regex(await run(t, helm, ['template', 'home', CHART, '--api-versions=batch/v1/Job']), /^kind: Job$/m);
   });
 }

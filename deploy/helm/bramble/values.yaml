@@ -2,9 +2,11 @@
 replicas: 3
 # To reduce `replicas`, first run `bramble members remove` for each surplus pod, then also set this to the new number.
 scaleDownTo: 0
-# A cluster-wide ValidatingAdmissionPolicy (Kubernetes 1.30) that refuses an unconfirmed reduction and a regenerated key.
-# "auto" adds it where the chart cannot check these itself, as under Argo CD. The other values are "always" and "never".
-admissionPolicy: auto
+# Under Argo CD, where the chart cannot see the running replicas, a Job checks for an unconfirmed reduction before each sync.
+scaleDownCheck: true
+# Makes the API server refuse an unconfirmed reduction and a regenerated key, whichever tool applies the chart.
+# The ValidatingAdmissionPolicy needs Kubernetes 1.30 and the right to create cluster-wide objects.
+admissionPolicy: false
 
 # Makes the first pod wait for a backup if its volume is empty.
 restore: false

@@ -41,6 +41,33 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- join "," $items }}
 {{- end }}
 
+{{/* What all pods have in common. */}}
+{{- define "bramble.pod" -}}
+automountServiceAccountToken: false
+# Variables such as BRAMBLE_GATEWAY_PORT would share the prefix of bramble's settings.
+enableServiceLinks: false
+terminationGracePeriodSeconds: 30
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
 {{/* What all containers have in common. The image's entry point is the init process tini. */}}
 {{- define "bramble.container" -}}
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}

@@ -1,12 +1,5 @@
-{{- /*
-Under `helm template` and Argo CD, `lookup` finds nothing, not even an empty list. The chart then sees neither the
-running replicas nor the stored key, so the API server has to protect them.
-*/}}
-{{- $isNeeded := eq .Values.admissionPolicy "always" }}
-{{- if and (eq (.Values.admissionPolicy | default "auto") "auto") (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
-{{- $isNeeded = not (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}
-{{- end }}
-{{- if $isNeeded }}
+{{- /* Off by default, because these objects are cluster-wide and the rest of the chart needs only a namespace. */}}
+{{- if .Values.admissionPolicy }}
 {{- $name := include "bramble.name" . }}
 {{- $policy := printf "%s.%s.bramble" $name .Release.Namespace }}
 apiVersion: admissionregistration.k8s.io/v1
