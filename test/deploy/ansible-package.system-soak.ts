@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import test from 'ava';
 import { stringify } from 'yaml';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
-import { refuseDeprecations } from '../support/ansible.ts';
+import { ANSIBLE_ENVIRONMENT, refuseDeprecations } from '../support/ansible.ts';
 import { serveFiles } from '../support/file-server.ts';
 import { PLAYBOOKS } from '../support/nodes/deployment.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
@@ -82,11 +82,7 @@ test('package.yml: takes a verified package from a folder or URL, also in check 
   put('play.yml', stringify([{ hosts: 'all', connection: 'local', gather_facts: false, tasks }]));
   // With an empty bramble_checkout, the role behaves as in an installed collection.
   const args = ['-i', 'inventory.yml', '--check', '-e', 'bramble_checkout=', 'play.yml'];
-  const environment = {
-    ANSIBLE_ROLES_PATH: join(PLAYBOOKS, 'roles'),
-    ANSIBLE_INTERNAL_POLL_INTERVAL: '0.01',
-    ANSIBLE_PIPELINING: '1',
-  };
+  const environment = { ...ANSIBLE_ENVIRONMENT, ANSIBLE_ROLES_PATH: join(PLAYBOOKS, 'roles') };
   const played = await startProgram(t, 'ansible-playbook', args, { folder, environment }).ended;
   refuseDeprecations(played.stderr);
   t.is(played.code, 0, `${played.stdout}${played.stderr}`);

@@ -1,34 +1,38 @@
-// Upgrades a node that an earlier release set up, with that release's own package and playbooks. Both releases called
-// themselves 0.1.0, and the inventory says so.
+// Upgrades a node that an earlier release set up, with that release's own package and playbooks. The inventory pins 0.1.0,
+// which the first two releases called themselves, and which later playbooks take to mean their own build.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { CACHE, ROOT } from '../../deploy/build/places.ts';
 import { Bed } from '../support/nodes/bed.ts';
 import { Deployment, PLAYBOOKS } from '../support/nodes/deployment.ts';
-import type { Teardown } from '../support/processes.ts';
 import { RELEASES } from '../support/releases.ts';
 
 const { version } = identityOfCheckout();
 
-/** Returns a checkout of the release, with its package in dist/. It shares this checkout's dependencies by hard links. */
-function buildRelease(t: Teardown, commit: string): string {
-  mkdirSync(CACHE, { recursive: true });
-  const folder = mkdtempSync(join(CACHE, `${commit}-`));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+/** Returns a cached checkout of the release, with its package in dist/. It hard-links this checkout's dependencies. */
+function buildRelease(commit: string): string {
+  const folder = join(CACHE, `release-${commit}`);
+  if (existsSync(join(folder, 'complete'))) return folder;
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
   const script = 'git archive "$0" | tar -x -C "$1" && cp --archive --link node_modules "$1"';
   execFileSync('sh', ['-c', script, commit, folder], { cwd: ROOT });
   const flags = existsSync(join(folder, 'deploy/container')) ? ['--no-image'] : [];
   execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch, ...flags], { cwd: folder });
+  // Tools that search this checkout must not find the release's settings and tests.
+  for (const name of ['biome.json', 'biome.jsonc', 'test', '.artifacts'])
+    rmSync(join(folder, name), { recursive: true, force: true });
+  writeFileSync(join(folder, 'complete'), '');
   return folder;
 }
 
 for (const commit of Object.keys(RELEASES)) {
   test.serial(`upgrade.yml: upgrades the package of ${commit}, and rollback.yml returns to it`, async (t) => {
-    const checkout = buildRelease(t, commit);
+    const checkout = buildRelease(commit);
     const earlier: string = JSON.parse(readFileSync(join(checkout, 'agent/package.json'), 'utf8')).version;
     const bed = await Bed.open(t, 'oldest');
     const node = bed.node(1);
@@ -46,12 +50,17 @@ for (const commit of Object.keys(RELEASES)) {
     await deployment.succeed('site.yml', '-e', `bramble_packages=${join(checkout, 'dist')}`);
     await bed.on(node, `${client} kv put greeting hello`);
     await serves(earlier);
+    // The version does not distinguish a release from the builds that follow it.
+    const running = () => bed.on(node, 'cksum </proc/$(systemctl show -p MainPID --value bramble)/exe');
+    const released = await running();
 
     deployment.usePlaybooks(PLAYBOOKS);
     await deployment.succeed('upgrade.yml');
     await serves(version);
+    t.not(await running(), released);
     await deployment.succeed('site.yml');
     await deployment.succeed('rollback.yml');
     await serves(earlier);
+    t.is(await running(), released);
   });
 }

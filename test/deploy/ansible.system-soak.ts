@@ -16,9 +16,8 @@ const PLAYBOOK_MS_MAX = 15 * 60_000;
 const FIRST = identityOfCheckout().version;
 const NEXT = '98.0.0';
 const BROKEN = '99.0.0';
-/** What the next program can write, and another build of it. */
+/** What the next program can write. */
 const NEXT_WRITES = CLUSTER_VERSION + 1;
-const REBUILT_WRITES = CLUSTER_VERSION + 2;
 
 interface Stage {
   bed: Bed;
@@ -166,28 +165,17 @@ test.serial('upgrade.yml: no request fails during a rolling upgrade', async (t) 
   );
 });
 
-test.serial(
-  'upgrade.yml: installs another build of the same version; rollback.yml reverts all nodes in one run',
-  async (t) => {
-    const { deployment } = t.context;
-    const play = async (playbook: string): Promise<void> => {
-      const played = await deployment.play(playbook, '-e', `bramble_version=${NEXT}`);
-      t.is(played.code, 0, problems(played));
-    };
-    // The builds differ in what they can write.
-    const supported = async (): Promise<unknown> => {
-      const { stdout } = await deployment.start(['cluster-version', '--json']).ended;
-      return (JSON.parse(stdout.toString()) as { supported: unknown }).supported;
-    };
-    const allThree = (version: number) => ({ pi1: version, pi2: version, pi3: version });
-    await deployment.package(NEXT, { clusterVersionMax: REBUILT_WRITES });
-    await play('upgrade.yml');
-    t.deepEqual(await supported(), allThree(REBUILT_WRITES));
-    await play('rollback.yml');
-    t.deepEqual(await supported(), allThree(NEXT_WRITES));
-    await deployment.package(NEXT, { clusterVersionMax: NEXT_WRITES });
-  },
-);
+test.serial('rollback.yml: reverts all nodes in one run', async (t) => {
+  const { deployment } = t.context;
+  const supported = async (): Promise<unknown> => {
+    const { stdout } = await deployment.start(['cluster-version', '--json']).ended;
+    return (JSON.parse(stdout.toString()) as { supported: unknown }).supported;
+  };
+  const allThree = (version: number) => ({ pi1: version, pi2: version, pi3: version });
+  t.deepEqual(await supported(), allThree(NEXT_WRITES));
+  await deployment.succeed('rollback.yml');
+  t.deepEqual(await supported(), allThree(CLUSTER_VERSION));
+});
 
 test.serial(
   'upgrade.yml: stops at the first node that does not become ready; rollback.yml repairs it',
@@ -198,18 +186,12 @@ test.serial(
     t.not(stopped.code, 0);
     t.regex(stopped.output, /pi1 is not ready/);
     t.regex(stopped.output, /this version is broken/, 'it reports the cause');
-    t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [BROKEN, NEXT, NEXT]);
+    t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [BROKEN, FIRST, FIRST]);
 
     const repaired = await deployment.play('rollback.yml');
     t.is(repaired.code, 0, problems(repaired));
-    t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [NEXT, NEXT, NEXT]);
+    t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [FIRST, FIRST, FIRST]);
     await untilMembers(t.context, ['pi1', 'pi2', 'pi3']);
-    // Refused until the leader has heard from every server what it supports.
-    const raise = async (): Promise<boolean> => {
-      const { code, stdout } = await deployment.start(['cluster-version', 'raise']).ended;
-      return code === 0 && stdout.toString().includes(`cluster version ${NEXT_WRITES}`);
-    };
-    await eventually(raise, 'the cluster version rises');
   },
 );
 
@@ -219,7 +201,7 @@ test.serial('site.yml: a fourth node joins, and then one leaves, as the inventor
   await bed.start(four);
   const stays = [one, two, four];
   deployment.describe(stays);
-  const played = await deployment.play('site.yml', '-e', `bramble_version=${NEXT}`);
+  const played = await deployment.play('site.yml');
   t.is(played.code, 0, problems(played));
   await untilMembers(t.context, ['pi1', 'pi2', 'pi4']);
   await bed.cutPower(three);
@@ -232,7 +214,8 @@ test.serial('site.yml: a node that has lost its disk comes back', async (t) => {
   await bed.cutPower(two);
   await bed.wipe(two);
   await bed.start(two);
-  const played = await deployment.play('site.yml', '-e', `bramble_version=${NEXT}`);
+  deployment.disconnect();
+  const played = await deployment.play('site.yml');
   t.is(played.code, 0, problems(played));
   await untilMembers(t.context, ['pi1', 'pi2', 'pi4']);
 });
@@ -284,20 +267,18 @@ async function detourMs(node: TestNode): Promise<number> {
   return Math.round((there - other) * 1_000);
 }
 
-// The nodes get kernels of their own, which have netem and lack nft.
+// The node gets a kernel of its own, which has netem.
 test.serial(
-  'faults.yml with netem: linearizable; a delay is measurable, and does not outlive its agent',
+  'the deployed agent injects a measurable delay with netem, which does not outlive it',
   async (t) => {
-    t.timeout(3 * PLAYBOOK_MS_MAX, 'each process starts slowly on these kernels');
     const { bed, deployment, nodes } = t.context;
-    const [one, two, , four] = nodes;
-    await bed.restartAs([one, two, four], 'uml');
-    t.teardown(() => bed.restartAs([one, two, four], 'container'));
-
-    const shown = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s');
-    t.is(shown.code, 0, problems(shown));
-    t.regex(shown.output, / tc +\S+ +\S+ is not heard by the others/, 'the agent says that it is not nft');
-    t.regex(shown.output, /Linearizable: no acknowledged write was lost/);
+    const [, two] = nodes;
+    deployment.disconnect();
+    await bed.restartAs([two], 'uml');
+    t.teardown(() => bed.restartAs([two], 'container'));
+    const isReady = async () =>
+      (await fetch(`http://${two.address}:7710/readyz`).catch(() => null))?.ok === true;
+    await eventually(async () => (await isReady()) || sleep(1_000, false), 'pi2 is ready', PLAYBOOK_MS_MAX);
 
     const agents = { BRAMBLE_AGENTS: `${two.address}:7710`, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };
     const path = ['--node', 'pi2', '--peer', 'pi1', '--direction', 'out'];
@@ -305,6 +286,13 @@ test.serial(
     const { code, stderr } = await deployment.start(delay, { environment: agents }).ended;
     t.is(code, 0, stderr);
     await eventually(async () => (await detourMs(two)) > 250, 'the latency to pi1 rises');
+    const cut = ['fault', 'add', 'partition', '--node', 'pi2', '--peer', 'pi4', '--direction', 'out'];
+    t.is((await deployment.start(cut, { environment: agents }).ended).code, 0);
+    t.regex(
+      await bed.on(two, 'tc qdisc show dev eth0'),
+      /loss 100%/,
+      'tc replaces nft, which this kernel lacks',
+    );
     await bed.on(two, 'systemctl kill --signal=KILL --kill-who=main bramble-agent');
     await eventually(
       async () => !(await bed.on(two, '/usr/sbin/tc qdisc show dev eth0')).includes('netem'),

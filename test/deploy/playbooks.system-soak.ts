@@ -12,17 +12,14 @@ import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { parse, stringify } from 'yaml';
 import { assessClock, assessPower } from '#cli/doctor/machine.ts';
-import { refuseDeprecations, useAnsible } from '../support/ansible.ts';
+import { ANSIBLE_ENVIRONMENT, refuseDeprecations, useAnsible } from '../support/ansible.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 
 await useAnsible();
 
 const ROLES = fileURLToPath(new URL('../../ansible/roles', import.meta.url));
-const PYTHON = fileURLToPath(new URL('../support/nodes/python', import.meta.url));
 const KEY = 'a cluster key\n';
 const ADDRESS = '192.168.1.11';
-
-const compiled = temporaryFolder({ teardown: (undo) => test.after.always(undo) });
 
 interface Task {
   readonly name: string;
@@ -72,18 +69,15 @@ async function play(
   );
   writeFileSync(join(folder, 'inventory.yml'), stringify({ all: { children: { bramble: { hosts } } } }));
   // Extra variables win over what the tasks find out.
-  const vars = { nodes, bramble_found: '{{ nodes[inventory_hostname] }}' };
-  writeFileSync(join(folder, 'vars.yml'), stringify(vars));
-  const one = { hosts: 'bramble', connection: 'local', gather_subset: ['!all'], tasks };
-  writeFileSync(join(folder, 'play.yml'), stringify([one]));
-  const environment = {
-    ANSIBLE_ROLES_PATH: ROLES,
-    ANSIBLE_NOCOLOR: '1',
-    ANSIBLE_FORKS: '2',
-    ANSIBLE_INTERNAL_POLL_INTERVAL: '0.01',
-    PYTHONPATH: PYTHON,
-    COMPILED_PYTHON: compiled,
+  const vars = {
+    nodes,
+    ansible_python_interpreter: '/usr/bin/python3',
+    bramble_found: '{{ nodes[inventory_hostname] }}',
   };
+  writeFileSync(join(folder, 'vars.yml'), stringify(vars));
+  const one = { hosts: 'bramble', connection: 'local', gather_facts: false, tasks };
+  writeFileSync(join(folder, 'play.yml'), stringify([one]));
+  const environment = { ...ANSIBLE_ENVIRONMENT, ANSIBLE_ROLES_PATH: ROLES, ANSIBLE_FORKS: '2' };
   const { stdout, stderr } = await startProgram(
     t,
     'ansible-playbook',

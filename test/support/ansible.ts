@@ -1,7 +1,9 @@
 // The oldest and the newest supported ansible-core, installed from PyPI as pipx would.
 
 import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import process from 'node:process';
+import { CACHE } from '../../deploy/build/places.ts';
 import { condaProgram } from './conda.ts';
 import { pythonTools } from './python.ts';
 import { DEFAULT_END, type End } from './versions.ts';
@@ -20,6 +22,17 @@ export async function ansibleFolder(end: End = DEFAULT_END): Promise<string> {
 export async function useAnsible(): Promise<void> {
   process.env.PATH = `${await ansibleFolder()}:${process.env.PATH}`;
 }
+
+/** Variables that make ansible-playbook cheaper, and its output plain. */
+export const ANSIBLE_ENVIRONMENT = {
+  ANSIBLE_CALLBACK_PLUGINS: join(import.meta.dirname, 'nodes/callbacks'),
+  ANSIBLE_INTERNAL_POLL_INTERVAL: '0.01',
+  ANSIBLE_NOCOLOR: '1',
+  ANSIBLE_PIPELINING: '1',
+  COMPILED_PYTHON: join(CACHE, 'compiled-python'),
+  PYTHONDONTWRITEBYTECODE: '1',
+  PYTHONPATH: join(import.meta.dirname, 'nodes/python'),
+} as const;
 
 /** Throws if Ansible's output has a deprecation warning, because a later release turns it into a failure. */
 export function refuseDeprecations(output: string): void {

@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'yaml';
-import { ansibleFolder, refuseDeprecations, useAnsible } from '../ansible.ts';
+import { ANSIBLE_ENVIRONMENT, ansibleFolder, refuseDeprecations, useAnsible } from '../ansible.ts';
 import { packageFor } from '../build.ts';
 import {
   type Running,
@@ -132,8 +132,7 @@ export class Deployment {
     if (source === undefined) galaxy('build', PLAYBOOKS);
     const archive = source ?? (readdirSync(this.folder).find((name) => name.endsWith('.tar.gz')) as string);
     galaxy('install', archive, '--collections-path', 'collections');
-    const settings = ['collections_path = collections', 'internal_poll_interval = 0.01', 'pipelining = True'];
-    writeFileSync(join(this.folder, 'ansible.cfg'), `[defaults]\n${settings.join('\n')}\n`);
+    writeFileSync(join(this.folder, 'ansible.cfg'), '[defaults]\ncollections_path = collections\n');
     this.#playbooks = this.folder;
   }
 
@@ -144,10 +143,10 @@ export class Deployment {
       ? `${await ansibleFolder('oldest')}:${dirname(process.execPath)}`
       : this.#stubs;
     const environment = {
+      ...ANSIBLE_ENVIRONMENT,
       PATH: `${tools}:${process.env.PATH}`,
       ANSIBLE_LOCAL_TEMP: join(this.folder, 'ansible'),
       ANSIBLE_SSH_CONTROL_PATH_DIR: this.#connections,
-      ANSIBLE_NOCOLOR: '1',
       // The nodes share a machine that may be busy, so sudo can be slow to start.
       ANSIBLE_TIMEOUT: '120',
     };
