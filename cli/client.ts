@@ -1,11 +1,12 @@
 /** Creates a client from a command's flags, and closes it however the command ends. */
 
 import type { Logger } from '../core/base/ports.ts';
-import { type OutageWait, outlastOutage } from '../core/client/request/startup.ts';
+import { type OutageWait, outlastOutage } from '../core/client/request/retry.ts';
 import type { Client } from '../core/index.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
 import type { Context } from './parsing/command.ts';
+import { CLIENT_FLAGS } from './parsing/flags.ts';
 import { fromFolder } from './parsing/paths.ts';
 import { CommandError, EXIT } from './process/exit.ts';
 import { onInterrupt } from './process/interrupt.ts';
@@ -13,6 +14,14 @@ import { readInsecure } from './server/server-config.ts';
 
 /** The exit codes shared by all commands that send requests to servers. */
 export const CONNECTION_EXITS: readonly number[] = [EXIT.unknown, EXIT.refused, EXIT.unreachable];
+
+/** What a client command declares unless it says otherwise. */
+export const CLIENT_COMMAND = {
+  family: 'client',
+  positionals: [],
+  flags: CLIENT_FLAGS,
+  exits: CONNECTION_EXITS,
+} as const;
 
 /** How long a client may take to close. A session that is not closed by then expires by itself. */
 const CLOSE_MS_MAX = 1_000;
@@ -22,7 +31,7 @@ const PROGRESS_DELAY_MS = 1_000;
 
 /**
  * Calls `use` with a client. If a signal ends the command (Ctrl-C), the client is closed first. Otherwise its session
- * would stay in lock queues until it expires.
+ * would stay in lock queues until it expires. The exit code is 0 unless `use` returns another.
  *
  * `endless`: the command blocks by design, so no progress line is shown. `handlesSignals`: the command installs its own
  * signal handlers. `name`: the client name shown for the locks that the command acquires. `startWait`: the command
@@ -30,7 +39,7 @@ const PROGRESS_DELAY_MS = 1_000;
  */
 export async function withClient(
   context: Context,
-  use: (client: Client) => Promise<number>,
+  use: (client: Client) => Promise<number | undefined> | Promise<void>,
   options: {
     readonly endless?: boolean;
     readonly handlesSignals?: boolean;
@@ -49,10 +58,11 @@ export async function withClient(
     context.output.progress(`Waiting for a response from ${readServers(context).join(', ')}`);
   }, PROGRESS_DELAY_MS);
   try {
-    return await use(client).finally(async () => {
+    const exit = await use(client).finally(async () => {
       // In-flight calls fail because the client is closing. Do not report that: the signal is about to end the process.
       if (interruptible?.isInterrupted === true) await new Promise<never>(() => {});
     });
+    return exit ?? EXIT.fine;
   } finally {
     clearTimeout(progressTimer);
     interruptible?.stop();

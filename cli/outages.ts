@@ -4,6 +4,7 @@ import { UnknownOutcomeError, UnreachableError } from '../core/base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../core/base/limits.ts';
 import type { Clock } from '../core/base/ports.ts';
 import { preservingIndefinite } from '../core/client/request/indefinite-errors.ts';
+import { retry } from '../core/client/request/retry.ts';
 
 export interface OutageOptions {
   readonly clock: Pick<Clock, 'now' | 'sleptMs'>;
@@ -27,17 +28,15 @@ export function retryThroughOutages<T>(
   const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
   return preservingIndefinite(async (outcome) => {
     let indefiniteSince = Number.POSITIVE_INFINITY;
-    for (let isFirst = true; ; isFirst = false) {
-      const startedAt = now();
-      try {
-        return { result: await write(), mayBeDuplicate: now() - indefiniteSince >= IDEMPOTENCY_KEY_TTL_MS };
-      } catch (error) {
-        if (hasIdempotencyKey && error instanceof UnknownOutcomeError) {
-          outcome.isIndefinite = true;
-          indefiniteSince = Math.min(indefiniteSince, startedAt);
-        } else if (!(error instanceof UnreachableError)) throw error;
-        if (isFirst) onOutage(error);
-      }
-    }
+    let startedAt = now();
+    const result = await retry(write, (error, failures) => {
+      if (hasIdempotencyKey && error instanceof UnknownOutcomeError) {
+        outcome.isIndefinite = true;
+        indefiniteSince = Math.min(indefiniteSince, startedAt);
+      } else if (!(error instanceof UnreachableError)) throw error;
+      if (failures === 1) onOutage(error);
+      startedAt = now();
+    });
+    return { result, mayBeDuplicate: now() - indefiniteSince >= IDEMPOTENCY_KEY_TTL_MS };
   });
 }

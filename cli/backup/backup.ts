@@ -3,6 +3,7 @@
 import type { Reason } from '../../core/base/codes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { RefusedError } from '../../core/base/errors.ts';
+import { retry } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import type { LogInfo } from '../../core/state-machine/commands.ts';
 import { decodeSnapshotPayload, SnapshotBytes, type SnapshotPayload } from '../../core/wire/peer-codec.ts';
@@ -120,24 +121,20 @@ export async function retryUntilComplete(
   copy: () => Promise<void>,
   onRestart: (problem: string) => Promise<void>,
 ): Promise<void> {
-  for (let attempts = 1; ; attempts++) {
-    try {
-      return await copy();
-    } catch (error) {
-      const shouldRestart =
-        error instanceof LogReplacedError ||
-        (error instanceof RefusedError && RESTART_REASONS.includes(error.reason));
-      if (!shouldRestart) throw error;
-      if (attempts === ATTEMPTS_MAX) {
-        const advice = 'retry when fewer logs are being trimmed or deleted';
-        throw new CommandError(
-          `${error.message}. The backup failed ${attempts} times; ${advice}`,
-          EXIT.refused,
-        );
-      }
-      await onRestart(error.message);
+  return retry(copy, (error, attempts) => {
+    const shouldRestart =
+      error instanceof LogReplacedError ||
+      (error instanceof RefusedError && RESTART_REASONS.includes(error.reason));
+    if (!shouldRestart) throw error;
+    if (attempts === ATTEMPTS_MAX) {
+      const advice = 'retry when fewer logs are being trimmed or deleted';
+      throw new CommandError(
+        `${error.message}. The backup failed ${attempts} times; ${advice}`,
+        EXIT.refused,
+      );
     }
-  }
+    return onRestart(error.message);
+  });
 }
 
 /**

@@ -1,10 +1,9 @@
 /** `bramble cluster-version` shows the format version that the cluster writes. `raise` finalizes an upgrade. */
 
 import { UnreachableError } from '../../core/base/errors.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, withClient } from '../client.ts';
 import { clusterVersions, type Versions } from '../io/versions.ts';
 import type { Command, Context } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 
 async function printVersions({ output, settings }: Context, versions: Versions): Promise<number> {
@@ -20,13 +19,10 @@ async function printVersions({ output, settings }: Context, versions: Versions):
 }
 
 export const CLUSTER_VERSION_SHOW: Command = {
+  ...CLIENT_COMMAND,
   words: ['cluster-version'],
-  family: 'client',
   summary: 'Show the cluster’s format version and the highest that each server supports',
   details: ['Queries every server. --json prints one object: {"version","supported":{"n1":1,…}}.'],
-  positionals: [],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble cluster-version'],
   run: (context) =>
     withClient(context, async (client) =>
@@ -35,15 +31,12 @@ export const CLUSTER_VERSION_SHOW: Command = {
 };
 
 export const CLUSTER_VERSION_RAISE: Command = {
+  ...CLIENT_COMMAND,
   words: ['cluster-version', 'raise'],
-  family: 'client',
   summary: 'Finalize an upgrade: switch to the newest formats that all servers support',
   details: [
     'Until you raise the version, you can roll back any server to the previous release. Afterwards, that release refuses to start and exits with 78. The leader rejects the request if a member is unreachable or does not support a higher version.',
   ],
-  positionals: [],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble cluster-version raise'],
   run: (context) =>
     withClient(context, async (client) => {

@@ -1,7 +1,7 @@
 /** `bramble ping` and `bramble status`. */
 
 import type { ClusterStatus } from '../../core/index.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, withClient } from '../client.ts';
 import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
 import { columns } from '../io/record-text.ts';
 import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
@@ -9,19 +9,14 @@ import { tableRows, tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import type { Command } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
 
 export const PING: Command = {
+  ...CLIENT_COMMAND,
   words: ['ping'],
-  family: 'client',
   summary: 'Measure the round-trip time to each server',
   details: [
     'Exits with 0 if at least one server responds. With --json, each line is {"address","node","roundTripMs","problem"}; node and roundTripMs are null for a server that did not respond.',
   ],
-  positionals: [],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble ping --servers 10.0.0.11:7700,10.0.0.12:7700'],
   async run(context) {
     const { output, settings } = context;
@@ -34,23 +29,19 @@ export const PING: Command = {
           await output.line(`${address}: ${output.colour('red', problem ?? 'no answer')}`);
         else await output.line(`${address}: ${node}, ${humanDuration(roundTripMs ?? 0)}`);
       }
-      return EXIT.fine;
     });
   },
 };
 
 export const STATUS: Command = {
+  ...CLIENT_COMMAND,
   words: ['status'],
-  family: 'client',
   summary: 'Show members, leader, term, indexes, health and table usage',
   details: [
     '--json prints one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null if there is no leader.',
     'If links, disks or stalls make a failover too slow for the default TTL, the command says which TTL a lock needs. --json then adds "slow":{"roundTripMs","syncMs","electionTimeoutMs","neededTtlMs"}.',
     'A table is a part of the replicated state with a size limit. A full table rejects new entries.',
   ],
-  positionals: [],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble status', 'bramble status --json'],
   async run(context) {
     const { output, settings } = context;
@@ -60,7 +51,7 @@ export const STATUS: Command = {
       const slow = slowness(status);
       if (settings.switch('json')) {
         await output.json({ ...status, tables, ...(slow === null ? {} : { slow }) });
-        return EXIT.fine;
+        return;
       }
       const leader = status.leader ?? output.colour('red', 'none');
       await output.line(
@@ -83,7 +74,6 @@ export const STATUS: Command = {
       if (status.servers.some((server) => server.status?.insecure === true)) {
         output.message('This cluster is insecure: anyone who can send it a datagram has full access.');
       }
-      return EXIT.fine;
     });
   },
 };

@@ -1,6 +1,6 @@
 /** `bramble consume …`: named log consumers that remember their position. */
 
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm, printList } from '../io/report.ts';
 import {
   GRACE_FLAG,
@@ -33,8 +33,8 @@ function readConsumer({ command, settings, positionals }: Context): { log: strin
 }
 
 export const CONSUME: Command = {
+  ...CLIENT_COMMAND,
   words: ['consume'],
-  family: 'client',
   summary: 'Run CMD for each record of a log, resuming where it left off',
   details: [
     'CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_CONSUMER, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, bramble commits the position; with --json it then prints {"log","consumer","offset"}. Delivery is at least once: after a crash, CMD can receive a record again.',
@@ -96,16 +96,14 @@ export const CONSUME: Command = {
 };
 
 export const CONSUME_LIST: Command = {
+  ...CLIENT_COMMAND,
   words: ['consume', 'list'],
-  family: 'client',
   summary: 'List the consumers of all logs or of LOG, with their lag',
   details: [
     'NEXT is the offset of the next record to consume, and LAG the number of unconsumed records. A state other than ok is a gap: trimmed, log-replaced or log-deleted.',
     'With --json, each line is {"log","consumer","lock","offset","lag","state"}.',
   ],
   positionals: [{ name: 'LOG', optional: true }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble consume list orders'],
   async run(context) {
     const [logFilter] = context.positionals;
@@ -116,19 +114,17 @@ export const CONSUME_LIST: Command = {
         json: ({ log, name, ...rest }) => ({ log, consumer: name, ...rest }),
         empty: logFilter === undefined ? 'No log has consumers.' : `Log "${logFilter}" has no consumers.`,
       });
-      return EXIT.fine;
     });
   },
 };
 
 export const CONSUME_SEEK: Command = {
+  ...CLIENT_COMMAND,
   words: ['consume', 'seek'],
-  family: 'client',
   summary: 'Set a stopped consumer’s position to an offset, start or end',
   details: ['POSITION is the next record to consume. The consumer is created if it does not exist.'],
   positionals: [{ name: 'LOG' }, { name: 'POSITION' }],
   flags: [NAME_FLAG, ...CLIENT_FLAGS],
-  exits: CONNECTION_EXITS,
   examples: ['bramble consume seek orders 42 --name mailer', 'bramble consume seek orders end --name mailer'],
   async run(context) {
     const { log, name } = readConsumer(context);
@@ -147,18 +143,16 @@ export const CONSUME_SEEK: Command = {
         { log, consumer: name, position },
         `Moved consumer "${name}" to ${target} of "${log}".`,
       );
-      return EXIT.fine;
     });
   },
 };
 
 export const CONSUME_DELETE: Command = {
+  ...CLIENT_COMMAND,
   words: ['consume', 'delete'],
-  family: 'client',
   summary: 'Delete a stopped consumer’s position',
   positionals: [{ name: 'LOG' }],
   flags: [NAME_FLAG, ...CLIENT_FLAGS],
-  exits: CONNECTION_EXITS,
   examples: ['bramble consume delete orders --name mailer'],
   async run(context) {
     const { log, name } = readConsumer(context);
@@ -169,7 +163,6 @@ export const CONSUME_DELETE: Command = {
         { log, consumer: name, deleted: true },
         `Deleted consumer "${name}" of "${log}".`,
       );
-      return EXIT.fine;
     });
   },
 };

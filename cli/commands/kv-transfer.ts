@@ -1,6 +1,6 @@
 /** `bramble kv export` and `bramble kv import`. */
 
-import { CONNECTION_EXITS } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS } from '../client.ts';
 import { FENCE_FLAGS, FENCE_HELP } from '../lock/fence.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
@@ -8,16 +8,14 @@ import { EXIT } from '../process/exit.ts';
 import { readKey } from './kv.ts';
 
 export const KV_EXPORT: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'export'],
-  family: 'client',
   summary: 'Print keys and values as JSON Lines, for kv import',
   details: [
     'Prints {"key","value"} for each key that begins with PREFIX, sorted by key, as of one revision. If the leader changes during the export, later lines may correct earlier ones; the value null is a deletion.',
     'A key with a TTL also has "ttlMs", its remaining time, which starts again at the import. Ephemeral (bound) keys are omitted, as in a backup, unless the leader runs an earlier release. An export has no revisions.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble kv export app/ > app.jsonl'],
   async run(context) {
     const { exportKeys } = await import('../transfer/keys.ts');
@@ -26,8 +24,8 @@ export const KV_EXPORT: Command = {
 };
 
 export const KV_IMPORT: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'import'],
-  family: 'client',
   summary: 'Write the keys of an export, from FILE or stdin',
   details: [
     'Each line is {"key":KEY,"value":TEXT}. "ttlMs":N gives the key a TTL, and the value null deletes it. "revision", as printed by kv list --json, is accepted, but keys get new revisions. Existing keys are overwritten, and other keys remain.',

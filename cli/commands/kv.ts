@@ -4,19 +4,26 @@ import process from 'node:process';
 import { CODES } from '../../core/base/codes.ts';
 import { RefusedError } from '../../core/base/errors.ts';
 import { KEY_TTL_MAX_MS, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
-import type { PutOptions, RevisionOptions } from '../../core/index.ts';
-import { CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
+import type { Client, KvChange, PutOptions, RevisionOptions, WriteOptions } from '../../core/index.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
-import { notice, printPosition } from '../io/report.ts';
+import { notice, print, printPosition } from '../io/report.ts';
 import { warnIfProcessOne } from '../job/process-one.ts';
-import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
+import {
+  FENCE_FLAGS,
+  FENCE_HELP,
+  type FenceArguments,
+  IDEMPOTENCY_KEY_FLAG,
+  readFence,
+  withFence,
+} from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { parseLongDuration } from '../parsing/durations.ts';
-import { CLIENT_FLAGS, RAW_FLAG, readRaw } from '../parsing/flags.ts';
+import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../parsing/flags.ts';
 import { isUtf8Argument } from '../parsing/raw-arguments.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
-const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
+export const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
 const EXITS = [EXIT.no, ...CONNECTION_EXITS];
 const KEY_HELP =
   'A key has 1 to 128 characters, excluding [, ] and control characters. A value is up to 64 KiB of UTF-8.';
@@ -27,29 +34,17 @@ export function readKey({ positionals: [key = ''] }: Context): string {
   throw wrongUsage(`The key ${JSON.stringify(key)} is not UTF-8`);
 }
 
-async function printEntry(
-  context: Context,
-  entry: { readonly key: string; readonly value: string | null; readonly revision: number },
-  text: string,
-): Promise<void> {
-  if (context.settings.switch('json')) {
-    await context.output.json({ key: entry.key, value: entry.value, revision: entry.revision });
-  } else {
-    await context.output.line(text);
-  }
+function printEntry(context: Context, { key, value, revision }: KvChange, text?: string): Promise<void> {
+  return print(context, { key, value, revision }, text ?? (value === null ? key : `${key}\t${value}`));
 }
 
 export const KV_GET: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'get'],
-  family: 'client',
   summary: 'Print the value of a key',
   details: [KEY_HELP],
   positionals: [{ name: 'KEY' }],
-  flags: [
-    { name: 'stale', type: 'switch', help: 'read from any server; the result may be stale' },
-    RAW_FLAG,
-    ...CLIENT_FLAGS,
-  ],
+  flags: [STALE_FLAG, RAW_FLAG, ...CLIENT_FLAGS],
   exits: EXITS,
   examples: ['bramble kv get colour', 'bramble kv get motd --raw > motd.txt'],
   async run(context) {
@@ -60,7 +55,6 @@ export const KV_GET: Command = {
       if (entry === null) throw new CommandError(`Key "${key}" not found`, EXIT.no);
       if (isRaw) await context.output.write(entry.value);
       else await printEntry(context, entry, entry.value);
-      return EXIT.fine;
     });
   },
 };
@@ -103,8 +97,8 @@ export function keyTtl({ settings, command }: Context): Pick<PutOptions, 'ttlMs'
 }
 
 export const KV_PUT: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'put'],
-  family: 'client',
   summary: 'Set the value of a key and print its revision',
   details: [KEY_HELP, 'Without VALUE, the value is read from stdin.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'VALUE', optional: true }],
@@ -128,17 +122,9 @@ export const KV_PUT: Command = {
       throw wrongUsage(
         'bramble kv put: --bound requires a held lock: run this inside bramble lock NAME -- CMD, or pass --lock and --token',
       );
-    return withClient(context, async (client) => {
-      const { revision } = await withNegativeResult(
-        () =>
-          withFence(context, client, fence, (options) =>
-            client.kv.put(key, value, { ...options, ...ifRevision(context), ...ttl, bound }),
-          ),
-        [CODES.comparisonFailed],
-      );
-      await printPosition(context, { key, value, revision }, revision);
-      return EXIT.fine;
-    });
+    return writeKey(context, { key, value }, fence, (client, options) =>
+      client.kv.put(key, value, { ...options, ...ifRevision(context), ...ttl, bound }),
+    );
   },
 };
 
@@ -160,8 +146,8 @@ async function readValue(context: Context): Promise<string> {
 }
 
 export const KV_DELETE: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'delete'],
-  family: 'client',
   summary: 'Delete a key, or all keys with a prefix',
   details: [
     'With --prefix, the command lists the matching keys and deletes them in transactions of 128 keys. A key created after the listing remains. The command succeeds even if no key matches.',
@@ -186,23 +172,15 @@ export const KV_DELETE: Command = {
     if (context.settings.switch('prefix'))
       return (await import('../transfer/keys.ts')).deleteKeys(context, key);
     const fence = readFence(context);
-    return withClient(context, async (client) => {
-      const deleted = await withNegativeResult(
-        () =>
-          withFence(context, client, fence, (options) =>
-            client.kv.delete(key, { ...options, ...ifRevision(context) }),
-          ),
-        [CODES.notFound, CODES.comparisonFailed],
-      );
-      await printPosition(context, { key, value: null, revision: deleted.revision }, deleted.revision);
-      return EXIT.fine;
-    });
+    return writeKey(context, { key, value: null }, fence, (client, options) =>
+      client.kv.delete(key, { ...options, ...ifRevision(context) }),
+    );
   },
 };
 
 export const KV_CAS: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'cas'],
-  family: 'client',
   summary: 'Compare-and-swap: set a key if its value is EXPECT',
   details: [KEY_HELP, 'bramble kv cas --absent KEY NEW sets the key only if it does not exist.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'EXPECT' }, { name: 'NEW', optional: true }],
@@ -228,48 +206,48 @@ export const KV_CAS: Command = {
     if (expect !== null) checkUtf8(expect);
     const ttl = keyTtl(context);
     const fence = readFence(context);
-    return withClient(context, async (client) => {
-      const { revision } = await withNegativeResult(
-        () =>
-          withFence(context, client, fence, (options) =>
-            client.kv.cas(key, expect, value, { ...options, ...ttl }),
-          ),
-        [CODES.comparisonFailed],
-      );
-      await printPosition(context, { key, value, revision }, revision);
-      return EXIT.fine;
-    });
+    return writeKey(context, { key, value }, fence, (client, options) =>
+      client.kv.cas(key, expect, value, { ...options, ...ttl }),
+    );
   },
 };
 
-/** Treats a refusal with one of `codes` as a negative result (exit code 1) instead of a failure. */
-async function withNegativeResult<T>(request: () => Promise<T>, codes: readonly number[]): Promise<T> {
-  try {
-    return await request();
-  } catch (error) {
-    if (error instanceof RefusedError && codes.includes(error.code as number))
-      throw new CommandError(error.message, EXIT.no);
-    throw error;
-  }
+/** Prints the revision of a write. A failed comparison, or nothing to delete, is a negative result (exit code 1). */
+function writeKey(
+  context: Context,
+  change: Omit<KvChange, 'revision'>,
+  fence: FenceArguments | null,
+  write: (client: Client, options: WriteOptions) => Promise<{ readonly revision: number }>,
+): Promise<number> {
+  return withClient(context, async (client) => {
+    try {
+      const { revision } = await withFence(context, client, fence, (options) => write(client, options));
+      await printPosition(context, { ...change, revision }, revision);
+    } catch (error) {
+      if (!(error instanceof RefusedError)) throw error;
+      const isMissing = change.value === null && error.code === CODES.notFound;
+      throw isMissing || error.code === CODES.comparisonFailed
+        ? new CommandError(error.message, EXIT.no)
+        : error;
+    }
+  });
 }
 
 export const KV_LIST: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'list'],
-  family: 'client',
   summary: 'List the keys that begin with PREFIX and their values',
   details: [
     'Prints one line per key, sorted by key: the key, a tab and the value. All lines come from the same revision. Use --json if values contain newlines.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble kv list app/'],
   async run(context) {
     const prefix = readKey(context);
     return withClient(context, async (client) => {
       let isEmpty = true;
       for await (const entry of client.kv.list(prefix)) {
-        await printEntry(context, entry, `${entry.key}\t${entry.value}`);
+        await printEntry(context, entry);
         isEmpty = false;
       }
       if (isEmpty && !context.settings.switch('json')) {
@@ -278,14 +256,13 @@ export const KV_LIST: Command = {
           prefix === '' ? 'There are no keys.' : `No key begins with ${JSON.stringify(prefix)}.`,
         );
       }
-      return EXIT.fine;
     });
   },
 };
 
 export const KV_WATCH: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'watch'],
-  family: 'client',
   summary: 'Watch the keys that begin with PREFIX: print each change, or run CMD for it',
   details: [
     'Runs until Ctrl-C. Each line has the key, a tab and the new value; a deletion has only the key. With --json, a deletion has the value null. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
@@ -311,7 +288,6 @@ export const KV_WATCH: Command = {
     },
     ...CLIENT_FLAGS,
   ],
-  exits: CONNECTION_EXITS,
   exitNotes: ['With CMD: 127: not found; 126: cannot be run.'],
   examples: [
     'bramble kv watch app/ --json',
@@ -339,14 +315,8 @@ export const KV_WATCH: Command = {
         });
         for await (const change of changes) {
           if (child !== null) await runForChange(context, child, change);
-          else
-            await printEntry(
-              context,
-              change,
-              change.value === null ? change.key : `${change.key}\t${change.value}`,
-            );
+          else await printEntry(context, change);
         }
-        return EXIT.fine;
       },
       { endless: true, startWait: {} },
     );

@@ -1,7 +1,8 @@
 /** `bramble lease acquire | renew | release`. */
 
 import type { Lease } from '../../core/index.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
+import { print } from '../io/report.ts';
 import { TTL_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG, holderName } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
@@ -13,19 +14,21 @@ async function printLease(
   context: Context,
   { lease, lock, token, ttlMs, remainingMs }: Lease,
 ): Promise<number> {
-  const { output, settings } = context;
-  if (settings.switch('json')) await output.json({ lease, lock, token, ttlMs, remainingMs });
-  else await output.line(token === null ? lease : `${lease} ${token}`);
+  await print(
+    context,
+    { lease, lock, token, ttlMs, remainingMs },
+    token === null ? lease : `${lease} ${token}`,
+  );
   if (token !== null) return EXIT.fine;
-  output.message(
+  context.output.message(
     `Lock "${lock}" is held by another client. To keep your position in the queue, retry with --lease.`,
   );
   return EXIT.no;
 }
 
 export const LEASE_ACQUIRE: Command = {
+  ...CLIENT_COMMAND,
   words: ['lease', 'acquire'],
-  family: 'client',
   summary: 'Acquire a lock as a lease, which outlives this command',
   details: [
     'Prints the lease, which is a secret, and the fencing token. The lock is held for --ttl. To hold it longer, run bramble lease renew on any machine before the lease expires.',
@@ -61,8 +64,8 @@ export const LEASE_ACQUIRE: Command = {
 };
 
 export const LEASE_RENEW: Command = {
+  ...CLIENT_COMMAND,
   words: ['lease', 'renew'],
-  family: 'client',
   summary: 'Renew a lease for its full TTL',
   positionals: [{ name: 'LEASE' }],
   flags: [
@@ -80,17 +83,14 @@ export const LEASE_RENEW: Command = {
 };
 
 export const LEASE_RELEASE: Command = {
+  ...CLIENT_COMMAND,
   words: ['lease', 'release'],
-  family: 'client',
   summary: 'Release a lease and its lock',
   positionals: [{ name: 'LEASE' }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble lease release "$lease"'],
   async run(context) {
     return withClient(context, async (client) => {
       await client.leases.release(context.positionals[0] as string);
-      return EXIT.fine;
     });
   },
 };

@@ -1,6 +1,6 @@
 /** `bramble lock …`. */
 
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
 import { confirm, notice } from '../io/report.ts';
 import type { HoldOptions } from '../lock/acquire.ts';
@@ -32,8 +32,8 @@ export const CMD_EXIT_NOTES: readonly string[] = [
 ];
 
 export const LOCK: Command = {
+  ...CLIENT_COMMAND,
   words: ['lock'],
-  family: 'client',
   summary: 'Run CMD while holding a lock, or hold the lock until Ctrl-C',
   details: [
     'Clients acquire the lock in FIFO order. CMD receives the fencing token in BRAMBLE_TOKEN; without CMD, bramble prints it. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
@@ -108,8 +108,8 @@ export async function holdLock(context: Context, options: HoldOptions): Promise<
 }
 
 export const LOCK_LIST: Command = {
+  ...CLIENT_COMMAND,
   words: ['lock', 'list'],
-  family: 'client',
   summary: 'List the locks that have holders or waiters, or only the lock NAME',
   details: [
     'An unresponsive holder keeps its lock, even after its lease expires, until another client requests it.',
@@ -117,8 +117,6 @@ export const LOCK_LIST: Command = {
     'With --json, each line is {"lock","grants","waiters"}. remainingMs is the time left on a lease by the leader’s clock, negative once it has expired; address is the client’s last known address, and client is its self-reported name.',
   ],
   positionals: [{ name: 'NAME', optional: true }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble lock list --json', 'bramble lock list files'],
   async run(context) {
     const { output, settings } = context;
@@ -127,7 +125,7 @@ export const LOCK_LIST: Command = {
       const locks = (await client.locks.list()).filter(({ lock }) => name === undefined || lock === name);
       if (settings.switch('json')) {
         for (const lock of locks) await output.json(lock);
-        return EXIT.fine;
+        return;
       }
       if (locks.length === 0) {
         notice(
@@ -136,17 +134,16 @@ export const LOCK_LIST: Command = {
             ? 'No locks have holders or waiters.'
             : `Lock "${name}" has no holders or waiters.`,
         );
-        return EXIT.fine;
+        return;
       }
       for (const line of columns(lockRows(locks, output.isTerminal))) await output.line(line);
-      return EXIT.fine;
     });
   },
 };
 
 export const LOCK_RELEASE: Command = {
+  ...CLIENT_COMMAND,
   words: ['lock', 'release'],
-  family: 'client',
   summary: 'Force-release a lock that another client holds',
   details: [
     'The next waiter acquires the lock immediately. The servers reject the former holder’s fencing token from then on, and the holder finds out on its next call or renewal. The servers log and count forced releases. To release your own lock, stop the program that holds it.',
@@ -156,7 +153,6 @@ export const LOCK_RELEASE: Command = {
     { name: 'force', type: 'switch', help: 'confirm revoking another client’s lock (required)' },
     ...CLIENT_FLAGS,
   ],
-  exits: CONNECTION_EXITS,
   examples: ['bramble lock release files --force'],
   async run(context) {
     const { settings, positionals } = context;
@@ -169,7 +165,6 @@ export const LOCK_RELEASE: Command = {
     return withClient(context, async (client) => {
       await client.locks.forceRelease(name);
       await confirm(context, { lock: name, released: true }, `Released lock "${name}".`);
-      return EXIT.fine;
     });
   },
 };

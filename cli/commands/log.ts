@@ -2,57 +2,39 @@
 
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client, ConsumerInfo, KeepOptions } from '../../core/index.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
-import { columns } from '../io/record-text.ts';
-import { confirm } from '../io/report.ts';
+import { CLIENT_COMMAND, withClient } from '../client.ts';
+import { confirm, printList } from '../io/report.ts';
 import { IDEMPOTENCY_KEY_FLAG, idempotencyOptions } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import { wrongUsage } from '../process/exit.ts';
 
 export const LOG_LIST: Command = {
+  ...CLIENT_COMMAND,
   words: ['log', 'list'],
-  family: 'client',
   summary: 'List the logs with their guards, retention and consumers',
   details: [
     'BYTES counts all records ever appended, including trimmed ones. On a server, DIR/files/NAME holds all retained records, unless the server warns that a full disk has made it partial. It may still begin with trimmed records.',
     'With --json, each line is {"log","guard","start","count","bytes","keep"}. count is the next offset. keep is the retention policy, and is absent if retention is unlimited.',
     'If a log has consumers, the table gets a column with their lag: the number of records that each has not consumed. With --json, the log gets "consumers":[{"name","offset","lag","state"}]. An observer key cannot see consumers.',
   ],
-  positionals: [],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble log list'],
   async run(context) {
-    const { output, settings } = context;
     return withClient(context, async (client) => {
       const logs = await client.logs.list();
       const consumersByLog = await listConsumers(client);
-      if (settings.switch('json')) {
-        for (const { name, guard, start, count, bytes, keep } of logs) {
-          await output.json({
-            log: name,
-            guard,
-            start,
-            count,
-            bytes,
-            keep,
-            consumers: consumersByLog.get(name),
-          });
-        }
-        return EXIT.fine;
-      }
       const hasConsumers = logs.some(({ name }) => consumersByLog.has(name));
-      const rows = [
-        ['LOG', 'GUARD', 'FIRST', 'NEXT', 'BYTES', 'KEEPS', ...(hasConsumers ? ['CONSUMERS'] : [])],
-      ];
-      for (const { name, guard, start, count, bytes, keep } of logs) {
-        const row = [name, guard ?? '-', String(start), String(count), String(bytes), formatRetention(keep)];
-        if (hasConsumers) row.push(consumersByLog.get(name)?.map(formatConsumer).join(', ') ?? '-');
-        rows.push(row);
-      }
-      for (const line of columns(rows)) await output.line(line);
-      return EXIT.fine;
+      const items = logs.map(({ name, guard, start, count, bytes, keep }) => {
+        return { log: name, guard, start, count, bytes, keep, consumers: consumersByLog.get(name) };
+      });
+      await printList(context, items, {
+        header: ['LOG', 'GUARD', 'FIRST', 'NEXT', 'BYTES', 'KEEPS', ...(hasConsumers ? ['CONSUMERS'] : [])],
+        row: ({ log, guard, start, count, bytes, keep, consumers }) => [
+          ...[log, guard ?? '-', start, count, bytes, formatRetention(keep)].map(String),
+          ...(hasConsumers ? [consumers?.map(formatConsumer).join(', ') ?? '-'] : []),
+        ],
+        json: (item) => item,
+      });
     });
   },
 };
@@ -119,15 +101,14 @@ function readRetention({ command, settings }: Context): KeepOptions | null {
 }
 
 export const LOG_KEEP: Command = {
+  ...CLIENT_COMMAND,
   words: ['log', 'keep'],
-  family: 'client',
   summary: 'Set a log’s retention by size and age',
   details: [
     'Without flags, retention is unlimited. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [...RETENTION_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
-  exits: CONNECTION_EXITS,
   examples: ['bramble log keep audit --keep-size 20M --keep-days 30'],
   async run(context) {
     const name = context.positionals[0] as string;
@@ -139,14 +120,13 @@ export const LOG_KEEP: Command = {
         { log: name, keep },
         `${Object.keys(keep).length === 0 ? 'Removed' : 'Set'} the retention limits of log "${name}".`,
       );
-      return EXIT.fine;
     });
   },
 };
 
 export const LOG_CREATE: Command = {
+  ...CLIENT_COMMAND,
   words: ['log', 'create'],
-  family: 'client',
   summary: 'Create a log',
   positionals: [{ name: 'NAME' }],
   flags: [
@@ -160,7 +140,6 @@ export const LOG_CREATE: Command = {
     IDEMPOTENCY_KEY_FLAG,
     ...CLIENT_FLAGS,
   ],
-  exits: CONNECTION_EXITS,
   examples: ['bramble log create audit --guard audit', 'bramble log create readings --keep-days 30'],
   async run(context) {
     const { settings, positionals } = context;
@@ -178,32 +157,29 @@ export const LOG_CREATE: Command = {
         { log: name, guard },
         `Created log "${name}"${guard === null ? '' : `, guarded by lock "${guard}"`}.`,
       );
-      return EXIT.fine;
     });
   },
 };
 
 export const LOG_DELETE: Command = {
+  ...CLIENT_COMMAND,
   words: ['log', 'delete'],
-  family: 'client',
   summary: 'Delete a log and all of its records',
   positionals: [{ name: 'NAME' }],
   flags: [IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
-  exits: CONNECTION_EXITS,
   examples: ['bramble log delete audit'],
   async run(context) {
     const name = context.positionals[0] as string;
     return withClient(context, async (client) => {
       await client.logs.delete(name, idempotencyOptions(context));
       await confirm(context, { log: name, deleted: true }, `Deleted log "${name}".`);
-      return EXIT.fine;
     });
   },
 };
 
 export const LOG_TRIM: Command = {
+  ...CLIENT_COMMAND,
   words: ['log', 'trim'],
-  family: 'client',
   summary: 'Delete the oldest records of a log',
   details: [
     'The remaining records keep their offsets. Reading a trimmed record is refused with code 8.',
@@ -221,7 +197,6 @@ export const LOG_TRIM: Command = {
     IDEMPOTENCY_KEY_FLAG,
     ...CLIENT_FLAGS,
   ],
-  exits: CONNECTION_EXITS,
   examples: ['bramble log trim audit --before 1000'],
   async run(context) {
     const { settings, positionals } = context;
@@ -233,7 +208,6 @@ export const LOG_TRIM: Command = {
     return withClient(context, async (client) => {
       await client.logs.trim(name, before, idempotencyOptions(context));
       await confirm(context, { log: name, before }, `Trimmed log "${name}" before offset ${before}.`);
-      return EXIT.fine;
     });
   },
 };

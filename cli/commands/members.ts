@@ -2,49 +2,46 @@
 
 import { NODE_ID_PATTERN } from '../../core/base/limits.ts';
 import type { Client, ClusterStatus } from '../../core/index.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
-import { columns } from '../io/record-text.ts';
-import { confirm } from '../io/report.ts';
+import { CLIENT_COMMAND, withClient } from '../client.ts';
+import { confirm, printList } from '../io/report.ts';
 import { parseServerAddress } from '../parsing/addresses.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import type { Command } from '../parsing/command.ts';
+import { wrongUsage } from '../process/exit.ts';
 
 export const MEMBERS_LIST: Command = {
+  ...CLIENT_COMMAND,
   words: ['members', 'list'],
-  family: 'client',
   summary: 'List the members of the cluster',
   details: ['With --json, each line is {"id","address","role","voter","reachable"}.'],
-  positionals: [],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble members list'],
   async run(context) {
-    const { output, settings } = context;
     return withClient(context, async (client) => {
       const { members } = await client.status({ everyMember: true });
-      const rows = [['MEMBER', 'ADDRESS', 'ROLE', 'VOTES', 'REACHABLE']];
-      for (const { id, address, role, voter, reachable } of members) {
-        if (settings.switch('json')) await output.json({ id, address, role, voter, reachable });
-        rows.push([id, address, role, voter ? 'yes' : 'no', reachable ? 'yes' : 'no']);
-      }
-      if (!settings.switch('json')) for (const line of columns(rows)) await output.line(line);
-      return EXIT.fine;
+      const yesOrNo = (value: boolean): string => (value ? 'yes' : 'no');
+      await printList(context, members, {
+        header: ['MEMBER', 'ADDRESS', 'ROLE', 'VOTES', 'REACHABLE'],
+        row: ({ id, address, role, voter, reachable }) => [
+          id,
+          address,
+          role,
+          yesOrNo(voter),
+          yesOrNo(reachable),
+        ],
+        json: ({ id, address, role, voter, reachable }) => ({ id, address, role, voter, reachable }),
+      });
     });
   },
 };
 
 export const MEMBERS_ADD: Command = {
+  ...CLIENT_COMMAND,
   words: ['members', 'add'],
-  family: 'client',
   summary: 'Add a server to the cluster',
   details: [
     'First start the new server with --join and an empty data directory, then run this command to admit it. The server joins as a learner, and becomes a voter once it has caught up.',
     'Without an address, the cluster uses the one that the new server reports. If the server is already a member, a given address replaces its old one.',
   ],
   positionals: [{ name: 'ID[=IP-ADDRESS:PORT]' }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble members add n4=10.0.0.14:7700'],
   async run(context) {
     const { node, address } = readMember(context.positionals[0] as string);
@@ -59,19 +56,17 @@ export const MEMBERS_ADD: Command = {
         existingMember === undefined
           ? `Added ${node}. It becomes a voter once it has caught up.`
           : `${node} is already a member${addressNote}.`;
-      return reportResult(context, notice, { member: node, added: existingMember === undefined });
+      await confirm(context, { member: node, added: existingMember === undefined }, notice);
     });
   },
 };
 
 export const MEMBERS_REMOVE: Command = {
+  ...CLIENT_COMMAND,
   words: ['members', 'remove'],
-  family: 'client',
   summary: 'Remove a server from the cluster',
   details: ['The server’s data directory is left in place, but the cluster no longer uses it.'],
   positionals: [{ name: 'ID' }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble members remove n4'],
   async run(context) {
     const node = readNode(context.positionals[0] as string);
@@ -79,29 +74,28 @@ export const MEMBERS_REMOVE: Command = {
       const existingMember = await findMember(client, node);
       await client.members.remove(node);
       const notice = existingMember === undefined ? `${node} is not a member.` : `Removed ${node}.`;
-      return reportResult(context, notice, { member: node, removed: existingMember !== undefined });
+      await confirm(context, { member: node, removed: existingMember !== undefined }, notice);
     });
   },
 };
 
 export const TRANSFER_LEADER: Command = {
+  ...CLIENT_COMMAND,
   words: ['transfer-leader'],
-  family: 'client',
   summary: 'Transfer leadership to another server',
   details: ['Without ID, the leader chooses the server with the most up-to-date Raft log.'],
   positionals: [{ name: 'ID', optional: true }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble transfer-leader n2'],
   async run(context) {
     const [id] = context.positionals;
     const node = id === undefined ? '' : readNode(id);
     return withClient(context, async (client) => {
       await client.members.transferLeader(node);
-      return reportResult(context, `${id ?? 'Another server'} is now the leader.`, {
-        transferred: true,
-        to: id ?? null,
-      });
+      await confirm(
+        context,
+        { transferred: true, to: id ?? null },
+        `${id ?? 'Another server'} is now the leader.`,
+      );
     });
   },
 };
@@ -114,11 +108,6 @@ type MemberStatus = ClusterStatus['members'][number];
  */
 async function findMember(client: Client, node: string): Promise<MemberStatus | undefined> {
   return (await client.status({ everyMember: true })).members.find(({ id }) => id === node);
-}
-
-async function reportResult(context: Context, notice: string, json: object): Promise<number> {
-  await confirm(context, json, notice);
-  return EXIT.fine;
 }
 
 function readNode(text: string): string {

@@ -1,7 +1,7 @@
 /** `bramble once …`: jobs that run on one node per period. */
 
 import type { JobInfo, JobOptions } from '../../core/index.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm, printList } from '../io/report.ts';
 import {
   GRACE_FLAG,
@@ -22,8 +22,8 @@ import { CMD_EXIT_NOTES } from './lock.ts';
 const PERIOD_MS_MAX = 366 * 86_400_000;
 
 export const ONCE: Command = {
+  ...CLIENT_COMMAND,
   words: ['once'],
-  family: 'client',
   summary: 'Run CMD on one node per period, such as a cron job',
   details: [
     'Start this command on every node. One node runs CMD, and the others wait. If CMD fails or its node dies, a waiting node runs it again, up to --attempts times in the period. A node that skips exits with 0; with --json it prints the reason. A run that receives a termination signal through bramble has failed, even if CMD exits with 0.',
@@ -136,16 +136,14 @@ function readAttempts({ settings }: Context): number {
 }
 
 export const ONCE_LIST: Command = {
+  ...CLIENT_COMMAND,
   words: ['once', 'list'],
-  family: 'client',
   summary: 'List the periodic jobs with their last runs, or only the job NAME',
   details: [
     'A run is lost if its node died or lost the lock before recording a result. Times are in UTC.',
     'With --json, each line is {"job","everyMs","timeZone","lastRun","lastSuccessAt","overdueAt","overdue"}, with times in milliseconds since 1970. A job with calendar months also has "everyMonths".',
   ],
   positionals: [{ name: 'NAME', optional: true }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble once list', 'bramble once list backup --json'],
   async run(context) {
     const [nameFilter] = context.positionals;
@@ -159,7 +157,6 @@ export const ONCE_LIST: Command = {
         json: ({ name, ...job }) => ({ job: name, ...job }),
         empty: nameFilter === undefined ? 'No job has run.' : `Job "${nameFilter}" has not run.`,
       });
-      return EXIT.fine;
     });
   },
 };
@@ -173,20 +170,17 @@ function jobRow({ name, everyMs, everyMonths, lastRun, overdue }: JobInfo): stri
 }
 
 export const ONCE_DELETE: Command = {
+  ...CLIENT_COMMAND,
   words: ['once', 'delete'],
-  family: 'client',
   summary: 'Delete a job’s run history, so that its current period can run again',
   details: ['The job is no longer listed or reported as overdue. A running job cannot be deleted.'],
   positionals: [{ name: 'NAME' }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble once delete backup'],
   async run(context) {
     const name = context.positionals[0] as string;
     return withClient(context, async (client) => {
       await client.jobs.delete(name);
       await confirm(context, { job: name, deleted: true }, `Deleted job "${name}".`);
-      return EXIT.fine;
     });
   },
 };

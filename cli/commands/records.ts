@@ -6,7 +6,7 @@ import {
   RECORD_BYTES_MAX,
   RECORD_BYTES_MIN,
 } from '../../core/base/limits.ts';
-import { CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
 import { interactiveStdin, readInput } from '../io/input.ts';
 import type { Line } from '../io/json-lines.ts';
 import { splitLines } from '../io/lines.ts';
@@ -23,13 +23,13 @@ import {
 } from '../lock/fence.ts';
 import { retryThroughOutages } from '../outages.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
-import { CLIENT_FLAGS, RAW_FLAG, readRaw } from '../parsing/flags.ts';
+import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../parsing/flags.ts';
 import { rawArgumentBytes } from '../parsing/raw-arguments.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const APPEND: Command = {
+  ...CLIENT_COMMAND,
   words: ['append'],
-  family: 'client',
   summary: 'Append one record to a log and print its offset',
   details: [
     'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
@@ -86,7 +86,6 @@ export const APPEND: Command = {
     return withClient(context, async (client) => {
       const result = await withFence(context, client, fence, (options) => client.append(log, data, options));
       await printPosition(context, { log, offset: result.offset }, result.offset);
-      return EXIT.fine;
     });
   },
 };
@@ -161,23 +160,17 @@ const LIMIT_FLAG: Flag = {
   placeholder: 'N',
   help: 'print at most N records',
 };
-const STALE_FLAG: Flag = {
-  name: 'stale',
-  type: 'switch',
-  help: 'read from any server; the result may be stale',
-};
 
 const RECORD_HELP =
   'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data"}, plus "encoding":"base64" if the data is not UTF-8.';
 
 export const READ: Command = {
+  ...CLIENT_COMMAND,
   words: ['read'],
-  family: 'client',
   summary: 'Print the records of a log in order',
   details: [RECORD_HELP],
   positionals: [{ name: 'LOG' }],
   flags: [FROM_FLAG, LAST_FLAG, LIMIT_FLAG, STALE_FLAG, RAW_FLAG, ...CLIENT_FLAGS],
-  exits: CONNECTION_EXITS,
   examples: [
     'bramble read file_7 --from 10 --limit 5',
     'bramble read file_7 --last 5',
@@ -218,7 +211,6 @@ export const READ: Command = {
         pageRecords =
           bytes < PAGE_BYTES_MAX ? Math.min(2 * pageRecords, PAGE_RECORDS_MAX) : FIRST_PAGE_RECORDS;
       }
-      return EXIT.fine;
     });
   },
 };
@@ -233,8 +225,8 @@ function readStart({ settings, command }: Context): { readonly from?: number; re
 }
 
 export const TAIL: Command = {
+  ...CLIENT_COMMAND,
   words: ['tail'],
-  family: 'client',
   summary: 'Print the records of a log and, with --follow, wait for new ones',
   details: [
     RECORD_HELP,
@@ -249,7 +241,6 @@ export const TAIL: Command = {
     RAW_FLAG,
     ...CLIENT_FLAGS,
   ],
-  exits: CONNECTION_EXITS,
   examples: ['bramble tail file_7 -n 10 -f', 'bramble tail file_7 --from 100 --follow --json'],
   async run(context) {
     const { settings, positionals } = context;
@@ -264,7 +255,6 @@ export const TAIL: Command = {
         const onOutage = outageReporter(context);
         for await (const record of client.tail(log, { ...start, follow, onOutage }))
           await printRecord(context, record, isRaw);
-        return EXIT.fine;
       },
       follow ? { endless: true, startWait: {} } : {},
     );

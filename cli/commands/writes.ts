@@ -1,19 +1,17 @@
 /** `bramble kv add` and `bramble write`. */
 
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
+import { print } from '../io/report.ts';
 import { parseWrites, WRITE_LINES_BYTES_MAX } from '../io/write-lines.ts';
-import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
+import { FENCE_HELP, readFence, withFence } from '../lock/fence.ts';
 import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { KEY_TTL_FLAG, keyTtl, readKey } from './kv.ts';
-
-const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
+import { KEY_TTL_FLAG, keyTtl, readKey, WRITE_FLAGS } from './kv.ts';
 
 export const KV_ADD: Command = {
+  ...CLIENT_COMMAND,
   words: ['kv', 'add'],
-  family: 'client',
   summary: 'Atomically add N to a counter and print the new value',
   details: ['N is 1 by default, and may be negative. A key that does not exist counts as 0.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'N', optional: true }],
@@ -30,23 +28,20 @@ export const KV_ADD: Command = {
       const { value, revision } = await withFence(context, client, fence, (options) =>
         client.kv.add(key, Number(text), { ...options, ...ttl }),
       );
-      if (context.settings.switch('json')) await context.output.json({ key, value, revision });
-      else await context.output.line(String(value));
-      return EXIT.fine;
+      await print(context, { key, value, revision }, String(value));
     });
   },
 };
 
 export const WRITE: Command = {
+  ...CLIENT_COMMAND,
   words: ['write'],
-  family: 'client',
   summary: 'Run a transaction: apply several writes atomically',
   details: [
     'Reads one JSON object per line from stdin: {"put":KEY,"value":TEXT}, {"delete":KEY}, {"cas":KEY,"expect":TEXT or null,"value":TEXT}, {"add":KEY,"by":N} or {"append":LOG,"data":TEXT}. Key operations accept "ifRevision":N and, except for delete, "ttlMs":N and "bound":true (an ephemeral key). Unknown fields are rejected.',
     'Prints one line per operation: the revision, the counter value or the offset. If any operation fails, none is applied.',
     FENCE_HELP,
   ],
-  positionals: [],
   flags: [
     {
       name: 'legacy-requests',
@@ -69,7 +64,6 @@ export const WRITE: Command = {
       if (context.settings.switch('json')) await context.output.json({ results });
       else if (!context.settings.switch('quiet'))
         for (const result of results) await context.output.line(String(result));
-      return EXIT.fine;
     });
   },
 };

@@ -16,6 +16,11 @@ export async function confirm(context: Reporting, json: object, text: string): P
   else notice(context, text);
 }
 
+/** Prints data on stdout: `json` with --json, and otherwise `text`. */
+export function print({ output, settings }: Reporting, json: object, text: string): Promise<void> {
+  return settings.switch('json') ? output.json(json) : output.line(text);
+}
+
 /** Prints the revision or offset of a write on stdout. --quiet omits it, unless --json is also set. */
 export async function printPosition(
   { output, settings }: Reporting,
@@ -30,8 +35,8 @@ export interface ListFormat<Item> {
   readonly header: readonly string[] | null;
   row(item: Item): readonly string[];
   json(item: Item): object;
-  /** The notice for an empty list. */
-  readonly empty: string;
+  /** The notice for an empty list. Without it, the header is printed alone. */
+  readonly empty?: string;
 }
 
 /** Prints a table, or with --json one object per item. */
@@ -42,6 +47,6 @@ export async function printList<Item>(
 ): Promise<void> {
   const { output, settings } = context;
   if (settings.switch('json')) for (const item of items) await output.json(json(item));
-  else if (items.length === 0) notice(context, empty);
+  else if (items.length === 0 && empty !== undefined) notice(context, empty);
   else for (const line of columns([...(header ? [header] : []), ...items.map(row)])) await output.line(line);
 }

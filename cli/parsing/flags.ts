@@ -19,6 +19,12 @@ export const QUIET_FLAG: Flag = {
   help: 'print no confirmations or progress; data, warnings and errors remain',
 };
 
+export const STALE_FLAG: Flag = {
+  name: 'stale',
+  type: 'switch',
+  help: 'read from any server; the result may be stale',
+};
+
 export const RAW_FLAG: Flag = {
   name: 'raw',
   type: 'switch',

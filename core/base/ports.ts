@@ -24,6 +24,10 @@ export interface Clock {
   sleptMs?(): number;
 }
 
+export function sleep(clock: Clock, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(delayMs, resolve));
+}
+
 export interface Entropy {
   /** `size` unpredictable bytes. */
   bytes(size: number): Uint8Array;

@@ -24,18 +24,18 @@ import type { RaftNotes } from '../wire/raft-trace.ts';
 import { readRecords, readState } from './admin/backups.ts';
 import { ServerFaults } from './admin/faults.ts';
 import { Members } from './admin/members.ts';
-import { fetchRaftTrace } from './admin/raft-trace.ts';
 import { type ClusterStatus, type Pinged, pingAll, statusOfAll } from './admin/status.ts';
 import { AppendLogs, type ListedLog, type ReadResult } from './data/append-log.ts';
 import { newClientId } from './data/idempotent-writes.ts';
 import { KeyValues } from './data/kv.ts';
 import type { LogRecord } from './data/log-record.ts';
 import { commitTransaction } from './data/transaction.ts';
+import { forceRelease } from './lock/force-release.ts';
 import { Leases } from './lock/leases.ts';
 import type { LockHandle } from './lock/lock.ts';
 import { findLock, listIncidents, listLocks } from './lock/lock-list.ts';
 import { Locks } from './lock/locks.ts';
-import { checkLockName, formatValue } from './options/arguments.ts';
+import { checkLockName, checkNonNegativeInteger, formatValue } from './options/arguments.ts';
 import type {
   CreateLogOptions,
   KeepOptions,
@@ -57,8 +57,8 @@ import { Services } from './recipes/services.ts';
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
 import { Reader } from './request/reader.ts';
+import { Startup } from './request/retry.ts';
 import { type LookUp, refreshAddresses } from './request/server-names.ts';
-import { Startup } from './request/startup.ts';
 import { checkClientName, NameAnnouncer } from './session/name-announcer.ts';
 import { Sessions } from './session/sessions.ts';
 
@@ -208,8 +208,8 @@ export class Client {
         checkLockName(name, `Cannot read lock "${name}"`);
         return findLock(this.#reader, name);
       },
-      incidents: (since) => listIncidents(this.#channel, timeoutMs, since),
-      forceRelease: (name, options) => locks.forceRelease(name, options),
+      incidents: (since) => listIncidents(this.#reader, since),
+      forceRelease: (name, options) => forceRelease(this.#sessions, name, options),
     };
   }
 
@@ -237,8 +237,10 @@ export class Client {
    *
    * @throws RefusedError with reason malformed if the server runs an older release
    */
-  raftNotes(since = 0): Promise<RaftNotes> {
-    return fetchRaftTrace(this.#channel, this.#timeoutMs, since);
+  async raftNotes(since = 0): Promise<RaftNotes> {
+    const action = 'Cannot fetch the Raft trace';
+    checkNonNegativeInteger(since, 'since', action);
+    return (await this.#reader.read({ action }, { type: 'raft-notes', since })).page;
   }
 
   /**

@@ -57,7 +57,7 @@ export interface RouteSpec {
   readonly parameters: readonly Parameter[];
   /**
    * The request body that the route accepts. If absent, a body is ignored, or refused with `bodyHint` as advice
-   * (unused-body.ts).
+   * (`mayIgnoreBody` in call.ts).
    */
   readonly body?: {
     readonly help: string;

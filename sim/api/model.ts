@@ -9,9 +9,7 @@
 import { utf8Bytes } from '../../core/base/bytes.ts';
 import type { Reason } from '../../core/base/codes.ts';
 import { KEYS_MAX, LOGS_MAX, SEQUENCE_WINDOW, VALUES_BYTES_MAX } from '../../core/base/limits.ts';
-import type { KeepOptions } from '../../core/client/data/append-log.ts';
-import type { OnceOptions } from '../../core/client/data/idempotent-writes.ts';
-import type { Write } from '../../core/client/data/transaction.ts';
+import type { KeepOptions, OnceOptions, Write } from '../../core/client/options/types.ts';
 import type { Fence, KvChange } from '../../core/state-machine/commands.ts';
 
 export interface Entry {

@@ -10,7 +10,7 @@ import { BrambleError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { ReadResult } from '../../core/client/data/append-log.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
-import type { LockOptions } from '../../core/client/lock/locks.ts';
+import type { LockOptions } from '../../core/client/options/types.ts';
 
 /** The credential for an append to a guarded log: a lock handle, or a bare fencing token that may be stale. */
 type Fence =

@@ -10,7 +10,7 @@
 import { CODES } from '../../core/base/codes.ts';
 import { BrambleError, UnknownOutcomeError, UsageError } from '../../core/base/errors.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
-import type { LockOptions } from '../../core/client/lock/locks.ts';
+import type { LockOptions } from '../../core/client/options/types.ts';
 import type { Machine } from '../../core/state-machine/machine.ts';
 import { CallDeadlines, type ConnectedClient } from '../checks/call-deadlines.ts';
 import { BackgroundWorkload } from './background-workload.ts';

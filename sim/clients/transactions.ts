@@ -4,7 +4,7 @@ import type { Asked } from '../../checker/recording.ts';
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
-import type { Write } from '../../core/client/data/transaction.ts';
+import type { Write } from '../../core/client/options/types.ts';
 import type { DriftingClock } from '../world/clock.ts';
 
 const COUNTER_KEY = 'tally';

@@ -4,9 +4,7 @@ import test from 'ava';
 import { type BrambleError, RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
 import { RECORD_BYTES_MAX, SENT_TIMES_KEPT } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import { adaptiveBackoff } from '#core/client/request/backoff.ts';
-import type { ExchangeOptions } from '#core/client/request/exchange.ts';
-import { Exchange } from '#core/client/request/exchange.ts';
+import { Exchange, type ExchangeOptions } from '#core/client/request/exchange.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
 import { encodeResponse } from '#core/wire/client-codec.ts';
@@ -247,11 +245,9 @@ test('Exchange: the outcome stays unknown when a refusal arrives for an attempt 
 test('Exchange: remembers the send times of its newest attempts only', (t) => {
   const clock = new ManualClock();
   const endpoint = new FakeServers(clock);
-  const ports = { clock, endpoint, tracker: new LeaderTracker([A]), lastSuccessAt: 0 };
-  const pace = adaptiveBackoff(new Prng(1));
+  const ports = { clock, endpoint, entropy: new Prng(1), tracker: new LeaderTracker([A]), lastSuccessAt: 0 };
   const options: ExchangeOptions = {
     body: { type: 'ping' },
-    backoff: pace,
     timeoutMs: Number.POSITIVE_INFINITY,
   };
   const exchange = new Exchange(1, ports, options, () => {});
@@ -497,10 +493,9 @@ test('Exchange: the backoff of a pinned request grows, even after all servers ha
   const options = {
     body: { type: 'status' },
     pinned: A,
-    backoff: adaptiveBackoff(new Prng(1)),
     timeoutMs: 1_000,
   } as const;
-  new Exchange(1, { clock, endpoint, tracker, lastSuccessAt: 0 }, options, () => {});
+  new Exchange(1, { clock, endpoint, entropy: new Prng(1), tracker, lastSuccessAt: 0 }, options, () => {});
   await pass(clock, 1_000);
   t.is(endpoint.sent.length, 7);
 });

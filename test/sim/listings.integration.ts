@@ -3,7 +3,7 @@
 import test from 'ava';
 import { KV_CHANGES_KEPT } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
-import type { Write } from '#core/client/data/transaction.ts';
+import type { Write } from '#core/client/options/types.ts';
 import type { KvEntry } from '#core/wire/client-messages.ts';
 import { Cluster, simulated } from '../support/simulated.ts';
 

@@ -6,14 +6,14 @@ const ERROR_CONTEXT = { action: 'Cannot back up the state' };
 
 /** Reads the state, part by part. Returns the payload of a snapshot (wire/peer-codec.ts). */
 export async function readState(reader: Reader): Promise<Uint8Array> {
-  const first = await reader.read(ERROR_CONTEXT, { type: 'backup', index: 0, offset: 0 }, 'backup-part');
+  const first = await reader.read(ERROR_CONTEXT, { type: 'backup', index: 0, offset: 0 });
   const { index, sizeBytes } = first;
   const state = new Uint8Array(sizeBytes);
   for (let part = first, offset = 0; ; ) {
     state.set(part.bytes, offset);
     offset += part.bytes.length;
     if (offset >= sizeBytes) return state;
-    part = await reader.read(ERROR_CONTEXT, { type: 'backup', index, offset }, 'backup-part');
+    part = await reader.read(ERROR_CONTEXT, { type: 'backup', index, offset });
   }
 }
 
@@ -23,10 +23,6 @@ export async function readRecords(
   { id, from }: { readonly id: number; readonly from: number },
 ): Promise<readonly Uint8Array[]> {
   const errorContext = { action: `Cannot back up the records of log ${id} from ${from}` };
-  const response = await reader.read(
-    errorContext,
-    { type: 'backup-records', index, log: id, from },
-    'records',
-  );
+  const response = await reader.read(errorContext, { type: 'backup-records', index, log: id, from });
   return response.records;
 }

@@ -12,7 +12,6 @@ import {
 } from '../../base/faults.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 import { checkNonNegativeInteger } from '../options/arguments.ts';
-import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { failure, readFailure } from '../request/outcome.ts';
 
@@ -61,11 +60,9 @@ export class ServerFaults {
   }
 
   async #request(body: FaultBody, action: string): Promise<readonly StandingFault[]> {
-    const { entropy, tracker } = this.#channel;
+    const { tracker } = this.#channel;
     const timeoutMs = this.#timeoutMs;
-    const backoff = adaptiveBackoff(entropy);
-    const outcome = await this.#channel.start({ body, pinned: tracker.firstSeed, backoff, timeoutMs })
-      .outcome;
+    const outcome = await this.#channel.start({ body, pinned: tracker.firstSeed, timeoutMs }).outcome;
     // The server may have been starting, and may have executed the last attempt. So the outcome of a change is unknown.
     if (outcome.type !== 'response' && outcome.type !== 'refused' && body.type !== 'fault-list')
       throw failure({ action }, outcome, timeoutMs);

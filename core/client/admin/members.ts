@@ -2,20 +2,21 @@
 
 import { canonicalAddress } from '../../base/addresses.ts';
 import { CODES } from '../../base/codes.ts';
-import { RefusedError, UnknownOutcomeError, UnreachableError, UsageError } from '../../base/errors.ts';
+import { RefusedError, UsageError } from '../../base/errors.ts';
 import {
   FAILOVER_BOUND_MS,
   MEMBER_RETRY_MS,
   NO_LEADER_PAUSE_MS,
   NODE_ID_PATTERN,
 } from '../../base/limits.ts';
+import { sleep } from '../../base/ports.ts';
 import type { ClusterChange } from '../../state-machine/commands.ts';
 import { isNumeric } from '../../transport/address.ts';
 import type { Address } from '../../transport/interface.ts';
-import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import { type CallOutcome, preservingIndefinite } from '../request/indefinite-errors.ts';
-import { failure, type RequestContext, refusal } from '../request/outcome.ts';
+import { failure, isRefusal, type RequestContext, refusal } from '../request/outcome.ts';
+import { isOutage, retry } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { findLeader } from './status.ts';
 
@@ -110,10 +111,9 @@ export class Members {
       } catch (error) {
         const reason = error instanceof RefusedError ? error.reason : null;
         if (reason === 'not-leader') return;
-        const isUnresponsive = error instanceof UnknownOutcomeError || error instanceof UnreachableError;
         // The leader may have just been elected and not be serving yet.
         const isInTransition = reason === 'no-leader' || reason === 'shutting-down';
-        if (!(isUnresponsive || isInTransition) || clock.now() >= deadline) throw error;
+        if (!(isOutage(error) || isInTransition) || clock.now() >= deadline) throw error;
       }
       await this.#sleep(NO_LEADER_PAUSE_MS);
     }
@@ -145,22 +145,18 @@ export class Members {
   ): Promise<void> {
     const { clock } = this.#channel;
     const deadline = clock.now() + this.#timeoutMs;
-    for (;;) {
-      try {
-        return await this.#request(body, errorContext, callOutcome, target);
-      } catch (error) {
-        const isRetriable =
-          error instanceof RefusedError && ['server-not-heard', 'change-under-way'].includes(error.reason);
-        if (!isRetriable || clock.now() >= deadline) throw error;
-      }
-      await this.#sleep(MEMBER_RETRY_MS);
-    }
+    const request = () => this.#request(body, errorContext, callOutcome, target);
+    return retry(request, (error) => {
+      const isRetriable = isRefusal(error, 'server-not-heard', 'change-under-way');
+      if (!isRetriable || clock.now() >= deadline) throw error;
+      return this.#sleep(MEMBER_RETRY_MS);
+    });
   }
 
   /** Sleeps for `ms` milliseconds with ±50% jitter. */
   #sleep(ms: number): Promise<void> {
     const { clock, entropy } = this.#channel;
-    return new Promise((resolve) => clock.after(ms * (0.5 + entropy.fraction()), resolve));
+    return sleep(clock, ms * (0.5 + entropy.fraction()));
   }
 
   /** True if changes have sequence numbers, so that the servers ignore late or duplicate requests. */
@@ -196,9 +192,8 @@ export class Members {
     callOutcome: CallOutcome,
     target: Target,
   ): Promise<void> {
-    const backoff = adaptiveBackoff(this.#channel.entropy);
     const { timeoutMs = this.#timeoutMs } = target;
-    const outcome = await this.#channel.start({ body, backoff, ...target, timeoutMs }).outcome;
+    const outcome = await this.#channel.start({ body, ...target, timeoutMs }).outcome;
     if (outcome.type === 'response') return;
     callOutcome.isIndefinite ||= outcome.isIndefinite;
     // Throw a RefusedError even if the outcome is indefinite, because the caller retries based on its reason.

@@ -7,7 +7,6 @@ import type { Address } from '../../transport/interface.ts';
 import type { MemberStatus, RequestBody, ResponseBody, ServerStatus } from '../../wire/client-messages.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { StatusOptions } from '../options/types.ts';
-import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import { connectivityHint, describeReason, type RequestContext, readFailure } from '../request/outcome.ts';
@@ -110,9 +109,9 @@ async function queryEach(
   channel: Channel,
   { errorContext, body, servers, timeoutMs }: Query,
 ): Promise<readonly QueryResult[]> {
-  const { clock, entropy } = channel;
+  const { clock } = channel;
   const exchanges = servers.map((addresses) =>
-    addresses.map((pinned) => channel.start({ body, pinned, backoff: adaptiveBackoff(entropy), timeoutMs })),
+    addresses.map((pinned) => channel.start({ body, pinned, timeoutMs })),
   );
   const results: QueryResult[] = [];
   let graceTimer: Timer | null = null;

@@ -9,7 +9,7 @@ import {
   PAGE_RECORDS_MAX,
   READ_RECORDS_DEFAULT,
 } from '../../base/limits.ts';
-import type { LogInfo, Retention } from '../../state-machine/commands.ts';
+import type { LogInfo, LogOperation, Retention } from '../../state-machine/commands.ts';
 import {
   checkFunction,
   checkLockName,
@@ -29,14 +29,14 @@ import type {
   TailOptions,
   WriteOptions,
 } from '../options/types.ts';
-import { refusal } from '../request/outcome.ts';
+import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
-import type { Startup } from '../request/startup.ts';
+import type { Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
-import { retryListing } from './listing.ts';
+import { listAll } from './listing.ts';
 import { LogPages } from './log-pages.ts';
 import type { LogRecord } from './log-record.ts';
 
@@ -168,30 +168,21 @@ export class AppendLogs {
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
     CHECK_OPTIONS.get(options, LIST_CONTEXT.action);
-    return retryListing(this.#reader, LIST_CONTEXT, (listingId) =>
-      this.#list(listingId, options.stale ?? false),
-    );
+    const stale = options.stale === true ? { stale: true } : {};
+    return listAll<ListedLog>(this.#reader, LIST_CONTEXT, Number.POSITIVE_INFINITY, async (listing, last) => {
+      const body = { type: 'log-list', after: last?.name ?? '', limit: LOGS_MAX, ...stale } as const;
+      const extensions = [{ keeps: true, listing }, { keeps: true }];
+      const { logs, keeps, more } = await this.#reader.readWithExtensions(LIST_CONTEXT, body, extensions);
+      const retentionByLog = new Map(keeps?.map(({ log, keep }) => [log, { keep }]));
+      return { items: logs.map((log) => ({ ...log, ...retentionByLog.get(log.name) })), more };
+    });
   }
 
-  async #list(listingId: number, stale: boolean): Promise<ListedLog[]> {
-    const logs: ListedLog[] = [];
-    for (let after = ''; ; ) {
-      const body = { type: 'log-list', after, limit: LOGS_MAX, ...(stale ? { stale } : {}) } as const;
-      const extendedBody = { ...body, keeps: true };
-      const page = await this.#reader.readNewestVariant(
-        LIST_CONTEXT,
-        [{ ...extendedBody, listing: listingId }, extendedBody, body],
-        'logs',
-      );
-      const retentionByLog = new Map(page.keeps?.map(({ log, keep }) => [log, keep]));
-      for (const log of page.logs) {
-        const keep = retentionByLog.get(log.name);
-        logs.push(keep === undefined ? log : { ...log, keep });
-      }
-      const last = page.logs.at(-1);
-      if (!page.more || last === undefined) return logs;
-      after = last.name;
-    }
+  async #perform(errorContext: RequestContext, write: LogOperation, options: OnceOptions): Promise<number> {
+    const operation = makeIdempotent(write, options, errorContext.action);
+    const { code, reason, value } = await this.#sessions.perform(errorContext, operation);
+    if (code !== CODES.done) throw refusal(errorContext, code, reason);
+    return value;
   }
 
   async create(log: string, options: CreateLogOptions = {}): Promise<{ readonly id: number }> {
@@ -201,33 +192,26 @@ export class AppendLogs {
     const guard = options.guard ?? null;
     if (guard !== null) checkLockName(guard, `${action} guarded by "${guard}"`);
     const keep = options.keep === undefined ? {} : { keep: parseRetention(options.keep, action) };
-    const operation = makeIdempotent({ type: 'create-log', log, guard, ...keep }, options, action);
     const errorContext = { action, log, ...(guard === null ? {} : { lock: guard }) };
-    const result = await this.#sessions.perform(errorContext, operation);
-    if (result.code !== CODES.done) throw refusal(errorContext, result.code, result.reason);
-    return { id: result.value };
+    return { id: await this.#perform(errorContext, { type: 'create-log', log, guard, ...keep }, options) };
   }
 
   async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot set the retention of log "${log}"`;
     checkLogName(log, action);
     CHECK_OPTIONS.once(options, action);
-    const operation = makeIdempotent(
+    await this.#perform(
+      { action, log },
       { type: 'keep-log', log, keep: parseRetention(keep, action) },
       options,
-      action,
     );
-    const result = await this.#sessions.perform({ action, log }, operation);
-    if (result.code !== CODES.done) throw refusal({ action, log }, result.code, result.reason);
   }
 
   async delete(log: string, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot delete log "${log}"`;
     checkLogName(log, action);
     CHECK_OPTIONS.once(options, action);
-    const operation = makeIdempotent({ type: 'delete-log', log }, options, action);
-    const result = await this.#sessions.perform({ action, log }, operation);
-    if (result.code !== CODES.done) throw refusal({ action, log }, result.code, result.reason);
+    await this.#perform({ action, log }, { type: 'delete-log', log }, options);
   }
 
   /** Deletes the records below `before`. The other records keep their offsets. */
@@ -272,5 +256,3 @@ function parseRetention(keep: KeepOptions, action: string): Retention {
   }
   return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
 }
-
-export type { CreateLogOptions, KeepOptions, ReadOptions };

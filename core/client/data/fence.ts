@@ -8,7 +8,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { Fence, OperationResult, WriteOperation } from '../../state-machine/commands.ts';
 import { HeldLock } from '../lock/lock.ts';
 import { checkLockName, checkNonNegativeInteger } from '../options/arguments.ts';
-import type { FenceOptions, WriteOptions } from '../options/types.ts';
+import type { WriteOptions } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
 import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
@@ -71,5 +71,3 @@ export async function performFenced(
   }
   throw refusalError;
 }
-
-export type { FenceOptions, WriteOptions };

@@ -2,14 +2,14 @@
 
 import { CODES } from '../../base/codes.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import { RefusedError, UsageError } from '../../base/errors.ts';
+import { UsageError } from '../../base/errors.ts';
 import { CLIENT_ID_SALT_DIGITS } from '../../base/limits.ts';
 import type { Entropy } from '../../base/ports.ts';
 import type { Operation, WriteOperation } from '../../state-machine/commands.ts';
 import { checkIdempotencyKey, formatValue } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { OnceOptions, SenderOptions } from '../options/types.ts';
-import { refusal } from '../request/outcome.ts';
+import { explainOlderLeader, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 
 const SALT_RANGE = 10 ** CLIENT_ID_SALT_DIGITS;
@@ -52,10 +52,9 @@ export async function newClientId(
     type: 'new-client-id',
     sender: hashSender(options, errorContext.action) * SALT_RANGE + salt,
   } as const;
-  const { code, reason, value } = await sessions.perform(errorContext, operation).catch((error: unknown) => {
-    const isOlderLeader = error instanceof RefusedError && error.reason === 'malformed';
-    throw isOlderLeader ? refusal(errorContext, CODES.badRequest, 'version-too-low') : error;
-  });
+  const { code, reason, value } = await sessions
+    .perform(errorContext, operation)
+    .catch(explainOlderLeader(errorContext));
   if (code !== CODES.done) throw refusal(errorContext, code, reason);
   return value + String(salt).padStart(CLIENT_ID_SALT_DIGITS, '0');
 }
@@ -67,5 +66,3 @@ function hashSender({ sender }: SenderOptions, action: string): number {
     throw new UsageError(`${action}: sender is ${formatValue(sender)}, not a string`);
   return crc32c(new TextEncoder().encode(sender)) || 1;
 }
-
-export type { OnceOptions };

@@ -14,7 +14,7 @@ import type { KvChange } from '../../state-machine/commands.ts';
 import type { WatchOptions } from '../options/types.ts';
 import type { RequestContext } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
-import type { Startup } from '../request/startup.ts';
+import type { Startup } from '../request/retry.ts';
 import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
 
 /**
@@ -103,7 +103,7 @@ export class KeyWatch {
 
   #changesSince(since: number, waitMs: number): Promise<{ changes: readonly KvChange[]; revision: number }> {
     const body = { type: 'kv-changes', prefix: this.#prefix, since, waitMs } as const;
-    return this.#reader.read(this.#errorContext, body, 'kv-changes', this.#signal);
+    return this.#reader.read(this.#errorContext, body, this.#signal);
   }
 
   #list(): Promise<KvSnapshot> {

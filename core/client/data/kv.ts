@@ -15,8 +15,7 @@ import type {
 } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
-import type { Startup } from '../request/startup.ts';
-import { outlastOutage } from '../request/startup.ts';
+import { outlastOutage, type Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
@@ -62,7 +61,7 @@ export class KeyValues {
     checkKey(key, action);
     CHECK_OPTIONS.get(options, action);
     const body = { type: 'kv-get', key, stale: options.stale ?? false } as const;
-    return (await this.#reader.read({ action, key }, body, 'kv-value')).entry;
+    return (await this.#reader.read({ action, key }, body)).entry;
   }
 
   /**
@@ -226,8 +225,7 @@ export class KeyValues {
       this.#startup,
     );
     const readCurrent = async (key: string): Promise<KvEntry | null> => {
-      const read = () =>
-        this.#reader.read({ action, key }, { type: 'kv-get', key, stale: false }, 'kv-value', signal);
+      const read = () => this.#reader.read({ action, key }, { type: 'kv-get', key, stale: false }, signal);
       return (await (onOutage ? outlastOutage(this.#startup.clock, read, { signal, onOutage }) : read()))
         .entry;
     };

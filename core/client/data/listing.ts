@@ -14,7 +14,7 @@ import { PAGE_RECORDS_MAX } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry, ResponseBody } from '../../wire/client-messages.ts';
 import type { SnapshotOptions } from '../options/types.ts';
-import { type RequestContext, refusal } from '../request/outcome.ts';
+import { isRefusal, type RequestContext, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 
 /** The maximum number of attempts at one listing. */
@@ -53,7 +53,7 @@ export async function readPage(
     entries,
     more,
     owners = [],
-  } = await reader.readWithExtensions(errorContext, body, { owners: true }, 'kv-entries');
+  } = await reader.readWithExtensions(errorContext, body, [{ owners: true }]);
   const ownerByKey = new Map(owners.map(({ key, ...owner }) => [key, { owner }]));
   return { revision, more, entries: entries.map((entry) => ({ ...entry, ...ownerByKey.get(entry.key) })) };
 }
@@ -65,6 +65,8 @@ export interface ScannedKey extends KvChange {
   /** True if the key is ephemeral. Servers of earlier releases omit it. */
   readonly bound?: true;
 }
+
+export type ItemPage<Item> = { readonly items: readonly Item[]; readonly more: boolean };
 
 type KeysResponse = Extract<ResponseBody, { type: 'kv-entries' }>;
 
@@ -85,21 +87,21 @@ async function withCurrentLifetime(
 ): Promise<ScannedKey> {
   const errorContext = { action: `Cannot list "${change.key}"` };
   const body = { type: 'kv-list', prefix: change.key, after: '', limit: 1, stale: false } as const;
-  const page = await reader.readWithExtensions(errorContext, body, { lifetimes: true }, 'kv-entries', signal);
+  const page = await reader.readWithExtensions(errorContext, body, [{ lifetimes: true }], signal);
   return { ...withLifetimes(page).find(({ key }) => key === change.key), ...change };
 }
 
 export function isHistoryTrimmed(error: unknown): boolean {
-  return error instanceof RefusedError && error.reason === 'history-trimmed';
+  return isRefusal(error, 'history-trimmed');
 }
 
 /**
  * Calls `read` with a new listing id, and retries if the server dropped the listing or a different cluster responded.
  */
-export async function retryListing<T>(
+async function retryListing<T>(
   reader: Reader,
   errorContext: RequestContext,
-  read: (retryListing: number) => Promise<T>,
+  read: (listingId: number) => Promise<T>,
 ): Promise<T> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const { clusterEpoch } = reader;
@@ -115,6 +117,23 @@ export async function retryListing<T>(
     CODES.unavailable,
     'history-trimmed',
   );
+}
+
+/** Reads up to `limit` logs or locks. `read` returns the page after the item `last`, with at most `remaining` items. */
+export function listAll<Item>(
+  reader: Reader,
+  errorContext: RequestContext,
+  limit: number,
+  read: (listing: number, last: Item | undefined, remaining: number) => Promise<ItemPage<Item>>,
+): Promise<Item[]> {
+  return retryListing(reader, errorContext, async (listing) => {
+    const all: Item[] = [];
+    for (;;) {
+      const { items, more } = await read(listing, all.at(-1), limit - all.length);
+      all.push(...items);
+      if (!more || items.length === 0 || all.length >= limit) return all;
+    }
+  });
 }
 
 export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOptions): Promise<KvSnapshot> {
@@ -169,7 +188,7 @@ async function* readPages(
   for (let after = '', more = true; more; ) {
     const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
     const extensions = { listing: listingId, ...(lifetimes ? { lifetimes } : {}) };
-    const page = await reader.readWithExtensions(errorContext, body, extensions, 'kv-entries', signal);
+    const page = await reader.readWithExtensions(errorContext, body, [extensions], signal);
     for (const { key, value } of page.entries) characters += key.length + value.length;
     onProgress?.(characters);
     more = page.more && page.entries.length > 0;
@@ -212,12 +231,10 @@ export async function* changesBetween(
 ): AsyncGenerator<KvChange, void, undefined> {
   for (let position = since; position < until; ) {
     const body = { type: 'kv-changes', prefix, since: position, waitMs: 0 } as const;
-    const { changes, revision } = await reader.read(errorContext, body, 'kv-changes', signal);
+    const { changes, revision } = await reader.read(errorContext, body, signal);
     // Revisions only increase within a cluster, so a different cluster has responded.
     if (revision <= position) throw refusal(errorContext, CODES.trimmed, 'history-trimmed');
     yield* changes.filter((change) => change.revision <= until);
     position = revision;
   }
 }
-
-export type { SnapshotOptions };

@@ -96,14 +96,8 @@ export class LogPages {
       };
       const body = { type: 'read-log', log, from, limit, waitMs, stale } as const;
       try {
-        const extensions = { identity: this.#identity };
-        const response = await this.#reader.readWithExtensions(
-          errorContext,
-          body,
-          extensions,
-          'records',
-          signal,
-        );
+        const extensions = [{ identity: this.#identity }];
+        const response = await this.#reader.readWithExtensions(errorContext, body, extensions, signal);
         this.#checkIdentity(response.count, response.identity);
         const records = response.records
           .slice(0, limit)
@@ -157,7 +151,7 @@ export class LogPages {
       limit: 1,
       ...(stale ? { stale } : {}),
     } as const;
-    const { logs } = await this.#reader.read({ action, log: this.#log }, body, 'logs', signal);
+    const { logs } = await this.#reader.read({ action, log: this.#log }, body, signal);
     return logs.find(({ name }) => name === this.#log)?.start ?? 0;
   }
 }

@@ -149,5 +149,3 @@ export async function commitTransaction(
   const { results = [] } = await performTransaction(sessions, { action }, steps, options, describeFailureAt);
   return positions.map(({ result }) => results[result] as number);
 }
-
-export type { Write };

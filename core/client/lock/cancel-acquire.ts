@@ -7,8 +7,7 @@
 
 import { CODES } from '../../base/codes.ts';
 import type { Operation, OperationResult } from '../../state-machine/commands.ts';
-import { adaptiveBackoff } from '../request/backoff.ts';
-import type { BeginOptions, Session, StartedRequest } from '../session/session.ts';
+import { NO_DEADLINE, type Session, type StartedRequest } from '../session/session.ts';
 
 export type Acquire = Extract<Operation, { type: 'acquire' }>;
 
@@ -44,9 +43,8 @@ class TableCancellation implements Cancellation {
     if (this.#request !== null || this.#session.ended) return;
     const { lock, owner } = this.#operation;
     const { sequence, slot = 0 } = this.#acquire;
-    const backoff = adaptiveBackoff(this.#session.entropy);
     const cancel = { type: 'take-back', lock, owner, slot, sequence } as const;
-    this.#request = this.#session.begin(cancel, { backoff, timeoutMs: Number.POSITIVE_INFINITY });
+    this.#request = this.#session.begin(cancel, NO_DEADLINE);
   }
 
   async result(): Promise<OperationResult | null> {
@@ -74,10 +72,6 @@ class WindowCancellation implements Cancellation {
     this.#operation = operation;
   }
 
-  get #noDeadline(): BeginOptions {
-    return { backoff: adaptiveBackoff(this.#session.entropy), timeoutMs: Number.POSITIVE_INFINITY };
-  }
-
   send(): void {
     if (this.#acquire.exchange.acknowledged) this.#cancel();
   }
@@ -90,7 +84,7 @@ class WindowCancellation implements Cancellation {
     if (this.#isCancelInFlight || !this.#session.hasCapacity('ending')) return;
     this.#isCancelInFlight = true;
     const { lock, owner } = this.#operation;
-    const { exchange } = this.#session.begin({ type: 'cancel', lock, owner }, this.#noDeadline);
+    const { exchange } = this.#session.begin({ type: 'cancel', lock, owner }, NO_DEADLINE);
     void exchange.outcome.then((outcome) => {
       if (outcome.type !== 'response' || outcome.body.type !== 'answer') return;
       const { code, value } = outcome.body.answer;
@@ -101,7 +95,7 @@ class WindowCancellation implements Cancellation {
   }
 
   async result(): Promise<OperationResult | null> {
-    const options = { ...this.#noDeadline, onAck: () => this.#cancel() };
+    const options = { ...NO_DEADLINE, onAck: () => this.#cancel() };
     const outcome = await this.#session.resend(this.#acquire, this.#operation, options).outcome;
     return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
   }

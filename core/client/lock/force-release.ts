@@ -4,7 +4,7 @@ import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
 import { checkLockName, checkNonNegativeInteger } from '../options/arguments.ts';
 import { knownOptions } from '../options/validate-names.ts';
-import { refusal } from '../request/outcome.ts';
+import { explainOlderLeader, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 
 export interface ForceReleaseOptions {
@@ -28,10 +28,9 @@ export async function forceRelease(
     lock,
     ...(upToToken === undefined ? {} : { upToToken }),
   } as const;
-  const { code, reason } = await sessions.perform(errorContext, operation).catch((error: unknown) => {
-    const isOlderLeader = error instanceof RefusedError && error.reason === 'malformed';
-    throw isOlderLeader ? refusal(errorContext, CODES.badRequest, 'version-too-low') : error;
-  });
+  const { code, reason } = await sessions
+    .perform(errorContext, operation)
+    .catch(explainOlderLeader(errorContext));
   if (reason === 'token-not-current')
     throw new RefusedError(
       `${errorContext.action}: every current holder has a fencing token above ${upToToken}`,

@@ -32,7 +32,7 @@ import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
-import { failure, type RequestContext, refusal } from '../request/outcome.ts';
+import { failure, isRefusal, type RequestContext, refusal } from '../request/outcome.ts';
 import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
 
 /** The state of a named lease. */
@@ -194,7 +194,7 @@ export class Leases {
       if (withinMs > UNCHECKED_RELEASE_MS_MAX) return false;
       await this.release(lease);
     } catch (error) {
-      if (!(error instanceof RefusedError && error.reason === 'lease-ended')) throw error;
+      if (!isRefusal(error, 'lease-ended')) throw error;
     }
     return true;
   }
@@ -212,8 +212,7 @@ export class Leases {
   }
 
   #start(body: RequestBody, hints?: () => RequestHints): Exchange {
-    const backoff = adaptiveBackoff(this.#channel.entropy);
-    return this.#channel.start({ body, hints, backoff, timeoutMs: this.#timeoutMs });
+    return this.#channel.start({ body, hints, timeoutMs: this.#timeoutMs });
   }
 
   /** Requests the state of a lease, which renews it. */
@@ -341,5 +340,3 @@ function checkLease(lease: string, action: string): void {
   if (typeof lease === 'string' && LEASE_PATTERN.test(lease)) return;
   throw new UsageError(`${action}: a lease is 32 hexadecimal digits in lower case`);
 }
-
-export type { LeaseOptions };

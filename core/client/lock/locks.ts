@@ -37,7 +37,6 @@ import { checkClientName, type NameAnnouncer } from '../session/name-announcer.t
 import type { Session, StartedRequest } from '../session/session.ts';
 import type { Admission, Sessions } from '../session/sessions.ts';
 import { type Acquire, type Cancellation, cancellationFor } from './cancel-acquire.ts';
-import { type ForceReleaseOptions, forceRelease } from './force-release.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 import { RenewalGroup } from './renewal-group.ts';
 
@@ -355,10 +354,6 @@ export class Locks {
       .catch((error: unknown) => this.#channel.logger.log('debug', String(error), { lock: operation.lock }));
   }
 
-  forceRelease(name: string, options?: ForceReleaseOptions): Promise<void> {
-    return forceRelease(this.#sessions, name, options);
-  }
-
   /** Ends every handle, because the client is closing. */
   close(): void {
     this.#closed = true;
@@ -385,5 +380,3 @@ async function unlessAborted(acquiring: Promise<LockHandle>, signal: AbortSignal
     stopListening();
   }
 }
-
-export type { LockOptions };

@@ -7,9 +7,12 @@
 
 import { CODES } from '../../base/codes.ts';
 import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
+import { sleep } from '../../base/ports.ts';
 import type { LogRecord } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
+import { isRefusal } from '../request/outcome.ts';
+import { RETRY_DELAY_MS } from '../request/retry.ts';
 import {
   formatPosition,
   type LocatedPosition,
@@ -22,7 +25,7 @@ import {
 } from './consumer-position.ts';
 import { unexpectedValueError } from './layout.ts';
 import type { Primitives } from './primitives.ts';
-import { linkedController, RETRY_DELAY_MS, sleep, writeWithRetry } from './steps.ts';
+import { linkedController, writeWithRetry } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
@@ -103,7 +106,7 @@ export class ConsumerRun {
       try {
         return yield* client.tail(log, { from: cursor, follow: options.follow ?? true, signal });
       } catch (error) {
-        const isGap = error instanceof RefusedError && ['trimmed-away', 'no-such-log'].includes(error.reason);
+        const isGap = isRefusal(error, 'trimmed-away', 'no-such-log');
         if (!isGap) throw error;
         await sleep(client.clock, RETRY_DELAY_MS);
       }

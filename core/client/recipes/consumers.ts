@@ -2,6 +2,7 @@
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UsageError } from '../../base/errors.ts';
+import { sleep } from '../../base/ports.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
 import { cursorAt } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -13,7 +14,8 @@ import {
   formatValue,
 } from '../options/arguments.ts';
 import { knownOptions } from '../options/validate-names.ts';
-import type { Startup } from '../request/startup.ts';
+import { isRefusal } from '../request/outcome.ts';
+import { RETRY_DELAY_MS, type Startup } from '../request/retry.ts';
 import {
   formatPosition,
   locatePosition,
@@ -25,7 +27,7 @@ import {
 import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer-run.ts';
 import { CONSUMERS_PREFIX, lockName } from './layout.ts';
 import type { Primitives } from './primitives.ts';
-import { isRetryable, RETRY_DELAY_MS, releaseQuietly, sleep, withTryLock, writeWithRetry } from './steps.ts';
+import { isRetryable, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
 import { checkTimeLimit } from './time-limit.ts';
 
 /** A consumer and its progress. */
@@ -166,7 +168,7 @@ export class Consumers {
     try {
       return (await locatePosition(this.#client, log.name, position)).state;
     } catch (error) {
-      if (error instanceof RefusedError && error.reason === 'no-such-log') return 'log-deleted';
+      if (isRefusal(error, 'no-such-log')) return 'log-deleted';
       throw error;
     }
   }

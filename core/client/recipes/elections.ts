@@ -3,7 +3,7 @@
  * ephemeral key. A client that takes only the lock is therefore a valid candidate.
  */
 
-import { RefusedError } from '../../base/errors.ts';
+import { sleep } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -11,12 +11,13 @@ import { findLock } from '../lock/lock-list.ts';
 import { checkFunction, checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
+import { isRefusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
-import type { Startup } from '../request/startup.ts';
+import type { Startup } from '../request/retry.ts';
 import { ELECTIONS_PREFIX, lockName, parseValue } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer, POLL_MS } from './observer.ts';
 import type { Primitives } from './primitives.ts';
-import { releaseQuietly, sleep, writeWithRetry } from './steps.ts';
+import { releaseQuietly, writeWithRetry } from './steps.ts';
 
 /** The options of `elections.campaign`, as for `client.lock`. */
 export interface CampaignOptions
@@ -140,8 +141,7 @@ export class Elections {
         lock,
       });
     } catch (error) {
-      if (!(error instanceof RefusedError && ['version-too-low', 'malformed'].includes(error.reason)))
-        throw error;
+      if (!isRefusal(error, 'version-too-low', 'malformed')) throw error;
     }
   }
 

@@ -9,8 +9,9 @@
  */
 
 import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
+import { sleep } from '../../base/ports.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Startup } from '../request/startup.ts';
+import type { Startup } from '../request/retry.ts';
 import { type Host, type JobOptions, type JobPlan, planJob } from './job-options.ts';
 import {
   historyFor,
@@ -33,7 +34,7 @@ import {
   withPeriod,
 } from './periods.ts';
 import type { Primitives } from './primitives.ts';
-import { linkedController, releaseQuietly, sleep, withTryLock, writeWithRetry } from './steps.ts';
+import { linkedController, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
 import { runWithLimit } from './time-limit.ts';
 
 /**

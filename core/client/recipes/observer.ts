@@ -9,13 +9,14 @@
  */
 
 import { UsageError } from '../../base/errors.ts';
-import type { Clock } from '../../base/ports.ts';
+import { type Clock, sleep } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { isHistoryTrimmed, type KvSnapshot, readSnapshot } from '../data/listing.ts';
 import { checkSignal, formatValue } from '../options/arguments.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
-import { isRetryable, linkedController, RETRY_DELAY_MS, sleep } from './steps.ts';
+import { RETRY_DELAY_MS } from '../request/retry.ts';
+import { isRetryable, linkedController } from './steps.ts';
 
 export const POLL_MS = 500;
 const TIMEOUT_MS = 2_000;
@@ -119,7 +120,7 @@ export class Observer {
       const body = { type: 'kv-changes', prefix, since: last.revision, waitMs } as const;
       try {
         const errorContext = { action: `Cannot watch "${prefix}"` };
-        const { changes, revision } = await this.#reader.read(errorContext, body, 'kv-changes', signal);
+        const { changes, revision } = await this.#reader.read(errorContext, body, signal);
         if (changes.length === 0 && last.clusterEpoch === this.#reader.clusterEpoch) {
           this.#snapshot = { ...last, revision };
           return last.entries;

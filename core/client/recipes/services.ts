@@ -1,7 +1,7 @@
 /** Service discovery. Each instance holds the service's lock in shared mode, with its address in an ephemeral key. */
 
 import { UsageError } from '../../base/errors.ts';
-import type { Logger } from '../../base/ports.ts';
+import { type Logger, sleep } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -9,11 +9,11 @@ import { checkFunction, checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
-import type { Startup } from '../request/startup.ts';
+import { RETRY_DELAY_MS, type Startup } from '../request/retry.ts';
 import { lockName, parseValue, SERVICES_PREFIX } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer } from './observer.ts';
 import type { Primitives } from './primitives.ts';
-import { RETRY_DELAY_MS, releaseQuietly, sleep, writeWithRetry } from './steps.ts';
+import { releaseQuietly, writeWithRetry } from './steps.ts';
 
 /** The options of `services.register`, as for `client.lock`. The signal has no effect once the call has returned. */
 export interface RegisterOptions extends Pick<LockOptions, 'ttlMs' | 'signal' | 'holder'> {

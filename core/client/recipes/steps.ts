@@ -2,23 +2,19 @@
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
-import type { Clock } from '../../base/ports.ts';
+import { sleep } from '../../base/ports.ts';
 import { whenAborted } from '../callbacks.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { Write } from '../options/types.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
+import { RETRY_DELAY_MS } from '../request/retry.ts';
 import type { Primitives } from './primitives.ts';
 
-export const RETRY_DELAY_MS = 250;
 /** How long a write is retried. The limit matters if locks still work but writes fail, as with full disks. */
 const WRITE_RETRY_TIMEOUT_MS = 60_000;
 
 export function isRetryable(error: unknown): error is UnavailableError | UnknownOutcomeError {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
-}
-
-export function sleep(clock: Clock, delayMs: number): Promise<void> {
-  return new Promise((resolve) => void clock.after(delayMs, resolve));
 }
 
 /** Returns a controller that is also aborted by any of `signals`. Call `unlink` when it is no longer needed. */

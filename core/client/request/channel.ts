@@ -9,7 +9,6 @@ import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../../base
 import type { Address, Endpoint, Remote } from '../../transport/interface.ts';
 import { decodeResponse, responseHead } from '../../wire/client-codec.ts';
 import { guardLogger } from '../callbacks.ts';
-import { adaptiveBackoff } from './backoff.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 
@@ -119,11 +118,9 @@ export class Channel {
     const now = this.clock.now();
     if (!this.#discoversMembers || now - this.#membersRequestedAt < MEMBER_LIST_INTERVAL_MS) return;
     this.#membersRequestedAt = now;
-    const backoff = adaptiveBackoff(this.entropy);
     const { outcome } = this.start({
       body: { type: 'status' },
       pinned,
-      backoff,
       timeoutMs:
         MEMBER_LIST_INTERVAL_MS +
         2 * (this.tracker.estimate(pinned).smoothedMs ?? this.tracker.timeoutMs(pinned)),

@@ -162,6 +162,17 @@ export function refusal(errorContext: RequestContext, code: Code, reason: Reason
   return new RefusedError(`${errorContext.action}: ${description}`, code, reason);
 }
 
+export function isRefusal(error: unknown, ...reasons: readonly Reason[]): boolean {
+  return error instanceof RefusedError && reasons.some((reason) => reason === error.reason);
+}
+
+/** A `catch` handler for an operation that the leader of an earlier release cannot decode. */
+export const explainOlderLeader =
+  (errorContext: RequestContext) =>
+  (error: unknown): never => {
+    throw isRefusal(error, 'malformed') ? refusal(errorContext, CODES.badRequest, 'version-too-low') : error;
+  };
+
 /**
  * Advice for the caller about servers that do not respond. A network error, if known, is reported as the cause. Servers
  * ignore a client with a wrong key, so that an attacker learns nothing; the client sees only a timeout.

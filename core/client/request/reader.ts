@@ -1,21 +1,21 @@
 /** Read-only requests. They need no session, are always safe to retry, and fail only with definite errors. */
 
-import { assert } from '../../base/assert.ts';
-import { RefusedError } from '../../base/errors.ts';
 import { LONG_POLL_RESEND_MS } from '../../base/limits.ts';
-import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
+import type { RequestBody } from '../../wire/client-messages.ts';
 import { adaptiveBackoff } from './backoff.ts';
 import type { Channel } from './channel.ts';
-import { type RequestContext, readFailure } from './outcome.ts';
-
-type Request<R extends RequestBody['type']> = Extract<RequestBody, { type: R }>;
-type Response<T extends ResponseBody['type']> = Extract<ResponseBody, { type: T }>;
+import { isRefusal, type RequestContext, readFailure } from './outcome.ts';
+import type { ResponseTo } from './response-types.ts';
+import { retry } from './retry.ts';
 
 /**
  * How long the client omits newer fields after an older server has refused them. By then the server may have been
  * upgraded.
  */
 const FALLBACK_TTL_MS = 30_000;
+
+/** These concern one server, so they go to the first seed server, whether or not it is the leader. */
+const FIRST_SEED_REQUESTS: readonly RequestBody['type'][] = ['raft-notes', 'lock-incidents'];
 
 export class Reader {
   readonly #channel: Channel;
@@ -41,17 +41,17 @@ export class Reader {
    * @throws UnreachableError if no server responds within the timeout
    * @throws the signal's reason if the signal is aborted
    */
-  async read<T extends ResponseBody['type']>(
+  async read<Body extends RequestBody>(
     errorContext: RequestContext,
-    body: RequestBody,
-    type: T,
+    body: Body,
     signal?: AbortSignal,
-  ): Promise<Response<T>> {
+  ): Promise<ResponseTo<Body>> {
     signal?.throwIfAborted();
     const waitMs = 'waitMs' in body ? body.waitMs : 0;
     const timeoutMs = this.#timeoutMs + waitMs;
     const exchange = this.#channel.start({
       body,
+      ...(FIRST_SEED_REQUESTS.includes(body.type) ? { pinned: this.#channel.tracker.firstSeed } : {}),
       backoff: adaptiveBackoff(this.#channel.entropy, waitMs > 0 ? LONG_POLL_RESEND_MS : null),
       timeoutMs,
     });
@@ -61,50 +61,25 @@ export class Reader {
     signal?.removeEventListener('abort', onAbort);
     signal?.throwIfAborted();
     if (outcome.type !== 'response') throw readFailure(errorContext, outcome, timeoutMs);
-    assert(outcome.body.type === type, () => `${body.type} got a response of type ${outcome.body.type}`);
-    return outcome.body as Response<T>;
+    // An exchange accepts only the response type of its request.
+    return outcome.body as ResponseTo<Body>;
   }
 
-  /** Sends `body` with the `extensions` fields, or without them if the server is too old to know them. */
-  readWithExtensions<T extends ResponseBody['type'], R extends RequestBody['type']>(
+  /** Sends `body` with the first of `extensions` that the server understands, or with none. They start with the newest. */
+  readWithExtensions<Body extends RequestBody>(
     errorContext: RequestContext,
-    body: Request<R>,
-    extensions: Partial<Request<R>>,
-    type: T,
+    body: Body,
+    extensions: readonly Partial<Extract<RequestBody, Pick<Body, 'type'>>>[],
     signal?: AbortSignal,
-  ): Promise<Response<T>> {
-    return this.readNewestVariant(
-      errorContext,
-      [{ ...body, ...extensions } as RequestBody, body],
-      type,
-      signal,
-    );
-  }
-
-  /**
-   * Sends the first of several variants of a request that the server understands. `variants` starts with the newest.
-   */
-  async readNewestVariant<T extends ResponseBody['type']>(
-    errorContext: RequestContext,
-    variants: readonly [RequestBody, ...RequestBody[]],
-    type: T,
-    signal?: AbortSignal,
-  ): Promise<Response<T>> {
+  ): Promise<ResponseTo<Body>> {
     const { clock } = this.#channel;
-    const fallback = this.#fallbacks.get(variants[0].type);
-    for (
-      let variant = fallback !== undefined && clock.now() < fallback.until ? fallback.variant : 0;
-      ;
-      variant++
-    ) {
-      try {
-        return await this.read(errorContext, variants[variant] as RequestBody, type, signal);
-      } catch (error) {
-        const isUnknown = error instanceof RefusedError && error.reason === 'malformed';
-        if (!isUnknown || variant === variants.length - 1) throw error;
-        this.#fallbacks.set(variants[0].type, { variant: variant + 1, until: clock.now() + FALLBACK_TTL_MS });
-      }
-    }
+    const fallback = this.#fallbacks.get(body.type);
+    let variant = fallback !== undefined && clock.now() < fallback.until ? fallback.variant : 0;
+    const read = () => this.read<Body>(errorContext, { ...body, ...extensions[variant] }, signal);
+    return retry(read, (error) => {
+      if (!isRefusal(error, 'malformed') || variant === extensions.length) throw error;
+      this.#fallbacks.set(body.type, { variant: ++variant, until: clock.now() + FALLBACK_TTL_MS });
+    });
   }
 
   /** Returns a listing id that this client has not used before. */

@@ -2,7 +2,7 @@
 
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 
-export const RESPONSE_TYPES: Readonly<Record<RequestBody['type'], ResponseBody['type']>> = {
+export const RESPONSE_TYPES = {
   ping: 'pong',
   status: 'status',
   'raft-notes': 'raft-notes',
@@ -29,7 +29,12 @@ export const RESPONSE_TYPES: Readonly<Record<RequestBody['type'], ResponseBody['
   'fault-add': 'faults',
   'fault-clear': 'faults',
   'fault-list': 'faults',
-};
+} as const satisfies Record<RequestBody['type'], ResponseBody['type']>;
+
+export type ResponseTo<Body extends RequestBody> = Extract<
+  ResponseBody,
+  { type: (typeof RESPONSE_TYPES)[Body['type']] }
+>;
 
 /** True if only the leader can serve the request. */
 export function needsLeader(body: RequestBody): boolean {

@@ -56,10 +56,10 @@ import {
   SUSPECT_AFTER_TIMEOUTS,
   TRANSFER_BYTES_PER_MS_MIN,
 } from '../../base/limits.ts';
-import type { Clock } from '../../base/ports.ts';
+import type { Clock, Entropy } from '../../base/ports.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
-import type { Backoff } from './backoff.ts';
+import { adaptiveBackoff, type Backoff } from './backoff.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import { connectivityHint, type Outcome } from './outcome.ts';
 import { needsLeader, RESPONSE_TYPES } from './response-types.ts';
@@ -111,7 +111,8 @@ const IGNORE: Decision = { type: 'ignore' };
 export interface RetryOptions {
   readonly body: RequestBody;
   readonly sequence?: number;
-  readonly backoff: Backoff;
+  /** Adaptive by default. */
+  readonly backoff?: Backoff | undefined;
   /** The time until the exchange gives up. With Infinity, only `triesMax` limits it. */
   readonly timeoutMs: number;
   /** True for an acquire that may wait in a lock's queue. An ACK removes its deadline, until `expedite` sets one. */
@@ -122,6 +123,7 @@ export interface RetryOptions {
 
 export interface RetryPorts {
   readonly clock: Clock;
+  readonly entropy: Entropy;
   readonly endpoint: Endpoint;
   readonly tracker: LeaderTracker;
   /** When the client last received a response other than a refusal. */
@@ -149,7 +151,7 @@ export class RetryPolicy {
     this.#ports = ports;
     this.#options = options;
     this.#attempts = attempts;
-    this.#backoff = options.backoff;
+    this.#backoff = options.backoff ?? adaptiveBackoff(ports.entropy);
     this.#server = this.nextServer;
     this.#deadline = ports.clock.now() + options.timeoutMs;
   }

@@ -10,7 +10,6 @@ import { UsageError } from '../../base/errors.ts';
 import { NAMES_PER_MESSAGE_MAX, REQUEST_TIMEOUT_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { ClientName } from '../../wire/client-messages.ts';
-import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 
 /** A new leader is busy, so clients spread their announcements over this period. */
@@ -99,11 +98,9 @@ export class NameAnnouncer {
 
   #announce(session: number, names: readonly ClientName[]): void {
     if (names.length === 0 || this.#isUnsupported || this.#channel.closed) return;
-    const backoff = adaptiveBackoff(this.#channel.entropy);
     const exchange = this.#channel.start({
       body: { type: 'introduce', names },
       session,
-      backoff,
       timeoutMs: REQUEST_TIMEOUT_MS,
     });
     void exchange.outcome.then((outcome) => {

@@ -13,7 +13,7 @@ import { Session, type SessionOptions } from './session.ts';
 export interface SessionOpenerOptions {
   readonly timeoutMs: number;
   readonly profile: SessionProfile;
-  readonly backoff: Backoff;
+  readonly backoff?: Backoff | undefined;
 }
 
 type Opened = { readonly session: Session } | { readonly failed: Exclude<Outcome, { type: 'response' }> };

@@ -12,10 +12,10 @@
 import { assert } from '../../base/assert.ts';
 import { CODES } from '../../base/codes.ts';
 import { KEEP_ALIVE_MS, MEMBER_DISCOVERY_DELAY_MS } from '../../base/limits.ts';
-import type { Entropy, Timer } from '../../base/ports.ts';
+import type { Timer } from '../../base/ports.ts';
 import type { Operation, OperationResult } from '../../state-machine/commands.ts';
 import type { RequestBody, RequestHints } from '../../wire/client-messages.ts';
-import { adaptiveBackoff, type Backoff } from '../request/backoff.ts';
+import type { Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
 import { DeferredReleases } from './deferred-releases.ts';
@@ -34,7 +34,7 @@ export interface StartedRequest extends RequestNumber {
 }
 
 export interface BeginOptions {
-  readonly backoff: Backoff;
+  readonly backoff?: Backoff | undefined;
   readonly timeoutMs: number;
   readonly blocking?: boolean;
   readonly onAck?: () => void;
@@ -46,6 +46,8 @@ export interface BeginOptions {
    */
   readonly mayDefer?: boolean;
 }
+
+export const NO_DEADLINE: BeginOptions = { timeoutMs: Number.POSITIVE_INFINITY };
 
 type Hooks = Partial<Pick<ExchangeOptions, 'hints' | 'onDeferred' | 'onSettled'>>;
 
@@ -83,10 +85,6 @@ export class Session {
     this.#numbers = options.hasTable ? new TableNumbers() : new WindowNumbers(!options.isSequential);
     this.#sentAt = channel.clock.now();
     this.#scheduleKeepAlive(MEMBER_DISCOVERY_DELAY_MS);
-  }
-
-  get entropy(): Entropy {
-    return this.#channel.entropy;
   }
 
   get hasTable(): boolean {
@@ -163,11 +161,7 @@ export class Session {
 
   /** Retries an unfinished request without a deadline. Returns null if a server refused it or the session has ended. */
   async retryUntilResult(request: RequestNumber, operation: Operation): Promise<OperationResult | null> {
-    const options: BeginOptions = {
-      backoff: adaptiveBackoff(this.entropy),
-      timeoutMs: Number.POSITIVE_INFINITY,
-    };
-    const result = extractResult(await this.resend(request, operation, options).outcome);
+    const result = extractResult(await this.resend(request, operation, NO_DEADLINE).outcome);
     this.finish(request.sequence, result);
     return result;
   }
@@ -189,7 +183,7 @@ export class Session {
 
   /** Sends a request without a sequence number, such as a renewal or a keep-alive. */
   send(body: RequestBody, timeoutMs: number): Exchange {
-    return this.#start(body, 0, { backoff: adaptiveBackoff(this.entropy), timeoutMs });
+    return this.#start(body, 0, { timeoutMs });
   }
 
   readonly #hints = (): RequestHints => ({ answeredBelow: this.#numbers.answeredBelow });

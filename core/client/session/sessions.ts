@@ -24,7 +24,7 @@ import {
 } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Operation, OperationResult, SessionProfile } from '../../state-machine/commands.ts';
-import { adaptiveBackoff, type Backoff } from '../request/backoff.ts';
+import type { Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
 import { afterDoubt, idempotentRetryGuard, UNCACHED_REASONS } from '../request/indefinite-errors.ts';
@@ -96,7 +96,6 @@ const isDeferred = (outcome: Outcome): boolean =>
 export class Sessions {
   readonly #channel: Channel;
   readonly #options: SessionsOptions;
-  readonly #backoff: Backoff;
   readonly #sessions: Session[] = [];
   readonly #opener: SessionOpener;
   readonly #demand: SessionDemand;
@@ -114,10 +113,9 @@ export class Sessions {
   constructor(channel: Channel, options: SessionsOptions) {
     this.#channel = channel;
     this.#options = options;
-    this.#backoff = options.backoff ?? adaptiveBackoff(channel.entropy);
     this.#inFlight = new InFlightRequests(channel);
     this.#demand = new SessionDemand(channel.clock, this.#sessions, (session) => this.#close(session));
-    this.#opener = new SessionOpener(channel, { ...options, backoff: this.#backoff }, (session) => ({
+    this.#opener = new SessionOpener(channel, options, (session) => ({
       onCapacity: () => this.#onCapacity(session()),
       onEnd: (reason) => this.#onEnd(session(), reason),
     }));
@@ -204,7 +202,7 @@ export class Sessions {
       this.#largeUnitsInFlight += largeUnits;
       const finishManually = onLate !== undefined;
       return target.begin(operation, {
-        backoff: this.#backoff,
+        backoff: this.#options.backoff,
         timeoutMs: this.#remainingMs(since),
         finishManually,
         mayDefer,
@@ -408,7 +406,7 @@ export class Sessions {
 
   #sendClose(session: Session, timeoutMs = CLOSE_TIMEOUT_MS): Promise<Outcome> {
     const options: BeginOptions = {
-      backoff: this.#backoff,
+      backoff: this.#options.backoff,
       timeoutMs: Math.min(timeoutMs, this.#options.timeoutMs),
     };
     return session.begin({ type: 'close-session' }, options).exchange.outcome;

@@ -3,7 +3,7 @@
  * than the holder's deadline or release, and no later than the return of a durable release.
  */
 
-import type { LockOptions } from '../../../core/client/lock/locks.ts';
+import type { LockOptions } from '../../../core/client/options/types.ts';
 import { NEVER, type Step } from '../history.ts';
 import type { Grant } from '../model.ts';
 import type { Call, User } from '../user.ts';

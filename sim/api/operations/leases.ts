@@ -2,7 +2,8 @@
 
 import { hex } from '../../../core/base/bytes.ts';
 import { SESSIONS_MAX, TTL_MAX_MS, TTL_MIN_MS } from '../../../core/base/limits.ts';
-import type { Lease, LeaseOptions } from '../../../core/client/lock/leases.ts';
+import type { Lease } from '../../../core/client/lock/leases.ts';
+import type { LeaseOptions } from '../../../core/client/options/types.ts';
 import { mismatch, NEVER } from '../history.ts';
 import type { Grant } from '../model.ts';
 import type { Call, User } from '../user.ts';

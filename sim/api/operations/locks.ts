@@ -2,7 +2,7 @@
 
 import { GRANTS_PER_SESSION_MAX, TTL_MAX_MS } from '../../../core/base/limits.ts';
 import type { LockHandle } from '../../../core/client/lock/lock.ts';
-import type { LockOptions } from '../../../core/client/lock/locks.ts';
+import type { LockOptions } from '../../../core/client/options/types.ts';
 import { NEVER } from '../history.ts';
 import type { Call, User } from '../user.ts';
 import { LOCKS } from '../workload.ts';

@@ -1,9 +1,9 @@
 /** The read operations on keys and logs: linearizable and stale reads, watches and tails. */
 
 import { KV_CHANGES_KEPT } from '../../../core/base/limits.ts';
-import type { ListedLog, ReadOptions } from '../../../core/client/data/append-log.ts';
-import type { SnapshotOptions } from '../../../core/client/data/listing.ts';
+import type { ListedLog } from '../../../core/client/data/append-log.ts';
 import type { LogRecord } from '../../../core/client/data/log-record.ts';
+import type { ReadOptions, SnapshotOptions } from '../../../core/client/options/types.ts';
 import type { KvChange } from '../../../core/state-machine/commands.ts';
 import type { KvEntry } from '../../../core/wire/client-messages.ts';
 import { abbreviate, mismatch } from '../history.ts';

@@ -12,9 +12,12 @@ import {
   VALUE_BYTES_MAX,
 } from '../../../core/base/limits.ts';
 import type { Client } from '../../../core/client/client.ts';
-import type { CreateLogOptions, KeepOptions } from '../../../core/client/data/append-log.ts';
-import type { WriteOptions } from '../../../core/client/data/fence.ts';
-import type { Write } from '../../../core/client/data/transaction.ts';
+import type {
+  CreateLogOptions,
+  KeepOptions,
+  Write,
+  WriteOptions,
+} from '../../../core/client/options/types.ts';
 import type { Fence } from '../../../core/state-machine/commands.ts';
 import { keyOf, type Model, type Result } from '../model.ts';
 import type { User } from '../user.ts';

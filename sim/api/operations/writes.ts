@@ -2,8 +2,7 @@
 
 import type { Reason } from '../../../core/base/codes.ts';
 import { CLIENT_IDS_MAX, LOGS_MAX, RECORD_BYTES_MAX, SEQUENCE_WINDOW } from '../../../core/base/limits.ts';
-import type { FenceOptions, WriteOptions } from '../../../core/client/data/fence.ts';
-import type { OnceOptions } from '../../../core/client/data/idempotent-writes.ts';
+import type { FenceOptions, OnceOptions, WriteOptions } from '../../../core/client/options/types.ts';
 import { mismatch, NEVER } from '../history.ts';
 import { FENCE_REASONS, keyOf, type Model, type Result } from '../model.ts';
 import type { Call, User } from '../user.ts';

@@ -1,11 +1,27 @@
-/**
- * Lets a long-running call wait for the cluster at its start. After a power cut, a client may boot before the servers.
- */
+/** Repeats a whole call after it has failed. retry-policy.ts governs the retransmissions within one request. */
 
 import { UnknownOutcomeError, UnreachableError } from '../../base/errors.ts';
-import type { Clock, Logger } from '../../base/ports.ts';
+import { type Clock, type Logger, sleep } from '../../base/ports.ts';
 
-const RETRY_DELAY_MS = 250;
+export const RETRY_DELAY_MS = 250;
+
+/** Repeats `attempt` until it succeeds. `onFailure` throws to give up, and may delay the next attempt. */
+export async function retry<T>(
+  attempt: () => Promise<T>,
+  onFailure: (error: unknown, failures: number) => unknown,
+): Promise<T> {
+  for (let failures = 1; ; failures++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      await onFailure(error, failures);
+    }
+  }
+}
+
+/** True if the cluster did not respond. */
+export const isOutage = (error: unknown): error is UnreachableError | UnknownOutcomeError =>
+  error instanceof UnreachableError || error instanceof UnknownOutcomeError;
 
 /** `Failure` is UnreachableError for a read, which never has an unknown outcome. */
 export interface OutageWait<Failure extends Error = Error> {
@@ -20,26 +36,25 @@ export interface OutageWait<Failure extends Error = Error> {
 type Attempt<T> = (remainingMs: number | undefined) => Promise<T>;
 
 /** Repeats `attempt` until the cluster responds. A refusal is a response. */
-export async function outlastOutage<T, Failure extends Error>(
+export function outlastOutage<T, Failure extends Error>(
   clock: Clock,
   attempt: Attempt<T>,
   { waitMs, signal, onOutage }: OutageWait<Failure>,
 ): Promise<T> {
   const startedAt = clock.now();
-  for (let remainingMs = waitMs, isFirst = true; ; isFirst = false) {
-    try {
-      return await attempt(remainingMs);
-    } catch (error) {
-      if (!(error instanceof UnreachableError || error instanceof UnknownOutcomeError)) throw error;
-      signal?.throwIfAborted();
-      if (waitMs !== undefined) remainingMs = waitMs - (clock.now() - startedAt) - RETRY_DELAY_MS;
-      if (remainingMs !== undefined && remainingMs < 1) throw error;
-      if (isFirst) onOutage?.(error as Error as Failure);
-    }
-    await new Promise<void>((resolve) => void clock.after(RETRY_DELAY_MS, resolve));
-  }
+  let remainingMs = waitMs;
+  const next = () => attempt(remainingMs);
+  return retry(next, (error, failures) => {
+    if (!isOutage(error)) throw error;
+    signal?.throwIfAborted();
+    if (waitMs !== undefined) remainingMs = waitMs - (clock.now() - startedAt) - RETRY_DELAY_MS;
+    if (remainingMs !== undefined && remainingMs < 1) throw error;
+    if (failures === 1) onOutage?.(error as Error as Failure);
+    return sleep(clock, RETRY_DELAY_MS);
+  });
 }
 
+/** Lets a long-running call wait for the cluster at its start. After a power cut, a client may boot before the servers. */
 export class Startup {
   readonly clock: Clock;
   readonly #logger: Logger;
