@@ -26,7 +26,7 @@ export async function detectMedium(path: string): Promise<Medium> {
  * `mounts` is the text of proc_pid_mountinfo(5). Returns null if no overlay has this device number, or if the overlay
  * is read-only.
  */
-export function upperDirectory(mounts: string, device: number): string | null {
+function upperDirectory(mounts: string, device: number): string | null {
   const [major, minor] = splitDeviceNumber(device);
   const line = mounts.split('\n').find((mount) => mount.split(' ')[2] === `${major}:${minor}`);
   return line === undefined ? null : (/[ ,]upperdir=([^, ]+)/.exec(line)?.[1] ?? null);

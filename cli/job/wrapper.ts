@@ -12,7 +12,8 @@
  * - The wrapper exits with the watcher's exit code, since only the watcher knows the lock's state.
  */
 
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import process from 'node:process';
@@ -28,7 +29,6 @@ import { enterJobCgroup, type JobCgroup, removeJobCgroup } from './job-cgroup.ts
 import { JobGuard, signalProcess } from './job-guard.ts';
 import { listJobProcesses } from './job-processes.ts';
 import { isUnderNohup } from './nohup.ts';
-import { restoreOpenFileLimit } from './open-files.ts';
 import { MALLOC_TRIM_VARIABLES, trimHeapPeriodically } from './trim-heap.ts';
 import {
   type FromWrapper,
@@ -282,5 +282,32 @@ export class Wrapper {
 
   #report(text: string): void {
     this.#options.output.message(text);
+  }
+}
+
+/**
+ * Restores the open-file limit for child processes. Node raises its own limit to the maximum at startup, and children
+ * inherit that. Programs that close every possible descriptor at startup would then take seconds.
+ *
+ * Sets this process's limit, and so that of future children, to its parent's. Best effort: it works only on Linux, and
+ * never rejects.
+ */
+function restoreOpenFileLimit(): Promise<void> {
+  const ownLimit = softLimit('self');
+  const parentLimit = softLimit(process.ppid);
+  if (parentLimit === undefined || parentLimit === ownLimit) return Promise.resolve();
+  return new Promise((resolve) => {
+    const args = ['--pid', String(process.pid), `--nofile=${parentLimit}:`];
+    spawn('prlimit', args, { stdio: 'ignore' })
+      .on('error', () => resolve())
+      .on('exit', () => resolve());
+  });
+}
+
+function softLimit(pid: number | 'self'): string | undefined {
+  try {
+    return /^Max open files +(\d+)/m.exec(readFileSync(`/proc/${pid}/limits`, 'utf8'))?.[1];
+  } catch {
+    return undefined;
   }
 }

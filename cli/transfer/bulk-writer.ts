@@ -19,7 +19,7 @@ export type KeyWrite =
 
 type FencedWriter = (write: (options: WriteOptions) => Promise<unknown>) => Promise<unknown>;
 
-export class BulkWriter {
+class BulkWriter {
   appliedCount = 0;
   /** The applied deletions whose key did not exist. */
   absentCount = 0;

@@ -30,11 +30,10 @@ import { newClientId } from './data/idempotent-writes.ts';
 import { KeyValues } from './data/kv.ts';
 import type { LogRecord } from './data/log-record.ts';
 import { commitTransaction } from './data/transaction.ts';
-import { forceRelease } from './lock/force-release.ts';
 import { Leases } from './lock/leases.ts';
 import type { LockHandle } from './lock/lock.ts';
 import { findLock, listIncidents, listLocks } from './lock/lock-list.ts';
-import { Locks } from './lock/locks.ts';
+import { forceRelease, Locks } from './lock/locks.ts';
 import { checkLockName, checkNonNegativeInteger, formatValue } from './options/arguments.ts';
 import type {
   CreateLogOptions,

@@ -12,9 +12,9 @@ import { ChurnMap } from '../base/churn.ts';
 import { CODES } from '../base/codes.ts';
 import { CLIENT_ID_KEPT_MS, CLIENT_IDS_MAX, SEQUENCE_WINDOW } from '../base/limits.ts';
 import type { ClientSequence, OperationResult } from './commands.ts';
+import { done, refused } from './effects.ts';
 import { isCacheable } from './idempotency-table.ts';
 import type { ClientIdImage } from './image.ts';
-import { done, refused } from './results.ts';
 
 /** A node of the list from the least to the most recently used id. */
 interface LruNode {

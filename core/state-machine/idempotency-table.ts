@@ -19,8 +19,8 @@ import {
   FIRST_ANSWERS_BYTES_MAX,
 } from '../base/limits.ts';
 import type { OperationResult, WriteOperation } from './commands.ts';
+import { refused } from './effects.ts';
 import type { CachedResultImage } from './image.ts';
-import { refused } from './results.ts';
 
 /**
  * Rejections caused by the fencing token. They are not cached, because they concern only the requester: a later holder

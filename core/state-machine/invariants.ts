@@ -70,7 +70,7 @@ export function checkMachine(machine: {
   assert(waiters === 0, 'the sessions and the locks disagree about the waiters');
 }
 
-export function checkImage(image: MachineImage): void {
+function checkImage(image: MachineImage): void {
   atOnce(checkImageInSteps(image));
 }
 

@@ -23,10 +23,9 @@ import {
   VALUES_BYTES_MAX,
 } from '../base/limits.ts';
 import type { KeyOperation, KvChange, OperationResult } from './commands.ts';
-import type { EffectsDraft } from './effects.ts';
+import { done, type EffectsDraft, refused } from './effects.ts';
 import type { EphemeralKeyImage, KvEntryImage } from './image.ts';
 import { encodedBytesMax, type KvPage, KvView, type LifetimeOf, listPage } from './kv-view.ts';
-import { done, refused } from './results.ts';
 import { SortedNames } from './sorted-names.ts';
 
 export class Kv {

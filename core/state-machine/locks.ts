@@ -29,7 +29,7 @@ import type {
   SharingMode,
   Waiter,
 } from './commands.ts';
-import type { EffectsDraft } from './effects.ts';
+import { done, type EffectsDraft, refused } from './effects.ts';
 import { type LockImage, WEIGHTS } from './image.ts';
 import {
   EMPTY_QUEUE,
@@ -47,7 +47,6 @@ import {
   type UnresponsiveByLock,
   type WaiterRecord,
 } from './lock-records.ts';
-import { done, refused } from './results.ts';
 import { SortedNames } from './sorted-names.ts';
 
 interface SessionRecord {

@@ -13,9 +13,8 @@ import { CODES } from '../base/codes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { COUNTER_MAX, LOGS_MAX } from '../base/limits.ts';
 import type { LogInfo, OperationResult, Retention } from './commands.ts';
-import type { EffectsDraft } from './effects.ts';
+import { done, type EffectsDraft, refused } from './effects.ts';
 import type { RetentionImage } from './image.ts';
-import { done, refused } from './results.ts';
 import { RetentionTable } from './retention.ts';
 import { SortedNames } from './sorted-names.ts';
 

@@ -10,7 +10,17 @@
 
 import { assert, unreachable } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
-import { FILES_LOCK, LOGS_MAX } from '../base/limits.ts';
+import {
+  CLIENT_IDS_MAX,
+  FILES_LOCK,
+  FIRST_ANSWERS_BYTES_MAX,
+  HOLDERS_MAX,
+  KEYS_MAX,
+  LEASES_MAX,
+  LOGS_MAX,
+  SESSIONS_MAX,
+  VALUES_BYTES_MAX,
+} from '../base/limits.ts';
 import { atOnce, drain, each, eachBatch, type Steps } from '../base/steps.ts';
 import { ClientIds } from './client-ids.ts';
 import type {
@@ -26,7 +36,7 @@ import type {
   SharingMode,
   Waiter,
 } from './commands.ts';
-import { type EffectsDraft, emptyEffects } from './effects.ts';
+import { done, type EffectsDraft, emptyEffects, refused } from './effects.ts';
 import { IdempotencyTable } from './idempotency-table.ts';
 import { type LockImage, type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
 import { checkImageInSteps } from './invariants.ts';
@@ -35,12 +45,9 @@ import { Kv } from './kv.ts';
 import { groupByLock, type UnresponsiveByLock } from './lock-records.ts';
 import { type LockState, Locks } from './locks.ts';
 import { Logs } from './logs.ts';
-import { page } from './page.ts';
 import { replayCostOf } from './replay-cost.ts';
-import { done, refused } from './results.ts';
 import type { RetentionTable } from './retention.ts';
 import { Sessions } from './sessions.ts';
-import { type TableUsage, usageOf } from './usage.ts';
 import { NONCE_PATTERN, validateOperation } from './validate.ts';
 import { Writes } from './writes.ts';
 
@@ -56,6 +63,35 @@ export interface MachineCounts {
   readonly logs: number;
   readonly keys: number;
   readonly cachedResults: number;
+}
+
+/** `values` and `idempotency-keys` count bytes. `grants` counts holders and waiters. */
+const LIMITS = {
+  sessions: SESSIONS_MAX,
+  leases: LEASES_MAX,
+  grants: HOLDERS_MAX,
+  keys: KEYS_MAX,
+  values: VALUES_BYTES_MAX,
+  logs: LOGS_MAX,
+  'idempotency-keys': FIRST_ANSWERS_BYTES_MAX,
+  'client-ids': CLIENT_IDS_MAX,
+} as const;
+
+export type Table = keyof typeof LIMITS;
+
+export interface TableUsage {
+  readonly table: Table;
+  readonly used: number;
+  readonly limit: number;
+}
+
+/** How much of each limited table is in use. The status, the metrics and the alerts show this. */
+function usageOf(used: Readonly<Record<Table, number>>): TableUsage[] {
+  return (Object.keys(LIMITS) as Table[]).map((table) => ({
+    table,
+    used: used[table],
+    limit: LIMITS[table],
+  }));
 }
 
 export class Machine {
@@ -484,4 +520,14 @@ export class Machine {
     this.#locks.cancel(lock, { session, owner }, unresponsive, draft);
     return refused(CODES.notHolder, 'wait-cancelled');
   }
+}
+
+/** Returns the first `limit` items, but at least one if there is one, and whether there are more. */
+function page<T>(items: Iterable<T>, limit: number): { items: T[]; more: boolean } {
+  const pageItems: T[] = [];
+  for (const item of items) {
+    if (pageItems.length > 0 && pageItems.length >= limit) return { items: pageItems, more: true };
+    pageItems.push(item);
+  }
+  return { items: pageItems, more: false };
 }

@@ -8,12 +8,11 @@ import { utf8Bytes } from '../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../base/codes.ts';
 import { KEYS_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
 import type { OperationResult, TransactionWrite } from './commands.ts';
-import type { EffectsDraft } from './effects.ts';
+import { done, type EffectsDraft, refused } from './effects.ts';
 import type { KeyExpiryImage } from './image.ts';
 import type { KeyExpiries } from './key-expiries.ts';
 import type { Kv } from './kv.ts';
 import type { Logs } from './logs.ts';
-import { done, refused } from './results.ts';
 
 /** A key's state after the earlier writes of the transaction. */
 interface KeyState {

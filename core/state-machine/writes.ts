@@ -2,12 +2,11 @@
 
 import { CODES } from '../base/codes.ts';
 import type { Fence, OperationResult, TransactionWrite, WriteOperation } from './commands.ts';
-import type { EffectsDraft } from './effects.ts';
+import { type EffectsDraft, refused } from './effects.ts';
 import type { KeyExpiries } from './key-expiries.ts';
 import type { Kv } from './kv.ts';
 import type { Locks } from './locks.ts';
 import type { Logs } from './logs.ts';
-import { refused } from './results.ts';
 import { Transaction } from './transaction.ts';
 
 type Append = Extract<WriteOperation, { type: 'append' }>;

@@ -37,7 +37,7 @@ import { CLUSTER_ID_BYTES, helloKey, type KeyRing } from '../wire/keys.ts';
 import { type Aead, type Crypto, NONCE_BYTES } from '../wire/seal.ts';
 import { isLoopback } from './address.ts';
 import { Channel } from './channel.ts';
-import type { ChannelHost, Flushable } from './channel-host.ts';
+import { type ChannelHost, type Flushable, MessageIds } from './channel-host.ts';
 import { ChannelKeys } from './channel-keys.ts';
 import { type BootsMax, Channels } from './channels.ts';
 import { countDropped, countRefused, type Refusal, zeroCounters } from './counters.ts';
@@ -56,7 +56,6 @@ import type {
   Remote,
 } from './interface.ts';
 import { Links } from './links.ts';
-import { MessageIds } from './message-ids.ts';
 import { Packer } from './packer.ts';
 import { FairBuckets } from './token-bucket.ts';
 

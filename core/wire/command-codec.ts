@@ -15,8 +15,7 @@ import { isVersion5LockName } from '../base/cluster-version.ts';
 import { COMMAND_LIST_MAX, OLD_KEY_PATTERN, OLD_VALUE_BYTES_MAX } from '../base/limits.ts';
 import type { Command, Operation } from '../state-machine/commands.ts';
 import { type Codec, implied, list, NAME, struct, union, VARINT } from './codec.ts';
-import { lockOf } from './lock-of.ts';
-import { FENCE, OPERATION, PROFILE } from './operation-codec.ts';
+import { FENCE, lockOf, OPERATION, PROFILE } from './operation-codec.ts';
 
 /** Asserts the limit when it writes, because no server could decode a longer list from the Raft log. */
 function commandList<T>(what: string, item: Codec<T>): Codec<readonly T[]> {

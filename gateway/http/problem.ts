@@ -21,7 +21,7 @@ import type { Headers } from './messages.ts';
 import type { ProblemDetails, ProblemTable } from './schemas.ts';
 
 /** The gateway's own reasons, besides those of the servers. */
-export const GATEWAY_REASONS = {
+const GATEWAY_REASONS = {
   'bad-request': { status: 400, title: 'The request cannot be understood' },
   'token-missing': { status: 401, title: 'A token is needed' },
   'token-unknown': { status: 401, title: 'The token is unknown' },

@@ -14,7 +14,7 @@ const HEADERS_DELAY_MS_MAX = 1_000;
 
 type Line = z.output<typeof LockLine>;
 
-export class LockStatusWriter {
+class LockStatusWriter {
   readonly #lock: string;
   readonly #writer: StreamWriter;
   readonly #clock: Clock;

@@ -177,7 +177,7 @@ export function takeTokenFromUrl(onNew: () => void): string {
 }
 
 /** Preserves the other fragment parameters, such as `lecture`. */
-export function withoutToken(hash: string): string {
+function withoutToken(hash: string): string {
   const otherParameters = hash
     .replace(/^#/, '')
     .split('&')

@@ -19,8 +19,7 @@ import { outlastOutage, type Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
-import { KeyWatch } from './kv-watch.ts';
-import { latestChanges } from './latest-changes.ts';
+import { KeyWatch, latestChanges } from './kv-watch.ts';
 import {
   type KvPage,
   type KvSnapshot,

@@ -13,7 +13,7 @@
 
 import { ChurnSet } from '../../base/churn.ts';
 import { CODES } from '../../base/codes.ts';
-import { UnknownOutcomeError, UsageError } from '../../base/errors.ts';
+import { RefusedError, UnknownOutcomeError, UsageError } from '../../base/errors.ts';
 import { FAILOVER_BOUND_MS, RENEW_FRACTION, TTL_DEFAULT_MS, TTL_MIN_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { OperationResult } from '../../state-machine/commands.ts';
@@ -22,6 +22,7 @@ import {
   checkFunction,
   checkLockName,
   checkMode,
+  checkNonNegativeInteger,
   checkSignal,
   checkTtl,
   checkWait,
@@ -29,10 +30,11 @@ import {
 } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { LockOptions } from '../options/types.ts';
+import { knownOptions } from '../options/validate-names.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
-import { failure, type RequestContext, refusal } from '../request/outcome.ts';
+import { explainOlderLeader, failure, type RequestContext, refusal } from '../request/outcome.ts';
 import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
 import type { Session, StartedRequest } from '../session/session.ts';
 import type { Admission, Sessions } from '../session/sessions.ts';
@@ -63,6 +65,40 @@ interface SentAcquire extends StartedRequest {
 
 type Granted = { readonly type: 'granted'; readonly handle: HeldLock };
 type Retry = { readonly type: 'again' };
+
+export interface ForceReleaseOptions {
+  readonly upToToken?: number;
+}
+
+const checkOptions = knownOptions<ForceReleaseOptions>('{ upToToken: 7 }', { upToToken: 'value' });
+
+/** Revokes a lock from its holders. */
+export async function forceRelease(
+  sessions: Sessions,
+  lock: string,
+  options: ForceReleaseOptions = {},
+): Promise<void> {
+  const errorContext = { action: `Cannot release lock "${lock}" by force`, lock };
+  checkLockName(lock, errorContext.action);
+  checkOptions(options, errorContext.action);
+  const { upToToken } = options;
+  if (upToToken !== undefined) checkNonNegativeInteger(upToToken, 'upToToken', errorContext.action);
+  const operation = {
+    type: 'force-release',
+    lock,
+    ...(upToToken === undefined ? {} : { upToToken }),
+  } as const;
+  const { code, reason } = await sessions
+    .perform(errorContext, operation)
+    .catch(explainOlderLeader(errorContext));
+  if (reason === 'token-not-current')
+    throw new RefusedError(
+      `${errorContext.action}: every current holder has a fencing token above ${upToToken}`,
+      CODES.notHolder,
+      reason,
+    );
+  if (code !== CODES.done) throw refusal(errorContext, code, reason);
+}
 
 export class Locks {
   readonly #channel: Channel;

@@ -4,7 +4,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { cursorAt, type LogRecord } from '../data/log-record.ts';
 import { parseValue } from './layout.ts';
-import type { Primitives } from './primitives.ts';
+import type { Primitives } from './steps.ts';
 
 const CHECKSUMMED_TAIL_BYTES = 256;
 

@@ -24,8 +24,7 @@ import {
   positionAt,
 } from './consumer-position.ts';
 import { unexpectedValueError } from './layout.ts';
-import type { Primitives } from './primitives.ts';
-import { linkedController, writeWithRetry } from './steps.ts';
+import { linkedController, type Primitives, writeWithRetry } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */

@@ -26,8 +26,7 @@ import {
 } from './consumer-position.ts';
 import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer-run.ts';
 import { CONSUMERS_PREFIX, lockName } from './layout.ts';
-import type { Primitives } from './primitives.ts';
-import { isRetryable, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
+import { isRetryable, type Primitives, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
 import { checkTimeLimit } from './time-limit.ts';
 
 /** A consumer and its progress. */

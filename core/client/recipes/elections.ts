@@ -16,8 +16,7 @@ import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
 import { ELECTIONS_PREFIX, lockName, parseValue } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer, POLL_MS } from './observer.ts';
-import type { Primitives } from './primitives.ts';
-import { releaseQuietly, writeWithRetry } from './steps.ts';
+import { type Primitives, releaseQuietly, writeWithRetry } from './steps.ts';
 
 /** The options of `elections.campaign`, as for `client.lock`. */
 export interface CampaignOptions

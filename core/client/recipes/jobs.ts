@@ -33,8 +33,7 @@ import {
   periodEndsAt,
   withPeriod,
 } from './periods.ts';
-import type { Primitives } from './primitives.ts';
-import { linkedController, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
+import { linkedController, type Primitives, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
 import { runWithLimit } from './time-limit.ts';
 
 /**

@@ -12,8 +12,7 @@ import type { Reader } from '../request/reader.ts';
 import { RETRY_DELAY_MS, type Startup } from '../request/retry.ts';
 import { lockName, parseValue, SERVICES_PREFIX } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer } from './observer.ts';
-import type { Primitives } from './primitives.ts';
-import { releaseQuietly, writeWithRetry } from './steps.ts';
+import { type Primitives, releaseQuietly, writeWithRetry } from './steps.ts';
 
 /** The options of `services.register`, as for `client.lock`. The signal has no effect once the call has returned. */
 export interface RegisterOptions extends Pick<LockOptions, 'ttlMs' | 'signal' | 'holder'> {

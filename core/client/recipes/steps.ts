@@ -2,16 +2,36 @@
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
-import { sleep } from '../../base/ports.ts';
+import { type Clock, sleep } from '../../base/ports.ts';
 import { whenAborted } from '../callbacks.ts';
+import type { ListedLog, ReadResult } from '../data/append-log.ts';
+import type { KeyValues } from '../data/kv.ts';
+import type { LogRecord } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Write } from '../options/types.ts';
+import type {
+  ListOptions,
+  LockOptions,
+  ReadOptions,
+  TailOptions,
+  Write,
+  WriteOptions,
+} from '../options/types.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
 import { RETRY_DELAY_MS } from '../request/retry.ts';
-import type { Primitives } from './primitives.ts';
 
 /** How long a write is retried. The limit matters if locks still work but writes fail, as with full disks. */
 const WRITE_RETRY_TIMEOUT_MS = 60_000;
+
+/** The calls of the client on which the recipes are built. */
+export interface Primitives {
+  readonly clock: Clock;
+  readonly kv: KeyValues;
+  readonly logs: { list(options?: ListOptions): Promise<ListedLog[]> };
+  lock(name: string, options?: LockOptions): Promise<LockHandle>;
+  write(writes: readonly Write[], options?: WriteOptions): Promise<{ readonly results: readonly number[] }>;
+  read(log: string, options?: ReadOptions): Promise<ReadResult>;
+  tail(log: string, options?: TailOptions): AsyncGenerator<LogRecord, void, undefined>;
+}
 
 export function isRetryable(error: unknown): error is UnavailableError | UnknownOutcomeError {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;

@@ -10,19 +10,52 @@
 
 import { assert, unreachable } from '../../base/assert.ts';
 import { CODES, type Reason } from '../../base/codes.ts';
-import { DATAGRAM_BYTES_MAX, TRANSFER_STALL_MS } from '../../base/limits.ts';
-import type { Timer } from '../../base/ports.ts';
-import type { Address } from '../../transport/interface.ts';
+import { DATAGRAM_BYTES_MAX, RESPONSE_STALL_MS, TRANSFER_STALL_MS } from '../../base/limits.ts';
+import type { Clock, Timer } from '../../base/ports.ts';
+import type { Address, Endpoint } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
 import type { ClientResponse, RequestHints } from '../../wire/client-messages.ts';
 import type { Backoff } from './backoff.ts';
 import type { Outcome } from './outcome.ts';
-import { PartialResponse } from './partial-response.ts';
 import { needsLeader, RESPONSE_TYPES, respondsImmediately } from './response-types.ts';
 import { type Decision, type RetryOptions, RetryPolicy, type RetryPorts } from './retry-policy.ts';
 import { type Transmission, Transmissions } from './transmissions.ts';
 
 export type { Outcome } from './outcome.ts';
+
+/**
+ * Tracks a fragmented response that is still arriving.
+ *
+ * On a slow link the response takes longer than the retransmission timeout, so the client does not retransmit while
+ * fragments arrive. If it has already sent the request twice, it declines the second response, which would slow down
+ * the first.
+ */
+class PartialResponse {
+  readonly #ports: { readonly clock: Clock; readonly endpoint: Endpoint };
+  /** The id of the message that carries the response, and its sender. */
+  #messageId = '';
+  #from: Address | null = null;
+
+  constructor(ports: { readonly clock: Clock; readonly endpoint: Endpoint }) {
+    this.#ports = ports;
+  }
+
+  /** The deadline for the next fragment; null if no response is arriving. */
+  get nextFragmentBy(): number | null {
+    const progressAt =
+      this.#from === null ? null : (this.#ports.endpoint.pathInfo(this.#from)?.progressAt ?? null);
+    const nextFragmentBy = (progressAt ?? Number.NEGATIVE_INFINITY) + RESPONSE_STALL_MS;
+    return nextFragmentBy > this.#ports.clock.now() ? nextFragmentBy : null;
+  }
+
+  /** Records the first fragment of a response. Returns false if another response is still arriving. */
+  begin(messageId: string, from: Address): boolean {
+    if (messageId !== this.#messageId && this.nextFragmentBy !== null) return false;
+    this.#messageId = messageId;
+    this.#from = from;
+    return true;
+  }
+}
 
 export interface ExchangeOptions extends RetryOptions {
   readonly session?: number;

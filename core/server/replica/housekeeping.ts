@@ -13,7 +13,6 @@ import type { PeerService } from './peers/peer-service.ts';
 import type { Peers } from './peers/peers.ts';
 import type { Policy } from './policy.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
-import { SyncLatency } from './sync-latency.ts';
 import type { Ticker } from './ticker.ts';
 import type { Activity } from './time/activity.ts';
 import { timingFor } from './timing.ts';
@@ -21,6 +20,37 @@ import { timingFor } from './timing.ts';
 /** The bounds of the time between two runs. They enclose two heartbeat intervals of a busy cluster. */
 const INTERVAL_MS_MIN = 80;
 const INTERVAL_MS_MAX = 110;
+
+const SAMPLES_KEPT = 8;
+
+/**
+ * How long the disk's syncs take at present. The storage's own percentile covers so many syncs that a nearly idle
+ * server would take hours to notice that its disk has become slow, or fast again.
+ */
+class SyncLatency {
+  #syncs = 0;
+  #syncMsSum = 0;
+  #samplesMs: readonly number[] = [];
+
+  /** Takes the mean latency of the syncs since the last call as one sample. */
+  sample({ syncs, syncMsSum }: { readonly syncs: number; readonly syncMsSum: number }): void {
+    if (syncs === this.#syncs) return;
+    const meanMs = (syncMsSum - this.#syncMsSum) / (syncs - this.#syncs);
+    this.#samplesMs = [meanMs, ...this.#samplesMs].slice(0, SAMPLES_KEPT);
+    this.#syncs = syncs;
+    this.#syncMsSum = syncMsSum;
+  }
+
+  /** The slowest recent sample. */
+  get worstMs(): number {
+    return Math.max(0, ...this.#samplesMs);
+  }
+
+  /** The faster of the last two samples, so that a single slow sync does not count. */
+  get lastingMs(): number {
+    return Math.min(this.#samplesMs[0] ?? 0, this.#samplesMs[1] ?? 0);
+  }
+}
 
 export interface HousekeepingOptions {
   readonly raft: Raft;

@@ -12,6 +12,7 @@
 import { assert } from '../../base/assert.ts';
 import { CLUSTER_VERSION, ClusterVersionError } from '../../base/cluster-version.ts';
 import { SNAPSHOT_AFTER_ENTRIES } from '../../base/limits.ts';
+import type { Clock } from '../../base/ports.ts';
 import type { Configuration } from '../../raft/configuration.ts';
 import { isEmpty } from '../../raft/interface.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -45,13 +46,37 @@ import { PeerService } from './peers/peer-service.ts';
 import { Peers } from './peers/peers.ts';
 import { Policy } from './policy.ts';
 import { Proposals } from './proposals.ts';
-import { transferBeforeShutdown } from './shutdown-transfer.ts';
 import { withoutTables } from './snapshots/incoming-state.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import { Ticker } from './ticker.ts';
 import { Activity } from './time/activity.ts';
 import { ServingClock } from './time/serving-clock.ts';
 import { TraceBuffer } from './trace-buffer.ts';
+
+/** How long a stopping leader waits until another voter has taken over. */
+const TRANSFER_MS_MAX = 2_000;
+
+/**
+ * Transfers leadership to another voter before the leader shuts down (dissertation §3.10).
+ *
+ * Resolves when this server is no longer the leader, when no voter can take over, or on timeout.
+ */
+async function transferBeforeShutdown(options: {
+  readonly raft: Raft;
+  readonly policy: Policy;
+  readonly clock: Clock;
+  readonly replica: ReadyProcessor;
+}): Promise<void> {
+  const { raft, policy, clock, replica } = options;
+  const deadline = clock.now() + TRANSFER_MS_MAX;
+  while (raft.role === 'leader' && clock.now() < deadline) {
+    const successor = policy.bestSuccessor({ needsRoom: false });
+    if (successor === null) return;
+    if (!raft.transferring) raft.transferTo(successor, clock.now(), { atOnce: false });
+    replica.processReady();
+    await new Promise<void>((resolve) => clock.after(10, resolve));
+  }
+}
 
 export interface ReplicaOptions {
   readonly server: ServerOptions;

@@ -20,12 +20,10 @@ import { Administration } from './admin/administration.ts';
 import { Backups } from './admin/backups.ts';
 import { Diagnostics, type StatusSource } from './admin/diagnostics.ts';
 import { Faults } from './admin/faults.ts';
-import { GroupRenewals } from './leases/group-renewals.ts';
 import { Incidents } from './leases/incidents.ts';
 import { LeaseKeeper } from './leases/lease-keeper.ts';
-import { NamedLeases } from './leases/named-leases.ts';
+import { NamedLeases, UsedLeases } from './leases/named-leases.ts';
 import { Renewals } from './leases/renewals.ts';
-import { UsedLeases } from './leases/used-leases.ts';
 import { Reads } from './reads/reads.ts';
 import { ClientService, type RequestHandlers } from './requests/client-service.ts';
 import { NotServingResponder } from './requests/not-serving-responder.ts';
@@ -166,7 +164,6 @@ export class Service implements ReplicaListener {
         telemetry,
       }),
       renewals: new Renewals(handlerOptions),
-      groupRenewals: new GroupRenewals(handlerOptions),
       namedLeases: new NamedLeases({ ...handlerOptions, usedLeases: this.#usedLeases }),
       administration,
       backups: new Backups({ replica, snapshots, storage: server.storage, clock }),

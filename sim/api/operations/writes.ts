@@ -80,7 +80,7 @@ export async function perform(
     if (call.type === 'ok') return mismatch(result, call.value);
     // If a fencing token is invalid for several reasons, the server may report any of them.
     const isFenced = FENCE_REASONS.includes(result) && FENCE_REASONS.includes(call.reason);
-    // A session that was opened below cluster version 5 gets the reason that older clients know (client-result.ts).
+    // A session that was opened below cluster version 5 gets the reason that older clients know (toClientResult).
     const isOlderReason =
       result === 'values-full' && call.reason === 'too-many-keys' && workload.plan.version < 5;
     return isFenced || isOlderReason ? null : mismatch(result, call.reason);

@@ -1,7 +1,7 @@
 // The input of `bramble write`.
 
 import test from 'ava';
-import { parseWrites, WRITE_LINES_BYTES_MAX } from '#cli/io/write-lines.ts';
+import { parseWrites, WRITE_LINES_BYTES_MAX } from '#cli/commands/writes.ts';
 
 const WRITES = [
   { put: 'grüße', value: '{"value":"\\"}', ifRevision: 0, ttlMs: 5 },

@@ -1,6 +1,6 @@
 import test from 'ava';
+import { lockRows } from '#cli/commands/lock.ts';
 import { columns } from '#cli/io/record-text.ts';
-import { lockRows } from '#cli/lock/lock-rows.ts';
 import type { LockInfo } from '#core/index.ts';
 
 test('lockRows: adds holder and waiter names on a terminal, and keeps the columns fixed for scripts', (t) => {

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { REASONS } from '#core/base/codes.ts';
-import { toClientResult } from '#core/server/service/writes/client-result.ts';
+import { toClientResult } from '#core/server/service/writes/operations.ts';
 import { done, refusal } from '../../state-machine/kit.ts';
 
 test('toClientResult: a client without a request table gets a reason that older releases know', (t) => {

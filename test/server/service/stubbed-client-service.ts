@@ -1,7 +1,6 @@
 /** Builds a request router with its real handlers around the collaborators that a test provides. */
 
 import { Administration } from '#core/server/service/admin/administration.ts';
-import { GroupRenewals } from '#core/server/service/leases/group-renewals.ts';
 import { NamedLeases } from '#core/server/service/leases/named-leases.ts';
 import { Renewals } from '#core/server/service/leases/renewals.ts';
 import { ClientService } from '#core/server/service/requests/client-service.ts';
@@ -38,7 +37,6 @@ export function stubbedClientService(stubs: Stubs): ClientService {
     sessionOpens: create(SessionOpens),
     operations: create(Operations),
     renewals: create(Renewals),
-    groupRenewals: create(GroupRenewals),
     namedLeases: create(NamedLeases),
     administration: options.administration,
     reads: stubs.reads,

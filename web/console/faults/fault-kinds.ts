@@ -37,7 +37,7 @@ export function amountLabel(field: Amount['field'], value: number): string {
 }
 
 /** "40 ms", "20 %"; empty if the kind has no amount. */
-export function formatAmount(fault: FaultRequest): string {
+function formatAmount(fault: FaultRequest): string {
   const field = FAULT_KINDS[fault.kind].amount?.field;
   return field === undefined ? '' : withUnit(fault[field] ?? 0, UNITS[field]);
 }

@@ -42,7 +42,7 @@ function describePause({ remainingMs }: Holder, elapsedMs: number): string {
 }
 
 /** Holders first, then waiters in queue order. */
-export function queueEntries({ holders, queue = [], waiters }: LockView, elapsedMs: number): QueueEntry[] {
+function queueEntries({ holders, queue = [], waiters }: LockView, elapsedMs: number): QueueEntry[] {
   const holderEntries = holders.map((holder): QueueEntry => {
     const status = holder.paused ? describePause(holder, elapsedMs) : 'holder';
     const type = holder.paused ? 'paused' : 'holder';

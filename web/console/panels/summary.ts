@@ -12,7 +12,7 @@ export interface Summary {
 }
 
 /** A server that has not responded for this long is shown as down. */
-export const LOST_AFTER_MS = 3_500;
+const LOST_AFTER_MS = 3_500;
 
 /** The health that an agent reports from its first unanswered poll. */
 const NOT_RESPONDING = 'not responding';

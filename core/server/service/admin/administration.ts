@@ -11,8 +11,8 @@ import { critical } from '../../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import type { ClusterChange, OperationResult } from '../../../state-machine/commands.ts';
 import type { Membership } from '../../replica/peers/membership.ts';
-import type { Caller } from '../requests/caller.ts';
 import type { Responder } from '../requests/responder.ts';
+import type { Caller } from '../requests/response-sender.ts';
 import type { DeferredReleases } from '../writes/deferred-releases.ts';
 
 export interface AdministrationOptions {

@@ -6,18 +6,41 @@
  */
 
 import { CODES } from '../../../base/codes.ts';
+import { LEASES_MAX } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
 import { toSharingMode } from '../../../state-machine/lock-records.ts';
 import type { RequestBody } from '../../../wire/client-messages.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
-import type { Caller } from '../requests/caller.ts';
 import type { Responder } from '../requests/responder.ts';
+import type { Caller } from '../requests/response-sender.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import { grantOrWaiterOf } from './lease-sessions.ts';
-import type { UsedLeases } from './used-leases.ts';
 
 type LeaseBody = Extract<RequestBody, { type: 'lease' }>;
+
+/**
+ * The names of the most recently ended leases. A client that must not reacquire its lock unnoticed requests the lease
+ * with `once`, and is refused if the name is listed here.
+ *
+ * Every server records the names as it applies entries, so a failover loses none. Snapshots do not contain them.
+ */
+export class UsedLeases {
+  #newer = new Set<string>();
+  #older = new Set<string>();
+
+  /** Keeps at least the last LEASES_MAX names. */
+  add(leases: readonly string[]): void {
+    for (const lease of leases) {
+      if (this.#newer.size >= LEASES_MAX) [this.#older, this.#newer] = [this.#newer, new Set()];
+      this.#newer.add(lease);
+    }
+  }
+
+  has(lease: string): boolean {
+    return this.#newer.has(lease) || this.#older.has(lease);
+  }
+}
 
 export interface NamedLeasesOptions {
   readonly replica: ReplicatedState;

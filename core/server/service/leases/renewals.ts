@@ -9,12 +9,14 @@ import { CODES } from '../../../base/codes.ts';
 import type { Clock } from '../../../base/ports.ts';
 import type { RequestBody } from '../../../wire/client-messages.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
-import type { Caller } from '../requests/caller.ts';
 import type { Responder } from '../requests/responder.ts';
+import type { Caller } from '../requests/response-sender.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 
+type RenewGroup = Extract<RequestBody, { type: 'renew-group' }>;
+
 export interface RenewalsOptions {
-  readonly replica: Pick<ReplicatedState, 'machine'>;
+  readonly replica: Pick<ReplicatedState, 'machine' | 'version' | 'term'>;
   readonly leaseKeeper: LeaseKeeper;
   readonly responder: Responder;
   readonly clock: Clock;
@@ -39,5 +41,30 @@ export class Renewals {
       leaseKeeper.leases.renew(grant.token, clock.now());
       responder.respond(caller, { type: 'renewed', ttlMs: grant.ttlMs, confirmedAttempt: caller.attempt });
     });
+  }
+
+  /** Renews all leases in a session's renewal group with one request (docs/internals/protocol.md, "Leases"). */
+  serveGroup(caller: Caller, session: number, body: RenewGroup): void {
+    const { replica, responder } = this.#options;
+    // Below version 5 the next leader may be of an older release, which would need a renewal for each lock at once.
+    if (replica.version < 5) return responder.refuse(caller, CODES.badRequest, 'version-too-low');
+    responder.whenConfirmed(caller, () => this.#renewGroup(caller, session, body));
+  }
+
+  #renewGroup(caller: Caller, session: number, { add, remove }: RenewGroup): void {
+    const { replica, leaseKeeper, responder, clock } = this.#options;
+    const { machine, term } = replica;
+    const { leases } = leaseKeeper;
+    if (!machine.hasSession(session)) return responder.refuse(caller, CODES.sessionEnded, 'session-unknown');
+    for (const token of remove) if (machine.grant(token)?.session === session) leases.leaveGroup(token);
+    const rejected: number[] = [];
+    for (const token of add) {
+      const grant = machine.grant(token);
+      if (grant?.session === session && leaseKeeper.pendingEnds(token) < grant.depth) leases.joinGroup(grant);
+      else rejected.push(token);
+    }
+    const group = leases.renewGroup(session, clock.now());
+    const confirmedAttempt = caller.attempt;
+    responder.respond(caller, { type: 'group-renewed', term, group, rejected, confirmedAttempt });
   }
 }

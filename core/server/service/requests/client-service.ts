@@ -10,7 +10,6 @@ import type { Counters } from '../../counters.ts';
 import type { Administration } from '../admin/administration.ts';
 import type { Backups } from '../admin/backups.ts';
 import type { DiagnosticRequest, Diagnostics } from '../admin/diagnostics.ts';
-import type { GroupRenewals } from '../leases/group-renewals.ts';
 import type { NamedLeases } from '../leases/named-leases.ts';
 import type { Renewals } from '../leases/renewals.ts';
 import type { ReadBody, Reads } from '../reads/reads.ts';
@@ -19,10 +18,10 @@ import type { SessionActivity } from '../sessions/session-activity.ts';
 import type { SessionOpens } from '../sessions/session-opens.ts';
 import type { DeferredReleases } from '../writes/deferred-releases.ts';
 import type { Operations } from '../writes/operations.ts';
-import type { Caller } from './caller.ts';
 import { mayRequest } from './permissions.ts';
 import type { RequestGuard } from './request-guard.ts';
 import type { Responder } from './responder.ts';
+import type { Caller } from './response-sender.ts';
 import { validateRequest } from './validation.ts';
 
 /** One handler for each group of request types. */
@@ -31,7 +30,6 @@ export interface RequestHandlers {
   readonly sessionOpens: SessionOpens;
   readonly operations: Operations;
   readonly renewals: Renewals;
-  readonly groupRenewals: GroupRenewals;
   readonly namedLeases: NamedLeases;
   readonly administration: Administration;
   readonly backups: Backups;
@@ -123,7 +121,7 @@ export class ClientService implements LeaderComponent {
         return handlers.renewals.serve(caller, session, body);
       case 'renew-group':
         if (!sessions.touchToRenew(session, caller)) return responder.refuseSession(caller, session);
-        return handlers.groupRenewals.serve(caller, session, body);
+        return handlers.renewals.serveGroup(caller, session, body);
       case 'lease':
         return handlers.namedLeases.serve(caller, body, request.unlessRenewedWithinMs ?? 0);
       case 'member-add':

@@ -10,8 +10,7 @@ import { CODES } from '../../../base/codes.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
 import { encodeResponse } from '../../../wire/client-codec.ts';
 import type { Counters } from '../../counters.ts';
-import type { Caller } from './caller.ts';
-import type { ResponseSender } from './response-sender.ts';
+import type { Caller, ResponseSender } from './response-sender.ts';
 
 /** Rate limit for logging, so that a looping client cannot flood the journal. The counter includes every error. */
 const LOG_EVERY_MS = 1_000;

@@ -11,9 +11,8 @@ import type { ResponseBody } from '../../../wire/client-messages.ts';
 import type { Counters } from '../../counters.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { Serving } from '../serving.ts';
-import type { Caller } from './caller.ts';
 import type { RequestGuard } from './request-guard.ts';
-import type { ResponseSender } from './response-sender.ts';
+import type { Caller, ResponseSender } from './response-sender.ts';
 
 export interface ResponderOptions {
   readonly replica: Pick<ReplicatedState, 'machine' | 'confirm'>;

@@ -12,6 +12,13 @@ import type { Endpoint, Remote } from '../../../transport/interface.ts';
 import { encodeResponse, requestHead, responseHead } from '../../../wire/client-codec.ts';
 import type { Counters } from '../../counters.ts';
 
+/** The client's address, its request number, and the attempt that the response refers to. */
+export interface Caller {
+  readonly remote: Remote;
+  readonly request: number;
+  readonly attempt: number;
+}
+
 export class ResponseSender {
   readonly #endpoint: Endpoint;
   readonly #counters: Counters;

@@ -15,7 +15,7 @@ import type { Reason } from '../../../base/codes.ts';
 import { DEFERRED_RELEASE_DELAY_MS_MAX, DEFERRED_RELEASES_MAX, HOLDERS_MAX } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
 import type { Command, Operation } from '../../../state-machine/commands.ts';
-import { lockOf } from '../../../wire/lock-of.ts';
+import { lockOf } from '../../../wire/operation-codec.ts';
 import type { ProposalResult, Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { Policy } from '../../replica/policy.ts';
 import type { Proposals } from '../../replica/proposals.ts';

@@ -12,7 +12,7 @@ import { assert, critical } from '../../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import { HOLDERS_MAX } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
-import type { Command, Effects, Operation } from '../../../state-machine/commands.ts';
+import type { Command, Effects, Operation, OperationResult } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { ClientRequest, RequestBody } from '../../../wire/client-messages.ts';
 import type { Crypto } from '../../../wire/seal.ts';
@@ -23,13 +23,12 @@ import type { Telemetry } from '../../telemetry.ts';
 import type { Administration } from '../admin/administration.ts';
 import type { LeaseKeeper } from '../leases/lease-keeper.ts';
 import { leaseConflict } from '../leases/lease-sessions.ts';
-import type { Caller } from '../requests/caller.ts';
 import type { Responder } from '../requests/responder.ts';
+import type { Caller } from '../requests/response-sender.ts';
 import type { ClusterTime } from '../retention/cluster-time.ts';
 import type { Trimmer } from '../retention/trimmer.ts';
 import type { SessionActivity } from '../sessions/session-activity.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
-import { toClientResult } from './client-result.ts';
 import { completeOperation, needsTime } from './completion.ts';
 import type { DeferredReleases } from './deferred-releases.ts';
 import type { Quotas } from './quotas.ts';
@@ -324,5 +323,24 @@ export class Operations {
     for (const pending of this.#options.memory.allPending(session))
       this.#options.responder.refuse(pending, CODES.sessionEnded, 'session-unknown');
     this.#options.memory.end(session);
+  }
+}
+
+/**
+ * Maps a result of the state machine to the result that the client receives. The two can differ because all replicas
+ * must store identical results during an upgrade, and older clients must be able to decode theirs.
+ *
+ * `slot` is undefined in a session with a request window, whose client may not know newer reasons.
+ */
+export function toClientResult(result: OperationResult, slot: number | undefined): OperationResult {
+  switch (result.reason) {
+    // Clients get code 2 (not the holder), as for any append without the guard lock's token. The replicated state
+    // stores code 4 (bad request), as older releases do.
+    case 'not-guarded-by-this-lock':
+      return { ...result, code: CODES.notHolder };
+    case 'values-full':
+      return slot === undefined ? { ...result, reason: 'too-many-keys' } : result;
+    default:
+      return result;
   }
 }

@@ -6,7 +6,6 @@ import { go, linkTo } from '../router.ts';
 import { gateway, linesOf } from '../session.ts';
 import { usePolled } from '../state.ts';
 import { Badge, Button, Card, Problem } from '../widgets.tsx';
-import { type LogRecord, recordText } from './record-text.ts';
 
 export interface Log {
   readonly log: string;
@@ -23,6 +22,47 @@ const PAGE_RECORDS_MAX = 50;
 /** The target size of a page. If the records are large, a page has fewer than PAGE_RECORDS_MAX. */
 const PAGE_BYTES = 2_000_000;
 const PREVIEW_LENGTH = 256;
+
+export interface LogRecord {
+  readonly offset: number;
+  readonly data: string;
+  /** `base64` if the record is not UTF-8. */
+  readonly encoding?: string;
+}
+
+export interface RecordText {
+  readonly text: string;
+  readonly isBinary: boolean;
+  readonly bytes: number;
+  readonly isTruncated: boolean;
+}
+
+/** Control characters other than tab and line endings. */
+const CONTROL = /[^\P{Cc}\t\n\r]/u;
+
+/**
+ * Formats a record as text, or as a hex dump if it is binary.
+ *
+ * Shows at most `lengthMax` characters, or bytes of a hex dump.
+ */
+function recordText({ data, encoding }: LogRecord, lengthMax: number): RecordText {
+  const binary = encoding === 'base64' ? atob(data) : null;
+  const utf8 = new TextEncoder().encode(binary === null ? data : '');
+  if (binary === null && !CONTROL.test(data))
+    return {
+      text: data.slice(0, lengthMax).replace(/\n$/, ''),
+      isBinary: false,
+      bytes: utf8.length,
+      isTruncated: data.length > lengthMax,
+    };
+  const bytes = binary?.length ?? utf8.length;
+  const shown = Array.from(
+    { length: Math.min(bytes, lengthMax) },
+    (_, at) => binary?.charCodeAt(at) ?? utf8[at]!,
+  );
+  const text = shown.map((byte) => byte.toString(16).padStart(2, '0')).join(' ');
+  return { text, isBinary: true, bytes, isTruncated: bytes > lengthMax };
+}
 
 async function readRecords(
   log: string,

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { AssertionError } from '#core/base/assert.ts';
 import { SESSION_WINDOW } from '#core/base/limits.ts';
-import { SequenceWindow } from '#core/transport/request-window.ts';
+import { SequenceWindow } from '#core/client/session/window-numbers.ts';
 
 test('SequenceWindow: 32 requests may be open, counted from the oldest open one', (t) => {
   const window = new SequenceWindow();
