@@ -4,7 +4,7 @@ import { getEventListeners } from 'node:events';
 import process from 'node:process';
 import test from 'ava';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
-import { A, flush, pass, scene, settled, willing } from '../support/fake-servers.ts';
+import { flush, oneServer, pass, settled } from '../support/fake-servers.ts';
 
 const ack: ResponseBody = { type: 'ack' };
 
@@ -25,7 +25,7 @@ const isThrown = async (message: string): Promise<boolean> => {
 };
 
 test('onRenewed: when a listener throws, the client keeps renewing and the error surfaces', async (t) => {
-  const { clock, client } = scene({ [A]: willing() });
+  const { clock, client } = oneServer();
   const lock = await settled(clock, client.lock('files'));
   let renewals = 0;
   lock.onRenewed(thrower('onRenewed'));
@@ -37,7 +37,7 @@ test('onRenewed: when a listener throws, the client keeps renewing and the error
 });
 
 test('onQueued: when the callback throws, an abort still reaches the server', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ acquire: (_request, reply) => reply(ack) }) });
+  const { clock, servers, client } = oneServer({ acquire: ack });
   const stop = new AbortController();
   const waiting = client.lock('files', { signal: stop.signal, onQueued: thrower('onQueued') });
   await pass(clock, 100);
@@ -50,7 +50,7 @@ test('onQueued: when the callback throws, an abort still reaches the server', as
 
 test('logger: the client signals the loss of a lock even if the logger throws', async (t) => {
   const logger = { log: thrower('logger') };
-  const { clock, client } = scene({ [A]: willing() }, { logger });
+  const { clock, client } = oneServer({}, { logger });
   const lock = await settled(clock, client.lock('files', { autoRenew: false }));
   const { signal } = lock;
   await pass(clock, 3_000);
@@ -59,7 +59,7 @@ test('logger: the client signals the loss of a lock even if the logger throws', 
 });
 
 test('lock: calls that share a signal add only one listener to it, and an abort ends them all', async (t) => {
-  const { clock, client } = scene({ [A]: willing({ acquire: (_request, reply) => reply(ack) }) });
+  const { clock, client } = oneServer({ acquire: ack });
   const stop = new AbortController();
   let listeners = 0;
   const add = stop.signal.addEventListener.bind(stop.signal);
@@ -77,7 +77,7 @@ test('lock: calls that share a signal add only one listener to it, and an abort 
 });
 
 test('lock: the client removes its listener from the signal after the call, so that Node can free the signal', async (t) => {
-  const { clock, client } = scene({ [A]: willing() });
+  const { clock, client } = oneServer();
   const { signal } = new AbortController();
   const lock = await settled(clock, client.lock('files', { signal }));
   t.deepEqual(getEventListeners(signal, 'abort'), []);

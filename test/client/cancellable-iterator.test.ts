@@ -2,7 +2,7 @@
 
 import { Readable } from 'node:stream';
 import test from 'ava';
-import { A, pass, scene, settled, willing } from '../support/fake-servers.ts';
+import { A, oneServer, pass, scene, settled, willing } from '../support/fake-servers.ts';
 
 const quiet = willing({
   'read-log': () => {},
@@ -40,7 +40,7 @@ test('cancellableIterator: a stream over a waiting tail or watch closes when the
 });
 
 test('cancellableIterator: when the caller’s signal aborts, the iterator rejects with that signal’s reason', async (t) => {
-  const { clock, client } = scene({ [A]: willing({ 'read-log': () => {} }) });
+  const { clock, client } = oneServer({ 'read-log': () => {} });
   const stop = new AbortController();
   const next = client.tail('log', { follow: true, signal: stop.signal }).next();
   stop.abort(new Error('enough'));

@@ -7,6 +7,7 @@ import {
   answer,
   type Handler,
   noAnswer,
+  oneServer,
   pass,
   refused,
   scene,
@@ -15,9 +16,7 @@ import {
 } from '../support/fake-servers.ts';
 
 test('Client: append opens a session once, and resolves to the offset', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ append: (_request, reply) => reply(answer(7)) }),
-  });
+  const { clock, servers, client } = oneServer({ append: answer(7) });
   t.deepEqual(await settled(clock, client.append('log', 'x')), { offset: 7 });
   t.deepEqual(await settled(clock, client.append('log', 'y')), { offset: 7 });
   t.is(servers.of('open-session').length, 1);
@@ -31,9 +30,7 @@ test('Client: append opens a session once, and resolves to the offset', async (t
 });
 
 test('Client: when it cannot open a session, the error gives the servers’ reason', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({ 'open-session': (_request, reply) => reply(refused(5, 'no-leader')) }),
-  });
+  const { clock, client } = oneServer({ 'open-session': refused(5, 'no-leader') });
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnreachableError,
   });
@@ -44,11 +41,9 @@ test('Client: when it cannot open a session, the error gives the servers’ reas
 });
 
 test('Client: reads, ping and lists open no session', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      'kv-get': (_request, reply) => reply({ type: 'kv-value', entry: null, revision: 3 }),
-      'lock-list': (_request, reply) => reply({ type: 'locks', locks: [], more: false }),
-    }),
+  const { clock, servers, client } = oneServer({
+    'kv-get': { type: 'kv-value', entry: null, revision: 3 },
+    'lock-list': { type: 'locks', locks: [], more: false },
   });
   t.is(await settled(clock, client.kv.get('k')), null);
   t.deepEqual(await settled(clock, client.locks.list()), []);
@@ -66,7 +61,7 @@ test('Client.locks.list: gives each holder’s address, and retries without addr
   ];
   const page = { type: 'locks', locks: [{ lock: 'a', grants, waiters: [] }], more: false } as const;
   const list = (handler: Handler) => {
-    const { clock, client } = scene({ [A]: willing({ 'lock-list': handler }) });
+    const { clock, client } = oneServer({ 'lock-list': handler });
     return settled(clock, client.locks.list());
   };
   const addresses = [{ session: 4, address: '10.0.0.7:4242' }];
@@ -89,7 +84,7 @@ test('Client.faults: when the server is unresponsive, adding a fault has an unkn
 });
 
 test('Client: sends acquire, append and release in the order of the calls', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   const lock = await settled(clock, client.lock('files'));
   t.is(lock.token, 5);
   t.true(lock.held);
@@ -124,9 +119,7 @@ test('Client: throws UnreachableError when no server responds, because the reque
 });
 
 test('Client: a refusal carries a code and a reason, and its message names the action and the cause', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({ append: (_request, reply) => reply(noAnswer(2, 'token-not-current', 6)) }),
-  });
+  const { clock, client } = oneServer({ append: noAnswer(2, 'token-not-current', 6) });
   const error = await t.throwsAsync(
     settled(clock, client.append('file_7', 'x', { token: { lock: 'files', token: 5 } })),
     { instanceOf: RefusedError },
@@ -140,9 +133,7 @@ test('Client: a refusal carries a code and a reason, and its message names the a
 });
 
 test('Client: reports a full disk at once as a refusal, and does not retry', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ append: (_request, reply) => reply(refused(5, 'disk-full')) }),
-  });
+  const { clock, servers, client } = oneServer({ append: refused(5, 'disk-full') });
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x'), 100), {
     instanceOf: RefusedError,
   });
@@ -151,7 +142,7 @@ test('Client: reports a full disk at once as a refusal, and does not retry', asy
 });
 
 test('Client: refuses invalid arguments without sending anything', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   const wrong: (() => Promise<unknown>)[] = [
     () => client.append('../x', 'x'),
     () => client.append('', 'x'),
@@ -193,7 +184,7 @@ test('Client: refuses invalid arguments without sending anything', async (t) => 
 });
 
 test('Client: throws UsageError for malformed options and names before it sends anything', async (t) => {
-  const { servers, client } = scene({ [A]: willing() });
+  const { servers, client } = oneServer();
   const wrong = null as never;
   const calls: Record<string, () => Promise<unknown>> = {
     status: () => client.status(wrong),
@@ -218,7 +209,7 @@ test('Client: throws UsageError for malformed options and names before it sends 
 });
 
 test('Client: the error message points out a number given as a string, and a token given without its lock', async (t) => {
-  const { client } = scene({ [A]: willing() });
+  const { client } = oneServer();
   const five = '5' as never;
   await t.throwsAsync(client.lock('a', { waitMs: five }), { message: /waitMs is "5", not a number/ });
   await t.throwsAsync(client.lock('a', { ttlMs: five }), { message: /ttlMs is "5", not a.* integer/ });
@@ -229,7 +220,7 @@ test('Client: the error message points out a number given as a string, and a tok
 test('Client: when another cluster responds at the same address, the old cluster’s locks and requests end', async (t) => {
   let isUp = true;
   const append: Handler = (_request, reply) => (isUp ? reply(answer(7)) : undefined);
-  const { clock, servers, client } = scene({ [A]: willing({ append }) });
+  const { clock, servers, client } = oneServer({ append });
   const lock = await settled(clock, client.lock('a', { ttlMs: 60_000 }));
   isUp = false;
   const appending = client.append('log', 'x');
@@ -245,7 +236,7 @@ test('Client: when another cluster responds at the same address, the old cluster
 });
 
 test('Client: treats an undefined option as absent, and the types allow that under exactOptionalPropertyTypes', async (t) => {
-  const { clock, client } = scene({ [A]: willing() });
+  const { clock, client } = oneServer();
   const [none, never] = [undefined, undefined];
   const lock = await settled(
     clock,

@@ -17,6 +17,7 @@ import {
   FakeServers,
   flush,
   noAnswer,
+  oneServer,
   pass,
   refused,
   type Scene,
@@ -31,12 +32,10 @@ const gaps = (sent: readonly { at: number }[]): number[] =>
   sent.slice(1).map(({ at }, index) => at - (sent[index] as { at: number }).at);
 
 test('Exchange: the client retransmits an unanswered request twice at the same interval, and then doubles the interval', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: (request, reply) => {
-        if (request.attempt === 4) reply(answer(1));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    append: (request, reply) => {
+      if (request.attempt === 4) reply(answer(1));
+    },
   });
   await settled(clock, client.append('log', 'x'));
   const sent = servers.of('append');
@@ -74,17 +73,15 @@ test('Exchange: when the leader responds late after an outage, the next request 
 });
 
 test('Exchange: after an ACK the client waits longer before it retransmits', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: (request, reply) => reply(request.attempt < 3 ? { type: 'ack' } : answer(1)),
-    }),
+  const { clock, servers, client } = oneServer({
+    append: (request, reply) => reply(request.attempt < 3 ? { type: 'ack' } : answer(1)),
   });
   await settled(clock, client.append('log', 'x'));
   for (const gap of gaps(servers.of('append'))) t.true(gap >= 80 && gap <= 92, `${gap} ms`);
 });
 
 test('Exchange: the client accepts a response to an earlier attempt, but ignores one with an unknown number or a wrong type', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
+  const { clock, servers, client } = oneServer({ append: () => {} });
   const appending = client.append('log', 'x');
   await pass(clock, 100);
   const sent = servers.of('append');
@@ -177,9 +174,7 @@ test('Exchange: the client backs off between attempts when servers name each oth
 });
 
 test('Exchange: after no-leader the client retries until its timeout, and then reports that the request was not executed', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ append: (_request, reply) => reply(refused(5, 'no-leader')) }),
-  });
+  const { clock, servers, client } = oneServer({ append: refused(5, 'no-leader') });
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnreachableError,
   });
@@ -190,10 +185,8 @@ test('Exchange: after no-leader the client retries until its timeout, and then r
 
 test('Exchange: the client retries slowly while a server’s disk stalls, and reports the stall only at the timeout', async (t) => {
   let behind = true;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: (request, reply) => reply(behind ? refused(5, 'disk-stalled') : answer(request.sequence)),
-    }),
+  const { clock, servers, client } = oneServer({
+    append: (request, reply) => reply(behind ? refused(5, 'disk-stalled') : answer(request.sequence)),
   });
   const slowed = client.append('log', 'x');
   await pass(clock, 500);
@@ -208,12 +201,10 @@ test('Exchange: the client retries slowly while a server’s disk stalls, and re
 });
 
 test('Exchange: the outcome is unknown if one attempt got no response, even though the later ones were refused', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({
-      // The first attempt may be in the log of a leader that is cut off. The server that responds now does not know of
-      // it.
-      append: (request, reply) => (request.attempt === 1 ? undefined : reply(refused(5, 'disk-full'))),
-    }),
+  const { clock, client } = oneServer({
+    // The first attempt may be in the log of a leader that is cut off. The server that responds now does not know of
+    // it.
+    append: (request, reply) => (request.attempt === 1 ? undefined : reply(refused(5, 'disk-full'))),
   });
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnknownOutcomeError,
@@ -223,14 +214,12 @@ test('Exchange: the outcome is unknown if one attempt got no response, even thou
 
 test('Exchange: the outcome stays unknown when a refusal arrives for an attempt that the client has already forgotten', async (t) => {
   let refuseFirst = (): void => {};
-  const { clock, servers, client } = scene(
+  const { clock, servers, client } = oneServer(
     {
-      [A]: willing({
-        append: ({ attempt }, reply) => {
-          if (attempt === 1) refuseFirst = () => reply(refused(5, 'queue-full'));
-          else reply(refused(5, 'queue-full'));
-        },
-      }),
+      append: ({ attempt }, reply) => {
+        if (attempt === 1) refuseFirst = () => reply(refused(5, 'queue-full'));
+        else reply(refused(5, 'queue-full'));
+      },
     },
     { timeoutMs: 30_000 },
   );
@@ -262,10 +251,7 @@ test('Exchange: remembers the send times of its newest attempts only', (t) => {
 });
 
 test('Exchange: if servers refuse every one of very many attempts, the client reports a definite refusal', async (t) => {
-  const { clock, servers, client } = scene(
-    { [A]: willing({ append: (_request, reply) => reply(refused(5, 'queue-full')) }) },
-    { timeoutMs: 20_000 },
-  );
+  const { clock, servers, client } = oneServer({ append: refused(5, 'queue-full') }, { timeoutMs: 20_000 });
   const appending = client.append('log', 'x');
   appending.catch(() => {});
   await pass(clock, 20_100, 10);
@@ -275,33 +261,29 @@ test('Exchange: if servers refuse every one of very many attempts, the client re
 
 test('Exchange: a refusal does not end the request while an earlier attempt may still get a response', async (t) => {
   const answers = [undefined, refused(5, 'disk-full'), answer(1)];
-  const { clock, client } = scene({
-    [A]: willing({
-      append: ({ attempt }, reply) => {
-        const response = answers[attempt - 1];
-        if (response !== undefined) reply(response);
-      },
-    }),
+  const { clock, client } = oneServer({
+    append: ({ attempt }, reply) => {
+      const response = answers[attempt - 1];
+      if (response !== undefined) reply(response);
+    },
   });
   t.deepEqual(await settled(clock, client.append('log', 'x')), { offset: 1 });
 });
 
 test('Exchange: version-too-low is not definite after several attempts, because the version may have risen between them', async (t) => {
   let refuse = (): void => {};
-  const { clock, client } = scene({
-    [A]: willing({
-      fenced: ({ attempt }, reply) => {
-        if (attempt === 1) refuse = () => reply(refused(4, 'version-too-low'));
-        else refuse();
-      },
-    }),
+  const { clock, client } = oneServer({
+    fenced: ({ attempt }, reply) => {
+      if (attempt === 1) refuse = () => reply(refused(4, 'version-too-low'));
+      else refuse();
+    },
   });
   const putting = client.kv.put('k', 'v', { token: { lock: 'files', token: 1 } });
   await t.throwsAsync(settled(clock, putting), { instanceOf: UnknownOutcomeError });
 });
 
 test('Exchange: a sequenced request that gets no response has an unknown outcome', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) }, { timeoutMs: 1_000 });
+  const { clock, servers, client } = oneServer({ append: () => {} }, { timeoutMs: 1_000 });
   const started = clock.now();
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnknownOutcomeError,
@@ -320,11 +302,9 @@ test('Exchange: a sequenced request that gets no response has an unknown outcome
 
 for (const reason of ['no-leader', 'disk-stalled'] as const) {
   test(`Exchange: once a server has acknowledged a request, later refusals leave its outcome unknown: ${reason}`, async (t) => {
-    const { clock, client } = scene(
+    const { clock, client } = oneServer(
       {
-        [A]: willing({
-          append: ({ attempt }, reply) => reply(attempt === 1 ? { type: 'ack' } : refused(5, reason)),
-        }),
+        append: ({ attempt }, reply) => reply(attempt === 1 ? { type: 'ack' } : refused(5, reason)),
       },
       { timeoutMs: 1_000 },
     );
@@ -333,12 +313,12 @@ for (const reason of ['no-leader', 'disk-stalled'] as const) {
 }
 
 test('Exchange: an unanswered read fails with UnreachableError, because it changes nothing', async (t) => {
-  const { clock, client } = scene({ [A]: willing({ 'kv-get': () => {} }) }, { timeoutMs: 500 });
+  const { clock, client } = oneServer({ 'kv-get': () => {} }, { timeoutMs: 500 });
   await t.throwsAsync(settled(clock, client.kv.get('k')), { instanceOf: UnreachableError });
 });
 
 test('Exchange: the client does not retransmit a message that is still being transferred', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
+  const { clock, servers, client } = oneServer({ append: () => {} });
   servers.slowFromBytes = 100_000;
   const appending = client.append('log', new Uint8Array(200_000));
   appending.catch(() => {});
@@ -353,7 +333,7 @@ test('Exchange: the client does not retransmit a message that is still being tra
 });
 
 test('Exchange: the client retransmits a message whose transfer never ends', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
+  const { clock, servers, client } = oneServer({ append: () => {} });
   servers.slowFromBytes = 100_000;
   client.append('log', new Uint8Array(200_000)).catch(() => {});
   await pass(clock, 4_000);
@@ -375,10 +355,8 @@ test('Exchange: when a large message does not reach one server, the client sends
 });
 
 test('Exchange: if the first attempt gets code 7, the client retries the request in a new session and the call succeeds', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
-    }),
+  const { clock, servers, client } = oneServer({
+    append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
   });
   t.deepEqual(await settled(clock, client.append('log', 'x')), { offset: 1 });
   t.deepEqual(
@@ -391,11 +369,9 @@ test('Exchange: if the first attempt gets code 7, the client retries the request
 });
 
 test('Exchange: when one request gets code 7, the client does not retry another, unanswered request in the new session', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: (request, reply) => (request.session === 1 ? undefined : reply(answer(1))),
-      'kv-put': ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
-    }),
+  const { clock, servers, client } = oneServer({
+    append: (request, reply) => (request.session === 1 ? undefined : reply(answer(1))),
+    'kv-put': ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
   });
   const appending = client.append('log', 'x');
   await pass(clock, 10);
@@ -406,10 +382,8 @@ test('Exchange: when one request gets code 7, the client does not retry another,
 });
 
 test('Exchange: code 7 after an unanswered attempt means an unknown outcome', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({
-      append: (request, reply) => (request.attempt === 1 ? undefined : reply(noAnswer(7, 'session-unknown'))),
-    }),
+  const { clock, client } = oneServer({
+    append: (request, reply) => (request.attempt === 1 ? undefined : reply(noAnswer(7, 'session-unknown'))),
   });
   await t.throwsAsync(settled(clock, client.append('log', 'x')), { instanceOf: UnknownOutcomeError });
   await flush();
@@ -424,8 +398,8 @@ test('Exchange: the client suspects a server that does not respond, even if the 
 
 test('Exchange: when a server has restarted, the client retransmits its open request at once', async (t) => {
   let isUp = true;
-  const { clock, servers, client } = scene({
-    [A]: willing({ append: (request, reply) => (isUp ? reply(answer(request.sequence)) : undefined) }),
+  const { clock, servers, client } = oneServer({
+    append: (request, reply) => (isUp ? reply(answer(request.sequence)) : undefined),
   });
   await settled(clock, client.append('log', 'x'));
   isUp = false;
@@ -456,7 +430,7 @@ function answerLate({ clock, servers }: Scene, type: Operation['type'], body: Re
 }
 
 test('Exchange: the client accepts a response that waits in the socket at the timeout, as it may after a pause of the process', async (t) => {
-  const made = scene({ [A]: willing({ append: () => {} }) }, { timeoutMs: 2_000 });
+  const made = oneServer({ append: () => {} }, { timeoutMs: 2_000 });
   const { clock, client } = made;
   await settled(clock, client.kv.put('k', 'v'));
   const appending = client.append('log', 'x');
@@ -466,7 +440,7 @@ test('Exchange: the client accepts a response that waits in the socket at the ti
 });
 
 test('Exchange: an ACK that waits in the socket at the timeout lets the client keep waiting for its lock', async (t) => {
-  const made = scene({ [A]: willing({ acquire: () => {} }) }, { timeoutMs: 2_000 });
+  const made = oneServer({ acquire: () => {} }, { timeoutMs: 2_000 });
   const { clock, client, servers } = made;
   await settled(clock, client.kv.put('k', 'v'));
   const waiting = client.lock('files');
@@ -478,7 +452,7 @@ test('Exchange: an ACK that waits in the socket at the timeout lets the client k
 });
 
 test('Exchange: a request that the client could never send fails with UnreachableError', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() }, { timeoutMs: 2_000 });
+  const { clock, servers, client } = oneServer({}, { timeoutMs: 2_000 });
   await settled(clock, client.kv.put('k', 'v'));
   servers.send = () => false;
   await t.throwsAsync(settled(clock, client.append('log', 'x')), { instanceOf: UnreachableError });

@@ -11,6 +11,7 @@ import {
   answer,
   type Handler,
   noAnswer,
+  oneServer,
   pass,
   refused,
   scene,
@@ -146,12 +147,12 @@ test('indefinite outcome: a membership change that an earlier leader began stays
 test('indefinite outcome: a membership change without a sequence number stays indefinite after a lost response', async (t) => {
   const remove: Handler = (request, ...rest) =>
     (request.request === 2 ? afterLoss : always)(refused(5, 'change-under-way'))(request, ...rest);
-  const { clock, client } = scene({ [A]: willing({ 'member-remove': remove }) }, { timeoutMs: TIMEOUT_MS });
+  const { clock, client } = oneServer({ 'member-remove': remove }, { timeoutMs: TIMEOUT_MS });
   await t.throwsAsync(settled(clock, client.members.remove('n3')), { instanceOf: UnknownOutcomeError });
 });
 
 test('indefinite outcome: a lease that was requested stays indefinite when the client closes', async (t) => {
-  const { clock, client, servers } = scene({ [A]: willing({ acquire: silent }) });
+  const { clock, client, servers } = oneServer({ acquire: silent });
   const failing = t.throwsAsync(client.leases.acquire('a'), { instanceOf: UnknownOutcomeError });
   while (servers.of('acquire').length === 0) await pass(clock, 1);
   await settled(clock, client.close());

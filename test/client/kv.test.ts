@@ -3,16 +3,14 @@
 import test from 'ava';
 import { RefusedError } from '#core/base/errors.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
-import { A, noAnswer, pass, type Scene, scene, settled, willing } from '../support/fake-servers.ts';
+import { A, noAnswer, oneServer, pass, type Scene, settled } from '../support/fake-servers.ts';
 import { Store } from '../support/fake-store.ts';
 
 test('kv: for a missing key get returns null and delete fails with code 1; a failed comparison is code 6', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({
-      'kv-get': (_request, reply) => reply({ type: 'kv-value', entry: null, revision: 0 }),
-      'kv-delete': (_request, reply) => reply(noAnswer(1, 'no-such-key')),
-      'kv-cas': (_request, reply) => reply(noAnswer(6, 'value-differs')),
-    }),
+  const { clock, client } = oneServer({
+    'kv-get': { type: 'kv-value', entry: null, revision: 0 },
+    'kv-delete': noAnswer(1, 'no-such-key'),
+    'kv-cas': noAnswer(6, 'value-differs'),
   });
   t.is(await settled(clock, client.kv.get('k')), null);
   t.is(((await t.throwsAsync(settled(clock, client.kv.delete('k')))) as RefusedError).code, 1);
@@ -24,7 +22,7 @@ test('kv: for a missing key get returns null and delete fails with code 1; a fai
 });
 
 test('kv: each write under a lock or a token carries the fence', async (t) => {
-  const { clock, client, servers } = scene({ [A]: willing({}) });
+  const { clock, client, servers } = oneServer({});
   const lock = await settled(clock, client.lock('files'));
   const token = { lock: 'other', token: 7 };
   await settled(clock, client.kv.put('k', 'v', { lock }));

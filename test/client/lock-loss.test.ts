@@ -4,7 +4,7 @@ import test from 'ava';
 import { BrambleError, LockLostError, RefusedError } from '#core/base/errors.ts';
 import type { Client } from '#core/client/client.ts';
 import type { LockHandle } from '#core/client/lock/lock.ts';
-import { A, refused, scene, settled, willing } from '../support/fake-servers.ts';
+import { oneServer, refused, settled } from '../support/fake-servers.ts';
 
 const aborted = (signal: AbortSignal): Promise<void> =>
   new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
@@ -23,9 +23,7 @@ const WAYS: Readonly<Record<string, (lock: LockHandle, client: Client) => Promis
 
 for (const [way, work] of Object.entries(WAYS)) {
   test(`LockHandle: a block that ${way} after the loss of its lock ends with a LockLostError`, async (t) => {
-    const { clock, client } = scene({
-      [A]: willing({ renew: (_request, reply) => reply(refused(2, 'lease-ended')) }),
-    });
+    const { clock, client } = oneServer({ renew: refused(2, 'lease-ended') });
     const block = async (): Promise<void> => {
       await using lock = await client.lock('files');
       await aborted(lock.signal);
@@ -44,9 +42,7 @@ for (const [way, work] of Object.entries(WAYS)) {
 }
 
 test('LockLostError: when both the work and a disposal throw after the loss, the error keeps its fields and its cause holds both', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({ renew: (_request, reply) => reply(refused(2, 'lease-ended')) }),
-  });
+  const { clock, client } = oneServer({ renew: refused(2, 'lease-ended') });
   const stopped = new Error('The operation was aborted');
   const closing = new Error('Cannot close the file');
   const block = async (): Promise<void> => {

@@ -14,6 +14,7 @@ import {
   flush,
   type Handler,
   noAnswer,
+  oneServer,
   pass,
   refused,
   type Sent,
@@ -33,11 +34,9 @@ const renewed = (confirmedAttempt: number): ResponseBody => ({
 });
 
 test('LockHandle: the deadline counts from the send time of the attempt that the grant names', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      // The first attempt is lost; the grant names the second, which was the first that the leader saw.
-      acquire: (request, reply) => (request.attempt === 1 ? undefined : reply(answer(5, 2_000, 2))),
-    }),
+  const { clock, servers, client } = oneServer({
+    // The first attempt is lost; the grant names the second, which was the first that the leader saw.
+    acquire: (request, reply) => (request.attempt === 1 ? undefined : reply(answer(5, 2_000, 2))),
   });
   const lock = await hold(clock, client);
   const second = servers.of('acquire')[1];
@@ -46,37 +45,31 @@ test('LockHandle: the deadline counts from the send time of the attempt that the
 });
 
 test('LockHandle: if the grant names the first attempt, the deadline counts from that attempt however late the response is', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => (request.attempt < 3 ? undefined : reply(answer(5, 2_000, 1))),
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => (request.attempt < 3 ? undefined : reply(answer(5, 2_000, 1))),
   });
   const lock = await hold(clock, client);
   t.is(lock.deadline, (servers.of('acquire')[0]?.at ?? 0) + 2_000 * SHARE);
 });
 
 test('LockHandle: if the grant names no attempt, the client renews before it returns the lock to the caller', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ acquire: (_request, reply) => reply(answer(5, 2_000, 0)) }),
-  });
+  const { clock, servers, client } = oneServer({ acquire: answer(5, 2_000, 0) });
   const lock = await hold(clock, client);
   t.is(servers.of('renew').length, 1);
   t.is(lock.deadline, (servers.of('renew')[0]?.at ?? 0) + 2_000 * SHARE);
 });
 
 test('LockHandle: the client first renews a grant that arrives near its deadline, and acquires again if that is refused', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => {
-        if (request.sequence > 1) reply(answer(6, 2_000, request.attempt));
-        else if (request.attempt > 1) reply({ type: 'ack' });
-        else clock.after(1_980, () => reply(answer(5, 2_000, 1)));
-      },
-      renew: (request, reply) => {
-        const { body } = request;
-        if (body.type === 'renew' && body.token === 5) reply(refused(2, 'token-not-current'));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => {
+      if (request.sequence > 1) reply(answer(6, 2_000, request.attempt));
+      else if (request.attempt > 1) reply({ type: 'ack' });
+      else clock.after(1_980, () => reply(answer(5, 2_000, 1)));
+    },
+    renew: (request, reply) => {
+      const { body } = request;
+      if (body.type === 'renew' && body.token === 5) reply(refused(2, 'token-not-current'));
+    },
   });
   const lock = await hold(clock, client);
   t.is(lock.token, 6);
@@ -85,7 +78,7 @@ test('LockHandle: the client first renews a grant that arrives near its deadline
 });
 
 test('LockHandle: renews every quarter of its ttl, and each renewal moves the deadline', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   const lock = await hold(clock, client);
   const acquiredAt = servers.of('acquire')[0]?.at ?? 0;
   const deadlines: number[] = [];
@@ -104,11 +97,9 @@ test('LockHandle: renews every quarter of its ttl, and each renewal moves the de
 });
 
 test('LockHandle: the client retransmits a renewal, and counts the deadline from the attempt that the leader confirms', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      // The server responds to the third attempt, and confirms that the second arrived before its heartbeat round.
-      renew: (request, reply) => (request.attempt === 3 ? reply(renewed(2)) : undefined),
-    }),
+  const { clock, servers, client } = oneServer({
+    // The server responds to the third attempt, and confirms that the second arrived before its heartbeat round.
+    renew: (request, reply) => (request.attempt === 3 ? reply(renewed(2)) : undefined),
   });
   const lock = await hold(clock, client);
   await pass(clock, 600);
@@ -118,7 +109,7 @@ test('LockHandle: the client retransmits a renewal, and counts the deadline from
 });
 
 test('LockHandle: without a confirmed renewal, the client aborts the signal at the deadline and releases the lock', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ renew: () => {} }) });
+  const { clock, servers, client } = oneServer({ renew: () => {} });
   const lock = await hold(clock, client);
   const { deadline } = lock;
   let abortedAt = 0;
@@ -138,7 +129,7 @@ test('LockHandle: without a confirmed renewal, the client aborts the signal at t
 });
 
 test('LockHandle: after many renewals, the signal aborts at the deadline that the last renewal set', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   const lock = await hold(clock, client);
   const { signal } = lock;
   await pass(clock, 10_000);
@@ -151,7 +142,7 @@ test('LockHandle: after many renewals, the signal aborts at the deadline that th
 });
 
 test('LockHandle: a renewal that was confirmed while the process was paused counts, even after the old deadline', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ renew: () => {} }) });
+  const { clock, servers, client } = oneServer({ renew: () => {} });
   const lock = await hold(clock, client);
   await pass(clock, 510);
   const [first] = servers.of('renew') as [Sent];
@@ -170,7 +161,7 @@ test('LockHandle: a renewal that was confirmed while the process was paused coun
 });
 
 test('LockHandle: if the deadline passed while the process was stopped, the next use of the lock notices the loss', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   const lock = await hold(clock, client);
   // The clock jumps, so no timer has run yet when the caller continues.
   const { now } = clock;
@@ -185,11 +176,9 @@ test('LockHandle: if the deadline passed while the process was stopped, the next
 test('LockHandle: after the machine was suspended, the client renews at once, however long the lease is', async (t) => {
   const ttlMs = 3_600_000;
   let isOver = false;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => reply(answer(5, ttlMs, request.attempt)),
-      renew: (request, reply) => reply(isOver ? refused(2, 'token-not-current') : renewed(request.attempt)),
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => reply(answer(5, ttlMs, request.attempt)),
+    renew: (request, reply) => reply(isOver ? refused(2, 'token-not-current') : renewed(request.attempt)),
   });
   let sleptMs = 700;
   const sleepy = Object.assign(clock, { sleptMs: () => sleptMs });
@@ -211,8 +200,8 @@ test('LockHandle: after the machine was suspended, the client renews at once, ho
 for (const code of [2, 7] as const) {
   test(`LockHandle: the lock is lost when a renewal is refused with code ${code}`, async (t) => {
     const reason = code === 2 ? 'token-not-current' : 'session-unknown';
-    const { clock, servers, client } = scene({
-      [A]: willing({ renew: (_request, reply) => reply(refused(code, reason)) }),
+    const { clock, servers, client } = oneServer({
+      renew: (_request, reply) => reply(refused(code, reason)),
     });
     const lock = await hold(clock, client);
     await pass(clock, 510);
@@ -226,7 +215,7 @@ for (const code of [2, 7] as const) {
 }
 
 test('LockHandle: after an append has reported the loss, release() reports it again but disposal does not', async (t) => {
-  const { clock, client } = scene({ [A]: willing({ renew: () => {} }) });
+  const { clock, client } = oneServer({ renew: () => {} });
   const lock = await hold(clock, client);
   await pass(clock, 2_000);
   await t.throwsAsync(client.append('log', 'x', { lock }), { instanceOf: LockLostError });
@@ -236,10 +225,8 @@ test('LockHandle: after an append has reported the loss, release() reports it ag
 
 test('LockHandle: the client retries a renewal that is refused with code 5', async (t) => {
   let busy = true;
-  const { clock, client } = scene({
-    [A]: willing({
-      renew: (request, reply) => reply(busy ? refused(5, 'no-leader') : renewed(request.attempt)),
-    }),
+  const { clock, client } = oneServer({
+    renew: (request, reply) => reply(busy ? refused(5, 'no-leader') : renewed(request.attempt)),
   });
   const lock = await hold(clock, client);
   await pass(clock, 1_200);
@@ -250,7 +237,7 @@ test('LockHandle: the client retries a renewal that is refused with code 5', asy
 });
 
 test('LockHandle: with autoRenew false, the client never renews and the lock ends at its deadline', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   const lock = await hold(clock, client, { autoRenew: false });
   await pass(clock, 1_980);
   t.true(lock.held);
@@ -260,9 +247,7 @@ test('LockHandle: with autoRenew false, the client never renews and the lock end
 });
 
 test('LockHandle: the lock is lost when the server refuses the token of an append', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({ append: (_request, reply) => reply(noAnswer(2, 'token-not-current', 6)) }),
-  });
+  const { clock, client } = oneServer({ append: noAnswer(2, 'token-not-current', 6) });
   const lock = await hold(clock, client);
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x', { lock })));
   t.true(error instanceof RefusedError && error instanceof LockLostError);
@@ -274,13 +259,11 @@ test('LockHandle: the lock is lost when the server refuses the token of an appen
 
 test('LockHandle: release() waits for the appends under the lock, and the client keeps renewing meanwhile', async (t) => {
   let reply: ((body: ResponseBody) => void) | null = null;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: (_request, answerLater) => {
-        reply = answerLater;
-        answerLater({ type: 'ack' });
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    append: (_request, answerLater) => {
+      reply = answerLater;
+      answerLater({ type: 'ack' });
+    },
   });
   const lock = await hold(clock, client);
   const appending = client.append('log', 'x', { lock });
@@ -305,7 +288,7 @@ test('LockHandle: release() waits for the appends under the lock, and the client
 
 for (const end of ['release', 'close'] as const) {
   test(`LockHandle: ${end} waits for appends that are queued for a session`, async (t) => {
-    const { clock, servers, client } = scene({ [A]: willing() });
+    const { clock, servers, client } = oneServer();
     const lock = await hold(clock, client);
     const appending = Array.from({ length: 60 }, (_, number) => client.append('log', `${number}`, { lock }));
     const ending = end === 'release' ? lock.release() : client.close();
@@ -317,14 +300,12 @@ for (const end of ['release', 'close'] as const) {
 }
 
 test('LockHandle: if the lock is lost while release() waits for an append, the client sends no release', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: (request, reply) => {
-        if (request.attempt === 1) reply({ type: 'ack' });
-        else clock.after(1_000, () => reply(noAnswer(2, 'token-not-current', 6)));
-      },
-      renew: (_request, reply) => reply(refused(2, 'token-not-current')),
-    }),
+  const { clock, servers, client } = oneServer({
+    append: (request, reply) => {
+      if (request.attempt === 1) reply({ type: 'ack' });
+      else clock.after(1_000, () => reply(noAnswer(2, 'token-not-current', 6)));
+    },
+    renew: refused(2, 'token-not-current'),
   });
   const lock = await hold(clock, client);
   const appending = t.throwsAsync(client.append('log', 'x', { lock }), { instanceOf: RefusedError });
@@ -336,14 +317,12 @@ test('LockHandle: if the lock is lost while release() waits for an append, the c
 
 test('LockHandle: once the lock is lost, the client does not send the appends that are still queued', async (t) => {
   const held: (() => void)[] = [];
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: ({ attempt, sequence }, reply) => {
-        if (attempt === 1) held.push(() => reply(answer(sequence)));
-        else reply({ type: 'ack' });
-      },
-      renew: (_request, reply) => reply(refused(2, 'token-not-current')),
-    }),
+  const { clock, servers, client } = oneServer({
+    append: ({ attempt, sequence }, reply) => {
+      if (attempt === 1) held.push(() => reply(answer(sequence)));
+      else reply({ type: 'ack' });
+    },
+    renew: refused(2, 'token-not-current'),
   });
   const lock = await hold(clock, client);
   const appending = Promise.allSettled(Array.from({ length: 36 }, () => client.append('log', 'x', { lock })));
@@ -360,9 +339,7 @@ test('LockHandle: once the lock is lost, the client does not send the appends th
 });
 
 test('LockHandle: release() throws LockLostError when the server refuses the release', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({ release: (_request, reply) => reply(noAnswer(2, 'token-not-current', 9)) }),
-  });
+  const { clock, client } = oneServer({ release: noAnswer(2, 'token-not-current', 9) });
   const lock = await hold(clock, client);
   const error = await t.throwsAsync(settled(clock, lock.release()), { instanceOf: LockLostError });
   t.regex(
@@ -373,7 +350,7 @@ test('LockHandle: release() throws LockLostError when the server refuses the rel
 });
 
 test('LockHandle: an unanswered release has an unknown outcome, and the lock no longer counts as held', async (t) => {
-  const { clock, client } = scene({ [A]: willing({ release: () => {} }) }, { timeoutMs: 500 });
+  const { clock, client } = oneServer({ release: () => {} }, { timeoutMs: 500 });
   const lock = await hold(clock, client);
   await t.throwsAsync(settled(clock, lock.release()), { instanceOf: UnknownOutcomeError });
   t.false(lock.held);
@@ -381,14 +358,12 @@ test('LockHandle: an unanswered release has an unknown outcome, and the lock no 
 
 test('LockHandle: reenter() acquires with the same owner, and each hold needs its own release', async (t) => {
   let depth = 0;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => {
-        depth++;
-        reply(answer(5, 2_000, request.attempt));
-      },
-      release: (_request, reply) => reply(answer(--depth)),
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => {
+      depth++;
+      reply(answer(5, 2_000, request.attempt));
+    },
+    release: (_request, reply) => reply(answer(--depth)),
   });
   const lock = await hold(clock, client);
   t.is(await settled(clock, lock.reenter({ shared: true })), lock);
@@ -414,13 +389,11 @@ test('LockHandle: reenter() acquires with the same owner, and each hold needs it
 });
 
 test('LockHandle: a shared holder that re-enters as exclusive is refused, and gets no shared entry instead', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: ({ attempt, body }, reply) => {
-        const isExclusive = JSON.stringify(body).includes('"exclusive"');
-        reply(isExclusive ? noAnswer(4, 'shared-holder-asks-exclusive') : answer(5, 2_000, attempt));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: ({ attempt, body }, reply) => {
+      const isExclusive = JSON.stringify(body).includes('"exclusive"');
+      reply(isExclusive ? noAnswer(4, 'shared-holder-asks-exclusive') : answer(5, 2_000, attempt));
+    },
   });
   const lock = await hold(clock, client, { shared: true });
   for (let count = 0; count < SESSION_WINDOW; count++) {
@@ -436,14 +409,12 @@ test('LockHandle: a shared holder that re-enters as exclusive is refused, and ge
 
 test('LockHandle: a release during a re-entry releases both entries, and reports no loss', async (t) => {
   let depth = 0;
-  const { clock, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => {
-        depth++;
-        reply(answer(5, 2_000, request.attempt));
-      },
-      release: (_request, reply) => reply(depth === 0 ? noAnswer(2, 'token-not-current') : answer(--depth)),
-    }),
+  const { clock, client } = oneServer({
+    acquire: (request, reply) => {
+      depth++;
+      reply(answer(5, 2_000, request.attempt));
+    },
+    release: (_request, reply) => reply(depth === 0 ? noAnswer(2, 'token-not-current') : answer(--depth)),
   });
   const lock = await hold(clock, client);
   const entering = t.throwsAsync(lock.reenter(), { instanceOf: UsageError });
@@ -453,17 +424,15 @@ test('LockHandle: a release during a re-entry releases both entries, and reports
 
 test('LockHandle: when two releases overlap and the first is delayed, neither reports a loss', async (t) => {
   let depth = 0;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => {
-        depth++;
-        reply(answer(5, 2_000, request.attempt));
-      },
-      release: (request, reply) => {
-        if (request.attempt === 1 && servers.of('release').length === 1) return;
-        reply(depth === 0 ? noAnswer(2, 'token-not-current') : answer(--depth));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => {
+      depth++;
+      reply(answer(5, 2_000, request.attempt));
+    },
+    release: (request, reply) => {
+      if (request.attempt === 1 && servers.of('release').length === 1) return;
+      reply(depth === 0 ? noAnswer(2, 'token-not-current') : answer(--depth));
+    },
   });
   const lock = await hold(clock, client);
   await settled(clock, lock.reenter());
@@ -475,8 +444,8 @@ test('LockHandle: when two releases overlap and the first is delayed, neither re
 
 test('LockHandle: a re-entry that is granted another token means that the lock was lost', async (t) => {
   let token = 4;
-  const { clock, servers, client } = scene({
-    [A]: willing({ acquire: (request, reply) => reply(answer(++token, 2_000, request.attempt)) }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => reply(answer(++token, 2_000, request.attempt)),
   });
   const lock = await hold(clock, client);
   await t.throwsAsync(settled(clock, lock.reenter()), { instanceOf: LockLostError });
@@ -494,7 +463,7 @@ test('LockHandle: the client releases a re-entry that the server grants long aft
     if (!JSON.stringify(body).includes('"wait":false')) reply(answer(5, 2_000, attempt));
     else if (!isOut) reply(answer(9, 2_000, attempt));
   };
-  const { clock, servers, client } = scene({ [A]: willing({ acquire }) }, { timeoutMs: 1_000 });
+  const { clock, servers, client } = oneServer({ acquire }, { timeoutMs: 1_000 });
   const lock = await hold(clock, client);
   await t.throwsAsync(settled(clock, lock.reenter()), { instanceOf: UnknownOutcomeError });
   await settled(clock, lock.release());
@@ -515,7 +484,7 @@ for (const end of ['left', 'lost'] as const) {
     };
     const renew: Handler = (_request, reply) => reply(refused(2, 'lease-ended'));
     const handlers = { acquire, ...(end === 'lost' ? { renew } : {}) };
-    const { clock, servers, client } = scene({ [A]: willing(handlers) }, { timeoutMs: 1_000 });
+    const { clock, servers, client } = oneServer(handlers, { timeoutMs: 1_000 });
     const lock = await hold(clock, client);
     client.lock('busy').catch(() => {});
     const entries = Promise.allSettled([lock.reenter(), lock.reenter(), lock.reenter()]);
@@ -531,7 +500,7 @@ for (const end of ['left', 'lost'] as const) {
 }
 
 test('LockHandle: closing the client ends it without a loss', async (t) => {
-  const { clock, client } = scene({ [A]: willing() });
+  const { clock, client } = oneServer();
   const lock = await hold(clock, client);
   await settled(clock, client.close());
   t.false(lock.held);
@@ -541,8 +510,8 @@ test('LockHandle: closing the client ends it without a loss', async (t) => {
 });
 
 test('LockHandle: a release that waits for its appends succeeds even if the client is closed meanwhile', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ append: (_request, reply) => void clock.after(100, () => reply(answer(3))) }),
+  const { clock, servers, client } = oneServer({
+    append: (_request, reply) => void clock.after(100, () => reply(answer(3))),
   });
   const lock = await hold(clock, client);
   const appending = client.append('log', 'x', { lock });
@@ -568,15 +537,13 @@ test('LockHandle: the client retries a release that was lost in an outage until 
   // The release must keep its sequence number. Each new number would use up a window position while the window is
   // stuck.
   const numbers = new Set<number>();
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      release: (request, reply) => {
-        numbers.add(request.sequence);
-        if (isOut) return;
-        answered++;
-        reply(answer(0));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    release: (request, reply) => {
+      numbers.add(request.sequence);
+      if (isOut) return;
+      answered++;
+      reply(answer(0));
+    },
   });
   const lock = await hold(clock, client, { ttlMs: 3_600_000 });
   await t.throwsAsync(settled(clock, lock.release()), { instanceOf: UnknownOutcomeError });

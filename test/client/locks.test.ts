@@ -11,6 +11,7 @@ import {
   flush,
   type Handler,
   noAnswer,
+  oneServer,
   pass,
   refused,
   scene,
@@ -25,7 +26,7 @@ const fail = (): never => {
 const queue: Handler = (_request, reply) => reply(ack);
 
 test('lock: the client retransmits a waiting acquire every quarter of its ttl, and calls onQueued once', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
+  const { clock, servers, client } = oneServer({ acquire: queue });
   let queued = 0;
   const waiting = client.lock('files', { onQueued: () => queued++ });
   waiting.catch(() => {});
@@ -40,7 +41,7 @@ test('lock: the client retransmits a waiting acquire every quarter of its ttl, a
 });
 
 test('lock: a waiter with a long lease keeps waiting, and still retransmits every few seconds to find a new leader', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
+  const { clock, servers, client } = oneServer({ acquire: queue });
   let ended = false;
   const waiting = client.lock('files', { ttlMs: 3_600_000 });
   waiting
@@ -54,10 +55,8 @@ test('lock: a waiter with a long lease keeps waiting, and still retransmits ever
 });
 
 test('lock: after a long wait, the deadline counts from the recent attempt that the grant names', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => reply(request.attempt < 100 ? ack : answer(5, 2_000, request.attempt - 1)),
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => reply(request.attempt < 100 ? ack : answer(5, 2_000, request.attempt - 1)),
   });
   const lock = await settled(clock, client.lock('files'));
   t.is(lock.deadline, (servers.of('acquire')[98]?.at ?? 0) + 2_000 * 0.995);
@@ -66,9 +65,7 @@ test('lock: after a long wait, the deadline counts from the recent attempt that 
 });
 
 test('lock: with try, the client does not queue and gets code 2 if the lock is held', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ acquire: (_request, reply) => reply(noAnswer(2, 'lock-is-held')) }),
-  });
+  const { clock, servers, client } = oneServer({ acquire: noAnswer(2, 'lock-is-held') });
   const error = await t.throwsAsync(settled(clock, client.lock('files', { try: true })), {
     instanceOf: RefusedError,
   });
@@ -78,9 +75,7 @@ test('lock: with try, the client does not queue and gets code 2 if the lock is h
 });
 
 test('lock: a refused acquire frees the capacity reserved for its release, so many refusals need no second session', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ acquire: (_request, reply) => reply(noAnswer(2, 'lock-is-held')) }),
-  });
+  const { clock, servers, client } = oneServer({ acquire: noAnswer(2, 'lock-is-held') });
   for (let tries = 0; tries < 2 * SESSION_WINDOW; tries++)
     await t.throwsAsync(settled(clock, client.lock('files', { try: true })), { instanceOf: RefusedError });
   t.is(servers.of('open-session').length, 1);
@@ -88,14 +83,12 @@ test('lock: a refused acquire frees the capacity reserved for its release, so ma
 
 test('lock: when waitMs expires, the client sends a cancel and the server’s response ends the wait', async (t) => {
   let cancelled = false;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (_request, reply) => reply(cancelled ? noAnswer(2, 'wait-cancelled') : ack),
-      cancel: (_request, reply) => {
-        cancelled = true;
-        reply(answer());
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (_request, reply) => reply(cancelled ? noAnswer(2, 'wait-cancelled') : ack),
+    cancel: (_request, reply) => {
+      cancelled = true;
+      reply(answer());
+    },
   });
   const error = await t.throwsAsync(settled(clock, client.lock('files', { waitMs: 1_000 })), {
     instanceOf: RefusedError,
@@ -111,14 +104,12 @@ test('lock: when waitMs expires, the client sends a cancel and the server’s re
 
 test('lock: when the grant wins the race with the cancel, the client releases the lock at once', async (t) => {
   let cancelled = false;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => reply(cancelled ? answer(5, 2_000, request.attempt) : ack),
-      cancel: (_request, reply) => {
-        cancelled = true;
-        reply(noAnswer(1, 'no-such-lock', 5));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => reply(cancelled ? answer(5, 2_000, request.attempt) : ack),
+    cancel: (_request, reply) => {
+      cancelled = true;
+      reply(noAnswer(1, 'no-such-lock', 5));
+    },
   });
   const error = await t.throwsAsync(settled(clock, client.lock('files', { waitMs: 1_000 })), {
     instanceOf: RefusedError,
@@ -131,8 +122,8 @@ test('lock: when the grant wins the race with the cancel, the client releases th
 
 test('lock: the client sends no cancel until a server has acknowledged the acquire', async (t) => {
   let heard = false;
-  const { clock, servers, client } = scene({
-    [A]: willing({ acquire: (_request, reply) => (heard ? reply(ack) : undefined) }),
+  const { clock, servers, client } = oneServer({
+    acquire: (_request, reply) => (heard ? reply(ack) : undefined),
   });
   client.lock('files', { waitMs: 100 }).catch(() => {});
   await pass(clock, 2_000);
@@ -144,14 +135,12 @@ test('lock: the client sends no cancel until a server has acknowledged the acqui
 
 test('lock: an aborted signal ends the wait with its reason', async (t) => {
   let cancelled = false;
-  const { clock, client } = scene({
-    [A]: willing({
-      acquire: (_request, reply) => reply(cancelled ? noAnswer(2, 'wait-cancelled') : ack),
-      cancel: (_request, reply) => {
-        cancelled = true;
-        reply(answer());
-      },
-    }),
+  const { clock, client } = oneServer({
+    acquire: (_request, reply) => reply(cancelled ? noAnswer(2, 'wait-cancelled') : ack),
+    cancel: (_request, reply) => {
+      cancelled = true;
+      reply(answer());
+    },
   });
   const controller = new AbortController();
   const waiting = client.lock('files', { signal: controller.signal });
@@ -174,11 +163,9 @@ test('lock: an abort before any server has responded ends the call at once, and 
 });
 
 test('lock: after waiter-not-heard the client acquires again, with a new sequence number', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) =>
-        reply(request.sequence === 1 ? noAnswer(2, 'waiter-not-heard') : answer(8, 2_000, request.attempt)),
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) =>
+      reply(request.sequence === 1 ? noAnswer(2, 'waiter-not-heard') : answer(8, 2_000, request.attempt)),
   });
   const lock = await settled(clock, client.lock('files'));
   t.is(lock.token, 8);
@@ -190,8 +177,8 @@ test('lock: after waiter-not-heard the client acquires again, with a new sequenc
 
 test('lock: a waiter keeps waiting through a long outage, and then gets the lock', async (t) => {
   let silent = false;
-  const { clock, servers, client } = scene(
-    { [A]: willing({ acquire: (_request, reply) => void (silent || reply(ack)) }) },
+  const { clock, servers, client } = oneServer(
+    { acquire: (_request, reply) => void (silent || reply(ack)) },
     { timeoutMs: 2_000 },
   );
   const waiting = client.lock('files');
@@ -203,7 +190,7 @@ test('lock: a waiter keeps waiting through a long outage, and then gets the lock
 });
 
 test('lock: if its session ended during an outage, a waiter queues again in a new session', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
+  const { clock, servers, client } = oneServer({ acquire: queue });
   const waiting = client.lock('files');
   await pass(clock, 1_000);
   servers.handlers.set(
@@ -220,18 +207,16 @@ test('lock: if its session ended during an outage, a waiter queues again in a ne
 test('lock: if a wait ends during an outage, the client keeps its sequence number open and cancels when a server returns', async (t) => {
   let silent = false;
   let cancelled = false;
-  const { clock, servers, client } = scene(
+  const { clock, servers, client } = oneServer(
     {
-      [A]: willing({
-        acquire: (_request, reply) => {
-          if (!silent) reply(cancelled ? answer(5, 2_000, 0) : ack);
-        },
-        cancel: (_request, reply) => {
-          if (silent) return;
-          cancelled = true;
-          reply(noAnswer(1, 'no-such-lock', 5));
-        },
-      }),
+      acquire: (_request, reply) => {
+        if (!silent) reply(cancelled ? answer(5, 2_000, 0) : ack);
+      },
+      cancel: (_request, reply) => {
+        if (silent) return;
+        cancelled = true;
+        reply(noAnswer(1, 'no-such-lock', 5));
+      },
     },
     { timeoutMs: 2_000 },
   );
@@ -267,7 +252,7 @@ test('lock: without any server, it throws UnreachableError after waitMs, but all
 
 test('lock: when the servers stop responding in an open session, the call ends within the same time, with an unknown outcome', async (t) => {
   const lasting = async (options: LockOptions): Promise<number> => {
-    const { clock, client, servers } = scene({ [A]: willing() });
+    const { clock, client, servers } = oneServer();
     await settled(clock, client.lock('first', { autoRenew: false }));
     servers.handlers.clear();
     const since = clock.now();
@@ -281,12 +266,10 @@ test('lock: when the servers stop responding in an open session, the call ends w
 });
 
 test('lock: an ACK that arrives after waitMs does not prolong the wait', async (t) => {
-  const { clock, client } = scene(
+  const { clock, client } = oneServer(
     {
-      [A]: willing({
-        acquire: (_request, reply) => void (clock.now() < since + 1_100 && reply(ack)),
-        cancel: () => {},
-      }),
+      acquire: (_request, reply) => void (clock.now() < since + 1_100 && reply(ack)),
+      cancel: () => {},
     },
     { timeoutMs: 2_000 },
   );
@@ -301,7 +284,7 @@ test('lock: if releases have used up the capacity for a cancel, the client defer
   const acquire: Handler = ({ body, attempt }, reply) =>
     reply(!isFree && JSON.stringify(body).includes('"busy"') ? ack : answer(5, 2_000, attempt));
   const release: Handler = (_request, reply) => reply(answer(entered > 0 ? --entered : 0));
-  const { clock, servers, client } = scene({ [A]: willing({ acquire, release }) });
+  const { clock, servers, client } = oneServer({ acquire, release });
   const held = await settled(clock, client.lock('mine'));
   const waiting = client.lock('busy', { waitMs: 1_000 });
   await pass(clock, 5);
@@ -317,9 +300,7 @@ test('lock: if releases have used up the capacity for a cancel, the client defer
 });
 
 test('lock: if the client cannot confirm a grant, the caller waits not much longer than waitMs', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({ acquire: (_request, reply) => reply(answer(5, 2_000, 0)), renew: () => {} }),
-  });
+  const { clock, client } = oneServer({ acquire: answer(5, 2_000, 0), renew: () => {} });
   await settled(clock, client.kv.put('k', 'v'));
   const since = clock.now();
   await t.throwsAsync(settled(clock, client.lock('files', { waitMs: 50 })), {
@@ -329,12 +310,10 @@ test('lock: if the client cannot confirm a grant, the caller waits not much long
 });
 
 test('lock: if the session ends while the client confirms a grant after waitMs, the caller gets wait-cancelled', async (t) => {
-  const { clock, client, servers } = scene({
-    [A]: willing({
-      acquire: (_request, reply) => void clock.after(900, () => reply(answer(5, 2_000, 0))),
-      renew: () => {},
-      append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
-    }),
+  const { clock, client, servers } = oneServer({
+    acquire: (_request, reply) => void clock.after(900, () => reply(answer(5, 2_000, 0))),
+    renew: () => {},
+    append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
   });
   const waiting = client.lock('files', { waitMs: 1_000 });
   const refusal = t.throwsAsync(waiting, { instanceOf: RefusedError });
@@ -345,13 +324,10 @@ test('lock: if the session ends while the client confirms a grant after waitMs, 
 });
 
 test('lock: if the session ends before a grant is confirmed, the client acquires again in a new session', async (t) => {
-  const { clock, client, servers } = scene({
-    [A]: willing({
-      acquire: ({ session, attempt }, reply) =>
-        reply(answer(4 + session, 2_000, session === 1 ? 0 : attempt)),
-      renew: () => {},
-      append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
-    }),
+  const { clock, client, servers } = oneServer({
+    acquire: ({ session, attempt }, reply) => reply(answer(4 + session, 2_000, session === 1 ? 0 : attempt)),
+    renew: () => {},
+    append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
   });
   const waiting = client.lock('files');
   await pass(clock, 100);
@@ -361,7 +337,7 @@ test('lock: if the session ends before a grant is confirmed, the client acquires
 });
 
 test('locks: every lock() call uses its own owner', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   await settled(clock, Promise.all([client.lock('a'), client.lock('b')]));
   const owners = servers
     .of('acquire')
@@ -374,7 +350,7 @@ test('lock: an abort while the servers are unresponsive rejects at once, and the
   let isUp = false;
   let token = 4;
   const acquire: Handler = (_request, reply) => (isUp ? reply(answer(++token, 60_000)) : undefined);
-  const { clock, servers, client } = scene({ [A]: willing({ acquire }) });
+  const { clock, servers, client } = oneServer({ acquire });
   const stop = new AbortController();
   const waiting = client.lock('a', { signal: stop.signal, ttlMs: 60_000 });
   await pass(clock, 100);
@@ -390,7 +366,7 @@ test('lock: an abort while the servers are unresponsive rejects at once, and the
 test('lock: when an abort races the grant, either the caller gets the lock or the client releases it', async (t) => {
   const outcomes = new Set<boolean>();
   for (let turns = 0; turns < 16; turns++) {
-    const { clock, client, servers } = scene({ [A]: willing() });
+    const { clock, client, servers } = oneServer();
     await settled(clock, client.kv.put('k', 'v'));
     const stop = new AbortController();
     const deliver = servers.deliver.bind(servers);
@@ -414,12 +390,10 @@ test('lock: when an abort races the grant, either the caller gets the lock or th
 test('lock: if the grant arrives while the client closes, the call fails and the client closes the session', async (t) => {
   for (const grantAttempt of [1, 0]) {
     const replies: (() => void)[] = [];
-    const { clock, servers, client } = scene({
-      [A]: willing({
-        acquire: (_request, reply) => replies.push(() => reply(answer(5, 2_000, grantAttempt))),
-        // close() waits for requests in flight before it closes the session.
-        append: (_request, reply) => replies.push(() => reply(answer(0))),
-      }),
+    const { clock, servers, client } = oneServer({
+      acquire: (_request, reply) => replies.push(() => reply(answer(5, 2_000, grantAttempt))),
+      // close() waits for requests in flight before it closes the session.
+      append: (_request, reply) => replies.push(() => reply(answer(0))),
     });
     const locking = t.throwsAsync(client.lock('files'), {
       instanceOf: UsageError,
@@ -441,15 +415,13 @@ test('lock: the client releases a grant that arrives after the caller gave up, a
   let isGranting = false;
   let isReleasing = false;
   let released = 0;
-  const { clock, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => (isGranting ? reply(answer(5, 3_600_000, request.attempt)) : undefined),
-      release: (_request, reply) => {
-        if (!isReleasing) return;
-        released++;
-        reply(answer(0));
-      },
-    }),
+  const { clock, client } = oneServer({
+    acquire: (request, reply) => (isGranting ? reply(answer(5, 3_600_000, request.attempt)) : undefined),
+    release: (_request, reply) => {
+      if (!isReleasing) return;
+      released++;
+      reply(answer(0));
+    },
   });
   const waiting = client.lock('files', { ttlMs: 3_600_000 });
   await t.throwsAsync(settled(clock, waiting), { instanceOf: UnknownOutcomeError });
@@ -464,17 +436,15 @@ test('lock: the client releases a grant that arrives after the caller gave up, a
 
 test('Client.close: sends no close-session if an unanswered release keeps the session’s window full', async (t) => {
   let isGranted = false;
-  const { clock, servers, client } = scene(
+  const { clock, servers, client } = oneServer(
     {
-      [A]: willing({
-        acquire: (_request, reply) => reply(isGranted ? answer(5, 2_000, 0) : ack),
-        // The grant won the race with the cancel, so the client has to release it.
-        cancel: (_request, reply) => {
-          isGranted = true;
-          reply(noAnswer(1, 'no-such-lock', 5));
-        },
-        release: () => {},
-      }),
+      acquire: (_request, reply) => reply(isGranted ? answer(5, 2_000, 0) : ack),
+      // The grant won the race with the cancel, so the client has to release it.
+      cancel: (_request, reply) => {
+        isGranted = true;
+        reply(noAnswer(1, 'no-such-lock', 5));
+      },
+      release: () => {},
     },
     { timeoutMs: 500 },
   );

@@ -3,7 +3,17 @@
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError } from '#core/base/errors.ts';
 import type { ServerStatus } from '#core/wire/client-messages.ts';
-import { A, B, type Handler, noAnswer, refused, scene, settled, willing } from '../support/fake-servers.ts';
+import {
+  A,
+  B,
+  type Handler,
+  noAnswer,
+  oneServer,
+  refused,
+  scene,
+  settled,
+  willing,
+} from '../support/fake-servers.ts';
 
 const MEMBER = {
   role: 'follower',
@@ -83,11 +93,9 @@ test('transferLeader: without a name, if the leader hangs, the client waits unti
 });
 
 test('remove: the outcome is unknown, not a refusal, if an earlier leader may have begun the change', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({
-      'open-session': (_request, reply) => reply({ type: 'opened', session: 1, hasTable: true }),
-      administer: (_request, reply) => reply(noAnswer(3, 'change-under-way')),
-    }),
+  const { clock, client } = oneServer({
+    'open-session': { type: 'opened', session: 1, hasTable: true },
+    administer: noAnswer(3, 'change-under-way'),
   });
   const error = await t.throwsAsync(settled(clock, client.members.remove('n3')));
   t.true(error instanceof UnknownOutcomeError, String(error));

@@ -2,7 +2,17 @@
 
 import test from 'ava';
 import type { ClientName } from '#core/wire/client-messages.ts';
-import { A, B, type FakeServers, pass, refused, scene, settled, willing } from '../support/fake-servers.ts';
+import {
+  A,
+  B,
+  type FakeServers,
+  oneServer,
+  pass,
+  refused,
+  scene,
+  settled,
+  willing,
+} from '../support/fake-servers.ts';
 
 const keptAlive = {
   introduce: (_request: unknown, reply: (body: { type: 'kept-alive' }) => void) =>
@@ -19,7 +29,7 @@ function announced(servers: FakeServers): { to: string; session: number; names: 
 }
 
 test('NameAnnouncer: the client sends its own name with its first lock, and a holder’s name with the lock that has one', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing(keptAlive) }, { name: ' gate\nway ' });
+  const { clock, servers, client } = oneServer(keptAlive, { name: ' gate\nway ' });
   await settled(clock, client.kv.put('a', 'b'));
   t.deepEqual(announced(servers), [], 'a client that acquires no lock announces nothing');
   const first = await settled(clock, client.lock('files'));
@@ -75,7 +85,7 @@ test('NameAnnouncer: when an older server refuses names, the client stops sendin
 });
 
 test('NameAnnouncer: a client without a name sends no announcement', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() }, { name: '' });
+  const { clock, servers, client } = oneServer({}, { name: '' });
   await settled(clock, client.lock('files'));
   t.deepEqual(announced(servers), []);
   await settled(clock, client.close());
@@ -83,11 +93,9 @@ test('NameAnnouncer: a client without a name sends no announcement', async (t) =
 
 test('NameAnnouncer: the client sends the name of a lease’s holder only once, however often it renews', async (t) => {
   const leased = { type: 'leased', session: 7, lock: 'files', token: 3, ttlMs: 2_000 } as const;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      ...keptAlive,
-      lease: ({ attempt }, reply) => reply({ ...leased, confirmedAttempt: attempt }),
-    }),
+  const { clock, servers, client } = oneServer({
+    ...keptAlive,
+    lease: ({ attempt }, reply) => reply({ ...leased, confirmedAttempt: attempt }),
   });
   const lease = '0'.repeat(32);
   for (let times = 3; times > 0; times--)

@@ -5,7 +5,7 @@ import test from 'ava';
 import { UsageError } from '#core/base/errors.ts';
 import type { Client } from '#core/client/client.ts';
 import { connect } from '#core/index.ts';
-import { A, scene, settled, willing } from '../support/fake-servers.ts';
+import { oneServer, scene, settled } from '../support/fake-servers.ts';
 import { inCluster, reasonOf } from '../support/simulated.ts';
 
 type Call = (client: Client, options: never) => Promise<unknown>;
@@ -63,7 +63,7 @@ for (const [title, [call, ...names]] of Object.entries(CALLS)) {
 }
 
 test('options: unrelated fields, undefined values and a misspelling beside the real option are tolerated', async (t) => {
-  const { clock, client } = scene({ [A]: willing() });
+  const { clock, client } = oneServer();
   const foreign = {
     traceId: 1,
     clock: 1,
@@ -85,7 +85,7 @@ test('options: unrelated fields, undefined values and a misspelling beside the r
 });
 
 test('options: a refused release keeps the lock, and a truthy switch is not read as false', async (t) => {
-  const { clock, client } = scene({ [A]: willing() });
+  const { clock, client } = oneServer();
   const lock = await settled(clock, client.lock('a'));
   await t.throwsAsync(lock.release({ Durable: true } as never), { message: /did you mean "durable"/ });
   await t.throwsAsync(lock.release({ durable: 1 } as never), { message: /durable is 1, not true or false/ });

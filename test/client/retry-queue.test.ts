@@ -2,14 +2,14 @@
 
 import test from 'ava';
 import { RetryQueue } from '#core/client/request/retry-queue.ts';
-import { A, pass, refused, scene, willing } from '../support/fake-servers.ts';
+import { oneServer, pass, refused } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 test('RetryQueue: hundreds of waiting requests retry no more often than one would, and all finish once a server leads', async (t) => {
   let leads = false;
   const value = { type: 'kv-value', entry: null, revision: 1 } as const;
-  const { clock, servers, client } = scene(
-    { [A]: willing({ 'kv-get': (_request, reply) => reply(leads ? value : refused(5, 'no-leader')) }) },
+  const { clock, servers, client } = oneServer(
+    { 'kv-get': (_request, reply) => reply(leads ? value : refused(5, 'no-leader')) },
     { timeoutMs: 60_000 },
   );
   let answered = 0;

@@ -1,7 +1,7 @@
 // Servers that the client knows by host name, and whose addresses change.
 
 import test from 'ava';
-import { A, B, pass, scene, settled, willing } from '../support/fake-servers.ts';
+import { A, B, oneServer, pass, settled } from '../support/fake-servers.ts';
 
 test('Client: looks the name up again to find a server that has moved', async (t) => {
   let now = A;
@@ -11,7 +11,7 @@ test('Client: looks the name up again to find a server that has moved', async (t
     if (lookedUp === 2) throw new Error('the resolver is down');
     return [now];
   };
-  const { clock, servers, client } = scene({ [A]: willing() }, { lookUp });
+  const { clock, servers, client } = oneServer({}, { lookUp });
   await settled(clock, client.kv.put('key', '1'));
   await pass(clock, 5_000, 10);
   t.is(lookedUp, 0, 'no lookup while the server responds');

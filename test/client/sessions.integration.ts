@@ -17,12 +17,11 @@ import {
   A,
   answer,
   type Handler,
+  oneServer,
   pass,
   refused,
   type Sent,
-  scene,
   settled,
-  willing,
 } from '../support/fake-servers.ts';
 
 const sequences = (sent: readonly Sent[]): number[] => [
@@ -36,7 +35,7 @@ function holdingAppends() {
     if (request.attempt > 1) reply({ type: 'ack' });
     else held.push(() => reply(answer(request.sequence)));
   };
-  const made = scene({ [A]: willing({ append }) });
+  const made = oneServer({ append });
   const answerAll = async (): Promise<void> => {
     for (const release of held.splice(0)) release();
     await pass(made.clock, 5);
@@ -78,7 +77,7 @@ test('Sessions: the client opens more sessions for many callers, up to a limit, 
 });
 
 test('Sessions: the client opens no extra session for large records, however many callers there are', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   const record = new Uint8Array(BUSY_RECORD_BYTES_MAX + 1);
   await settled(clock, Promise.all(Array.from({ length: 200 }, () => client.append('log', record))));
   t.is(servers.of('open-session').length, 1);
@@ -95,7 +94,7 @@ test('Sessions: the client opens no extra session for large values, whichever ca
     (client) => client.write([{ put: 'k', value }]),
   ];
   for (const put of puts) {
-    const { clock, servers, client } = scene({ [A]: willing() });
+    const { clock, servers, client } = oneServer();
     await settled(clock, Promise.all(Array.from({ length: 200 }, () => put(client))));
     t.is(servers.of('open-session').length, 1, String(put));
   }
@@ -159,7 +158,7 @@ test('Sessions: a waiting acquire blocks its window, so the client opens another
       body.type === 'operation' && body.operation.type === 'acquire' && body.operation.lock === 'busy';
     reply(waits ? { type: 'ack' } : answer(5, 2_000, request.attempt));
   };
-  const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
+  const { clock, servers, client } = oneServer({ acquire: queue });
   const held = await settled(clock, client.lock('mine'));
   client.lock('busy').catch(() => {});
   await pass(clock, 5);
@@ -178,13 +177,11 @@ test('Sessions: a waiting acquire blocks its window, so the client opens another
 
 test('Sessions: the client closes an extra session once it is idle, but not while it holds a lock', async (t) => {
   let busy = true;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      acquire: (request, reply) => {
-        const waits = busy && JSON.stringify(request.body).includes('"busy"');
-        reply(waits ? { type: 'ack' } : answer(5, 2_000, request.attempt));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    acquire: (request, reply) => {
+      const waits = busy && JSON.stringify(request.body).includes('"busy"');
+      reply(waits ? { type: 'ack' } : answer(5, 2_000, request.attempt));
+    },
   });
   const waiting = client.lock('busy');
   await pass(clock, 5);
@@ -219,7 +216,7 @@ test('Sessions: closing a client that had extra sessions leaves no timer, which 
 });
 
 test('Sessions: the client sends a keep-alive after 10 s of silence, and not before', async (t) => {
-  const { clock, servers, client } = scene({ [A]: willing() });
+  const { clock, servers, client } = oneServer();
   await settled(clock, client.append('log', 'x'));
   await pass(clock, KEEP_ALIVE_MS - 100, 10);
   t.is(servers.of('keep-alive').length, 0);
@@ -233,9 +230,7 @@ test('Sessions: the client sends a keep-alive after 10 s of silence, and not bef
 });
 
 test('Sessions: when a keep-alive shows that an idle session has ended, the next request opens another', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({ 'keep-alive': (_request, reply) => reply(refused(7, 'session-unknown')) }),
-  });
+  const { clock, servers, client } = oneServer({ 'keep-alive': refused(7, 'session-unknown') });
   const lock = await settled(clock, client.lock('files'));
   t.true(lock.held);
   servers.of('renew');
@@ -248,11 +243,9 @@ test('Sessions: when a keep-alive shows that an idle session has ended, the next
 });
 
 test('Sessions: the client retries an unanswered open-session with the same nonce', async (t) => {
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      'open-session': (request, reply) =>
-        request.attempt < 3 ? undefined : reply({ type: 'opened', session: 9 }),
-    }),
+  const { clock, servers, client } = oneServer({
+    'open-session': (request, reply) =>
+      request.attempt < 3 ? undefined : reply({ type: 'opened', session: 9 }),
   });
   await settled(clock, client.append('log', 'x'));
   const nonces = servers
@@ -264,10 +257,7 @@ test('Sessions: the client retries an unanswered open-session with the same nonc
 });
 
 test('Sessions: after giving up on an open-session, the client reuses its nonce, because the session may exist', async (t) => {
-  const { clock, servers, client } = scene(
-    { [A]: willing({ 'open-session': () => {} }) },
-    { timeoutMs: 1_000 },
-  );
+  const { clock, servers, client } = oneServer({ 'open-session': () => {} }, { timeoutMs: 1_000 });
   for (const data of ['x', 'y'])
     await t.throwsAsync(settled(clock, client.append('log', data)), { instanceOf: UnreachableError });
   const nonces = servers
@@ -278,9 +268,7 @@ test('Sessions: after giving up on an open-session, the client reuses its nonce,
 });
 
 test('Sessions: when the server refuses with too-many-sessions, every waiting request gets that error', async (t) => {
-  const { clock, client } = scene({
-    [A]: willing({ 'open-session': (_request, reply) => reply(refused(4, 'too-many-sessions')) }),
-  });
+  const { clock, client } = oneServer({ 'open-session': refused(4, 'too-many-sessions') });
   const both: Promise<unknown>[] = [client.append('log', 'x'), client.kv.put('k', 'v')];
   for (const one of both) {
     const error = await t.throwsAsync(settled(clock, one), { instanceOf: RefusedError });
@@ -290,13 +278,11 @@ test('Sessions: when the server refuses with too-many-sessions, every waiting re
 
 test('Sessions: when the server refuses an extra session, the requests continue in the existing one', async (t) => {
   let opened = 0;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      'open-session': (_request, reply) => {
-        opened += 1;
-        reply(opened === 1 ? { type: 'opened', session: 1 } : refused(4, 'too-many-sessions'));
-      },
-    }),
+  const { clock, servers, client } = oneServer({
+    'open-session': (_request, reply) => {
+      opened += 1;
+      reply(opened === 1 ? { type: 'opened', session: 1 } : refused(4, 'too-many-sessions'));
+    },
   });
   const all = Array.from({ length: 200 }, () => client.append('log', 'x'));
   await settled(clock, Promise.all(all));
@@ -304,10 +290,7 @@ test('Sessions: when the server refuses an extra session, the requests continue 
 });
 
 test('Sessions: a request that is still queued at its timeout fails with a definite error', async (t) => {
-  const { clock, client } = scene(
-    { [A]: willing({ append: (_request, reply) => reply({ type: 'ack' }) }) },
-    { timeoutMs: 1_000 },
-  );
+  const { clock, client } = oneServer({ append: { type: 'ack' } }, { timeoutMs: 1_000 });
   const first = Array.from({ length: SESSION_WINDOW }, () =>
     client.append('log', 'x').catch((error) => error),
   );
@@ -319,14 +302,12 @@ test('Sessions: a request that is still queued at its timeout fails with a defin
 
 test('Sessions: close waits for requests in flight, but not forever for its own response', async (t) => {
   let late: (() => void) | null = null;
-  const { clock, servers, client } = scene({
-    [A]: willing({
-      append: (request, reply) => {
-        if (request.attempt === 1) late = () => reply(answer(1));
-        else reply({ type: 'ack' });
-      },
-      'close-session': () => {},
-    }),
+  const { clock, servers, client } = oneServer({
+    append: (request, reply) => {
+      if (request.attempt === 1) late = () => reply(answer(1));
+      else reply({ type: 'ack' });
+    },
+    'close-session': () => {},
   });
   const appending = client.append('log', 'x');
   await pass(clock, 100);
@@ -342,7 +323,7 @@ test('Sessions: close waits for requests in flight, but not forever for its own 
 
 test('Sessions: close does not wait out the timeout of requests to servers that are unresponsive', async (t) => {
   for (const isOpen of [true, false]) {
-    const { clock, servers, client } = scene({ [A]: willing() }, { timeoutMs: 60_000 });
+    const { clock, servers, client } = oneServer({}, { timeoutMs: 60_000 });
     if (isOpen) await settled(clock, client.append('log', 'x'));
     servers.handlers.delete(A);
     const appending = client.append('log', 'y').catch((error) => error);
@@ -361,7 +342,7 @@ test('Sessions: close does not wait out the timeout of requests to servers that 
 });
 
 test('Sessions: closing a client ends its waits for locks', async (t) => {
-  const { clock, client } = scene({ [A]: willing({ acquire: (_request, reply) => reply({ type: 'ack' }) }) });
+  const { clock, client } = oneServer({ acquire: { type: 'ack' } });
   const waiting = client.lock('files');
   const announced = t.throwsAsync(waiting, { instanceOf: BrambleError });
   await pass(clock, 100);
@@ -370,7 +351,7 @@ test('Sessions: closing a client ends its waits for locks', async (t) => {
 });
 
 test('Sessions: a client at its lock limit gets an error that names the limit', async (t) => {
-  const { clock, client } = scene({ [A]: willing() }, { timeoutMs: 2_000 });
+  const { clock, client } = oneServer({}, { timeoutMs: 2_000 });
   const requested = Array.from({ length: 2_000 }, (_, at) => client.lock(`l${at}`, { ttlMs: 60_000 }));
   const results = await settled(clock, Promise.allSettled(requested));
   const refused = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));

@@ -7,42 +7,39 @@ import { Network } from './network.ts';
 function randomRun(seed: number): { committed: number; leaders: number } {
   const names = seed % 3 === 0 ? ['a', 'b', 'c', 'd', 'e'] : ['a', 'b', 'c'];
   const network = new Network(seed, names);
-  const { prng } = network;
+  const { prng, down } = network;
   network.faults = {
     loss: prng.fraction() * 0.2,
     duplicate: prng.fraction() * 0.1,
     delayMs: prng.between(0, 30),
   };
-  for (const node of network.nodes.values()) node.diskLagMs = prng.between(0, 40);
-  const down = new Set<string>();
+  for (const name of names) network.diskLagMs.set(name, prng.between(0, 40));
   for (let round = 0; round < 150; round++) {
     const victim = prng.pick(names);
     const dice = prng.fraction();
-    if (dice < 0.06 && down.size < Math.floor(names.length / 2)) {
-      network.crash(victim);
-      down.add(victim);
-    } else if (dice < 0.15 && down.has(victim)) {
-      network.start(victim);
-      down.delete(victim);
-    } else if (dice < 0.2) network.cut.add(`${victim}>${prng.pick(names)}`);
+    if (dice < 0.06 && down.size < Math.floor(names.length / 2)) down.add(victim);
+    else if (dice < 0.15 && down.has(victim)) network.restart(victim);
+    else if (dice < 0.2) network.cut.add(`${victim}>${prng.pick(names)}`);
     else if (dice < 0.3) network.cut.clear();
-    else if (dice < 0.33)
-      network.leader()?.raft?.transferTo(victim, network.now, { atOnce: prng.chance(0.5) });
-    for (let count = prng.between(0, 5); count > 0; count--) network.propose(`${round}/${count}`);
-    network.run(prng.between(1, 40));
+    else if (dice < 0.33 && network.leader)
+      network.raft(network.leader).transferTo(victim, network.now, { atOnce: prng.chance(0.5) });
+    for (let count = prng.between(0, 5); count > 0 && network.leader; count--)
+      network.propose(network.leader, `${round}/${count}`);
+    for (let ms = prng.between(1, 40); ms > 0; ms--) network.step();
   }
   network.cut.clear();
   network.faults = { loss: 0, duplicate: 0, delayMs: 2 };
-  for (const name of down) network.start(name);
+  for (const name of down) network.restart(name);
   // A partitioned leader may still accept the first proposal, so the test retries it.
   let index = Number.POSITIVE_INFINITY;
   let proposedAt = Number.NEGATIVE_INFINITY;
   network.until(() => {
-    if (network.leader()?.raft?.serving === true && network.now - proposedAt > 1_000) {
-      index = network.propose('last') ?? index;
+    if (network.isServing && network.now - proposedAt > 1_000) {
+      const proposed = network.propose(network.leader!, 'last');
+      if (typeof proposed === 'number') index = proposed;
       proposedAt = network.now;
     }
-    return [...network.nodes.values()].every((node) => (node.applied.at(-1)?.index ?? 0) >= index);
+    return names.every((name) => (network.appliedIndexes.get(name) ?? 0) >= index);
   }, `everybody applies entry ${index}, seed ${seed}`);
   return { committed: network.committed.size, leaders: network.leaders.size };
 }

@@ -49,10 +49,14 @@ export class Stage {
   now = 1_000;
   readonly actors = new Map<string, Actor>();
   mail: RaftMessage[] = [];
+  /** Called with the output of each server. */
+  onReady: (name: string, ready: Ready) => void = () => {};
   readonly #configuration: Configuration;
+  readonly #overrides: Partial<ConstructorParameters<typeof Raft>[0]>;
 
   /** A name that ends in `?` is a learner. The others are voters. */
-  constructor(names: readonly string[]) {
+  constructor(names: readonly string[], overrides: Partial<ConstructorParameters<typeof Raft>[0]> = {}) {
+    this.#overrides = overrides;
     const members = names.map((name): Member => {
       const node = name.replace('?', '');
       return { node, storageId: `${node}-1`, address: `${node}:1`, voter: name === node };
@@ -86,6 +90,7 @@ export class Stage {
       entries: [...disk.entries],
       entropy: { fraction: () => 0 },
       configuration: { ...this.#configuration, members: [] },
+      ...this.#overrides,
     });
   }
 
@@ -105,6 +110,7 @@ export class Stage {
     for (let round = 0; round < 20; round++) {
       const ready = actor.raft.ready(this.now);
       this.#take(actor, ready);
+      this.onReady(name, ready);
       if (!actor.slow) this.persist(name);
       const { entries, messages, committed, hardState } = ready;
       if (hardState === null && entries.length + messages.length + committed.length === 0) return;

@@ -154,8 +154,11 @@ export const refused = (code: Code, reason: Reason, leader = ''): ResponseBody =
   leader,
 });
 
+/** By request type or operation type: a handler, or the response to every such request. */
+type Overrides = Partial<Record<string, Handler | ResponseBody>>;
+
 /** A server that accepts every request: sessions from 1, tokens from 5, offsets and revisions from 1. */
-export function willing(overrides: Partial<Record<string, Handler>> = {}): Handler {
+export function willing(overrides: Overrides = {}): Handler {
   let sessions = 0;
   let tokens = 4;
   let others = 0;
@@ -163,7 +166,8 @@ export function willing(overrides: Partial<Record<string, Handler>> = {}): Handl
   return (request, reply, sent) => {
     const { body } = request;
     const override = overrides[typeOf(body)] ?? overrides[body.type];
-    if (override !== undefined) return override(request, reply, sent);
+    if (override !== undefined)
+      return typeof override === 'function' ? override(request, reply, sent) : reply(override);
     switch (body.type) {
       case 'ping':
         return reply({ type: 'pong', node: 'n1' });
@@ -216,6 +220,11 @@ export function scene(
     ...options,
   });
   return { clock, servers, client };
+}
+
+/** A client of one `willing` server at A. */
+export function oneServer(overrides: Overrides = {}, options: Parameters<typeof scene>[1] = {}): Scene {
+  return scene({ [A]: willing(overrides) }, options);
 }
 
 /** Lets all pending promise callbacks run. */

@@ -2,7 +2,7 @@
 
 import type { KvChange } from '#core/state-machine/commands.ts';
 import type { KvEntry } from '#core/wire/client-messages.ts';
-import { A, refused, type Scene, scene, willing } from './fake-servers.ts';
+import { oneServer, refused, type Scene } from './fake-servers.ts';
 
 /** A store whose history can be forgotten, with pages of two. */
 export class Store {
@@ -28,30 +28,28 @@ export class Store {
   }
 
   scene(): Scene {
-    return scene({
-      [A]: willing({
-        'kv-list': ({ body }, reply) => {
-          if (body.type !== 'kv-list') return;
-          this.lists++;
-          const keys = [...this.entries.keys()].filter((key) => key.startsWith(body.prefix)).sort();
-          const rest = keys.filter((key) => key > body.after);
-          const entries = rest.slice(0, 2).map((key) => this.entries.get(key) as KvEntry);
-          reply({ type: 'kv-entries', entries, more: rest.length > 2, revision: this.revision });
-        },
-        'kv-changes': ({ body }, reply) => {
-          if (body.type !== 'kv-changes') return;
-          const run = (): boolean => {
-            const changes = this.changes.filter(
-              ({ key, revision }) => revision > body.since && key.startsWith(body.prefix),
-            );
-            if (body.since < this.forgotten) reply(refused(8, 'history-trimmed'));
-            else if (changes.length === 0 && body.waitMs > 0) return false;
-            else reply({ type: 'kv-changes', changes, revision: this.revision });
-            return true;
-          };
-          if (!run()) this.#parked.add(run);
-        },
-      }),
+    return oneServer({
+      'kv-list': ({ body }, reply) => {
+        if (body.type !== 'kv-list') return;
+        this.lists++;
+        const keys = [...this.entries.keys()].filter((key) => key.startsWith(body.prefix)).sort();
+        const rest = keys.filter((key) => key > body.after);
+        const entries = rest.slice(0, 2).map((key) => this.entries.get(key) as KvEntry);
+        reply({ type: 'kv-entries', entries, more: rest.length > 2, revision: this.revision });
+      },
+      'kv-changes': ({ body }, reply) => {
+        if (body.type !== 'kv-changes') return;
+        const run = (): boolean => {
+          const changes = this.changes.filter(
+            ({ key, revision }) => revision > body.since && key.startsWith(body.prefix),
+          );
+          if (body.since < this.forgotten) reply(refused(8, 'history-trimmed'));
+          else if (changes.length === 0 && body.waitMs > 0) return false;
+          else reply({ type: 'kv-changes', changes, revision: this.revision });
+          return true;
+        };
+        if (!run()) this.#parked.add(run);
+      },
     });
   }
 }

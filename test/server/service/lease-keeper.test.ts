@@ -1,42 +1,21 @@
 // How the leader reassigns a lock when its holder or a waiter is unresponsive.
 
 import test from 'ava';
-import { CLIENT_RETRY_MS_MAX, PauseAwareClock } from '#core/server/pause-aware-clock.ts';
-import { LeaseKeeper } from '#core/server/service/leases/lease-keeper.ts';
-import { SessionMemory } from '#core/server/service/sessions/session-memory.ts';
-import type { Command, Waiter } from '#core/state-machine/commands.ts';
-import { Machine } from '#core/state-machine/machine.ts';
-import { ManualClock } from '../../support/manual-clock.ts';
+import { CLIENT_RETRY_MS_MAX } from '#core/server/pause-aware-clock.ts';
+import type { LockMode, Waiter } from '#core/state-machine/commands.ts';
+import { acquire as acquireOf } from '../../state-machine/kit.ts';
+import { stubbedLeader } from './stubbed-leader.ts';
 
 const TTL_MS = 2_000;
 const REQUESTER = { lock: 'a', session: 2, owner: 1, mode: 'exclusive' } as const;
 
 /** Session 1 has just acquired the lock, and no session waits for it. */
 function held() {
-  const clock = new ManualClock();
-  const machine = new Machine();
-  const memory = new SessionMemory();
-  const proposed: Command[] = [];
-  const leaseKeeper = new LeaseKeeper({
-    memory,
-    pauseAwareClock: new PauseAwareClock(clock),
-    replica: { machine: machine, term: 1, version: 2 },
-    proposer: { propose: (command) => ({ index: proposed.push(command) }) },
-  });
-  machine.apply({
-    index: 1,
-    term: 1,
-    command: { type: 'open-session', nonce: '1'.repeat(32), profile: 'default' },
-  });
-  const operation = {
-    ...({ type: 'acquire', lock: 'a', owner: 1, mode: 'exclusive', wait: true } as const),
-    ttlMs: TTL_MS,
-    resendMs: TTL_MS / 4,
-  };
-  const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, silent: [] } as const;
-  const [grant] = machine.apply({ index: 2, term: 1, command: { ...request, operation } }).granted;
-  leaseKeeper.startServing();
-  return { clock, leaseKeeper, proposed, token: grant?.token ?? 0 };
+  const leader = stubbedLeader();
+  leader.open(1);
+  const [grant] = leader.execute(1, 1, acquireOf('a', { ttlMs: TTL_MS })).granted;
+  leader.leaseKeeper.startServing();
+  return { ...leader, token: grant?.token ?? 0 };
 }
 
 test('LeaseKeeper: the leader also revokes an expired lease for a non-blocking acquire', (t) => {
@@ -81,55 +60,23 @@ test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its ea
  * Sessions 1 to `holders` share the lock, and as many others wait for exclusive access. `checks` counts how often the
  * keeper checks whether a waiter is unresponsive.
  */
-function crowd(holders: number, version = 2, clock = new ManualClock()) {
-  const machine = new Machine();
-  const pauseAwareClock = new PauseAwareClock(clock);
-  const memory = new SessionMemory();
-  const proposed: Command[] = [];
-  let index = 0;
+function crowd(holders: number, version = 2) {
+  const leader = stubbedLeader({ version });
+  const { leaseKeeper } = leader;
   let checks = 0;
-  const leaseKeeper = new LeaseKeeper({
-    memory,
-    pauseAwareClock,
-    replica: {
-      machine: machine,
-      term: 1,
-      get version() {
-        return version;
-      },
-    },
-    proposer: { propose: (command) => ({ index: index + proposed.push(command) }) },
-  });
   const { isSilent } = leaseKeeper;
   leaseKeeper.isSilent = (...waiter) => {
     checks += 1;
     return isSilent.apply(leaseKeeper, waiter);
   };
   leaseKeeper.startServing();
-  const apply = (command: Command): void =>
-    leaseKeeper.applied(machine.apply({ index: ++index, term: 1, command }));
-  const acquire = (
-    session: number,
-    lock: string,
-    mode: 'shared' | 'exclusive',
-    ttlMs = TTL_MS,
-    resendMs = 500,
-  ): void => {
-    apply({ type: 'open-session', nonce: session.toString(16).padStart(32, '0'), profile: 'default' });
-    const operation = {
-      type: 'acquire',
-      lock,
-      owner: 1,
-      mode,
-      ttlMs,
-      resendMs,
-      wait: true,
-    } as const;
-    apply({ type: 'request', session, sequence: 1, answeredBelow: 1, silent: [], operation });
+  const acquire = (session: number, lock: string, mode: LockMode, ttlMs = TTL_MS, resendMs = 500): void => {
+    leader.open(session);
+    leader.execute(session, 1, acquireOf(lock, { mode, ttlMs, resendMs }));
   };
   for (let session = 1; session <= 2 * holders; session++)
     acquire(session, 'a', session <= holders ? 'shared' : 'exclusive', 2 * TTL_MS);
-  return { clock, pauseAwareClock, leaseKeeper, machine, proposed, apply, acquire, checks: () => checks };
+  return { ...leader, acquire, checks: () => checks };
 }
 
 test('LeaseKeeper: when hundreds become unresponsive at once, the leader lists each waiter once and checks it only a few times', (t) => {
@@ -162,15 +109,12 @@ test('LeaseKeeper: a new grant does not make the leader scan all contended locks
 });
 
 test('LeaseKeeper: an expired short lease ends soon, even if the lock was also shared under a long lease', (t) => {
-  const { clock, proposed, acquire, apply } = crowd(0);
+  const { clock, proposed, acquire, execute } = crowd(0);
   clock.advance(200);
   acquire(1, 'b', 'shared', 3_600_000);
   acquire(2, 'b', 'shared', 1_000);
   acquire(3, 'b', 'exclusive');
-  apply({
-    ...({ type: 'request', session: 1, sequence: 2, answeredBelow: 2, silent: [] } as const),
-    operation: { type: 'release', lock: 'b', owner: 1, token: 1 },
-  });
+  execute(1, 2, { type: 'release', lock: 'b', owner: 1, token: 1 }, 2);
   clock.advance(1_100);
   t.like(proposed, [{ type: 'expire', grants: [{ lock: 'b', token: 2 }] }]);
 });
@@ -197,8 +141,7 @@ test('LeaseKeeper: a reader joins the current readers once the writer ahead of i
 });
 
 test('LeaseKeeper: after a pause, the leader gives waiters time to retry before it treats them as unresponsive', (t) => {
-  const clock = new ManualClock();
-  const { leaseKeeper, pauseAwareClock, machine, acquire } = crowd(0, 2, clock);
+  const { clock, leaseKeeper, pauseAwareClock, machine, acquire } = crowd(0);
   for (const session of [1, 2, 3]) acquire(session, 'b', 'exclusive');
   clock.advance(2 * CLIENT_RETRY_MS_MAX);
   const [first] = machine.waiters('b');

@@ -8,22 +8,25 @@ import {
 } from '#core/base/limits.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Reads, type ReadsOptions } from '#core/server/service/reads/reads.ts';
+import { Reads } from '#core/server/service/reads/reads.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { UNGUARDED } from './unguarded.ts';
+import { REMOTE, UNGUARDED } from './stubbed-leader.ts';
+
+const CALLER = { remote: REMOTE, request: 1, attempt: 1 };
+
+const newReads = (stubs: object): Reads =>
+  new Reads({ guard: UNGUARDED, counters: new Counters(), logger: SILENT_LOGGER, ...stubs } as never);
 
 /** A client watches the keys under "mine/". `put` changes a key, each time with the next sequence number. */
 function watched() {
   const clock = new ManualClock();
   const machine = new Machine();
   let index = 0;
-  const reads = new Reads({
-    guard: UNGUARDED,
+  const reads = newReads({
     clock,
-    counters: new Counters(),
     replica: {
       machine: machine,
       get appliedIndex() {
@@ -31,14 +34,13 @@ function watched() {
       },
       confirm: (done: (index: number | null) => void) => done(index),
     },
-  } as unknown as ReadsOptions);
+  });
   const apply = (command: Parameters<Machine['apply']>[0]['command']): void =>
     reads.applied(machine.apply({ index: ++index, term: 1, command }));
   apply({ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' });
   const responses: ResponseBody[] = [];
-  const caller = { remote: { boot: '1', keyClass: 'client', address: '' }, request: 1, attempt: 1 } as const;
   const body = { type: 'kv-changes', since: 0, prefix: 'mine/', waitMs: 10_000 } as const;
-  reads.serve(caller, body, (response) => responses.push(response));
+  reads.serve(CALLER, body, (response) => responses.push(response));
   let sequence = 0;
   const put = (key: string): void => {
     const operation = { type: 'kv-put', key, value: 'x' } as const;
@@ -94,8 +96,7 @@ test('Reads: each page of a lock list fits into a message, however many holders 
     const locks = all.filter(({ lock }) => lock > after);
     return { locks: locks.slice(0, limit), more: locks.length > limit };
   };
-  const reads = new Reads({
-    guard: UNGUARDED,
+  const reads = newReads({
     clock: new ManualClock(),
     leases: { get: () => null },
     memory: { addressOf: () => `[${'f'.repeat(45)}%${'w'.repeat(15)}]:65535` },
@@ -105,12 +106,11 @@ test('Reads: each page of a lock list fits into a message, however many holders 
       confirm: (done: (index: number) => void) => done(0),
       appliedIndex: 0,
     },
-  } as unknown as ReadsOptions);
-  const caller = { remote: { boot: '1', keyClass: 'client', address: '' }, request: 1, attempt: 1 } as const;
+  });
   const listed: string[] = [];
   for (let more = true; more; ) {
     reads.serve(
-      caller,
+      CALLER,
       {
         ...({ type: 'lock-list', after: listed.at(-1) ?? '', limit: 1_000 } as const),
         addresses: true,
@@ -134,21 +134,13 @@ test('Reads: each page of a lock list fits into a message, however many holders 
 test('Reads: the server reports a read error of the disk as damaged, not as trimmed', async (t) => {
   const log = { id: 1, name: 'log', start: 0, count: 5 };
   let error = new Error('EIO: i/o error, read');
-  const reads = new Reads({
-    guard: UNGUARDED,
-    counters: new Counters(),
-    logger: SILENT_LOGGER,
+  const reads = newReads({
     storage: { readRecords: () => Promise.reject(error) },
     replica: { machine: { log: () => log } },
-  } as unknown as ReadsOptions);
+  });
   const read = (): Promise<ResponseBody> => {
-    const caller = {
-      remote: { boot: '1', keyClass: 'client', address: '' },
-      request: 1,
-      attempt: 1,
-    } as const;
     const body = { type: 'read-log', log: 'log', from: 0, limit: 5, waitMs: 0, stale: true } as const;
-    return new Promise((resolve) => reads.serve(caller, body, resolve));
+    return new Promise((resolve) => reads.serve(CALLER, body, resolve));
   };
   t.like(await read(), { type: 'refused', code: 5, reason: 'damaged' });
   error = new RangeError('Cannot read log 1 from 0: its first record is 3');
@@ -159,22 +151,15 @@ test('Reads: the server reports a read error of the disk as damaged, not as trim
 function slowFiles() {
   const log = { id: 1, name: 'log', start: 0, count: 100, bytes: 100 * RECORD_BYTES_MAX };
   const reading: (() => void)[] = [];
-  const reads = new Reads({
-    guard: UNGUARDED,
-    counters: new Counters(),
-    logger: SILENT_LOGGER,
+  const reads = newReads({
     storage: { readRecords: () => new Promise((resolve) => reading.push(() => resolve([]))) },
     replica: { machine: { log: () => log } },
-  } as unknown as ReadsOptions);
+  });
   const responses: ResponseBody[] = [];
   const read = (request: number, isBusy: boolean): void => {
-    const caller = {
-      remote: { boot: '1', keyClass: 'client', address: '', isBusy },
-      request,
-      attempt: 1,
-    } as const;
+    const sender = { ...CALLER, remote: { ...CALLER.remote, isBusy }, request };
     const body = { type: 'read-log', log: 'log', from: 0, limit: 1, waitMs: 0, stale: true } as const;
-    reads.serve(caller, body, (answer) => responses.push(answer));
+    reads.serve(sender, body, (answer) => responses.push(answer));
   };
   return { reading, responses, read };
 }
