@@ -1,12 +1,11 @@
 // Starts the benchmark's child processes, stops them even after a failure, and reads their resource usage from /proc.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { createInterface, type Interface } from 'node:readline';
 import { programPath } from '#core/node/programs.ts';
+import { stopProcess } from '../lab/local/servers.ts';
 
 export interface Program {
   readonly command: string;
@@ -44,34 +43,11 @@ const STOP_MS_MAX = 15_000;
 /** Stops a child and waits for it to exit. Pass null as `signal` if its shutdown is already in progress. */
 export async function stop(child: ChildProcess, signal: NodeJS.Signals | null = 'SIGKILL'): Promise<void> {
   if (!runningChildren.has(child)) return;
-  const closed = once(child, 'close');
-  if (signal !== null) child.kill(signal);
-  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
-  await closed;
-  clearTimeout(timer);
+  await Promise.all([once(child, 'close'), stopProcess(child, signal, STOP_MS_MAX)]);
 }
 
 export function stdoutLines(child: ChildProcess): Interface {
   return createInterface({ input: child.stdout as NodeJS.ReadableStream });
-}
-
-/** Returns `count` loopback ports that are free for both TCP and UDP. */
-export async function freePorts(count: number): Promise<number[]> {
-  const ports: number[] = [];
-  while (ports.length < count) {
-    const tcp = createServer().listen(0, '127.0.0.1');
-    await once(tcp, 'listening');
-    const { port } = tcp.address() as { port: number };
-    const udp = createSocket('udp4').bind(port, '127.0.0.1');
-    const isFree = await Promise.race([
-      once(udp, 'listening').then(() => true),
-      once(udp, 'error').then(() => false),
-    ]);
-    if (isFree && !ports.includes(port)) ports.push(port);
-    udp.close();
-    tcp.close();
-  }
-  return ports;
 }
 
 export interface Usage {

@@ -4,10 +4,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { randomFreePorts } from '../lab/local/ports.ts';
+import { localServers, serverArguments } from '../lab/local/servers.ts';
 import { connectWithCounters } from './client.ts';
 import { Cluster } from './cluster.ts';
 import { ETCD_SERVER } from './etcd.ts';
-import { freePorts, type Program } from './processes.ts';
+import type { Program } from './processes.ts';
 import type { SystemName } from './results.ts';
 import { SEPARATE_SYNCS, withSlowSyncs } from './slow-syncs.ts';
 
@@ -37,8 +39,8 @@ async function startBramble(folder: string, options: SystemOptions): Promise<Clu
     binary === undefined || nodeFlags.length > 0
       ? { command: process.execPath, args: [...nodeFlags, SOURCE_ENTRY, ...args] }
       : { command: binary, args };
-  const servers = (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
-  const peers = servers.map((address, index) => `n${index + 1}=${address}`).join(',');
+  const peers = localServers(folder, await randomFreePorts(count));
+  const servers = peers.map(({ address }) => address);
   const clusterKey = join(folder, 'cluster.key');
   const keyFile = join(folder, 'client.key');
   for (const step of [
@@ -48,9 +50,7 @@ async function startBramble(folder: string, options: SystemOptions): Promise<Clu
     execFileSync(step.command, step.args, { stdio: 'pipe' });
   }
   const server = (index: number): Program => {
-    const node = `n${index + 1}`;
-    const identity = ['--node', node, '--listen', servers[index] ?? '', '--data', join(folder, node)];
-    const program = command('server', ...identity, '--peers', peers, '--key-file', clusterKey);
+    const program = command(...serverArguments(peers[index]!, peers), '--key-file', clusterKey);
     return syncMs === 0 ? program : withSlowSyncs(program, syncMs);
   };
   const findLeader = async (): Promise<number> => {
@@ -76,7 +76,7 @@ async function startBramble(folder: string, options: SystemOptions): Promise<Clu
 /** With TLS, etcd generates self-signed certificates and encrypts both client and peer traffic, as bramble does. */
 async function startEtcd(name: SystemName, folder: string, { syncMs = 0 }: SystemOptions): Promise<Cluster> {
   const tls = name === 'etcd with TLS';
-  const addresses = (await freePorts(9)).map((port) => `127.0.0.1:${port}`);
+  const addresses = (await randomFreePorts(9)).map((port) => `127.0.0.1:${port}`);
   const url = (index: number): string => `${tls ? 'https' : 'http'}://${addresses[index]}`;
   const metricsUrl = (index: number): string => `http://${addresses[index + 6]}`;
   const server = (index: number): Program => {

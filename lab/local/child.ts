@@ -8,11 +8,10 @@ import { createWriteStream, type WriteStream } from 'node:fs';
 import type { Socket } from 'node:net';
 import process from 'node:process';
 import { PARENT_PIPE_VARIABLE, spawnSelf } from '../../cli/index.ts';
+import { stopProcess } from './servers.ts';
 
 /** The process must be ready within this time; recovering a large log takes a while. */
 const READY_TIMEOUT_MS = 60_000;
-/** The process must stop cleanly within this time, or it is killed. */
-const STOP_TIMEOUT_MS = 5_000;
 
 export interface ChildOptions {
   readonly entry: string | null;
@@ -101,16 +100,8 @@ export class Child {
 
   /** Stops the process cleanly, even if it is paused, and kills it if that takes too long. */
   async stop(): Promise<void> {
-    const child = this.#process;
     this.#isStopping = true;
-    if (child !== null && child.exitCode === null && child.signalCode === null) {
-      const exited = new Promise<void>((resolve) => child.on('exit', () => resolve()));
-      child.kill('SIGTERM');
-      child.kill('SIGCONT');
-      const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
-      await exited;
-      clearTimeout(timer);
-    }
+    if (this.#process !== null) await stopProcess(this.#process, 'SIGTERM');
     await new Promise<void>((resolve) => (this.#log === null ? resolve() : this.#log.end(resolve)));
     this.#log = null;
   }

@@ -15,9 +15,10 @@ import { heldForMs } from '../../agent/faults/process.ts';
 import { hmac } from '../../agent/token.ts';
 import { type Context, EXIT, main } from '../../cli/index.ts';
 import { parseEntries, RIGHTS, readTokensFile } from '../../gateway/access/tokens.ts';
-import { Child, StartError } from './child.ts';
+import { Child, type ChildOptions, StartError } from './child.ts';
 import { labVariable } from './lab-command.ts';
 import { freePorts, loadPorts, PORT_DEFAULT, savePorts } from './ports.ts';
+import { type LocalServer, localServers, serverArguments } from './servers.ts';
 
 const HOST = '127.0.0.1';
 /** Delay before a process is restarted. */
@@ -62,10 +63,7 @@ export interface ClusterOptions {
   readonly onFailure: (text: string) => void;
 }
 
-interface Node {
-  readonly id: string;
-  readonly address: string;
-  readonly dataDir: string;
+interface Node extends LocalServer {
   /** The agent's own folder. */
   readonly agentDir: string;
   readonly server: Child;
@@ -140,7 +138,7 @@ export class LabCluster {
       await this.#makeKey();
       writeFileSync(this.tokenFile, `${this.token}\n`, { mode: 0o600 });
       this.#gateway = await this.#makeGateway(ports);
-      this.#nodes = ports.map((item, index) => this.#node(`n${index + 1}`, item, ports));
+      this.#nodes = localServers(directory, ports).map((server, _, all) => this.#node(server, all));
       const started = await Promise.allSettled(this.#children.map((child) => child.start()));
       const failed = started.flatMap((item) => (item.status === 'rejected' ? [item.reason as Error] : []));
       if (failed.length === 0) return;
@@ -173,22 +171,17 @@ export class LabCluster {
 
   /** `ports` are the nodes' ports. */
   async #makeGateway(ports: readonly number[]): Promise<{ url: string; child: Child }> {
-    const { context, directory, hold } = this.#options;
     const free = await freePorts(GATEWAY_PORT, ports.length + 1);
     const port = free.find((item) => !ports.includes(item));
     if (port === undefined) throw new StartError('No port is free for the gateway');
-    const what = 'gateway';
     const servers = ports.map((item) => `${HOST}:${item}`).join(',');
-    const child = new Child({
-      entry: context.entry,
-      hold,
-      what,
+    const child = this.#child({
+      what: 'gateway',
+      logName: 'gateway',
       args: [
         ...['gateway', '--listen', `${HOST}:${port}`, '--servers', servers],
         ...['--key-file', this.keyFile, '--open', '--optional-tokens', this.#writeApiTokens()],
       ],
-      logFile: join(directory, 'gateway.log'),
-      onEnd: (how) => void this.#restart({ what, child, agentDir: null, how }),
     });
     return { url: `http://${HOST}:${port}`, child };
   }
@@ -202,31 +195,27 @@ export class LabCluster {
     return file;
   }
 
-  #node(id: string, port: number, ports: readonly number[]): Node {
+  /** A process that is restarted when it exits. */
+  #child(
+    options: Pick<ChildOptions, 'what' | 'args' | 'env'> & { logName: string; agentDir?: string },
+  ): Child {
     const { context, directory, hold } = this.#options;
-    const { entry } = context;
-    const address = `${HOST}:${port}`;
-    const dataDir = join(directory, id);
-    const agentDir = join(directory, `${id}-agent`);
-    const peers = ports.map((item, index) => `n${index + 1}=${HOST}:${item}`).join(',');
-    const agents = ports.map((item) => `${HOST}:${item}`).join(',');
-    const logFile = (what: string): string => join(directory, `${what}.log`);
-    const server = new Child({
-      entry,
-      hold,
-      what: `server ${id}`,
-      args: [
-        ...['server', '--node', id, '--listen', address, '--data', dataDir],
-        ...['--key-file', this.keyFile, '--peers', peers, '--allow-fault-injection'],
-      ],
-      logFile: logFile(id),
-      onEnd: (how) => void this.#restart({ what: `server ${id}`, child: server, agentDir, how }),
-    });
+    const { what, logName, agentDir = null } = options;
+    const logFile = join(directory, `${logName}.log`);
+    const onEnd = (how: string): void => void this.#restart({ what, child, agentDir, how });
+    const child = new Child({ ...options, entry: context.entry, hold, logFile, onEnd });
+    return child;
+  }
+
+  #node(local: LocalServer, all: readonly LocalServer[]): Node {
+    const { id, address } = local;
+    const agentDir = `${local.dataDir}-agent`;
+    const agents = all.map((each) => each.address).join(',');
+    const args = [...serverArguments(local, all), '--key-file', this.keyFile, '--allow-fault-injection'];
+    const server = this.#child({ what: `server ${id}`, logName: id, args, agentDir });
     // Only the first node's agent exports the gateway's metrics.
-    const gateway = [port === ports[0] ? '--gateway' : '--console-gateway', this.gateway];
-    const agent = new Child({
-      entry,
-      hold,
+    const gateway = [local === all[0] ? '--gateway' : '--console-gateway', this.gateway];
+    const agent = this.#child({
       what: `agent of ${id}`,
       args: [
         ...['agent', '--node', id, '--listen', address, '--server', address, '--agents', agents],
@@ -235,10 +224,9 @@ export class LabCluster {
         ...(this.#options.agentFlags ?? []),
       ],
       env: labVariable(),
-      logFile: logFile(`${id}-agent`),
-      onEnd: (how) => void this.#restart({ what: `agent of ${id}`, child: agent, agentDir: null, how }),
+      logName: `${id}-agent`,
     });
-    return { id, address, dataDir, agentDir, server, agent };
+    return { ...local, agentDir, server, agent };
   }
 
   /** Restarts a process. A server that a fault killed stays down until the hold file in `agentDir` expires. */

@@ -1,5 +1,6 @@
 /** Chooses the ports of the lab's nodes. A server's UDP port and its agent's TCP port have the same number. */
 
+import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -39,6 +40,11 @@ export async function freePorts(first: number, count: number): Promise<number[]>
     if (await isFree(port)) ports.push(port);
   }
   return ports;
+}
+
+/** Finds free ports at a random place below the ephemeral range, so that they are still free when a server restarts. */
+export function randomFreePorts(count: number): Promise<number[]> {
+  return freePorts(randomInt(20_000, 32_000), count);
 }
 
 /** Waits until these ports are free. Resolves to false if another program keeps one of them. */

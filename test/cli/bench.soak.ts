@@ -2,14 +2,12 @@
 
 import test, { type ExecutionContext } from 'ava';
 import type { BenchResult } from '#cli/benchmark/run.ts';
-import { connect } from '#core/index.ts';
-import { eventually, type ServerOptions, startServer } from '../support/processes.ts';
+import { connectTo, eventually, type ServerOptions, startServer } from '../support/processes.ts';
 import { release } from '../support/releases.ts';
 
 async function startWithData(t: ExecutionContext, options: ServerOptions = {}) {
   const server = await startServer(t, options);
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   await client.kv.put('bench-mine', 'kept');
   await client.logs.create('bench');
   const contents = async () => ({

@@ -9,6 +9,7 @@ import {
   bramble,
   ENTRY,
   eventually,
+  jsonLines,
   type RunOptions,
   sharedServer,
   startProgram,
@@ -22,13 +23,6 @@ async function ok(t: ExecutionContext, args: readonly string[], options: RunOpti
   t.is(ended.code, 0, `${args.join(' ')}: ${ended.stderr}`);
   return ended.stdout;
 }
-
-const jsonLines = (output: Buffer): unknown[] =>
-  output
-    .toString()
-    .split('\n')
-    .filter((line) => line !== '')
-    .map((line) => JSON.parse(line));
 
 test.serial('append prints the offset, as text and as JSON', async (t) => {
   await ok(t, ['log', 'create', 'offsets']);
@@ -75,9 +69,7 @@ onLinux('kv refuses a key that is not UTF-8', async (t) => {
 onLinux('append keeps an argument that is not UTF-8, and kv put and lock refuse it', async (t) => {
   await ok(t, ['log', 'create', 'latin']);
   const script = `"$0" "$1" append latin $'a\\xffb'; "$0" "$1" kv put latin $'\\xff'; echo $?; "$0" "$1" lock latin -- echo $'\\xff'; echo $?`;
-  const ended = await startProgram(t, 'bash', ['-c', script, process.execPath, ENTRY], {
-    environment: server().environment,
-  }).ended;
+  const ended = await server().script('bash', script);
   t.is(ended.stdout.toString(), '0\n2\n2\n');
   t.deepEqual(await ok(t, ['read', 'latin']), Buffer.from('a\xffb\n', 'latin1'));
 });
@@ -202,19 +194,14 @@ test.serial('a closed stdout ends a command quietly', async (t) => {
   await ok(t, ['log', 'create', 'piped']);
   for (let index = 0; index < 3; index++) await ok(t, ['append', 'piped'], { input: 'x\n'.repeat(100_000) });
   const script = `"$0" "$1" tail piped --follow | head -n 1; exit "\${PIPESTATUS[0]}"`;
-  const ended = await startProgram(t, 'bash', ['-c', script, process.execPath, ENTRY], {
-    environment: server().environment,
-  }).ended;
+  const ended = await server().script('bash', script);
   t.is(ended.stdout.toString(), 'x\n');
   t.is(ended.stderr, '');
   t.is(ended.code, 0);
 });
 
 test.serial('a command fails if it cannot write its output, and succeeds if it has none', async (t) => {
-  const onFullDisk = (words: string) =>
-    startProgram(t, 'bash', ['-c', `"$0" "$1" ${words} > /dev/full`, process.execPath, ENTRY], {
-      environment: server().environment,
-    }).ended;
+  const onFullDisk = (words: string) => server().script('bash', `"$0" "$1" ${words} > /dev/full`);
   const list = await onFullDisk('log list');
   t.regex(list.stderr, /cannot write to stdout: ENOSPC/);
   t.is(list.code, 3);

@@ -4,14 +4,7 @@ import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import test from 'ava';
-import {
-  bramble,
-  ENTRY,
-  sharedServer,
-  startProgram,
-  startServer,
-  temporaryFolder,
-} from '../support/processes.ts';
+import { bramble, ENTRY, sharedServer, startServer, temporaryFolder } from '../support/processes.ts';
 
 const server = sharedServer(test);
 
@@ -24,10 +17,7 @@ test.serial(
     "$0" "$1" kv put here 1; echo "put $?"
     "$0" "$1" lock here -- sh -c 'exit 7'; echo "lock $?"
     "$0" "$1" lock here --key-file relative.key -- true; echo "key $?"`;
-    const ended = await startProgram(t, 'sh', ['-c', script, process.execPath, ENTRY], {
-      folder,
-      environment: server().environment,
-    }).ended;
+    const ended = await server().script('sh', script, { folder });
     t.regex(ended.stdout.toString(), /^\d+\nput 0\nlock 7\nkey 78\n$/, ended.stderr);
     t.regex(ended.stderr, /relative\.key: there is no such file/);
   },
@@ -36,10 +26,7 @@ test.serial(
 test.serial('in a folder whose name is not UTF-8 CMD runs, and knows where it is', async (t) => {
   const script = `name=$(printf 'caf\\351'); mkdir "$name" && cd "$name" || exit
     "$0" "$1" lock here -- sh -c 'touch made && cd / && ls "$OLDPWD"'; echo "lock $?"`;
-  const ended = await startProgram(t, 'sh', ['-c', script, process.execPath, ENTRY], {
-    folder: temporaryFolder(t),
-    environment: server().environment,
-  }).ended;
+  const ended = await server().script('sh', script, { folder: temporaryFolder(t) });
   t.is(ended.stdout.toString(), 'made\nlock 0\n', ended.stderr);
 });
 
@@ -48,9 +35,7 @@ test.serial('kv put and append store nothing if stdin cannot be read', async (t)
     "$0" "$1" kv put folder < /; echo "put $?"
     "$0" "$1" append file_0 < /; echo "append $?"
     "$0" "$1" kv get folder`;
-  const ended = await startProgram(t, 'sh', ['-c', script, process.execPath, ENTRY], {
-    environment: server().environment,
-  }).ended;
+  const ended = await server().script('sh', script);
   t.regex(ended.stdout.toString(), /^\d+\nput 2\nappend 2\nbefore\n$/, ended.stderr);
   t.regex(ended.stderr, /^Cannot read stdin: EISDIR/m);
 });

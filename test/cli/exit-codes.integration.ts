@@ -1,7 +1,3 @@
-// Every exit code, tested with real commands against a real server.
-
-import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -12,6 +8,7 @@ import {
   type Teardown,
   temporaryFolder,
 } from '../support/processes.ts';
+import { Relay } from '../support/relay.ts';
 
 const server = sharedServer(test);
 
@@ -162,8 +159,7 @@ test.serial('a lock whose response is lost: with --wait the client retries, and 
 });
 
 test.serial('lock --try, --wait and --conflict-exit-code while another client holds the lock', async (t) => {
-  const holder = server().start(['lock', 'conflict']);
-  await holder.line(/^\d+$/);
+  const holder = await server().hold('conflict');
   t.is((await server().run(['lock', 'conflict', '--try'])).code, 1);
   t.is((await server().run(['lock', 'conflict', '--wait', '100ms', '--', 'true'])).code, 1);
   const own = await server().run(['lock', 'conflict', '--try', '--conflict-exit-code', '9', '--', 'true']);
@@ -192,36 +188,12 @@ test.serial(
 );
 
 /** Relays datagrams both ways. Once a request contains `text`, it drops all responses until `resume` is called. */
-async function responseDroppingRelay(
-  t: Teardown,
-  target: string,
-  text: string,
-): Promise<{ readonly address: string; readonly resume: () => void }> {
-  const [host, port] = target.split(':') as [string, string];
-  const front = createSocket('udp4');
-  const back = createSocket('udp4');
-  let client: { port: number; address: string } | null = null;
-  let silent = false;
-  let spoken = false;
-  front.on('message', (datagram, from) => {
-    client = from;
-    if (datagram.includes(text)) silent = !spoken;
-    back.send(datagram, Number(port), host);
+async function responseDroppingRelay(t: Teardown, target: string, text: string) {
+  const relay = await Relay.open(t, target);
+  let isDropping = false;
+  relay.tap(({ direction, datagram }) => {
+    isDropping ||= direction === 'up' && datagram.includes(text);
+    return isDropping && direction === 'down' ? 'drop' : 'pass';
   });
-  back.on('message', (datagram) => {
-    if (!silent && client !== null) front.send(datagram, client.port, client.address);
-  });
-  front.bind(0, '127.0.0.1');
-  await once(front, 'listening');
-  t.teardown(() => {
-    front.close();
-    back.close();
-  });
-  return {
-    address: `127.0.0.1:${front.address().port}`,
-    resume() {
-      spoken = true;
-      silent = false;
-    },
-  };
+  return { address: relay.address, resume: () => relay.tap(null) };
 }

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { connect } from '#core/index.ts';
-import { eventually, sharedServer, temporaryFolder } from '../support/processes.ts';
+import { connectTo, eventually, jsonLines, sharedServer, temporaryFolder } from '../support/processes.ts';
 
 const server = sharedServer(test);
 
@@ -21,11 +21,6 @@ async function ok(
 
 const toLines = (objects: readonly object[]): string =>
   objects.map((each) => `${JSON.stringify(each)}\n`).join('');
-const fromLines = (bytes: Buffer): unknown[] =>
-  `${bytes}`
-    .split('\n')
-    .slice(0, -1)
-    .map((line) => JSON.parse(line));
 
 test.serial(
   'kv export and import round-trip odd keys and values over many pages and transactions',
@@ -52,14 +47,14 @@ test.serial(
     ].sort((a, b) => (a.key < b.key ? -1 : 1));
     await ok(t, ['kv', 'import'], toLines([...entries, { key: 'allowed', value: 'stays' }]));
     const exported = await ok(t, ['kv', 'export', 'all/']);
-    t.deepEqual(fromLines(exported), entries);
-    t.deepEqual(fromLines(await ok(t, ['kv', 'delete', '--prefix', 'all/', '--json'])), [
+    t.deepEqual(jsonLines(exported), entries);
+    t.deepEqual(jsonLines(await ok(t, ['kv', 'delete', '--prefix', 'all/', '--json'])), [
       { prefix: 'all/', deleted: entries.length },
     ]);
-    t.deepEqual(fromLines(await ok(t, ['kv', 'export', 'all'])), [{ key: 'allowed', value: 'stays' }]);
+    t.deepEqual(jsonLines(await ok(t, ['kv', 'export', 'all'])), [{ key: 'allowed', value: 'stays' }]);
     const file = join(temporaryFolder(t), 'all.jsonl');
     writeFileSync(file, exported);
-    t.deepEqual(fromLines(await ok(t, ['kv', 'import', file, '--lock', 'import', '--json'])), [
+    t.deepEqual(jsonLines(await ok(t, ['kv', 'import', file, '--lock', 'import', '--json'])), [
       { imported: entries.length },
     ]);
     t.true(exported.equals(await ok(t, ['kv', 'export', 'all/'])));
@@ -136,14 +131,13 @@ test.serial(
 
 test.serial('log list shows consumers and their lag, and is unchanged without consumers', async (t) => {
   t.regex(`${await ok(t, ['log', 'list'])}`, /^LOG .* KEEPS\n/);
-  const client = await connect({ servers: [server().address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server());
   await client.logs.create('orders');
   for (const data of ['a', 'b', 'c']) await client.append('orders', data);
   await client.consumers.seek('orders', 'mailer', 1);
   t.regex(`${await ok(t, ['log', 'list'])}`, /^orders .* mailer \(lag 2\)$/m);
   t.like(
-    fromLines(await ok(t, ['log', 'list', '--json'])).find(
+    jsonLines(await ok(t, ['log', 'list', '--json'])).find(
       (line) => (line as { log: string }).log === 'orders',
     ),
     {
@@ -161,7 +155,7 @@ test.serial('kv export and import keep TTLs, and omit ephemeral keys', async (t)
   let ttlMsMax = 600_000;
   for (let pass = 0; pass < 2; pass++) {
     const exported = await ok(t, ['kv', 'export', 'leased/']);
-    const lines = fromLines(exported) as { ttlMs?: number }[];
+    const lines = jsonLines(exported) as { ttlMs?: number }[];
     const { ttlMs = 0 } = lines[1] ?? {};
     t.deepEqual(lines, [
       { key: 'leased/plain', value: '2' },

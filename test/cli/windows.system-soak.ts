@@ -9,7 +9,7 @@ import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { nodeBinary } from '../../deploy/build/node-binary.ts';
 import { ROOT } from '../../deploy/build/places.ts';
 import { builtProgram } from '../../deploy/build/program.ts';
-import { ENTRY, eventually } from '../support/processes.ts';
+import { ENTRY, eventually, Scope } from '../support/processes.ts';
 import { startWine, type Wine } from '../support/wine/wine.ts';
 
 type Step = readonly [line: string, output: RegExp, exitCode?: number];
@@ -97,20 +97,18 @@ set BRAMBLE_SERVERS=127.0.0.1
 set BRAMBLE_TIMEOUT=60s
 if exist lease.txt for /f %%L in (lease.txt) do set LEASE=%%L`;
 
-const undos: (() => Promise<void> | void)[] = [];
+const scope = new Scope();
 let wine: Wine;
 
 test.before(async () => {
-  wine = await startWine({ teardown: (undo) => void undos.push(undo) });
+  wine = await startWine(scope);
   copyFileSync(await builtProgram('windows-x64', identityOfCheckout()), join(wine.folder, 'bramble.exe'));
   writeFileSync(join(wine.folder, 'agent.token'), `${'0123456789abcdef'.repeat(4)}\r\n`);
   writeFileSync(join(wine.folder, 'changes.jsonl'), '{"put":"colour","value":"green"}\r\n');
   copyFileSync(join(ROOT, 'test/fixtures/histories/etcd_002.jsonl'), join(wine.folder, 'history.jsonl'));
 });
 
-test.after.always(async () => {
-  for (const undo of undos.reverse()) await undo();
-});
+test.after.always(scope.close);
 
 function testSteps(steps: readonly Step[]): void {
   for (const [line, expected, exitCode = 0] of steps)

@@ -2,9 +2,10 @@
 
 import { join } from 'node:path';
 import test from 'ava';
-import { type Client, connect } from '#core/index.ts';
+import type { Client } from '#core/index.ts';
 import {
   bramble,
+  connectTo,
   eventually,
   sharedServer,
   startServer,
@@ -13,12 +14,6 @@ import {
 } from '../support/processes.ts';
 
 const server = sharedServer(test);
-
-async function client(t: { teardown(undo: () => Promise<void>): void }): Promise<Client> {
-  const opened = await connect({ servers: [server().address], insecure: true });
-  t.teardown(() => opened.close());
-  return opened;
-}
 
 async function keysOf(one: Client, prefix: string): Promise<string[]> {
   const keys: string[] = [];
@@ -31,7 +26,7 @@ async function appliedIndex(one: Client): Promise<number> {
 }
 
 test('bound: each holder of a shared lock has its own keys, which are deleted when it releases the lock', async (t) => {
-  const [one, other] = [await client(t), await client(t)];
+  const [one, other] = [await connectTo(t, server()), await connectTo(t, server())];
   const first = await one.lock('web', { shared: true });
   const second = await other.lock('web', { shared: true });
   await one.kv.put('web/1', 'pi1:80', { lock: first, bound: true });
@@ -53,8 +48,7 @@ function startService({ start }: TestServer) {
 
 test('bound: the keys of a killed holder are deleted without a log entry for each key', async (t) => {
   const own = await startServer(t);
-  const one = await connect({ servers: [own.address], insecure: true });
-  t.teardown(() => one.close());
+  const one = await connectTo(t, own);
   const service = startService(own);
   await service.line(/registered/);
   t.is((await keysOf(one, 'dead/')).length, 3);
@@ -65,7 +59,7 @@ test('bound: the keys of a killed holder are deleted without a log entry for eac
 });
 
 test('kv put: get and watch return a value of 64 KiB under a UTF-8 key', async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, server());
   const value = 'ü'.repeat(32_768);
   const changes = one.kv.watch('schlüssel/');
   const next = changes.next();
@@ -82,8 +76,7 @@ test('kv put: get and watch return a value of 64 KiB under a UTF-8 key', async (
 
 test('bramble restore: the locks of a backup are free, and their ephemeral keys are deleted', async (t) => {
   const own = await startServer(t);
-  const one = await connect({ servers: [own.address], insecure: true });
-  t.teardown(() => one.close());
+  const one = await connectTo(t, own);
   const lock = await one.lock('web');
   await one.write(
     [
@@ -97,8 +90,7 @@ test('bramble restore: the locks of a backup are free, and their ephemeral keys 
   t.is((await own.run(['backup', join(folder, 'copy')])).code, 0);
   t.is((await bramble(t, ['restore', join(folder, 'copy'), '--data', join(folder, 'data')])).code, 0);
   const restored = await startServer(t, { dataDir: join(folder, 'data') });
-  const other = await connect({ servers: [restored.address], insecure: true });
-  t.teardown(() => other.close());
+  const other = await connectTo(t, restored);
   t.deepEqual(await keysOf(other, ''), ['once', 'stays']);
   const watch = other.kv.watch('bound', { since: 1, keys: ['bound'] });
   for await (const change of watch) {

@@ -157,8 +157,7 @@ test('delayed old duplicate: a duplicate that arrives after later requests has n
 
 test('in progress: a waiting acquire is resent, acknowledged, and granted in the end', async (t) => {
   const scene = await stage(t);
-  const holder = scene.server.start(['lock', 'files', '--ttl', '60s']);
-  await holder.line(/^\d+$/);
+  const holder = await scene.server.hold('files', '--ttl', '60s');
   const waiter = await scene.connect();
   const before = scene.relay.passed.up;
   const waits = RPC_lock_acquire(waiter);

@@ -1,14 +1,8 @@
 // Requests under idempotency keys, by the library and the command line, against real servers.
 
 import test from 'ava';
-import { type Client, connect, RefusedError } from '#core/index.ts';
-import { startServer, type TestServer } from '../support/processes.ts';
-
-async function client(t: Parameters<typeof startServer>[0], server: TestServer): Promise<Client> {
-  const opened = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => opened.close());
-  return opened;
-}
+import { type Client, RefusedError } from '#core/index.ts';
+import { connectTo, startServer } from '../support/processes.ts';
 
 test('idempotencyKey: another client gets the cached result of every write, also after kill -9', async (t) => {
   const before = await startServer(t);
@@ -21,10 +15,10 @@ test('idempotencyKey: another client gets the cached result of every write, also
     await each.kv.delete('k', { idempotencyKey: 'delete' }),
     await each.logs.delete('audit', { idempotencyKey: 'delete log' }),
   ];
-  const first = await writeAll(await client(t, before));
+  const first = await writeAll(await connectTo(t, before));
   await before.kill();
   const server = await startServer(t, { dataDir: before.dataDir, listen: before.address });
-  const other = await client(t, server);
+  const other = await connectTo(t, server);
   t.deepEqual(await writeAll(other), first);
   t.is(await other.kv.get('k'), null);
   t.false((await other.logs.list()).some(({ name }) => name === 'audit'));
@@ -63,7 +57,7 @@ test('--idempotency-key: a command that runs twice takes effect once', async (t)
 
 test('idempotencyKey: below cluster version 4 the refusal names the command that raises it', async (t) => {
   const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '3' } });
-  const error = await t.throwsAsync((await client(t, server)).kv.put('k', '1', { idempotencyKey: '1' }));
+  const error = await t.throwsAsync((await connectTo(t, server)).kv.put('k', '1', { idempotencyKey: '1' }));
   t.like(error, { code: 4, reason: 'version-too-low' });
   t.regex(String(error), /bramble cluster-version raise/);
 });

@@ -1,29 +1,17 @@
 // Locks that a lease holds without a connection, through the library and the command line.
 
 import test from 'ava';
-import { type Client, connect } from '#core/index.ts';
-import {
-  eventually,
-  sharedServer,
-  startServer,
-  type TestServer,
-  WAIT_TIMEOUT_MS,
-} from '../support/processes.ts';
+import { connect } from '#core/index.ts';
+import { connectTo, eventually, sharedServer, startServer, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
 const shared = sharedServer(test);
-
-async function client(t: Parameters<typeof startServer>[0], server: TestServer = shared()): Promise<Client> {
-  const opened = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => opened.close());
-  return opened;
-}
 
 test('leases.acquire: the lock outlives its client, and another client renews and releases it', async (t) => {
   const first = await connect({ servers: [shared().address], insecure: true });
   const { lease, token, remainingMs } = await first.leases.acquire('outlives', { ttlMs: 60_000 });
   t.true(remainingMs > 0 && remainingMs < 60_000);
   await first.close();
-  const other = await client(t);
+  const other = await connectTo(t, shared());
   t.like(await t.throwsAsync(other.lock('outlives', { try: true })), { reason: 'lock-is-held' });
   t.like(await other.leases.renew(lease), { lease, lock: 'outlives', token, ttlMs: 60_000 });
   await other.kv.put('outlives', 'yes', { token: { lock: 'outlives', token: token as number } });
@@ -34,7 +22,7 @@ test('leases.acquire: the lock outlives its client, and another client renews an
 });
 
 test('leases.acquire: a repeated call, from another client, joins the wait and gets the grant', async (t) => {
-  const [one, other] = [await client(t), await client(t)];
+  const [one, other] = [await connectTo(t, shared()), await connectTo(t, shared())];
   const held = await one.lock('queue', { ttlMs: 20_000 });
   const { lease, token } = await one.leases.acquire('queue', { waitMs: 0, ttlMs: 20_000 });
   t.is(token, null);
@@ -55,7 +43,7 @@ test('leases.acquire: a repeated call, from another client, joins the wait and g
 });
 
 test('leases.acquire: a wait that is aborted keeps its queue position only if the caller knows the lease', async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, shared());
   const held = await one.lock('aborted', { ttlMs: 20_000 });
   const waiters = async () => (await one.locks.list()).find(({ lock }) => lock === 'aborted')?.waiters.length;
   const waitAndAbort = async (lease?: string) => {
@@ -76,7 +64,7 @@ test('leases.acquire: a wait that is aborted keeps its queue position only if th
 });
 
 test('leases: without a renewal the lease expires, and its session ends', async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, shared());
   const { lease, token } = await one.leases.acquire('ends', { ttlMs: 1_600 });
   t.not(token, null);
   const isHeld = async () => (await one.locks.list()).some(({ lock }) => lock === 'ends');
@@ -86,7 +74,7 @@ test('leases: without a renewal the lease expires, and its session ends', async 
 
 test('leases: a lease survives kill -9 of the server', async (t) => {
   const before = await startServer(t);
-  const one = await client(t, before);
+  const one = await connectTo(t, before);
   const { lease, token } = await one.leases.acquire('files', { ttlMs: 30_000 });
   await before.kill();
   await startServer(t, { dataDir: before.dataDir, listen: before.address });
@@ -110,7 +98,7 @@ test('bramble lease: acquire, renew and release work from separate processes', a
 
 test('leases: below cluster version 4 the refusal names the command that raises it', async (t) => {
   const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '3' } });
-  const error = await t.throwsAsync((await client(t, server)).leases.acquire('files'));
+  const error = await t.throwsAsync((await connectTo(t, server)).leases.acquire('files'));
   t.like(error, { code: 4, reason: 'version-too-low' });
   t.regex(String(error), /bramble cluster-version raise/);
 });

@@ -2,15 +2,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import test, { type ExecutionContext } from 'ava';
-import {
-  type Client,
-  connect,
-  LockLostError,
-  RefusedError,
-  UnknownOutcomeError,
-  UsageError,
-} from '#core/index.ts';
+import test from 'ava';
+import { connect, LockLostError, RefusedError, UnknownOutcomeError, UsageError } from '#core/index.ts';
 import {
   RPC_append_file,
   RPC_close,
@@ -19,19 +12,13 @@ import {
   RPC_lock_release,
   RpcConnection,
 } from '#core/rpc.ts';
-import { eventually, sharedServer, startServer, temporaryFolder } from '../support/processes.ts';
+import { connectTo, eventually, sharedServer, startServer, temporaryFolder } from '../support/processes.ts';
 
 const server = sharedServer(test, { secure: true });
 const keyFile = (): string => server().environment.BRAMBLE_KEY_FILE ?? '';
 
-async function client(t: ExecutionContext): Promise<Client> {
-  const opened = await connect({ servers: [server().address], keyFile: keyFile() });
-  t.teardown(() => opened.close());
-  return opened;
-}
-
 test('connect: ping and status of a server without any writes', async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, server());
   const [pinged] = await one.ping();
   t.true((pinged?.roundTripMs ?? -1) >= 0);
   const status = await one.status();
@@ -66,7 +53,7 @@ test('connect: the error for an invalid option says what is wrong', async (t) =>
 });
 
 test('lock, append, read, tail: clients take the lock in turn, and each record is stored once', async (t) => {
-  const [one, two] = [await client(t), await client(t)];
+  const [one, two] = [await connectTo(t, server()), await connectTo(t, server())];
   const first = await one.lock('files');
   let queued = false;
   const waiting = two.lock('files', { onQueued: () => (queued = true) });
@@ -109,7 +96,7 @@ test('lock, append, read, tail: clients take the lock in turn, and each record i
 });
 
 test('lock: after a forced release, the holder’s signal reports that the lock is lost', async (t) => {
-  const [one, two] = [await client(t), await client(t)];
+  const [one, two] = [await connectTo(t, server()), await connectTo(t, server())];
   const lock = await one.lock('forced');
   await two.locks.forceRelease('forced');
   await eventually(() => lock.signal.aborted, 'the holder is notified');
@@ -118,7 +105,7 @@ test('lock: after a forced release, the holder’s signal reports that the lock 
 });
 
 test('kv: a thousand concurrent puts are listed, and a watch reports a change and a deletion', async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, server());
   await Promise.all(
     Array.from({ length: 1_000 }, (_, index) => one.kv.put(`many/${index}`, `value ${index}`)),
   );
@@ -148,8 +135,7 @@ test('connect: reaches an IPv6-only server whose IPv4 address is unresponsive', 
 test('a client keeps its lock and continues after kill -9 and a restart of its server', async (t) => {
   const dataDir = join(temporaryFolder(t), 'data');
   const before = await startServer(t, { dataDir });
-  const one = await connect({ servers: [before.address], insecure: true, timeoutMs: 60_000 });
-  t.teardown(() => one.close());
+  const one = await connectTo(t, before, { timeoutMs: 60_000 });
   const lock = await one.lock('files', { ttlMs: 60_000 });
   await one.append('file_0', 'a', { lock });
   await before.kill();

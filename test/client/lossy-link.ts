@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { connect } from '#core/index.ts';
 import { Ledger } from '../support/ledger.ts';
-import { startServer } from '../support/processes.ts';
+import { connectTo, startServer } from '../support/processes.ts';
 import { Relay } from '../support/relay.ts';
 
 export async function lossyLink(
@@ -15,8 +15,7 @@ export async function lossyLink(
   const { clients, appends, seed } = options;
   const server = await startServer(t);
   const relay = await Relay.open(t, server.address, seed);
-  const direct = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => direct.close());
+  const direct = await connectTo(t, server);
   await direct.logs.create('open');
   relay.weather = { loss: 0.2, duplicate: 0.1, delayed: 0.2, delayMs: 30 };
   const ledger = new Ledger();

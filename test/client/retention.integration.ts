@@ -1,13 +1,11 @@
 // Log retention, through the library and the command line, against a real server.
 
 import test from 'ava';
-import { connect } from '#core/index.ts';
-import { eventually, startServer } from '../support/processes.ts';
+import { connectTo, eventually, startServer } from '../support/processes.ts';
 
 test('keep: retention deletes the older half of an oversized log, and records beyond the age limit', async (t) => {
   const server = await startServer(t);
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   const log = async (wanted: string) => {
     const found = (await client.logs.list()).find(({ name }) => name === wanted);
     return found ?? { start: -1, count: -1 };

@@ -1,14 +1,12 @@
 // Semaphores, through the library and the command line.
 
 import test from 'ava';
-import { connect } from '#core/index.ts';
-import { sharedServer, WAIT_TIMEOUT_MS } from '../support/processes.ts';
+import { connectTo, sharedServer, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
 const server = sharedServer(test);
 
 test('slots: three of four clients hold the lock, and the fourth gets the first slot that is free', async (t) => {
-  const client = await connect({ servers: [server().address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server());
   const slots = 3;
   const held = await Promise.all([1, 2, 3].map(() => client.lock('pool', { slots, ttlMs: WAIT_TIMEOUT_MS })));
   t.like(await t.throwsAsync(client.lock('pool', { slots, try: true })), { reason: 'lock-is-held' });

@@ -1,19 +1,13 @@
 // Transactions, counters and conditional writes, through the library and the command line.
 
 import test from 'ava';
-import { connect, type Write } from '#core/index.ts';
-import { sharedServer } from '../support/processes.ts';
+import type { Write } from '#core/index.ts';
+import { connectTo, sharedServer } from '../support/processes.ts';
 
 const server = sharedServer(test);
 
-async function client(t: { teardown(undo: () => Promise<void>): void }) {
-  const opened = await connect({ servers: [server().address], insecure: true });
-  t.teardown(() => opened.close());
-  return opened;
-}
-
 test('client.write: all writes are fenced by the lock, and each returns its result', async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, server());
   await one.logs.create('jobs', { guard: 'worker' });
   const lock = await one.lock('worker');
   const { results } = await one.write(
@@ -37,7 +31,7 @@ test('client.write: all writes are fenced by the lock, and each returns its resu
 });
 
 test("client.write: the error identifies the failing write by its position in the caller's list", async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, server());
   await one.kv.put('changed', '1');
   const writes: readonly Write[] = [
     { put: 'fresh', value: '1', ifRevision: 0 },
@@ -53,7 +47,7 @@ test("client.write: the error identifies the failing write by its position in th
 });
 
 test('client.write: refuses malformed writes, and names the problem', async (t) => {
-  const one = await client(t);
+  const one = await connectTo(t, server());
   const wrong: [unknown, RegExp][] = [
     [[], /0 writes, not 1 to 128/],
     [[{ put: 'a' }], /operation 1: the value is not a string/],

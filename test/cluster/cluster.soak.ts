@@ -4,7 +4,6 @@
 import test from 'ava';
 import type { ClusterStatus } from '#core/index.ts';
 import { Cluster, type Member, startWorkload } from '../support/cluster.ts';
-import { eventually } from '../support/processes.ts';
 import { scale } from '../support/scale.ts';
 
 test.serial('three servers: kill -9 of leaders under load neither loses nor duplicates writes', async (t) => {
@@ -14,21 +13,13 @@ test.serial('three servers: kill -9 of leaders under load neither loses nor dupl
   const work = await startWorkload(cluster, 4);
   const gaps: number[] = [];
   for (let kill = 0; kill < scale(20); kill++) {
-    const before = work.ledger.acknowledged;
-    await eventually(() => work.ledger.acknowledged > before + 10, 'the workload makes progress');
+    await work.progress(10);
     work.slowestMs();
     const leader = await cluster.leader(client);
     await cluster.kill(leader);
-    const dead = work.ledger.acknowledged;
-    await eventually(
-      () => work.ledger.acknowledged > dead + 10,
-      'the workload continues without the killed server',
-    );
+    await work.progress(10);
     gaps.push(Math.round(work.slowestMs()));
-    await cluster.launch(leader);
-    await cluster.until(client, `${leader.id} follows again`, ({ members }) =>
-      members.every((member) => member.reachable),
-    );
+    await cluster.restart(client, leader);
   }
   await work.stop();
   t.log(`${gaps.length} kills; slowest append around each, in ms: ${gaps.sort((a, b) => a - b).join(' ')}`);
@@ -41,13 +32,8 @@ test.serial('three servers: a rolling restart by SIGTERM fails no request', asyn
   await cluster.leader(client);
   const work = await startWorkload(cluster, 4);
   for (const member of cluster.members) {
-    const before = work.ledger.acknowledged;
-    await eventually(() => work.ledger.acknowledged > before + 10, 'the workload makes progress');
-    t.is(await cluster.stop(member), 0);
-    await cluster.launch(member);
-    await cluster.until(client, `${member.id} follows again`, ({ members }) =>
-      members.every((one) => one.reachable),
-    );
+    await work.progress(10);
+    await cluster.restart(client, member);
   }
   t.deepEqual(await work.stop(), []);
   t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
@@ -75,8 +61,7 @@ test.serial(
         members.every(({ id }) => id !== member.id),
       );
     }
-    const before = work.ledger.acknowledged;
-    await eventually(() => work.ledger.acknowledged > before + 20, 'the remaining servers make progress');
+    await work.progress(20);
     for (const member of gone) await cluster.kill(member);
     t.deepEqual(await work.stop(), [], 'no request failed');
     t.log(await cluster.verify(work.ledger, ['open', 'file_0']));

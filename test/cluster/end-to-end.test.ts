@@ -29,8 +29,7 @@ async function output(t: ExecutionContext, ...args: string[]): Promise<string> {
 }
 
 test.serial('command line: a lock excludes others, and its command appends to the guarded log', async (t) => {
-  const holder = server().start(['lock', 'files']);
-  await holder.line(/^\d+$/);
+  const holder = await server().hold('files');
   t.is((await server().run(['lock', 'files', '--try'])).code, 1);
   const job = server().start(['lock', 'files', '--', process.execPath, ENTRY, 'append', 'file_0', 'hello']);
   holder.kill('SIGINT');

@@ -1,48 +1,26 @@
 // A cluster gets a new key in three steps, as in ansible/rotate-keys.yml. Meanwhile clients keep working, first with
 // the old key and then with the new one.
 
-import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import test from 'ava';
-import { connect } from '#core/index.ts';
-import { bramble, eventually, type Running, startBramble, temporaryFolder } from '../support/processes.ts';
-
-const IDS = ['n1', 'n2', 'n3'] as const;
+import { type Client, connect } from '#core/index.ts';
+import { Cluster } from '../support/cluster.ts';
+import { bramble, temporaryFolder } from '../support/processes.ts';
 
 test('three servers: a three-step key rotation fails no request of clients that switch in time', async (t) => {
   t.timeout(10 * 60_000);
   const folder = temporaryFolder(t);
   const [old, fresh] = [join(folder, 'old.key'), join(folder, 'new.key')];
   for (const key of [old, fresh]) t.is((await bramble(t, ['key', 'new', key])).code, 0);
-  const port = randomInt(20_000, 32_000);
-  const addresses = IDS.map((_, index) => `127.0.0.1:${port + index}`);
-  const peers = IDS.map((id, index) => `${id}=${addresses[index]}`).join();
-  const servers = new Map<string, Running>();
-  const start = async (id: (typeof IDS)[number], keys: readonly string[]): Promise<void> => {
-    const where = [
-      '--node',
-      id,
-      '--listen',
-      addresses[IDS.indexOf(id)] as string,
-      '--data',
-      join(folder, id),
-    ];
-    const running = startBramble(t, ['server', ...where, '--peers', peers, ...keys]);
-    servers.set(id, running);
-    await running.line(/"event":"listening"/);
-  };
+  const cluster = await Cluster.start(t, 3, { keyFlags: ['--key-file', old] });
+  const { addresses } = cluster;
   const open = (keyFile: string) => connect({ servers: addresses, keyFile, timeoutMs: 60_000 });
-  const restartAll = async (client: Awaited<ReturnType<typeof open>>, keys: readonly string[]) => {
-    for (const id of IDS) {
-      servers.get(id)?.kill('SIGTERM');
-      await servers.get(id)?.ended;
-      await start(id, keys);
-      const isWhole = async () => (await client.status()).members.every(({ reachable }) => reachable);
-      await eventually(isWhole, `${id} is back`);
-    }
+  const restartAll = async (client: Client, keys: readonly string[]) => {
+    cluster.keyFlags = keys;
+    for (const member of cluster.members) await cluster.restart(client, member);
   };
   /** Writes one value after the other. The returned function stops the writes and returns their errors. */
-  const work = (client: Awaited<ReturnType<typeof open>>, name: string) => {
+  const work = (client: Client, name: string) => {
     let over = false;
     const failed: string[] = [];
     const ended = (async () => {
@@ -58,7 +36,6 @@ test('three servers: a three-step key rotation fails no request of clients that 
     };
   };
 
-  await Promise.all(IDS.map((id) => start(id, ['--key-file', old])));
   const before = await open(old);
   const stopBefore = work(before, 'before');
   await restartAll(before, ['--key-file', old, '--previous-key-file', fresh]);

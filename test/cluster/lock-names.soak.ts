@@ -21,11 +21,7 @@ test('such a name is refused until the raise, and then survives a restart, a sna
   const old = await release('f2b6ee89');
   const cluster = await Cluster.start(t, 3, { run: { entry: old.entry } });
   const client = await cluster.connect();
-  const environment = {
-    BRAMBLE_SERVERS: cluster.addresses.join(),
-    BRAMBLE_INSECURE: '1',
-    BRAMBLE_TIMEOUT: '60s',
-  };
+  const environment = { ...cluster.environment, BRAMBLE_TIMEOUT: '60s' };
   const run = (...words: string[]) => bramble(t, words, { environment });
   const expectRefused = async (): Promise<void> => {
     const message = /in lock names.*`bramble cluster-version raise`/;

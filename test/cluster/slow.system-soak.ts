@@ -53,7 +53,7 @@ for (const { title, roundTripMs, syncMs, isOneDistant } of CASES) {
     await cluster.kill(await cluster.leader(client));
     await write('leader killed');
     for (const command of ['status', 'doctor']) {
-      const environment = { BRAMBLE_SERVERS: cluster.addresses.join(), BRAMBLE_INSECURE: '1' };
+      const { environment } = cluster;
       const { stdout } = await bramble(t, [command], { environment });
       t.regex(String(stdout), /the cluster is slow.*TTL of at least \d+ s/s);
     }

@@ -2,14 +2,14 @@
 // monitored lab for two and a half minutes, and kills its leader once. Run it on an idle machine.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '../support/processes.ts';
+import { eventually, Scope } from '../support/processes.ts';
 import { committedDashboard, DASHBOARD_NAMES, drawn, screenshots } from './pictures.ts';
 import { startTestbed } from './testbed.ts';
 
 const [target = '.'] = process.argv.slice(2);
-const undos: (() => Promise<void> | void)[] = [];
+const scope = new Scope();
 try {
-  const t = { teardown: (undo: (typeof undos)[number]) => void undos.push(undo) };
+  const t = scope;
   const testbed = await startTestbed(t, { forSecondsMax: Number.POSITIVE_INFINITY });
   const { prometheus } = testbed;
   const now = (): number => Date.now() / 1_000;
@@ -42,5 +42,5 @@ try {
   );
   await screenshots(pages, target);
 } finally {
-  for (const undo of undos.reverse()) await undo();
+  await scope.close();
 }

@@ -104,7 +104,7 @@ test.serial(
   async (t) => {
     const cluster = await Cluster.start(t, 3);
     await cluster.leader(await cluster.connect());
-    const site = await startFeed(t, { BRAMBLE_SERVERS: cluster.addresses.join(','), BRAMBLE_INSECURE: '1' });
+    const site = await startFeed(t, cluster.environment);
     const failures = new Set<string>();
     const writers = Array.from({ length: PEOPLE }, (_, number) => new Writer(site.url, number, failures));
     for (const writer of writers) await writer.register();

@@ -1,18 +1,17 @@
 // Contract tests: the in-memory and bramble storage backends of examples/feed must behave identically.
 
 import test from 'ava';
-import { type Client, connect } from '#core/index.ts';
+import type { Client } from '#core/index.ts';
 import { ClusterAccounts } from '../../examples/feed/storage/accounts.ts';
 import type { AccountStorage, PostStorage } from '../../examples/feed/storage/interface.ts';
 import { MemoryAccounts, MemoryPosts } from '../../examples/feed/storage/memory.ts';
 import { ClusterPosts } from '../../examples/feed/storage/posts.ts';
-import { sharedServer } from '../support/processes.ts';
+import { connectTo, sharedServer } from '../support/processes.ts';
 
 const server = sharedServer(test);
 
 async function open(t: { teardown(undo: () => Promise<void>): void }): Promise<Client> {
-  const client = await connect({ servers: [server().address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server());
   return client;
 }
 

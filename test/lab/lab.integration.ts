@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import test from 'ava';
 import { connect } from '#core/index.ts';
+import type { LabDescription } from '../../lab/local/cluster.ts';
 import { childrenOf } from '../support/process-table.ts';
 import {
   bramble,
@@ -18,21 +19,11 @@ import {
   temporaryFolder,
 } from '../support/processes.ts';
 
-interface LabJson {
-  readonly servers: readonly { readonly id: string; readonly address: string; readonly pid: number }[];
-  readonly agents: readonly { readonly id: string; readonly url: string; readonly pid: number }[];
-  readonly gateway: { readonly url: string; readonly pid: number };
-  readonly console: string;
-  readonly tokenFile: string;
-  readonly keyFile: string;
-  readonly historyFile: string;
-}
-
-const pids = ({ servers, agents, gateway }: LabJson): number[] =>
+const pids = ({ servers, agents, gateway }: LabDescription): number[] =>
   [...servers, ...agents, gateway].map(({ pid }) => pid);
 
-async function labJson(lab: Running): Promise<LabJson> {
-  return JSON.parse(await lab.line(/^\{"servers"/)) as LabJson;
+async function labJson(lab: Running): Promise<LabDescription> {
+  return JSON.parse(await lab.line(/^\{"servers"/)) as LabDescription;
 }
 
 test.serial(

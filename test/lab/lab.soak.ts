@@ -5,6 +5,7 @@ import {
   bramble,
   eventually,
   isAlive,
+  jsonLines,
   type Running,
   startBramble,
   temporaryFolder,
@@ -46,11 +47,7 @@ test.serial('chaos: every scenario passes against a running lab', async (t) => {
   const folder = temporaryFolder(t);
   const lab = await startLab(t, folder);
   const listed = await bramble(t, ['chaos', '--list', '--json']);
-  const names = listed.stdout
-    .toString()
-    .trim()
-    .split('\n')
-    .map((line) => (JSON.parse(line) as { name: string }).name);
+  const names = jsonLines<{ name: string }>(listed.stdout).map(({ name }) => name);
   for (const name of names.filter((each) => each !== 'smoke')) {
     const args = ['chaos', name, '--dir', 'lab', '--duration', '1s', '--seed', '1', '--json'];
     const ended = await bramble(t, args, { folder });

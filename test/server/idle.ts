@@ -6,7 +6,7 @@ import { type Client, connect, type LockHandle } from '#core/index.ts';
 import { startAgent } from '../support/agents.ts';
 import { Cluster } from '../support/cluster.ts';
 import { diskBytesWritten } from '../support/process-counters.ts';
-import { eventually, startServer, type TestServer } from '../support/processes.ts';
+import { connectTo, eventually, startServer, type TestServer } from '../support/processes.ts';
 
 const CLIENTS = 5;
 const WATCHES_MAX = 4;
@@ -74,11 +74,7 @@ async function renewed(
 export async function idle(t: ExecutionContext, options: { readonly renewals: number }): Promise<void> {
   const server = await startServer(t);
   const agent = await startAgent(t, server);
-  const connected = async (): Promise<Client> => {
-    const client = await connect({ servers: [server.address], insecure: true });
-    t.teardown(() => client.close());
-    return client;
-  };
+  const connected = () => connectTo(t, server);
   const handles = await holdLocks(connected);
   const sample = async () => ({ ...(await counters(server)), kernel: diskBytesWritten(server.pid) });
   const before = await settled(sample);

@@ -6,7 +6,7 @@ import { Prng } from '#core/base/prng.ts';
 import { type Client, connect, type RefusedError } from '#core/index.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
 import { residentBytes } from '../support/process-counters.ts';
-import { eventually, sharedServer, startServer, type TestServer } from '../support/processes.ts';
+import { connectTo, eventually, sharedServer, startServer, type TestServer } from '../support/processes.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { scale } from '../support/scale.ts';
 
@@ -20,8 +20,7 @@ const shared = sharedServer(test);
 
 /** Tests share one server and use separate keys. A test that counts metrics or kills the server passes its own. */
 async function stage(t: ExecutionContext, server = shared()): Promise<Stage> {
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   return { server, client, raw: await RawClient.open(t, server.address) };
 }
 
@@ -61,8 +60,7 @@ test('1 volume: every one of many concurrent puts is stored', async (t) => {
 
 test('2 consistency: a read returns the latest write at once, and never an older value', async (t) => {
   const { client, server } = await stage(t);
-  const other = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => other.close());
+  const other = await connectTo(t, server);
   t.is(await client.kv.get('never-set'), null);
   for (let round = 0; round < 50; round++) {
     await client.kv.put('x', `value ${round}`);

@@ -5,6 +5,7 @@ import { utf8, utf8Text } from '#core/base/bytes.ts';
 import type { Retention } from '#core/state-machine/commands.ts';
 import type { Snapshot, Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, type CrashState, FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
 import {
   abandonedClock,
@@ -54,7 +55,7 @@ async function check(t: ExecutionContext, disk: FaultyFileSystem, plan: Plan): P
   for (const [id, { info, records }] of expected.logs) {
     const range = { from: info.start, to: info.count, bytesMax: 10_000 };
     const found = await storage.readRecords(id, range);
-    t.deepEqual(found.map(utf8Text), records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
+    same(t, found.map(utf8Text), records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
   }
   // With a snapshot, the leftovers are removed and the next start depends on the segments alone.
   if (setting.cluster !== undefined && count > 0) {
@@ -69,14 +70,14 @@ async function check(t: ExecutionContext, disk: FaultyFileSystem, plan: Plan): P
   await storage.close();
   const names = disk.paths('/files/');
   const wanted = [...expected.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();
-  t.deepEqual(names, wanted, `${about}: names`);
+  same(t, names, wanted, `${about}: names`);
   const snapshots = disk.paths('.snapshot');
   t.true(snapshots.length <= 1, `${about}: ${snapshots}`);
   for (const { info, records } of expected.logs.values()) {
     const plain = disk.get(`${DIRECTORY}/files/${info.name}`);
     const all = Buffer.concat(records);
     const isWhole = setting.cluster === undefined && info.start === 0;
-    t.deepEqual(plain, all.subarray(isWhole ? 0 : all.length - plain.length), `${about}: file ${info.name}`);
+    same(t, plain, all.subarray(isWhole ? 0 : all.length - plain.length), `${about}: file ${info.name}`);
     if (setting.isShort !== true)
       t.true(plain.length >= expected.plain(info.id).length, `${about}: partial file`);
   }
@@ -226,7 +227,7 @@ test('saveSnapshot: survives a power cut at every call while a snapshot replaces
       const next = entry(last + 1, 'next', 10);
       await new DurableWatch(storage).reach(storage.write({ entries: [next] }));
       const again = await openOn(after.reboot());
-      t.deepEqual(again.recovered.entries.at(-1), next, about);
+      same(t, again.recovered.entries.at(-1), next, about);
     }
   }
 });
@@ -237,10 +238,7 @@ test('saveSnapshot: keeps the files that a snapshot needs, even if their log is 
     await writeDurably(storage, { entries: [toEntry(at + 1, step)] });
     storage.applyFiles([toEffect(model, step)]);
   }
-  let encoded: (machine: Uint8Array) => void = () => {};
-  const machine = new Promise<Uint8Array>((resolve) => {
-    encoded = resolve;
-  });
+  const { promise: machine, resolve: encoded } = Promise.withResolvers<Uint8Array>();
   const saved = storage.saveSnapshot({ ...model.snapshot(3), machine });
   await storage.filesWritten();
   storage.applyFiles([model.trim(1, 1)]);
@@ -249,20 +247,17 @@ test('saveSnapshot: keeps the files that a snapshot needs, even if their log is 
   t.true(await saved);
   const again = await openOn(fileSystem.reboot());
   const records = await again.readRecords(1, { from: 0, to: 2, bytesMax: 100 });
-  t.deepEqual(records.map(utf8Text), ['one', 'two']);
+  same(t, records.map(utf8Text), ['one', 'two']);
 });
 
 test('saveSnapshot: writes no snapshot file until the entries that it covers are durable', async (t) => {
   const { fileSystem, storage } = await newStorage();
-  let release = (): void => {};
-  const held = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: held, resolve: release } = Promise.withResolvers<void>();
   fileSystem.intercept = ({ path }) => (path.includes('/wal/') ? held : undefined);
   storage.write({ entries: [entry(1)] });
   const saved = storage.saveSnapshot(new LogModel().snapshot(1));
   for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
-  t.deepEqual(fileSystem.paths('/snapshots/'), []);
+  same(t, fileSystem.paths('/snapshots/'), []);
   release();
   t.true(await saved);
   await storage.close();
@@ -283,7 +278,7 @@ test('saveSnapshot: once a snapshot that conflicts with the log survives a power
     await Promise.race([disk.crashed, script(disk)]);
     for (const left of CRASH_STATES) {
       const { recovered } = await openOn(disk.powerCut(left));
-      if (recovered.snapshot !== null) t.deepEqual(recovered.entries, [], `crash at ${crashAt}`);
+      if (recovered.snapshot !== null) same(t, recovered.entries, [], `crash at ${crashAt}`);
     }
   }
 });
@@ -292,14 +287,11 @@ test('saveSnapshot: a vote does not wait for a snapshot that replaces the log, b
   const { fileSystem, storage } = await newStorage();
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
-  let encoded: (machine: Uint8Array) => void = () => {};
-  const machine = new Promise<Uint8Array>((resolve) => {
-    encoded = resolve;
-  });
+  const { promise: machine, resolve: encoded } = Promise.withResolvers<Uint8Array>();
   const saved = storage.saveSnapshot({ ...new LogModel().snapshot(50, 9), machine });
   const vote = { term: 10, votedFor: 'b', commitIndex: 0 };
   await watch.reach(storage.write({ hardState: vote }));
-  t.deepEqual(watch.last, { write: 2, index: 2, term: 1 });
+  same(t, watch.last, { write: 2, index: 2, term: 1 });
   const behind = storage.write({ entries: [entry(51, 'behind', 9)] });
   const later = storage.write({ hardState: { ...vote, term: 11 } });
   await storage.filesWritten();
@@ -309,8 +301,8 @@ test('saveSnapshot: a vote does not wait for a snapshot that replaces the log, b
   await watch.reach(later);
   t.true(behind < later);
   await storage.close();
-  t.deepEqual(watch.last, { write: later, index: 51, term: 9 });
+  same(t, watch.last, { write: later, index: 51, term: 9 });
   const { recovered } = await openOn(fileSystem.reboot());
-  t.deepEqual(recovered.hardState, { ...vote, term: 11 });
-  t.deepEqual(recovered.entries, [entry(51, 'behind', 9)]);
+  same(t, recovered.hardState, { ...vote, term: 11 });
+  same(t, recovered.entries, [entry(51, 'behind', 9)]);
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { connect } from '#core/index.ts';
-import { bramble, type Ended, startServer, temporaryFolder } from '../support/processes.ts';
+import { bramble, connectTo, type Ended, startServer, temporaryFolder } from '../support/processes.ts';
 import { scale } from '../support/scale.ts';
 import { recordOffsets } from '../support/segment.ts';
 
@@ -23,8 +23,7 @@ interface WrittenLog {
 /** The data directory of a server that wrote some batches and was then killed or stopped. */
 async function writeLog(t: ExecutionContext, end: 'SIGKILL' | 'SIGTERM'): Promise<WrittenLog> {
   const server = await startServer(t, { dataDir: join(temporaryFolder(t), 'data') });
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   await client.logs.create('open');
   // Write sequentially, so that each write is a separate batch.
   for (let record = 0; record < RECORDS; record++) await client.append('open', `record ${record}\n`);

@@ -4,15 +4,13 @@
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { connect } from '#core/index.ts';
-import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
+import { bramble, connectTo, startServer, temporaryFolder } from '../support/processes.ts';
 import './damaged-log.integration.ts';
 
 test('server: refuses a damaged or truncated end of a segment once another segment follows', async (t) => {
   t.timeout(600_000);
   const server = await startServer(t, { dataDir: join(temporaryFolder(t), 'data') });
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   await client.logs.create('open');
   const record = Buffer.alloc(1_048_576, 'x');
   for (let count = 0; count < 20; count++) await client.append('open', record);
@@ -37,8 +35,7 @@ test('server: refuses a damaged or truncated end of a segment once another segme
 
   writeFileSync(segment, whole);
   const again = await startServer(t, { dataDir: server.dataDir });
-  const reader = await connect({ servers: [again.address], insecure: true });
-  t.teardown(() => reader.close());
+  const reader = await connectTo(t, again);
   const { count } = await reader.read('open', { limit: 1 });
   t.is(count, 20, 'once repaired, it starts with all records');
 });

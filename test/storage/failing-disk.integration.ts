@@ -4,10 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { connect } from '#core/index.ts';
 import type { ServerProcess } from '#sim/world/server-process.ts';
 import { fileError } from '../support/faulty-file-system.ts';
-import { startBramble, startServer, temporaryFolder } from '../support/processes.ts';
+import { connectTo, startServer, temporaryFolder } from '../support/processes.ts';
 import { type WholeServer, withWholeServer } from '../support/whole-server.ts';
 
 const PRELOAD = fileURLToPath(new URL('../support/failing-fdatasync.ts', import.meta.url));
@@ -69,13 +68,10 @@ test('server: after a sync fails for lack of space, it acknowledges nothing unti
 test('bramble server: exits with 1 and a message when fdatasync fails', async (t) => {
   const folder = temporaryFolder(t);
   const marker = join(folder, 'fail');
-  const dataDir = join(folder, 'data');
-  const running = startBramble(t, ['server', '--insecure', '--listen', '127.0.0.1:0', '--data', dataDir], {
+  const server = await startServer(t, {
     environment: { NODE_OPTIONS: `--import "${PRELOAD}"`, TEST_FAIL_FDATASYNC: marker },
   });
-  const { address } = JSON.parse(await running.line(/"event":"listening"/)) as { address: string };
-  const client = await connect({ servers: [address], insecure: true, timeoutMs: 3_000 });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server, { timeoutMs: 3_000 });
   await client.logs.create('open');
   await client.append('open', 'before\n');
   writeFileSync(marker, '');
@@ -83,13 +79,12 @@ test('bramble server: exits with 1 and a message when fdatasync fails', async (t
     definite: boolean;
   };
   t.false(error.definite);
-  const { code, stderr } = await running.ended;
+  const { code, stderr } = await server.running.ended;
   t.is(code, 1, stderr);
   t.regex(stderr, /The disk failed: EIO/);
 
-  const again = await startServer(t, { dataDir });
-  const reader = await connect({ servers: [again.address], insecure: true });
-  t.teardown(() => reader.close());
+  const again = await startServer(t, { dataDir: server.dataDir });
+  const reader = await connectTo(t, again);
   const texts = (await reader.read('open')).records.map((record) => record.text);
   t.is(texts[0], 'before\n', 'what was acknowledged is there');
   t.true(texts.length <= 2);

@@ -5,7 +5,14 @@ import { closeSync, mkdirSync, openSync, readdirSync, rmSync, statSync, writeSyn
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { connect } from '#core/index.ts';
-import { bramble, eventually, startServer, type TestServer, temporaryFolder } from '../support/processes.ts';
+import {
+  bramble,
+  connectTo,
+  eventually,
+  startServer,
+  type TestServer,
+  temporaryFolder,
+} from '../support/processes.ts';
 
 /** The reserve file takes a sixteenth of the disk. The disk counts as low when less than that is free. */
 const SIZE = '24m';
@@ -62,8 +69,7 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   const folder = mountSmall(t);
   const dataDir = join(folder, 'data');
   const server = await startServer(t, { dataDir });
-  const client = await connect({ servers: [server.address], insecure: true, timeoutMs: 60_000 });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server, { timeoutMs: 60_000 });
   await client.logs.create('open');
   await client.append('open', 'before\n');
   await client.kv.put('colour', 'red');
@@ -135,8 +141,7 @@ test('server: after a kill on a full disk it starts again with its records and l
   const folder = mountSmall(t);
   const dataDir = join(folder, 'data');
   const first = await startServer(t, { dataDir });
-  const client = await connect({ servers: [first.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, first);
   await client.logs.create('open');
   await client.append('open', 'before\n');
   const held = await client.lock('held', { ttlMs: 60_000 });
@@ -176,8 +181,7 @@ test('bramble backup, restore: if the disk is too small, they report it, exit, a
   t.timeout(300_000);
   const folder = mountSmall(t);
   const server = await startServer(t);
-  const client = await connect({ servers: [server.address], insecure: true, timeoutMs: 60_000 });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server, { timeoutMs: 60_000 });
   await client.logs.create('large');
   for (let count = 0; count < 30; count++) await client.append('large', Buffer.alloc(1_000_000, count + 1));
   const backup = await server.run(['backup', join(folder, 'copy')]);

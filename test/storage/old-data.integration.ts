@@ -6,13 +6,12 @@ import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { readPayload } from '#cli/backup/backup.ts';
 import { BackupReader } from '#cli/backup/backup-file.ts';
-import { connect } from '#core/index.ts';
 import { snapshotMachine } from '#core/server/replica/initial-state.ts';
 import { decodeCommand } from '#core/wire/command-codec.ts';
 import { decodeMachine } from '#core/wire/snapshot-codec.ts';
 import { collect } from '../support/collect.ts';
 import { openData, stateOf, unpackOldData } from '../support/old-data.ts';
-import { bramble, eventually, startServer, temporaryFolder } from '../support/processes.ts';
+import { bramble, connectTo, eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
 const VERSIONS = [1, 2, 3, 4, 5];
 
@@ -55,8 +54,7 @@ for (const version of VERSIONS) {
     const clients = await Promise.all(
       [join(folder, 'data'), restored].map(async (dataDir) => {
         const server = await startServer(t, { dataDir });
-        const client = await connect({ servers: [server.address], insecure: true });
-        t.teardown(() => client.close());
+        const client = await connectTo(t, server);
         return client;
       }),
     );

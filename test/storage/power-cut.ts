@@ -61,10 +61,7 @@ async function fillBatch(
   { disk, client, server, until }: WholeServer,
   work: readonly (() => Promise<unknown>)[],
 ): Promise<{ durableBytes: number; pending: Promise<unknown>[] }> {
-  let resumeClients: () => void = () => {};
-  const held = new Promise<void>((resolve) => {
-    resumeClients = resolve;
-  });
+  const { promise: held, resolve: resumeClients } = Promise.withResolvers<void>();
   let syncs = 0;
   disk.intercept = ({ operation, path }) => {
     if (operation !== 'sync' || path !== SEGMENT) return;

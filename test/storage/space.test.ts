@@ -178,7 +178,7 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
   await leaveFree(fileSystem, 20 * RESERVE);
   await eventually(() => storage.space === 'ok', 'there is room');
   await storage.close();
-  t.deepEqual(fileSystem.get(`${DIRECTORY}/files/a`), model.plain(1));
+  same(t, fileSystem.get(`${DIRECTORY}/files/a`), model.plain(1));
 });
 
 test('saveSnapshot: a snapshot that is refused because its records wait for room does not delay later work', async (t) => {

@@ -8,6 +8,7 @@ import { SCRUB_PAUSE_MS } from '#core/base/limits.ts';
 import type { Clock } from '#core/base/ports.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
 import { abandonedClock, entry, LogModel, openOn, openTest, writeDurably } from '../support/storage-kit.ts';
 import { DIRECTORY } from './record-kit.ts';
@@ -115,12 +116,12 @@ async function compare(
   for (const [id, { info, records }] of model.logs) {
     const range = { from: info.start, to: info.count, bytesMax: 10_000 };
     const texts = (await storage.readRecords(id, range)).map(utf8Text);
-    t.deepEqual(texts, records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
-    t.deepEqual(disk.get(`${DIRECTORY}/files/${info.name}`), fileOf(id), `${about}: ${info.name}`);
+    same(t, texts, records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
+    same(t, disk.get(`${DIRECTORY}/files/${info.name}`), fileOf(id), `${about}: ${info.name}`);
   }
   const names = disk.paths('/files/');
   const wanted = [...model.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();
-  if (!mayHaveMore) t.deepEqual(names, wanted, `${about}: names`);
+  if (!mayHaveMore) same(t, names, wanted, `${about}: names`);
 }
 
 for (const logsCheckedMax of [100, 0]) {
@@ -174,7 +175,7 @@ test('stage: a link points to the newest log that has it, whichever of them is c
   const leadsTo = async (records: string) => {
     await storage.filesWritten();
     t.is(disk.get(`${DIRECTORY}/files/a`).toString(), records);
-    t.deepEqual(disk.paths('/files/').length, 1);
+    same(t, disk.paths('/files/').length, 1);
   };
   storage.stage([
     { type: 'begin', id: 3, name: 'a', start: 0, bytes: 0, chain: 0 },

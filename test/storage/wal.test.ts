@@ -331,10 +331,7 @@ test('Wal: small batches overwrite preallocated zeros, which never remain after 
 test('Wal: a write begins at once, and writes that arrive during its sync share the next sync', async (t) => {
   const { fileSystem, storage } = await newStorage(OPTIONS);
   const watch = new DurableWatch(storage);
-  let release = () => {};
-  const held = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: held, resolve: release } = Promise.withResolvers<void>();
   let isHeld = false;
   fileSystem.intercept = (call) => {
     if (call.operation !== 'sync' || isHeld) return;

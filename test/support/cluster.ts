@@ -4,6 +4,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { type Client, type ClusterStatus, connect } from '#core/index.ts';
+import { type LocalServer, localServer, serverArguments } from '../../lab/local/servers.ts';
 import { Ledger } from './ledger.ts';
 import {
   eventually,
@@ -15,14 +16,8 @@ import {
 } from './processes.ts';
 import { Relay } from './relay.ts';
 
-export interface Member {
-  readonly id: string;
-  /** The advertised address. */
-  readonly address: string;
-  /** The listen address. It differs from `address` only if the server is behind a relay. */
-  readonly listen: string;
+export interface Member extends LocalServer {
   readonly relay: Relay | null;
-  readonly dataDir: string;
   running: Running | null;
 }
 
@@ -31,6 +26,8 @@ export interface ClusterOptions {
   readonly relayed?: boolean;
   readonly run?: RunOptions;
   readonly flags?: readonly string[];
+  /** The default is `--insecure`. */
+  readonly keyFlags?: readonly string[];
 }
 
 export class Cluster {
@@ -39,6 +36,7 @@ export class Cluster {
   readonly #folder: string;
   /** The options for servers that are started from now on. */
   run: RunOptions;
+  keyFlags: readonly string[];
   /** The one-way delay between two relayed servers. */
   delayMs: (a: Member, b: Member) => number = () => 0;
   readonly #options: ClusterOptions;
@@ -49,6 +47,7 @@ export class Cluster {
     this.#t = t;
     this.#options = options;
     this.run = options.run ?? {};
+    this.keyFlags = options.keyFlags ?? ['--insecure'];
     this.#folder = temporaryFolder(t);
   }
 
@@ -60,10 +59,9 @@ export class Cluster {
   }
 
   async #make(id: string): Promise<Member> {
-    const listen = `127.0.0.1:${await freePort()}`;
-    const relay = this.#options.relayed === true ? await Relay.open(this.#t, listen) : null;
-    const address = relay?.address ?? listen;
-    const member: Member = { id, address, listen, relay, dataDir: join(this.#folder, id), running: null };
+    const server = localServer(this.#folder, id, await freePort());
+    const relay = this.#options.relayed === true ? await Relay.open(this.#t, server.listen) : null;
+    const member: Member = { ...server, address: relay?.address ?? server.address, relay, running: null };
     relay?.tap(({ direction, client, deliver }) => {
       const other = this.members.find((one) => one.listen === client);
       if (other === undefined) return 'pass';
@@ -91,6 +89,11 @@ export class Cluster {
     return this.members.map((member) => member.address);
   }
 
+  /** The environment that points client commands at this cluster. */
+  get environment(): Record<string, string> {
+    return { BRAMBLE_SERVERS: this.addresses.join(), BRAMBLE_INSECURE: '1' };
+  }
+
   /** Starts a server with the list of all members, and waits until it listens. */
   async launch(member: Member, flags?: readonly string[]): Promise<void> {
     await this.begin(member, flags).line(/"event":"listening"/);
@@ -98,10 +101,7 @@ export class Cluster {
 
   /** Like `launch`, but does not wait. */
   begin(member: Member, flags?: readonly string[]): Running {
-    const peers = this.members.map(({ id, address }) => `${id}=${address}`).join(',');
-    const how = flags ?? ['--peers', peers];
-    const where = ['--node', member.id, '--listen', member.listen, '--data', member.dataDir];
-    const args = ['server', '--insecure', ...where, '--advertise', member.address, ...how];
+    const args = [...serverArguments(member, flags ? [] : this.members), ...this.keyFlags, ...(flags ?? [])];
     // A test run that is killed leaves no servers behind: they end with the pipe.
     const environment = { ...this.run.environment, BRAMBLE_PARENT_PIPE: '1' };
     const options = { ...this.run, environment, keepStdin: true };
@@ -129,6 +129,13 @@ export class Cluster {
     const ended = await member.running?.ended;
     member.running = null;
     return ended?.code ?? null;
+  }
+
+  /** Stops a server cleanly if it runs, starts it, and waits until all members are reachable. */
+  async restart(client: Client, member: Member): Promise<void> {
+    if (member.running !== null) this.#t.is(await this.stop(member), 0);
+    await this.launch(member);
+    await this.until(client, `${member.id} is back`, ({ members }) => members.every((one) => one.reachable));
   }
 
   wipe(member: Member): void {
@@ -208,6 +215,8 @@ export interface Workload {
   readonly ledger: Ledger;
   /** The longest time that an append without a lock took since the last call. */
   readonly slowestMs: () => number;
+  /** Waits until more than `count` further appends are acknowledged. */
+  progress(count: number): Promise<void>;
   stop(): Promise<readonly string[]>;
 }
 
@@ -245,6 +254,10 @@ export async function startWorkload(cluster: Cluster, clients: number): Promise<
       const value = slowest;
       slowest = 0;
       return value;
+    },
+    progress(count) {
+      const target = ledger.acknowledged + count;
+      return eventually(() => ledger.acknowledged > target, 'the workload makes progress');
     },
     async stop() {
       stopping = true;

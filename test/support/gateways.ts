@@ -1,6 +1,14 @@
 // Real gateways for tests, in front of a real server or cluster.
 
-import { freePort, type Running, startBramble, startServer, type Teardown } from './processes.ts';
+import {
+  freePort,
+  type Hooks,
+  type Running,
+  shared,
+  startBramble,
+  startServer,
+  type Teardown,
+} from './processes.ts';
 
 export interface TestGateway {
   /** `http://host:port`. */
@@ -33,24 +41,8 @@ export async function startGateway(
 }
 
 /** One gateway, with a server behind it, for all tests of a file. Tests share its names, so each uses its own. */
-export function sharedGateway(hooks: {
-  before(run: () => Promise<void>): void;
-  readonly after: { always(run: () => Promise<void>): void };
-}): () => TestGateway {
-  const undos: (() => Promise<void> | void)[] = [];
-  let gateway: TestGateway | null = null;
-  hooks.before(async () => {
-    const teardown: Teardown = { teardown: (undo) => void undos.push(undo) };
-    const server = await startServer(teardown);
-    gateway = await startGateway(teardown, [server.address]);
-  });
-  hooks.after.always(async () => {
-    for (const undo of undos.reverse()) await undo();
-  });
-  return () => {
-    if (gateway === null) throw new Error('the gateway is not up yet');
-    return gateway;
-  };
+export function sharedGateway(hooks: Hooks): () => TestGateway {
+  return shared(hooks, async (scope) => startGateway(scope, [(await startServer(scope)).address]));
 }
 
 /** Reads a streaming response incrementally. */

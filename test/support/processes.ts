@@ -1,18 +1,31 @@
 // Real processes for tests: the program itself, run in temporary folders and stopped when the test ends.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
-import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { Client, ConnectOptions } from '#core/index.ts';
+import { randomFreePorts } from '../../lab/local/ports.ts';
+import { stopProcess } from '../../lab/local/servers.ts';
 import { processRow } from './process-table.ts';
 
 /** What these helpers need of ava's execution context. */
 export interface Teardown {
   teardown(undo: () => Promise<void> | void): void;
+}
+
+/** Collects teardowns that outlive one test. */
+export class Scope implements Teardown {
+  readonly #undos: (() => Promise<void> | void)[] = [];
+
+  readonly teardown = (undo: () => Promise<void> | void): void => void this.#undos.push(undo);
+
+  /** Runs them, the last one first. */
+  readonly close = async (): Promise<void> => {
+    while (this.#undos.length > 0) await this.#undos.pop()?.();
+  };
 }
 
 export const ENTRY = fileURLToPath(new URL('../../bin/main.js', import.meta.url));
@@ -165,10 +178,7 @@ export function startProgram(
   child.stdin?.on('error', () => {});
   if (options.input !== undefined) child.stdin?.end(options.input);
   t.teardown(async () => {
-    if (!running.hasEnded && child.pid !== undefined) {
-      child.kill('SIGCONT');
-      child.kill('SIGKILL');
-    }
+    await stopProcess(child, 'SIGKILL');
     await running.ended.catch(() => {});
   });
   return running;
@@ -213,6 +223,10 @@ export interface TestServer {
   run(args: readonly string[], options?: RunOptions): Promise<Ended>;
   /** Starts a client command against this server. */
   start(args: readonly string[], options?: RunOptions): Running;
+  /** Runs a shell script in which `"$0" "$1"` is a client of this server. */
+  script(shell: 'sh' | 'bash', script: string, options?: RunOptions): Promise<Ended>;
+  /** Starts `bramble lock ARGS` without a command, and resolves when it holds the lock. */
+  hold(...args: string[]): Promise<Running>;
   /** Sends SIGKILL, and resolves when the process has exited. */
   kill(): Promise<void>;
 }
@@ -227,21 +241,8 @@ export interface ServerOptions extends Pick<RunOptions, 'entry'> {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/**
- * Returns a UDP port that was just free. It is below the ephemeral range, so that it is still free when a server
- * restarts.
- */
 export async function freePort(): Promise<number> {
-  for (;;) {
-    const socket = createSocket('udp4');
-    const port = randomInt(20_000, 32_000);
-    const bound = await new Promise<boolean>((resolve) => {
-      socket.on('error', () => resolve(false));
-      socket.bind(port, '127.0.0.1', () => resolve(true));
-    });
-    socket.close();
-    if (bound) return port;
-  }
+  return (await randomFreePorts(1))[0] as number;
 }
 
 /** Starts a single-server cluster in a temporary folder, and waits until it is ready. */
@@ -272,16 +273,25 @@ export async function startServer(t: Teardown, options: ServerOptions = {}): Pro
     pid: number;
   };
   const environment = { ...security, BRAMBLE_SERVERS: address };
+  const asClient = (more: RunOptions = {}) => ({
+    ...more,
+    environment: { ...environment, ...more.environment },
+  });
   return {
     address,
     pid,
     dataDir,
     running,
     environment,
-    run: (args, more = {}) =>
-      bramble(t, args, { ...more, environment: { ...environment, ...more.environment } }),
-    start: (args, more = {}) =>
-      startBramble(t, args, { ...more, environment: { ...environment, ...more.environment } }),
+    run: (args, more) => bramble(t, args, asClient(more)),
+    start: (args, more) => startBramble(t, args, asClient(more)),
+    script: (shell, script, more) =>
+      startProgram(t, shell, ['-c', script, process.execPath, ENTRY], asClient(more)).ended,
+    async hold(...args) {
+      const holder = startBramble(t, ['lock', ...args], asClient());
+      await holder.line(/^\d+$/);
+      return holder;
+    },
     async kill() {
       process.kill(pid, 'SIGKILL');
       await running.ended;
@@ -289,29 +299,51 @@ export async function startServer(t: Teardown, options: ServerOptions = {}): Pro
   };
 }
 
-/**
- * One server for all tests of a file: `const server = sharedServer(test)`, then `server()` inside them.
- * Tests share its names, so each uses its own.
- */
-export function sharedServer(
-  hooks: {
-    before(run: () => Promise<void>): void;
-    readonly after: { always(run: () => Promise<void>): void };
-  },
-  options: ServerOptions = {},
-): () => TestServer {
-  const undos: (() => Promise<void> | void)[] = [];
-  let server: TestServer | null = null;
+/** Connects a client that is closed when the test ends. It uses the server's key, if there is one. */
+export async function connectTo(
+  t: Teardown,
+  { address, environment }: Pick<TestServer, 'address'> & Partial<Pick<TestServer, 'environment'>>,
+  options: Partial<ConnectOptions> = {},
+): Promise<Client> {
+  // Most users of this file never need the library, so it is loaded on demand.
+  const { connect } = await import('#core/index.ts');
+  const keyFile = environment?.BRAMBLE_KEY_FILE;
+  const client = await connect({
+    servers: [address],
+    ...(keyFile ? { keyFile } : { insecure: true }),
+    ...options,
+  });
+  t.teardown(() => client.close());
+  return client;
+}
+
+export interface Hooks {
+  before(run: () => Promise<void>): void;
+  readonly after: { always(run: () => Promise<void>): void };
+}
+
+/** Starts something once for all tests of a file. Inside them, the returned function provides it. */
+export function shared<T>(hooks: Hooks, start: (scope: Teardown) => Promise<T>): () => T {
+  const scope = new Scope();
+  let started: T | undefined;
   hooks.before(async () => {
-    server = await startServer({ teardown: (undo) => void undos.push(undo) }, options);
+    started = await start(scope);
   });
-  hooks.after.always(async () => {
-    for (const undo of undos.reverse()) await undo();
-  });
+  hooks.after.always(scope.close);
   return () => {
-    if (server === null) throw new Error('the server is not up yet');
-    return server;
+    if (started === undefined) throw new Error('it has not started yet');
+    return started;
   };
+}
+
+/** One server for all tests of a file. Tests share its names, so each uses its own. */
+export function sharedServer(hooks: Hooks, options: ServerOptions = {}): () => TestServer {
+  return shared(hooks, (scope) => startServer(scope, options));
+}
+
+/** Parses output that has one JSON value per line. */
+export function jsonLines<T = unknown>(output: Buffer | string): T[] {
+  return `${output}`.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line)]));
 }
 
 /** True while a process exists, even as a zombie. */

@@ -12,6 +12,7 @@ import type { LogInfo } from '#core/state-machine/commands.ts';
 import { decodeSnapshotPayload } from '#core/wire/peer-codec.ts';
 import {
   bramble,
+  connectTo,
   eventually,
   freePort,
   startBramble,
@@ -22,8 +23,7 @@ import {
 
 test('bramble backup, restore: restores all data into a new cluster, where no former lock holder can write', async (t) => {
   const server = await startServer(t);
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   await client.kv.put('colour', 'red');
   await client.logs.create('trimmed');
   for (let count = 0; count < 5; count++) await client.append('trimmed', `record ${count}\n`);
@@ -53,8 +53,7 @@ test('bramble backup, restore: restores all data into a new cluster, where no fo
   );
   const again = await startServer(t, { dataDir: data, listen });
   t.deepEqual(readFileSync(join(data, 'files', 'file_7')).subarray(0, 4), Buffer.from([0, 255, 10, 120]));
-  const reader = await connect({ servers: [again.address], insecure: true });
-  t.teardown(() => reader.close());
+  const reader = await connectTo(t, again);
   t.is((await reader.kv.get('colour'))?.value, 'red');
   const kept = await reader.read('trimmed', { from: 3 });
   t.deepEqual(
@@ -131,8 +130,7 @@ test('bramble backup --data: when two of three servers are lost, the third oneâ€
   t.is(restored.code, 0, restored.stderr);
   t.regex(restored.stdout.toString(), / --insecure$/m);
   const again = await startServer(t, { dataDir: data });
-  const reader = await connect({ servers: [again.address], insecure: true });
-  t.teardown(() => reader.close());
+  const reader = await connectTo(t, again);
   t.is((await reader.kv.get('colour'))?.value, 'red');
   t.deepEqual(
     (await reader.read('kept', { from: 1 })).records.map(({ text }) => text),
@@ -219,8 +217,7 @@ test('bramble backup: leaves no partial file when a signal stops it', async (t) 
 
 test('copyLogs: fails for a deleted and recreated log if the server has not pinned the old one', async (t) => {
   const server = await startServer(t);
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   const fill = async (log: string, texts: readonly string[]): Promise<void> => {
     await client.logs.create(log);
     for (const text of texts) await client.append(log, text);
@@ -251,8 +248,7 @@ test('copyLogs: fails for a deleted and recreated log if the server has not pinn
 
 test('copyLogs: a log that is trimmed, deleted or replaced during the backup is copied as it was', async (t) => {
   const server = await startServer(t);
-  const client = await connect({ servers: [server.address], insecure: true });
-  t.teardown(() => client.close());
+  const client = await connectTo(t, server);
   const names = ['deleted', 'replaced', 'trimmed'];
   for (const log of names) {
     await client.logs.create(log);

@@ -17,7 +17,7 @@ async function startService(t: ExecutionContext, times: readonly string[]) {
   await cluster.leader(client);
   const file = join(temporaryFolder(t), 'beats');
   writeFileSync(file, '');
-  const environment = { BRAMBLE_SERVERS: cluster.addresses.join(','), BRAMBLE_INSECURE: '1' };
+  const { environment } = cluster;
   const wrappers: Running[] = [];
   const beats = (): number[][] =>
     readFileSync(file, 'utf8')

@@ -7,26 +7,15 @@ import {
   ENTRY,
   eventually,
   isRunning,
-  type Running,
+  jsonLines,
   sharedServer,
   startProgram,
   startServer,
   temporaryFolder,
 } from '../../support/processes.ts';
+import { gone, jobPids, LONG_JOB } from './long-job.ts';
 
 const server = sharedServer(test);
-
-/** A job that prints its own pid and that of a child, and then runs for a long time. */
-const LONG_JOB = 'sleep 600 & echo "job $$ $!"; wait';
-
-async function jobPids(running: Running): Promise<[number, number]> {
-  const [, shell, child] = (await running.line(/^job /)).split(' ');
-  return [Number(shell), Number(child)];
-}
-
-async function gone(pids: readonly number[]): Promise<void> {
-  await eventually(() => pids.every((pid) => !isRunning(pid)), `processes ${pids.join(', ')} have ended`);
-}
 
 test.serial('the wrapper exits with CMD’s exit code', async (t) => {
   t.is((await server().run(['lock', 'exit', '--', 'sh', '-c', 'exit 0'])).code, 0);
@@ -153,8 +142,7 @@ test.serial('--json prints the lock and its token once held', async (t) => {
 });
 
 test.serial('without CMD the token is printed, and Ctrl-C releases and exits 0', async (t) => {
-  const holder = server().start(['lock', 'hold']);
-  await holder.line(/^\d+$/);
+  const holder = await server().hold('hold');
   const { stdout } = await server().run(['lock', 'list']);
   t.regex(stdout.toString(), /^hold +exclusive +\d+ +\d+ +127\.0\.0\.1:\d+ +\S+ +0$/m);
   holder.kill('SIGINT');
@@ -165,8 +153,7 @@ test.serial('without CMD the token is printed, and Ctrl-C releases and exits 0',
 test.serial(
   'without CMD, Ctrl-Z does not suspend the holder, which keeps the lock and says why',
   async (t) => {
-    const holder = server().start(['lock', 'suspended']);
-    await holder.line(/^\d+$/);
+    const holder = await server().hold('suspended');
     holder.kill('SIGTSTP');
     await holder.errorLine(/suspending would lose lock "suspended"/);
     t.is((await server().run(['lock', 'suspended', '--wait', '3s'])).code, 1, 'for longer than the ttl');
@@ -176,8 +163,7 @@ test.serial(
 );
 
 test.serial('Ctrl-C in an append that waits for its lock removes it from the queue', async (t) => {
-  const holder = server().start(['lock', 'awaited']);
-  await holder.line(/^\d+$/);
+  const holder = await server().hold('awaited');
   const append = server().start(['append', 'file_1', 'x', '--lock', 'awaited']);
   const waiters = async (): Promise<string | undefined> => {
     const { stdout } = await server().run(['lock', 'list']);
@@ -202,17 +188,11 @@ test.serial('without CMD a hold ends with the program that started it', async (t
 });
 
 test.serial('Ctrl-C while waiting exits 130 and removes the waiter', async (t) => {
-  const holder = server().start(['lock', 'interrupted']);
-  await holder.line(/^\d+$/);
+  const holder = await server().hold('interrupted');
   const waiter = server().start(['lock', 'interrupted', '--', 'true']);
   const waiters = async (): Promise<number> => {
     const list = await server().run(['lock', 'list', '--json']);
-    const lines = list.stdout
-      .toString()
-      .trim()
-      .split('\n')
-      .filter((line) => line !== '');
-    const locks = lines.map((line) => JSON.parse(line) as { lock: string; waiters: unknown[] });
+    const locks = jsonLines<{ lock: string; waiters: unknown[] }>(list.stdout);
     return locks.find((lock) => lock.lock === 'interrupted')?.waiters.length ?? 0;
   };
   await eventually(async () => (await waiters()) === 1, 'it waits');
@@ -307,8 +287,7 @@ test.serial('a lock may have the name of a sub-command if CMD is given', async (
 });
 
 test.serial('shared holders share, and an exclusive one does not join them', async (t) => {
-  const first = server().start(['lock', 'shared', '--shared']);
-  await first.line(/^\d+$/);
+  const first = await server().hold('shared', '--shared');
   t.is((await server().run(['lock', 'shared', '--shared', '--try', '--', 'true'])).code, 0);
   t.is((await server().run(['lock', 'shared', '--try', '--', 'true'])).code, 1);
   first.kill('SIGINT');

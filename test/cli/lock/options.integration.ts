@@ -76,8 +76,7 @@ test('lock lsit: warns that the name resembles a subcommand, and acquires the lo
     ['files'],
     ['test'],
   ]) {
-    const holder = server().start(['lock', name!]);
-    await holder.line(/^\d+$/);
+    const holder = await server().hold(name!);
     holder.kill('SIGINT');
     const warning = `Warning: "${name}" is used as a lock name. Did you mean bramble lock ${meant}?\n`;
     t.is((await holder.ended).stderr, meant === undefined ? '' : warning);

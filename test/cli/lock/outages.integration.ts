@@ -45,8 +45,7 @@ test('Ctrl-C while no server responds: a second Ctrl-C stops the wait for the re
   const own = await startServer(t);
   // With these times, the test hangs if the command does wait.
   const patient = ['--ttl', '1h', '--timeout', '1h'];
-  const open = own.start(['lock', 'open', ...patient]);
-  await open.line(/^\d+$/);
+  const open = await own.hold('open', ...patient);
   const script = 'echo ready; exec sleep 600';
   const wrapper = own.start(['lock', 'with-job', ...patient, '--', 'sh', '-c', script]);
   await wrapper.line(/^ready$/);

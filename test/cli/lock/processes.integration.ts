@@ -10,28 +10,16 @@ import {
   ENTRY,
   eventually,
   isRunning,
-  type Running,
   sharedServer,
   startProgram,
   temporaryFolder,
 } from '../../support/processes.ts';
+import { gone, jobPids, LONG_JOB } from './long-job.ts';
 
 const server = sharedServer(test);
 
 // Other systems report too little: no control groups, no sessions, and arguments only as text.
 const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
-
-/** A job that prints its own pid and that of a child, and then runs for a long time. */
-const LONG_JOB = 'sleep 600 & echo "job $$ $!"; wait';
-
-async function jobPids(running: Running): Promise<[number, number]> {
-  const [, shell, child] = (await running.line(/^job /)).split(' ');
-  return [Number(shell), Number(child)];
-}
-
-async function gone(pids: readonly number[]): Promise<void> {
-  await eventually(() => pids.every((pid) => !isRunning(pid)), `processes ${pids.join(', ')} have ended`);
-}
 
 async function free(t: ExecutionContext, name: string): Promise<void> {
   const next = await server().run(['lock', name, '--wait', '30s', '--', 'true']);
@@ -100,8 +88,7 @@ test.serial(
 test.serial(
   'the wrapper stopped while it waits: other clients get the lock, and it gets the lock when it resumes',
   async (t) => {
-    const holder = server().start(['lock', 'slept']);
-    await holder.line(/^\d+$/);
+    const holder = await server().hold('slept');
     const wrapper = server().start(['lock', 'slept', '--', 'echo', 'ran']);
     await isWaitedFor('slept');
     wrapper.kill('SIGSTOP');
@@ -140,8 +127,7 @@ test.serial('the watcher killed: the wrapper ends what CMD started, and exits 75
 });
 
 test.serial('the watcher killed while it waits: CMD does not run, and the wrapper exits 75', async (t) => {
-  const holder = server().start(['lock', 'early-end']);
-  await holder.line(/^\d+$/);
+  const holder = await server().hold('early-end');
   const wrapper = server().start(['lock', 'early-end', '--', 'echo', 'ran']);
   await isWaitedFor('early-end');
   process.kill(watcherOf(wrapper.pid), 'SIGKILL');

@@ -3,22 +3,20 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { startServer, type TestServer } from '../../support/processes.ts';
+import { Scope, startServer, type TestServer } from '../../support/processes.ts';
 import { openTerminal, type Terminal } from '../../support/terminal.ts';
 
-const undos: (() => Promise<void> | void)[] = [];
+const scope = new Scope();
 let server: TestServer;
 let terminal: Terminal;
 
 test.before(async () => {
-  const teardowns = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
+  const teardowns = scope;
   server = await startServer(teardowns);
   terminal = await openTerminal(teardowns, server);
 });
 test.beforeEach(() => terminal.clear());
-test.after.always(async () => {
-  for (const undo of undos.reverse()) await undo();
-});
+test.after.always(scope.close);
 
 test.serial('vim writes a file, and resumes after Ctrl-Z and fg', async (t) => {
   terminal.line('bramble lock vim -- vim -u NONE text');

@@ -25,11 +25,7 @@ async function setUp(t: ExecutionContext): Promise<Scene> {
   const client = await cluster.connect();
   await cluster.leader(client);
   const folder = temporaryFolder(t);
-  const environment = {
-    BRAMBLE_SERVERS: cluster.addresses.join(','),
-    BRAMBLE_INSECURE: '1',
-    BRAMBLE_TIMEOUT: '30s',
-  };
+  const environment = { ...cluster.environment, BRAMBLE_TIMEOUT: '30s' };
   return {
     cluster,
     client,

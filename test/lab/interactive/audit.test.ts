@@ -121,10 +121,7 @@ test('checkSoFar: the verdict is unknown if the checker dies, and there is none 
 
 test('History: soFar includes an unfinished write, so that a read of its value is linearizable', async (t) => {
   const history = new History(join(temporaryFolder(t), 'history.jsonl'));
-  let answer = (): void => {};
-  const answered = new Promise<void>((resolve) => {
-    answer = resolve;
-  });
+  const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
   const put = history.record(
     { client: 1, op: 'put', key: 'k', arg: 'new' },
     () => answered,

@@ -3,10 +3,15 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Browser, Page, Request } from 'playwright-core';
 import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
-import { type Running, startBramble, temporaryFolder, WAIT_TIMEOUT_MS } from '../../support/processes.ts';
+import {
+  type Running,
+  Scope,
+  startBramble,
+  temporaryFolder,
+  WAIT_TIMEOUT_MS,
+} from '../../support/processes.ts';
 
-const undos: (() => Promise<void> | void)[] = [];
-const forAll = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
+const forAll = new Scope();
 const folder = temporaryFolder(forAll);
 let lab: Running;
 let browser: Browser;
@@ -22,7 +27,7 @@ test.before(async () => {
 test.after.always(async () => {
   lab?.kill('SIGINT');
   await lab?.ended;
-  for (const undo of undos.reverse()) await undo();
+  await forAll.close();
 });
 
 interface Look {

@@ -10,6 +10,7 @@ import type { LabDescription } from '../../../lab/local/cluster.ts';
 import { openBrowser } from '../../support/browser.ts';
 import {
   eventually,
+  Scope,
   startBramble,
   type Teardown,
   temporaryFolder,
@@ -60,14 +61,12 @@ export async function startDataLab(
 
 /** Starts one lab for all tests of a file. */
 export function shareDataLab(test: TestFn): () => DataLab {
-  const undos: (() => Promise<void> | void)[] = [];
+  const scope = new Scope();
   let lab: DataLab;
   test.before(async () => {
-    lab = await startDataLab({ teardown: (undo) => void undos.push(undo) });
+    lab = await startDataLab(scope);
   });
-  test.after.always(async () => {
-    for (const undo of undos.reverse()) await undo();
-  });
+  test.after.always(scope.close);
   return () => lab;
 }
 

@@ -9,6 +9,7 @@ import type { Client } from 'bramble';
 import type { Page } from 'playwright-core';
 import type { FaultRequest } from '../../../agent/api.ts';
 import { holds, webpOf } from '../../support/browser.ts';
+import { Scope } from '../../support/processes.ts';
 import { openPage, startDataLab, visit } from './data-lab.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'web', 'console', 'screenshots');
@@ -17,8 +18,7 @@ const CALM_MS = 15_000;
 const FAULT_SECONDS = 10;
 const MARGIN_PIXELS = 10;
 
-const undos: (() => Promise<void> | void)[] = [];
-const forAll = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
+const forAll = new Scope();
 
 /** Takes a picture of the window, or of its top part. */
 async function take(page: Page, name: string, heightMax = Number.POSITIVE_INFINITY): Promise<void> {
@@ -142,5 +142,5 @@ async function takeAll(): Promise<void> {
 try {
   await takeAll();
 } finally {
-  for (const undo of undos.reverse()) await undo();
+  await forAll.close();
 }

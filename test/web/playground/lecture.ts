@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { openBrowser } from '../../support/browser.ts';
 import type { Press } from '../../support/playground-moves.ts';
 import { makePlayground, Visitor } from '../../support/playground-page.ts';
+import { Scope } from '../../support/processes.ts';
 
 const INTERVENTIONS = 30;
 const ROUND: readonly Press[] = [
@@ -23,8 +24,8 @@ const COUNT_FRAMES = `globalThis.framesDrawn = 0;
   requestAnimationFrame(function count() { framesDrawn++; requestAnimationFrame(count); })`;
 
 const minutes = Number(process.argv[2] ?? 20);
-const undos: (() => Promise<void> | void)[] = [];
-const browser = await openBrowser({ teardown: (undo) => void undos.push(undo) });
+const scope = new Scope();
+const browser = await openBrowser(scope);
 const visitor = await Visitor.open(browser, `${makePlayground()}#scene=majority`);
 const { page } = visitor;
 const ofBrowser = await browser.newBrowserCDPSession();
@@ -69,4 +70,4 @@ process.stdout.write(
     `${megabytes.toFixed(0)} MB at most for the page and its worker, ${allMegabytes.toFixed(0)} MB with Chromium's own controls\n` +
     `errors in the page: ${visitor.errors.join('; ') || 'none'}\n`,
 );
-for (const undo of undos.reverse()) await undo();
+await scope.close();

@@ -7,6 +7,7 @@ import process from 'node:process';
 import type { Browser } from 'playwright-core';
 import { openBrowser, webpOf } from '../../support/browser.ts';
 import { makePlayground, Visitor } from '../../support/playground-page.ts';
+import { Scope } from '../../support/processes.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'web', 'playground', 'screenshots');
 const SIZE = { width: 1_280, height: 800 };
@@ -50,11 +51,11 @@ async function take(browser: Browser, address: string, picture: Picture): Promis
   await visitor.close();
 }
 
-const undos: (() => Promise<void> | void)[] = [];
+const scope = new Scope();
 mkdirSync(FOLDER, { recursive: true });
-const browser = await openBrowser({ teardown: (undo) => void undos.push(undo) });
+const browser = await openBrowser(scope);
 const address = makePlayground();
 const wanted = process.argv.slice(2);
 for (const picture of PICTURES)
   if (wanted.length === 0 || wanted.includes(picture.name)) await take(browser, address, picture);
-for (const undo of undos.reverse()) await undo();
+await scope.close();

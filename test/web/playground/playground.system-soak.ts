@@ -11,11 +11,11 @@ import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
 import { type FirefoxPage, openFirefox, openInFirefox } from '../../support/firefox.ts';
 import { Student } from '../../support/playground.ts';
 import { makePlayground, Visitor } from '../../support/playground-page.ts';
+import { Scope } from '../../support/processes.ts';
 import { scale } from '../../support/scale.ts';
 import { simulated } from '../../support/simulated.ts';
 
-const undos: (() => Promise<void> | void)[] = [];
-const forAll = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
+const forAll = new Scope();
 let browser: Browser;
 let address: string;
 
@@ -24,9 +24,7 @@ test.before(async () => {
   browser = await openBrowser(forAll);
 });
 
-test.after.always(async () => {
-  for (const undo of undos.reverse()) await undo();
-});
+test.after.always(forAll.close);
 
 /** All 100 with BRAMBLE_TEST_SCALE=full. Firefox takes several seconds for each, so each is a test of its own. */
 const SEEDS = Array.from({ length: scale(100) === 100 ? 100 : 3 }, (_, at) => at + 1);
