@@ -5,6 +5,7 @@
 
 import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
 import { slowDown, speedUp } from './conditions.ts';
+import { missLastRenewal, moveClientAway, restartInTurns, voteSlowly } from './corners.ts';
 import { boundMs, leaderStays, outlastFaults } from './lasting-faults.ts';
 import { outlastLeaderChanges, outlastStalls } from './leader-changes.ts';
 import { Stage } from './stage.ts';
@@ -12,11 +13,15 @@ import { Stage } from './stage.ts';
 /** Every step has its own deadline, and their sum is below this. */
 const RUN_MS_MAX = 4 * 3_600_000;
 
-/** A seed's last digit selects its script, so that a mutation test can run one script alone. */
+/** A seed's last one or two digits select its script, so that a mutation test can run one script alone. */
 const SCRIPTS: Readonly<Record<number, (stage: Stage) => Promise<void>>> = {
   7: outlastStalls,
   8: outlastLeaderChanges,
   9: outlastLeaderChanges,
+  19: voteSlowly,
+  29: moveClientAway,
+  39: restartInTurns,
+  49: missLastRenewal,
 };
 
 export function simulateLiveness(options: RunOptions): Steps<Run> {
@@ -27,7 +32,7 @@ export function simulateLiveness(options: RunOptions): Steps<Run> {
 async function runScript(stage: Stage): Promise<void> {
   const { cluster, runner } = stage;
   await form(stage);
-  await (SCRIPTS[runner.seed % 10] ?? outlastFaults)(stage);
+  await (SCRIPTS[runner.seed % 100] ?? SCRIPTS[runner.seed % 10] ?? outlastFaults)(stage);
   runner.results.leaders = cluster.terms.size;
   runner.results.entries = Math.max(...cluster.servers.map(({ server }) => server?.inside.appliedIndex ?? 0));
 }

@@ -5,12 +5,22 @@ import type { Edit, Mutation } from './mutation.ts';
 const ANY = { isLiveness: true, within: 300 };
 const STALLS = { isLiveness: true, within: 20, first: 7, step: 10 };
 const LEADER_CHANGES = { isLiveness: true, within: 200, first: 8, step: 10 };
+/** The seeds of one script in sim/liveness/corners.ts. */
+const corner = (first: number) => ({ isLiveness: true, within: 30, first, step: 100 });
 
 /** The servers measure neither links nor disks. This is no bug: progress must not depend on measurements. */
-export const UNMEASURED: Edit = {
+const UNMEASURED: Edit = {
   file: 'core/server/replica/housekeeping.ts',
   from: 'linkMs: peers.linkMs, loopLagMs: ticker.lagMs, syncP99Ms }',
   to: 'linkMs: 0, loopLagMs: 0, syncP99Ms: 0 }',
+};
+
+/** No seed may detect this. Otherwise the mutations that include it would prove nothing. */
+export const CONTROL: Mutation = {
+  title: 'the servers measure nothing',
+  ...UNMEASURED,
+  isLiveness: true,
+  within: 20,
 };
 
 export const LIVENESS: readonly Mutation[] = [
@@ -34,7 +44,7 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/raft/raft.ts',
     from: "this.#role = 'pre-candidate';",
     to: "this.#role = 'pre-candidate'; this.#election = null; this.#timer.termsWithoutCommit = 0;",
-    ...ANY,
+    ...corner(19),
   },
   {
     title: 'the quorum check counts the round trip as silence',
@@ -63,14 +73,14 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/transport/fragment-sender.ts',
     from: 'transfer.stalls = 0;',
     to: 'transfer.stalls = 0; this.#backoff = 1;',
-    ...ANY,
+    ...corner(29),
   },
   {
     title: 'a client ignores the redirects of a distant server',
     file: 'core/client/request/retry-policy.ts',
     from: ' && !isSlowServer',
     to: '',
-    ...ANY,
+    ...corner(29),
   },
   {
     title: 'a client never repeats the handshake with its only server',
@@ -91,7 +101,7 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/server/service/retention/timekeeper.ts',
     from: 'const UNRECORDED_MS_MIN = 250;',
     to: 'const UNRECORDED_MS_MIN = Infinity;',
-    ...LEADER_CHANGES,
+    ...corner(39),
   },
   {
     title: 'a new leader restarts every lease',
@@ -119,6 +129,6 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/server/replica/time/handover.ts',
     from: 'witnesses.length >= majority(votersOf(configuration).length)',
     to: 'witnesses.length >= 1',
-    ...LEADER_CHANGES,
+    ...corner(49),
   },
 ];

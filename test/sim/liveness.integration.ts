@@ -7,7 +7,8 @@ import { inCluster, type Scene } from '../support/simulated.ts';
 
 test.serial('liveness simulation: each script finds no violation', async (t) => {
   // Seed 111 writes the largest value over the slowest and lossiest links.
-  for (const seed of [5, 6, 7, 8, 9, 111]) t.is((await runLivenessSeed(seed)).failure, null, `seed ${seed}`);
+  for (const seed of [5, 6, 7, 8, 9, 19, 29, 39, 49, 111])
+    t.is((await runLivenessSeed(seed)).failure, null, `seed ${seed}`);
 });
 
 /** Slows the links between the servers and all disks, and waits until the cluster has adapted. */

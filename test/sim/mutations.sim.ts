@@ -3,6 +3,7 @@
 
 import test from 'ava';
 import { MUTATIONS } from '../../sim/mutations/index.ts';
+import { CONTROL } from '../../sim/mutations/liveness.ts';
 import { search } from './mutations/search.ts';
 
 for (const mutation of MUTATIONS) {
@@ -12,3 +13,7 @@ for (const mutation of MUTATIONS) {
     t.log(`seed ${found?.seed}, try ${found?.seeds}: ${found?.failure.slice(0, 200)}`);
   });
 }
+
+test(`progress does not depend on measurements: ${CONTROL.title}`, async (t) => {
+  t.is(await search(CONTROL), null);
+});

@@ -9,6 +9,7 @@ import { registerHooks } from 'node:module';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { MUTATIONS } from '../../../sim/mutations/index.ts';
+import { CONTROL } from '../../../sim/mutations/liveness.ts';
 import { mutationEdits } from '../../../sim/mutations/mutation.ts';
 
 /** This program's output. `found` is null if no seed detected the mutation. */
@@ -22,7 +23,7 @@ const { values, positionals } = parseArgs({
   options: { first: { type: 'string' }, within: { type: 'string' } },
   allowPositionals: true,
 });
-const mutation = MUTATIONS[Number(positionals[0])];
+const mutation = [...MUTATIONS, CONTROL][Number(positionals[0])];
 if (mutation === undefined) throw new Error(`there is no mutation ${positionals[0]}`);
 const { step = 1 } = mutation;
 const edits = mutationEdits(mutation);

@@ -6,6 +6,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { MUTATIONS, type Mutation } from '../../../sim/mutations/index.ts';
+import { CONTROL } from '../../../sim/mutations/liveness.ts';
 import { findFailure } from './failure.ts';
 import LAST_SEEDS from './last-seeds.json' with { type: 'json' };
 import type { MutantResult } from './run-mutant.ts';
@@ -45,7 +46,7 @@ async function tryFrom(mutation: Mutation, first: number, count: number): Promis
   const { step = 1 } = mutation;
   for (let tried = 0; tried < count; ) {
     const range = ['--first', `${first + tried * step}`, '--within', `${count - tried}`];
-    const args = [RUN_MUTANT, `${MUTATIONS.indexOf(mutation)}`, ...range];
+    const args = [RUN_MUTANT, `${[...MUTATIONS, CONTROL].indexOf(mutation)}`, ...range];
     const { stdout } = await promisify(execFile)(process.execPath, args);
     const { found } = JSON.parse(stdout) as MutantResult;
     if (found === null) return null;

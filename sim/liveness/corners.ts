@@ -1,0 +1,82 @@
+/** Scripts for conditions that random draws rarely combine, or that need a tighter bound than a random run can have. */
+
+import { RENEW_FRACTION, ROUND_TRIP_MS_MAX, SYNC_MS_MAX, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
+import { BYTES_PER_MS_MIN } from './conditions.ts';
+import { boundMs } from './lasting-faults.ts';
+import { CLIENT_HOST, type Stage } from './stage.ts';
+
+/** All disks suddenly become as slow as they may be, and the leader dies. */
+export async function voteSlowly(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  stage.recordFault('slowest-disks');
+  for (const { disk } of cluster.servers) disk.syncMs = [SYNC_MS_MAX, SYNC_MS_MAX];
+  cluster.leader?.kill();
+  const withinMs = boundMs({ roundTripMs: 0, syncMs: SYNC_MS_MAX, loss: 0 });
+  await stage.require(
+    'a new leader serves',
+    withinMs,
+    stage.until(() => cluster.leader !== null),
+  );
+}
+
+/** A client that has measured fast links is suddenly far away, and its leader has changed. */
+export async function moveClientAway(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  const { client } = stage.connect({ timeoutMs: 600_000 });
+  const large = 'x'.repeat(VALUE_BYTES_MAX);
+  await client.kv.put('large', large);
+  stage.recordFault('distant-client');
+  const link = { delayMs: ROUND_TRIP_MS_MAX / 2, loss: 0, bytesPerMs: BYTES_PER_MS_MIN };
+  for (const { host } of cluster.servers)
+    cluster.network.links.set(`${host}>${CLIENT_HOST}`, link).set(`${CLIENT_HOST}>${host}`, link);
+  for (let count = 0; count < 5; count++) await client.kv.get('key');
+  await stage.require('a large write succeeds', 20 * ROUND_TRIP_MS_MAX, client.kv.put('large', large));
+  const { leader } = cluster;
+  await stage.connect({ servers: [leader!.address], timeoutMs: 600_000 }).client.members.transferLeader();
+  await stage.require('a distant client finds the leader', 10 * ROUND_TRIP_MS_MAX, client.kv.get('key'));
+  // Each response comes after the longest retransmission timeout, and the client knows no other server.
+  const { client: newcomer } = stage.connect({ servers: [leader!.address], timeoutMs: 600_000 });
+  await newcomer.ping();
+  await newcomer.ping();
+  await stage.require('a redirect is followed', 10 * ROUND_TRIP_MS_MAX, newcomer.kv.get('key'));
+}
+
+/** No server runs for as long as a TTL, so only the log can carry the time. */
+export async function restartInTurns(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  const ttlMs = 10_000;
+  await stage.connect().client.kv.put('expiring', 'value', { ttlMs });
+  void (async () => {
+    for (;;) {
+      for (const server of cluster.servers) {
+        await stage.until(() => cluster.leader !== null);
+        await stage.pause(600);
+        stage.recordFault('crash', server.node);
+        server.kill();
+        server.start();
+      }
+    }
+  })();
+  const hasExpired = (): boolean => cluster.leader?.server?.inside.machine.kv.get('expiring') === null;
+  await stage.require('a key expires', 12 * ttlMs, stage.until(hasExpired));
+}
+
+/** One follower misses a holder's last renewal, and may become the next leader. */
+export async function missLastRenewal(stage: Stage): Promise<void> {
+  const { cluster, prng, runner } = stage;
+  const ttlMs = 12_000;
+  const holder = stage.connect();
+  const lock = await holder.client.lock('wanted', { ttlMs });
+  const granted = stage.retry(() => stage.connect().client.lock('wanted'));
+  const { deadline } = lock;
+  await stage.pause(ttlMs * RENEW_FRACTION - 500);
+  const leader = cluster.leader!;
+  stage.recordFault('crash-after-partial-partition', leader.node);
+  cluster.network.cut(leader.host, prng.pick(cluster.servers.filter((server) => server !== leader)).host, 1);
+  await stage.until(() => lock.deadline > deadline);
+  holder.life.dead = true;
+  leader.kill();
+  await stage.require('a waiter gets the lock of a dead holder', 2 * ttlMs, granted);
+  if (stage.now < lock.deadline)
+    runner.fail(`a lease ends ${Math.round(lock.deadline - stage.now)} ms early`);
+}
