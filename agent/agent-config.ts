@@ -43,6 +43,7 @@ export interface AgentConfig {
   /** Network interface for faults. If null, the agent looks up the route to each peer. */
   readonly interface: string | null;
   readonly sysRoot: string;
+  readonly membersFile: string | null;
 }
 
 function readGateway({ settings }: Pick<Context, 'settings'>, flag: string): string | null {
@@ -82,6 +83,7 @@ export function readAgentConfig({ settings, folder }: Context): AgentConfig {
   // This comes after readToken, which reports a file that cannot be read.
   const warning = tokenFile === null ? null : tokenWarning(tokenFile);
   const gateway = readGateway({ settings }, 'gateway');
+  const membersFile = settings.text('members-file');
   return {
     node,
     listen: address('listen', (text) => agentAddress(text, { anyPort: true })),
@@ -100,6 +102,7 @@ export function readAgentConfig({ settings, folder }: Context): AgentConfig {
     hostNames: settings.list('host-names') ?? [],
     warnings: warning === null ? [] : [warning],
     directory: fromFolder(folder, settings.text('data') as string),
+    membersFile: membersFile && fromFolder(folder, membersFile),
     interface: settings.text('interface'),
     sysRoot: fromFolder(folder, settings.text('sys-root') as string),
   };

@@ -13,6 +13,7 @@ import type { Pi } from './collectors/pi.ts';
 import { RecipeCollector } from './collectors/recipe-metrics.ts';
 import type { Recorder } from './collectors/recorder.ts';
 import { socketDrops } from './collectors/socket-drops.ts';
+import { virtualAddresses } from './collectors/virtual-addresses.ts';
 import { GatewayProxy } from './console/gateway-proxy.ts';
 import { Inventory } from './console/inventory.ts';
 import type { NodeFaults } from './faults/node-faults.ts';
@@ -102,6 +103,7 @@ function scraper({ config, server, faultValues, watch, pi }: AgentParts) {
       faults: faultValues.scrape(nodeClock.now()),
       scenario: watch.scenario,
       pi: pi.health,
+      virtualAddresses: await virtualAddresses(config.sysRoot),
       recipes: await recipes,
       ...(gatewayMetrics === undefined ? {} : { gateway: await gatewayMetrics }),
     });

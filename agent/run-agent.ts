@@ -23,6 +23,7 @@ import { type AgentConfig, readAgentConfig } from './agent-config.ts';
 import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';
 import { openLocalServer } from './collectors/local-server.ts';
+import { recordMembers } from './collectors/members-file.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
 import { Pi } from './collectors/pi.ts';
 import { readJson } from './collectors/read-json.ts';
@@ -32,7 +33,6 @@ import { kernelTarget, peerAddresses } from './faults/kernel-route.ts';
 import { hostOf } from './faults/local-address.ts';
 import { NodeFaults } from './faults/node-faults.ts';
 import { get } from './http/get.ts';
-import type { Secret } from './http/proof.ts';
 import { AgentServer } from './http/server.ts';
 import { FaultValues } from './metrics/fault-values.ts';
 
@@ -57,8 +57,7 @@ export async function runAgent(context: Context): Promise<number> {
     addresses: () => peerAddresses(server.status),
   });
   await guardedInjector.clearLeftovers();
-  const secret: Secret | null =
-    config.token === null ? null : { token: config.token, allowClearText: config.sendToken };
+  const secret = config.token === null ? null : { token: config.token, allowClearText: config.sendToken };
   const nodeFaults = new NodeFaults({
     node: config.node,
     server,
@@ -101,6 +100,7 @@ export async function runAgent(context: Context): Promise<number> {
   const http = new AgentServer(agentRoutes(components), logger);
   address = await listen(http, config);
   await watch.start();
+  if (config.membersFile !== null) recordMembers(config.membersFile, server, logger);
   await endFaults(nodeFaults, logger);
   const removePidFile = await writePidFile(config.directory, logger);
   context.outliveStdout();

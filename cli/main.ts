@@ -8,6 +8,7 @@
 import type { Output } from './io/output.ts';
 import { findCommand, moveFlagsAfterCommand, parseArguments, unknownCommand } from './parsing/arguments.ts';
 import type { Context, Surroundings } from './parsing/command.ts';
+import { findDefaultConfig } from './parsing/default-config.ts';
 import { commandHelp, groupOverview, overview } from './parsing/help.ts';
 import { readTextFile } from './parsing/paths.ts';
 import { readSettings } from './parsing/read-settings.ts';
@@ -89,6 +90,7 @@ async function run(
     flags: parsed.flags,
     environment: surroundings.environment,
     readFile: (path) => readTextFile(surroundings.folder, path),
+    findDefaultConfig: () => findDefaultConfig(surroundings.environment),
     warn: (message) => warnings.push(message),
   });
   state.isJson = settings.switch('json');

@@ -19,12 +19,18 @@ import { ONCE, ONCE_DELETE, ONCE_LIST } from './commands/once.ts';
 import { APPEND, READ, TAIL } from './commands/records.ts';
 import { SERVER } from './commands/server.ts';
 import { SERVICE_LIST, SERVICE_REGISTER, SERVICE_WATCH } from './commands/service.ts';
+import { FOLLOW_MEMBERS, INIT, INVITE, JOIN } from './commands/setup.ts';
 import { VERSION } from './commands/version.ts';
+import { VIP } from './commands/vip.ts';
 import { KV_ADD, WRITE } from './commands/writes.ts';
 import type { Command } from './parsing/command.ts';
 
 export const COMMANDS: readonly Command[] = [
   SERVER,
+  INIT,
+  INVITE,
+  JOIN,
+  FOLLOW_MEMBERS,
   PING,
   STATUS,
   LOCK,
@@ -40,6 +46,7 @@ export const COMMANDS: readonly Command[] = [
   SERVICE_REGISTER,
   SERVICE_LIST,
   SERVICE_WATCH,
+  VIP,
   APPEND,
   READ,
   TAIL,

@@ -175,6 +175,13 @@ export const ALERTS: readonly Alert[] = [
       'An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline',
   },
   {
+    name: 'BrambleVipUnheld',
+    severity: 'critical',
+    expression: `${expr.vipHolders} == 0`,
+    forSeconds: 30,
+    summary: 'No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}',
+  },
+  {
     name: 'BrambleJobOverdue',
     severity: 'warning',
     expression: `${expr.jobOverdue} == 1`,

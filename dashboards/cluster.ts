@@ -264,6 +264,21 @@ export const cluster = dashboard({
       ],
     },
     {
+      title: 'Virtual addresses (empty without any)',
+      panels: [
+        stateTimeline({
+          title: 'Address holder',
+          description:
+            'Which node holds each virtual IP address. A time without a holder is bad: no node is healthy, or the cluster has no quorum.',
+          unit: 'none',
+          width: 24,
+          axisWidth: 180,
+          queries: [{ expression: expr.vipHeld, legend: '{{address}} on {{node}}' }],
+          valueLabels: { 0: ['no', 'blue'], 1: ['holder', 'green'] },
+        }),
+      ],
+    },
+    {
       title: 'Limits and errors',
       panels: [
         timeSeries({

@@ -134,6 +134,9 @@ function requestExpressions(promql: Promql) {
     requestP99,
     /** -1 while there is no leader, because earlier measurements are then misleading. -2 if there were no requests. */
     requestP99Now: `(${requestP99}) and on (cluster) ${knowsLeader} == 1 or (${knowsLeader} == 0) - 1 or (${byCluster('sum', rate('bramble_request_duration_seconds_count'))} == 0) - 2`,
+    /** 1 for the node that has a virtual address, and 0 for its standbys. */
+    vipHeld: `max by (cluster, address, node) (${series('bramble_vip_held')})`,
+    vipHolders: `sum by (cluster, address) (${series('bramble_vip_held')})`,
     locksHeld: byCluster('max', series('bramble_locks_held')),
     lockWaiters: byCluster('max', highest(series('bramble_lock_waiters'))),
     sessions: byCluster('max', series('bramble_sessions')),

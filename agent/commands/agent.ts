@@ -118,10 +118,16 @@ export const AGENT: Command = {
       help: 'the network interface for faults (default: the interface of the route to each peer)',
     },
     {
+      name: 'members-file',
+      type: 'text',
+      placeholder: 'FILE',
+      help: 'keep the servers’ addresses in this file, one on each line',
+    },
+    {
       name: 'sys-root',
       type: 'text',
       placeholder: 'DIR',
-      help: 'where to find the machine’s /sys and /proc',
+      help: 'where to find the machine’s /sys, /proc and /etc',
       default: '/',
     },
     CONFIG_FLAG,

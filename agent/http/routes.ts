@@ -9,6 +9,7 @@ import type { NodeFaults } from '../faults/node-faults.ts';
 import type { Authenticator } from './authenticator.ts';
 import { MISDIRECTED } from './by-address.ts';
 import { EVENTS_TYPE, type Events } from './events.ts';
+import { sendProbe } from './probe.ts';
 import { ApiProblem, notFound } from './problem.ts';
 import { readScenario } from './read-scenario.ts';
 import { type HttpResponse, json, type Request, type Route, type Stream } from './server.ts';
@@ -54,6 +55,7 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/api/locks': { GET: 'All locks with their holders and waiters.' },
   '/api/events': { GET: 'The cluster as server-sent events. Resume with `Last-Event-ID` or `?after=`.' },
   '/api/recording': { GET: 'The Raft traces for the election replay; with `?here=1`, of this node only.' },
+  '/api/probe': { GET: 'Sends an empty datagram to the caller’s UDP port `?port=`, to test its firewall.' },
   '/api/faults': {
     GET: 'Lists the active faults; with `?here=1`, of this node only.',
     POST: 'Injects a fault, and returns it with its `id`.',
@@ -114,6 +116,8 @@ async function handleRead(
     case '/api/node':
       if (query.get('live') === '1') watch.keepLive();
       return json(200, watch.report());
+    case '/api/probe':
+      return sendProbe(remoteAddress, query);
     case '/api/nodes':
       return json(200, await inventory.nodes());
     case '/api/history':

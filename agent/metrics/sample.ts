@@ -5,6 +5,7 @@ import type { ScenarioView } from '../api.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import type { RecipeMetrics } from '../collectors/recipe-metrics.ts';
 import type { StatusMetrics } from '../collectors/status-metrics.ts';
+import type { VirtualAddress } from '../collectors/virtual-addresses.ts';
 import type { FaultValue } from './fault-values.ts';
 import { METRICS, type Metric, type MetricName } from './table.ts';
 
@@ -28,6 +29,7 @@ export interface SampleInput {
   readonly pi: PiHealth;
   /** The gateway's metrics: null if it is unresponsive, absent if none is configured. */
   readonly gateway?: StatusMetrics | null;
+  readonly virtualAddresses?: readonly VirtualAddress[];
   readonly recipes?: RecipeMetrics | null;
 }
 
@@ -76,6 +78,8 @@ export function buildSample(input: SampleInput): Sample {
   putPi(sample, input.pi);
   if (input.gateway !== undefined) putGateway(sample, input.gateway);
   if (input.recipes) putRecipes(sample, input.recipes);
+  for (const { address, isHeld } of input.virtualAddresses ?? [])
+    sample.put('bramble_vip_held', isHeld ? 1 : 0, { address });
   return sample;
 }
 

@@ -73,6 +73,10 @@ export const METRICS = {
   bramble_disk_space_state: gauge('0: enough space; 1: appends are refused; 2: all writes are refused.'),
   bramble_sessions: gauge('Open client sessions.'),
   bramble_locks_held: gauge('Lock grants that are currently held.'),
+  bramble_vip_held: gauge(
+    '1 if this node has a virtual address whose bramble-vip@ unit is enabled here.',
+    'address',
+  ),
   bramble_lock_waiters: gauge('Requests that wait for a lock.'),
   bramble_table_used: gauge(
     'Usage of a bounded table: bytes for values and idempotency-keys, entries for the others.',

@@ -6,6 +6,7 @@ import { readKeyFile } from '../../core/node/keys-file.ts';
 import { readServers } from '../client.ts';
 import { type Finding, ok, warning, wrong } from '../doctor/finding.ts';
 import type { Command, Context } from '../parsing/command.ts';
+import { findDefaultConfig } from '../parsing/default-config.ts';
 import { JSON_FLAG } from '../parsing/flags.ts';
 import { fromFolder, readTextFile } from '../parsing/paths.ts';
 import { readSettings } from '../parsing/read-settings.ts';
@@ -30,7 +31,7 @@ export const DOCTOR: Command = {
   summary: 'Diagnose this node and suggest fixes',
   details: [
     `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
-    'On a machine without a server, doctor checks the cluster in BRAMBLE_SERVERS. Like any client, it then needs BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
+    'On a machine without a server, doctor checks the cluster that bramble join has saved, or the one in BRAMBLE_SERVERS with BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
     'Checks the configuration, the encryption keys, the disk (with a few small writes), the clock, system limits, the server and the other members. With --json, each line is {"about","state","text","remedy"}.',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],
@@ -86,7 +87,7 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
 /** Variables that are set only for a server. */
 const SERVER_VARIABLES = ['BRAMBLE_CONFIG', 'BRAMBLE_DATA', 'BRAMBLE_LISTEN', 'BRAMBLE_NODE'];
 
-/** Returns the cluster in BRAMBLE_SERVERS, or null if this machine has its own server or the variable is unset. */
+/** Returns the cluster that client commands use, or null if there is none or this machine has its own server. */
 function serversFromEnvironment(
   context: Context,
   installedPaths: InstalledPaths,
@@ -95,9 +96,16 @@ function serversFromEnvironment(
   const isSet = (variable: string): boolean => (environment[variable] ?? '') !== '';
   const hasLocalServer =
     positionals.length > 0 || existsSync(installedPaths.config) || SERVER_VARIABLES.some(isSet);
-  if (hasLocalServer || !isSet('BRAMBLE_SERVERS')) return null;
+  if (hasLocalServer || !(isSet('BRAMBLE_SERVERS') || findDefaultConfig(environment))) return null;
   const readFile = (path: string): string => readTextFile(folder, path);
-  const settings = readSettings({ command: STATUS, commands, flags: new Map(), environment, readFile });
+  const settings = readSettings({
+    command: STATUS,
+    commands,
+    flags: new Map(),
+    environment,
+    readFile,
+    findDefaultConfig: () => findDefaultConfig(environment),
+  });
   const keyFile = readInsecure(settings) ? null : fromFolder(folder, settings.text('key-file') as string);
   return { servers: readServers({ settings }), keyFile };
 }

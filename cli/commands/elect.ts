@@ -4,6 +4,7 @@ import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client, ElectionState } from '../../core/index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
 import { notice } from '../io/report.ts';
 import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
@@ -12,7 +13,14 @@ import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 import { CMD_EXIT_NOTES, holdLock } from './lock.ts';
 
-const CANDIDATE_FLAGS: readonly string[] = ['value', 'ttl', 'grace', 'wait', 'client-name'];
+const CANDIDATE_FLAGS: readonly string[] = [
+  'value',
+  'ttl',
+  'grace',
+  'wait',
+  'client-name',
+  ...CHECK_FLAGS.map(({ name }) => name),
+];
 
 export const ELECT: Command = {
   words: ['elect'],
@@ -21,6 +29,7 @@ export const ELECT: Command = {
   details: [
     'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait. The leader resigns when CMD exits. With --value and no CMD, it prints its token and leads until Ctrl-C. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
+    'With --check, only a healthy node campaigns. A leader that becomes unhealthy terminates CMD, resigns, and campaigns again when it has recovered. The check also runs on standbys, so it must not depend on CMD.',
     '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
     '--observe prints a line now and after each change: "leader", the token and the value, separated by tabs; "none"; or "unknown" after 2 s without a response from the cluster. Control characters in the value are escaped. With --json, both print {"election","type","token","value"}.',
   ],
@@ -40,6 +49,7 @@ export const ELECT: Command = {
     GRACE_FLAG,
     // A BRAMBLE_WAIT that is meant for `lock` must not end a campaign.
     { ...WAIT_FLAG, isFlagOnly: true },
+    ...CHECK_FLAGS,
     CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
@@ -70,7 +80,7 @@ export const ELECT: Command = {
   },
 };
 
-function campaign(context: Context, name: string): Promise<number> {
+async function campaign(context: Context, name: string): Promise<number> {
   const value = context.settings.text('value');
   if (value === null && context.child === null) {
     throw wrongUsage(
@@ -80,7 +90,12 @@ function campaign(context: Context, name: string): Promise<number> {
   if (Buffer.byteLength(value ?? '') > VALUE_BYTES_MAX)
     throw wrongUsage(`bramble elect: --value must have at most ${VALUE_BYTES_MAX} bytes`);
   const ttlMs = readTtl(context);
+  const check = readCheck(context);
+  // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
+  const health =
+    check === null ? undefined : (await import('../health/health.ts')).monitorHealth(context, check);
   return holdLock(context, {
+    health,
     name,
     shared: false,
     slots: null,

@@ -3,6 +3,7 @@
 import { escapeControls } from '../../core/base/printable.ts';
 import type { ServiceState } from '../../core/index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
 import { printList } from '../io/report.ts';
 import { JOB_TTL_FLAG, readTtl } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
@@ -18,12 +19,14 @@ export const SERVICE_REGISTER: Command = {
   details: [
     'ADDRESS is any non-empty string, such as 10.0.0.11:8080. Listings escape its control characters. If the node dies, the address disappears within --ttl, or twice that across a failover.',
     'An outage does not stop CMD: bramble registers the address again afterwards. CMD is terminated if bramble is killed. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
+    'With --check, CMD starts at once, and the address is listed only while the node is healthy. A failed check does not stop CMD.',
     'On SIGTERM, SIGINT or SIGQUIT, bramble removes the address and then passes the signal to CMD, which can finish its open requests.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'ADDRESS' }],
   child: 'optional',
   flags: [
     { ...JOB_TTL_FLAG, help: 'how long an unresponsive instance stays listed' },
+    ...CHECK_FLAGS,
     CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
@@ -34,7 +37,7 @@ export const SERVICE_REGISTER: Command = {
     const ttlMs = readTtl(context);
     // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
     const { runService } = await import('../recipes/run-service.ts');
-    return runService(context, ttlMs);
+    return runService(context, ttlMs, readCheck(context));
   },
 };
 

@@ -214,8 +214,8 @@ export class Job implements LockUser {
     this.#isWrapperGone = true;
     this.#onIdle();
     this.#options.onSignal('SIGTERM');
-    if (this.#guard === null) this.#options.signals.dispatch('SIGTERM');
-    else this.#guard.stop();
+    if (this.#guard === null || this.#allExited) this.#options.signals.dispatch('SIGTERM');
+    this.#guard?.stop();
     this.#settleEnd();
   }
 }

@@ -8,6 +8,7 @@ import { RefusedError, UnknownOutcomeError, UnreachableError } from '../../core/
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { hasExplicitTimeout, outageReporter } from '../client.ts';
+import type { Health } from '../health/health.ts';
 import type { Context } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
@@ -32,6 +33,8 @@ export interface HoldOptions {
   readonly conflictExit: number;
   /** The start of the progress line, such as `Waiting for lock "files"`. */
   readonly progressLabel: string;
+  /** If set, the lock is requested and held only while the node is healthy. */
+  readonly health?: Health | undefined;
   /** Called after the grant, before CMD starts or the token is printed. */
   readonly onAcquired?: (client: Client, lock: LockHandle) => Promise<void>;
 }
@@ -78,13 +81,13 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
   const progressLine = showWaiting(context, client, options);
   try {
     interrupt.signal.throwIfAborted();
-    const lock = await acquireThroughOutages(request, (waitMs) =>
+    const lock = await acquireWhileHealthy(request, interrupt.signal, (waitMs, signal) =>
       client.lock(options.name, {
         ...(options.slots === null ? { shared: options.shared } : { slots: options.slots }),
         ...(options.ttlMs === null ? {} : { ttlMs: options.ttlMs }),
         ...(waitMs === null ? {} : { waitMs }),
         try: options.try,
-        signal: interrupt.signal,
+        signal,
         onQueued: () => {
           // Warn of a likely deadlock: a script that holds the lock has called another script that requests it.
           if (!enclosingLocks(context.environment).has(options.name)) return;
@@ -106,6 +109,38 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
     throw error;
   } finally {
     progressLine.close();
+  }
+}
+
+/** Leaves the lock's queue while the node is unhealthy. That time counts towards --wait. */
+async function acquireWhileHealthy(
+  request: AcquireRequest,
+  interrupt: AbortSignal,
+  acquire: (waitMs: number | null, signal: AbortSignal) => Promise<LockHandle>,
+): Promise<LockHandle> {
+  const { health, waitMs, name, conflictExit } = request.options;
+  if (health === undefined) return acquireThroughOutages(request, (leftMs) => acquire(leftMs, interrupt));
+  const startedAt = nodeClock.now();
+  const timeout = new AbortController();
+  const timer = waitMs === null ? null : nodeClock.after(waitMs, () => timeout.abort());
+  try {
+    for (;;) {
+      await health.whenHealthy(AbortSignal.any([interrupt, timeout.signal]));
+      const signal = AbortSignal.any([interrupt, health.failed]);
+      if (signal.aborted)
+        throw new CommandError(`Cannot acquire lock "${name}": this node is unhealthy`, conflictExit);
+      const options = {
+        ...request.options,
+        waitMs: waitMs && Math.max(1, waitMs - (nodeClock.now() - startedAt)),
+      };
+      try {
+        return await acquireThroughOutages({ ...request, options }, (leftMs) => acquire(leftMs, signal));
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      }
+    }
+  } finally {
+    timer?.cancel();
   }
 }
 

@@ -8,7 +8,7 @@
 import { constants } from 'node:os';
 import process from 'node:process';
 import { LockLostError } from '../../core/base/errors.ts';
-import type { LockHandle } from '../../core/index.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
 import { withClient } from '../client.ts';
 import { notice } from '../io/report.ts';
 import { lockLostError } from '../job/job-report.ts';
@@ -16,9 +16,10 @@ import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
 import { Signals } from '../process/signals.ts';
+import { untilAborted } from '../process/stop-signal.ts';
 import { acquireLock, type HoldOptions, stoppedWaiting } from './acquire.ts';
 import { holderName } from './holder-name.ts';
-import { supervise } from './supervisor.ts';
+import { type Supervisor, supervise } from './supervisor.ts';
 
 /**
  * How long the command still waits for a release after another signal has arrived. If the servers are responsive,
@@ -43,24 +44,7 @@ export async function holdUntilSignal(context: Context, options: HoldOptions): P
       context,
       async (client) => {
         connecting.signal.throwIfAborted();
-        const lock = await acquireLock({ context, client, options, signals });
-        const unregisterCleanup = context.onEnd(() => lock.release({ durable: true }));
-        const interrupted = new Promise<'interrupted'>((done) =>
-          signals.setHandler(() => done('interrupted')),
-        );
-        const lost = new Promise<'lost'>((done) => whenLost(lock, () => done('lost')));
-        const allowSuspend = ignoreSuspend(context, options.name);
-        if (context.settings.switch('json')) {
-          await context.output.json({ lock: options.name, token: lock.token });
-        } else {
-          await context.output.line(String(lock.token));
-          if (context.output.errorIsTerminal) notice(context, 'Held until Ctrl-C.');
-        }
-        const end = await Promise.race([interrupted, lost]);
-        allowSuspend();
-        unregisterCleanup();
-        if (end === 'lost') throw lockLostError(options.name, lock);
-        await releaseLock(lock, signals);
+        while ((await holdOnce(context, client, options, signals)) === 'unhealthy');
         return EXIT.fine;
       },
       { endless: true, handlesSignals: true, name: holderName(context), startWait },
@@ -68,6 +52,44 @@ export async function holdUntilSignal(context: Context, options: HoldOptions): P
   } finally {
     stopListening();
   }
+}
+
+/** Acquires and holds the lock, and resolves to the reason for its release. */
+async function holdOnce(
+  context: Context,
+  client: Client,
+  options: HoldOptions,
+  signals: Signals,
+): Promise<'interrupted' | 'unhealthy'> {
+  const lock = await acquireLock({ context, client, options, signals });
+  const unregisterCleanup = context.onEnd(() => lock.release({ durable: true }));
+  const interrupted = new Promise<'interrupted'>((done) => signals.setHandler(() => done('interrupted')));
+  const lost = untilAborted(lock.signal).then(() => 'lost' as const);
+  const failed =
+    options.health === undefined
+      ? []
+      : [untilAborted(options.health.failed).then(() => 'unhealthy' as const)];
+  const allowSuspend = ignoreSuspend(context, options.name);
+  if (context.settings.switch('json')) {
+    await context.output.json({ lock: options.name, token: lock.token });
+  } else {
+    await context.output.line(String(lock.token));
+    if (context.output.errorIsTerminal) notice(context, 'Held until Ctrl-C.');
+  }
+  const end = await Promise.race([interrupted, lost, ...failed]);
+  allowSuspend();
+  unregisterCleanup();
+  if (end === 'lost') throw lockLostError(options.name, lock);
+  if (end === 'unhealthy')
+    return Promise.race([
+      interrupted,
+      lock.release().then(
+        () => end,
+        () => end,
+      ),
+    ]);
+  await releaseLock(lock, signals);
+  return end;
 }
 
 /**
@@ -86,27 +108,43 @@ function ignoreSuspend({ output }: Context, name: string): () => void {
 /** Lets the wrapper run CMD while the lock is held. Resolves to the exit code. */
 export function holdForCommand(context: Context, options: HoldOptions): Promise<number> {
   return supervise(context, { waitMs: startWaitMs(options) }, async (client, supervisor) => {
-    const { signals, job } = supervisor;
-    const lock = await acquireLock({ context, client, options, signals, user: job });
-    signals.setHandler((signal) => job.signal(signal));
-    if (context.settings.switch('json')) await context.output.json({ lock: options.name, token: lock.token });
-    const { end, exitCode } = await supervisor.run(client, lock, { graceMs: options.graceMs });
-    const lost = lock.signal.aborted;
-    const isStopped = end.type === 'ended' && end.stopped;
-    // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease expires,
-    // so that the caller gets the exit code promptly.
-    const timeoutMs = isStopped ? lock.remainingMs : null;
-    await releaseLock(lock, signals, timeoutMs).catch((error: Error) => {
-      // In these cases `exitCode` reports the lost lock below.
-      if (lost || isStopped) return;
-      const isExpired = error instanceof LockLostError;
-      const outcome = isExpired
-        ? 'expired before it was released'
-        : 'was not released and will expire with its lease';
-      context.output.message(`The lock ${outcome}: ${error.message}`);
-    });
-    return exitCode(lost);
+    for (;;) {
+      const exit = await runOnce(context, client, options, supervisor);
+      if (exit !== 'unhealthy') return exit;
+      await supervisor.job.whenIdle();
+      if (supervisor.isStopping) throw supervisor.interrupted.reason;
+    }
   });
+}
+
+/** Acquires the lock, runs CMD and releases the lock. */
+async function runOnce(
+  context: Context,
+  client: Client,
+  options: HoldOptions,
+  supervisor: Supervisor,
+): Promise<number | 'unhealthy'> {
+  const { signals, job } = supervisor;
+  const lock = await acquireLock({ context, client, options, signals, user: job });
+  signals.setHandler((signal) => job.signal(signal));
+  if (context.settings.switch('json')) await context.output.json({ lock: options.name, token: lock.token });
+  const failed = options.health?.failed;
+  const { end, exitCode } = await supervisor.run(client, lock, { graceMs: options.graceMs, signal: failed });
+  const lost = lock.signal.aborted;
+  const isStopped = end.type === 'ended' && end.stopped;
+  // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease expires,
+  // so that the caller gets the exit code promptly.
+  const timeoutMs = isStopped ? lock.remainingMs : null;
+  await releaseLock(lock, signals, timeoutMs).catch((error: Error) => {
+    // In these cases `exitCode` reports the lost lock below.
+    if (lost || isStopped) return;
+    const isExpired = error instanceof LockLostError;
+    const outcome = isExpired
+      ? 'expired before it was released'
+      : 'was not released and will expire with its lease';
+    context.output.message(`The lock ${outcome}: ${error.message}`);
+  });
+  return failed?.aborted && (isStopped || end.type === 'too-late') ? 'unhealthy' : exitCode(lost);
 }
 
 /**
@@ -123,9 +161,4 @@ function releaseLock(lock: LockHandle, signals: Signals, timeoutMs: number | nul
     });
   });
   return Promise.race([lock.release({ durable: true }), aborted]);
-}
-
-function whenLost(lock: LockHandle, callback: () => void): void {
-  if (lock.signal.aborted) callback();
-  else lock.signal.addEventListener('abort', callback, { once: true });
 }

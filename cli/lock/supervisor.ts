@@ -35,6 +35,8 @@ const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
 
 export interface RunOptions {
   readonly graceMs?: number | null | undefined;
+  /** CMD is terminated when this signal is aborted. */
+  readonly signal?: AbortSignal | undefined;
   /** CMD is terminated after this time. */
   readonly timeLimitMs?: number | null;
   /** Environment variables for CMD, in addition to those for the lock and the connection settings. */
@@ -86,6 +88,8 @@ export class Supervisor {
   readonly program: string;
   /** Receives the signals that reach the wrapper while CMD is not running. */
   readonly signals = new Signals();
+  /** Whether a signal that ends a service has arrived. */
+  isStopping = false;
   readonly #context: Context;
   readonly #interrupt = new AbortController();
   readonly #abandoned = new AbortController();
@@ -142,8 +146,9 @@ export class Supervisor {
       deadlineMs: lock.deadline,
     });
     const onLost = (): void => job.terminate();
-    if (lock.signal.aborted) onLost();
-    lock.signal.addEventListener('abort', onLost);
+    const lost = options.signal === undefined ? lock.signal : AbortSignal.any([lock.signal, options.signal]);
+    if (lost.aborted) onLost();
+    lost.addEventListener('abort', onLost);
     let isRunning = true;
     this.#isCommandRunning = true;
     const shouldYield = createYieldCheck({ client, lock, isSuspended: () => job.isSuspended });
@@ -167,7 +172,7 @@ export class Supervisor {
     this.#isCommandRunning = false;
     if (this.interrupted.aborted) this.#abandonAfter(this.#context.settings.number('timeout') as number);
     unsubscribe();
-    lock.signal.removeEventListener('abort', onLost);
+    lost.removeEventListener('abort', onLost);
     const result = runResult(end, reporter);
     if (!isOverLimit || !result.isStopped || !lock.held) return result;
     this.#context.output.message(
@@ -201,6 +206,7 @@ export class Supervisor {
   }
 
   #onSignal(signal: NodeJS.Signals): void {
+    this.isStopping ||= STOP_SIGNALS.includes(signal);
     if (STOP_SIGNALS.includes(signal)) this.#onStopSignal();
     if (signal.startsWith('SIGUSR') || (signal === 'SIGHUP' && isUnderNohup(process.env))) return;
     const message = `bramble ${this.#context.command.words.join(' ')}: interrupted by ${signal}`;

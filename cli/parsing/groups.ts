@@ -4,7 +4,8 @@ import type { Command } from './command.ts';
 
 /** Each group's title, and the first words of its commands. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  'Locks and jobs': ['lock', 'elect', 'once', 'lease', 'service'],
+  'Set-up': ['init', 'invite', 'join'],
+  'Locks and jobs': ['lock', 'elect', 'once', 'lease', 'service', 'vip'],
   Logs: ['append', 'read', 'tail', 'consume', 'log'],
   Keys: ['kv', 'write'],
   Cluster: [

@@ -14,6 +14,7 @@ import { parseAddress } from './addresses.ts';
 import { badValueExit, closestMatch, commandName } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { DURATION_FORM, parseDuration } from './durations.ts';
+import { CLIENT_FLAGS } from './flags.ts';
 import { environmentName, Settings, type Source, type Value } from './settings.ts';
 
 export function variableName({ name, variable }: Pick<Flag, 'name' | 'variable'>): string {
@@ -83,12 +84,35 @@ export interface SettingsInput {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Reads the text of a file; throws if it cannot. */
   readFile(path: string): string;
+  /** Returns the path of the saved client settings, or null. */
+  findDefaultConfig?(): string | null;
   warn?(message: string): void;
 }
 
 export function readSettings(input: SettingsInput): Settings {
   const { command, flags, environment } = input;
-  const file = readConfiguration(input);
+  const hasFlag = (name: string): boolean => command.flags.some((flag) => flag.name === name);
+  const path = hasFlag('config') ? (flags.get('config') ?? environment.BRAMBLE_CONFIG ?? '') : '';
+  if (path !== '') {
+    const family = input.commands.filter((other) => other.family === command.family);
+    return mergeSources(
+      input,
+      readConfiguration(
+        input,
+        path,
+        family.flatMap((other) => other.flags),
+      ),
+    );
+  }
+  const settings = mergeSources(input, new Map());
+  // The saved settings apply only to a command that would fail without them, so they never redirect one that works.
+  const lacksKey = hasFlag('key-file') && settings.text('key-file') === null && !settings.switch('insecure');
+  const saved = command.family === 'client' && lacksKey ? input.findDefaultConfig?.() : null;
+  return saved ? mergeSources(input, readConfiguration(input, saved, CLIENT_FLAGS)) : settings;
+}
+
+function mergeSources(input: SettingsInput, file: ReadonlyMap<string, Value>): Settings {
+  const { command, flags, environment } = input;
   const values = new Map<string, { value: Value; source: Source }>();
   for (const flag of command.flags) {
     const variable = variableName(flag);
@@ -132,12 +156,9 @@ function warnOfOtherCluster(input: SettingsInput, settings: Settings, inFile: Va
   );
 }
 
-/** Reads the values in the file that --config (or BRAMBLE_CONFIG) names, by flag name. */
-function readConfiguration(input: SettingsInput): Map<string, Value> {
+/** Reads the values in a file, by flag name. It may set only the `allowed` flags. */
+function readConfiguration(input: SettingsInput, path: string, allowed: readonly Flag[]): Map<string, Value> {
   const values = new Map<string, Value>();
-  if (!input.command.flags.some((flag) => flag.name === 'config')) return values;
-  const path = input.flags.get('config') ?? input.environment.BRAMBLE_CONFIG ?? '';
-  if (path === '') return values;
   let json: unknown;
   try {
     json = parseJson(input.readFile(path));
@@ -148,11 +169,8 @@ function readConfiguration(input: SettingsInput): Map<string, Value> {
     throw badConfiguration(`The configuration ${path} must contain one JSON object`);
   }
   const flagsByKey = new Map<string, Flag>();
-  for (const command of input.commands) {
-    if (command.family !== input.command.family) continue;
-    for (const flag of command.flags) {
-      if (flag.name !== 'config' && flag.isFlagOnly !== true) flagsByKey.set(camelCase(flag.name), flag);
-    }
+  for (const flag of allowed) {
+    if (flag.name !== 'config' && flag.isFlagOnly !== true) flagsByKey.set(camelCase(flag.name), flag);
   }
   for (const [key, value] of Object.entries(json)) {
     const flag = flagsByKey.get(key);

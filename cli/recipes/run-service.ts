@@ -1,51 +1,86 @@
-/** Keeps the address of `bramble service register` registered, until a signal or for as long as CMD runs. */
+/**
+ * Keeps the address of `bramble service register` registered while the node is healthy, until a signal or for as long
+ * as CMD runs.
+ */
 
-import process from 'node:process';
 import type { Client, Registration } from '../../core/index.ts';
 import { outageReporter, withClient } from '../client.ts';
+import type { Check } from '../health/check-flags.ts';
+import { monitorHealth } from '../health/health.ts';
 import { confirm } from '../io/report.ts';
-import { isUnderNohup } from '../job/nohup.ts';
 import { holderName } from '../lock/holder-name.ts';
-import { supervise } from '../lock/supervisor.ts';
+import { type Supervisor, supervise } from '../lock/supervisor.ts';
 import type { Context } from '../parsing/command.ts';
 import { EXIT } from '../process/exit.ts';
-import { watchParentPipe } from '../process/parent-pipe.ts';
-import { Signals } from '../process/signals.ts';
+import { stopSignal, untilAborted } from '../process/stop-signal.ts';
 
-export async function runService(context: Context, ttlMs: number): Promise<number> {
-  const [service, address] = context.positionals as [string, string];
-  const register = async (client: Client, signal: AbortSignal): Promise<Registration> => {
-    const onOutage = outageReporter(context);
-    const registration = await client.services.register(service, address, { ttlMs, signal, onOutage });
-    await confirm(context, { service, address }, `Registered ${address} with service "${service}".`);
-    return registration;
-  };
-  // In both cases, closing the client removes the address.
-  if (context.child !== null) {
-    return supervise(context, {}, async (client, supervisor) => {
-      const { deregister } = await supervisor.unlessAbandoned(register(client, supervisor.interrupted));
-      supervisor.interrupted.throwIfAborted();
-      return (await supervisor.runWithoutLock(ttlMs, deregister)).exitCode();
-    });
-  }
-  const stop = new AbortController();
-  const stopped = new Promise((resolve) => stop.signal.addEventListener('abort', resolve));
-  const signals = new Signals();
-  signals.setHandler((signal) => {
-    if (signal !== 'SIGHUP' || !isUnderNohup(process.env)) stop.abort();
-  });
-  context.onEnd(signals.listen());
-  watchParentPipe(() => stop.abort());
+interface Instance {
+  readonly context: Context;
+  readonly client: Client;
+  readonly ttlMs: number;
+  readonly check: Check | null;
+}
+
+/** However the command ends, closing the client removes the address. */
+export async function runService(context: Context, ttlMs: number, check: Check | null): Promise<number> {
+  if (context.child !== null)
+    return supervise(context, {}, (client, supervisor) =>
+      runCommand({ context, client, ttlMs, check }, supervisor),
+    );
+  const stop = stopSignal(context);
   const hold = async (client: Client): Promise<number> => {
-    await Promise.race([register(client, stop.signal), stopped]);
-    await stopped;
+    await Promise.race([registerWhileHealthy({ context, client, ttlMs, check }, stop), untilAborted(stop)]);
     return EXIT.fine;
   };
   const options = { endless: true, handlesSignals: true, name: holderName(context) };
-  return withClient(context, hold, { ...options, startWait: { signal: stop.signal } }).catch(
-    (error: unknown) => {
-      if (error === stop.signal.reason) return EXIT.fine;
-      throw error;
-    },
-  );
+  return withClient(context, hold, { ...options, startWait: { signal: stop } }).catch((error: unknown) => {
+    if (error === stop.reason) return EXIT.fine;
+    throw error;
+  });
+}
+
+async function runCommand(instance: Instance, supervisor: Supervisor): Promise<number> {
+  const { ttlMs, check } = instance;
+  if (check === null) {
+    const { deregister } = await supervisor.unlessAbandoned(register(instance, supervisor.interrupted));
+    supervisor.interrupted.throwIfAborted();
+    return (await supervisor.runWithoutLock(ttlMs, deregister)).exitCode();
+  }
+  // The check usually tests CMD, so CMD starts first.
+  supervisor.interrupted.throwIfAborted();
+  const stop = new AbortController();
+  let failure: unknown = null;
+  const registering = registerWhileHealthy(instance, stop.signal).catch((error: unknown) => {
+    failure = error;
+    supervisor.job.terminate();
+  });
+  const { exitCode } = await supervisor.runWithoutLock(ttlMs, () => {
+    stop.abort();
+    return registering;
+  });
+  stop.abort();
+  if (failure !== null) throw failure;
+  return exitCode();
+}
+
+async function registerWhileHealthy(instance: Instance, stop: AbortSignal): Promise<void> {
+  const health = monitorHealth(instance.context, instance.check);
+  for (await health.whenHealthy(stop); !stop.aborted; await health.whenHealthy(stop)) {
+    const end = AbortSignal.any([stop, health.failed]);
+    try {
+      const { deregister } = await register(instance, end);
+      await untilAborted(end);
+      await deregister();
+    } catch (error) {
+      if (!end.aborted) throw error;
+    }
+  }
+}
+
+async function register({ context, client, ttlMs }: Instance, signal: AbortSignal): Promise<Registration> {
+  const [service, address] = context.positionals as [string, string];
+  const onOutage = outageReporter(context);
+  const registration = await client.services.register(service, address, { ttlMs, signal, onOutage });
+  await confirm(context, { service, address }, `Registered ${address} with service "${service}".`);
+  return registration;
 }

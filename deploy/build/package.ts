@@ -18,6 +18,9 @@ const FILES: Readonly<Record<string, string>> = {
   'systemd/bramble-agent.service': 'usr/lib/systemd/system/bramble-agent.service',
   'systemd/bramble-gateway.service': 'usr/lib/systemd/system/bramble-gateway.service',
   'systemd/bramble-failover@.service': 'usr/lib/systemd/system/bramble-failover@.service',
+  'systemd/bramble-vip@.service': 'usr/lib/systemd/system/bramble-vip@.service',
+  'systemd/bramble-members.path': 'usr/lib/systemd/system/bramble-members.path',
+  'systemd/bramble-members.service': 'usr/lib/systemd/system/bramble-members.service',
   'systemd/sysusers.conf': 'usr/lib/sysusers.d/bramble.conf',
   'systemd/sysctl.conf': 'usr/lib/sysctl.d/60-bramble.conf',
 };
@@ -78,7 +81,7 @@ Section: net
 Priority: optional
 Installed-Size: ${installedKiB}
 Depends: libc6 (>= 2.28), libstdc++6 (>= 5.2), systemd
-Recommends: iproute2, nftables
+Recommends: iproute2, iputils-arping, nftables
 Description: fault-tolerant lock and log service for small clusters
  One program: the server, its clients, a gateway for HTTP, and the agent
  with metrics, faults and a console.

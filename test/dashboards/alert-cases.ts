@@ -525,6 +525,25 @@ export const ALERT_CASES: readonly AlertCase[] = [
     expectedAlerts: [],
   },
   {
+    alert: 'BrambleVipUnheld',
+    when: 'the holder dies, and no standby takes over',
+    series: each('bramble_vip_held', [always(0), always(0), '1 stale'], ',address="10.0.0.53"'),
+    at: '2m',
+    expectedAlerts: [
+      {
+        labels: { ...cluster, address: '10.0.0.53' },
+        summary: 'No node of c reports holding the virtual address 10.0.0.53',
+      },
+    ],
+  },
+  {
+    alert: 'BrambleVipUnheld',
+    when: 'a standby takes over',
+    series: each('bramble_vip_held', [always(0), '0 0 1x100', '1 stale'], ',address="10.0.0.53"'),
+    at: '2m',
+    expectedAlerts: [],
+  },
+  {
     alert: 'BrambleJobOverdue',
     when: 'two gateways report an overdue job, and the third is down',
     series: each('bramble_job_overdue', [always(1), always(1), '0 stale'], ',name="report"'),

@@ -180,7 +180,7 @@ test('dashboards: with faults of every kind, every panel has data, faults show a
     'BrambleNodeUnreachable',
     'BrambleStorageNearlyFull',
   ]);
-  t.deepEqual(names(PI.cluster), ['BrambleTooHot', 'BrambleUnderVoltage']);
+  t.deepEqual(names(PI.cluster), ['BrambleTooHot', 'BrambleUnderVoltage', 'BrambleVipUnheld']);
   t.log(
     `${names('bramble').length} of ${ALERTS.length} alerts fired and cleared; all in ${Math.round(window.to - from)} s`,
   );

@@ -1,7 +1,7 @@
 // A cluster of one server with everything that a deployed node has beside it: an agent, a gateway, backups, and a
 // node_exporter that reads the files of a Raspberry Pi.
 
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startAgent } from '../support/agents.ts';
 import { startGateway } from '../support/gateways.ts';
@@ -20,6 +20,10 @@ export async function startPi(t: Teardown, targets: string, { hasFirmware }: { h
   const keyFile = server.environment.BRAMBLE_KEY_FILE!;
   const gateway = await startGateway(t, [server.address], { flags: ['--open', '--key-file', keyFile] });
   const files = raspberryPi(t);
+  // The unit of a virtual address is enabled, but does not run.
+  mkdirSync(join(files, 'etc/systemd/system/multi-user.target.wants/bramble-vip@192.0.2.53.service'), {
+    recursive: true,
+  });
   const agent = await startAgent(t, server, {
     node: PI.node,
     flags: ['--gateway', gateway.url, ...(hasFirmware ? ['--sys-root', files] : [])],

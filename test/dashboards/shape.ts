@@ -44,5 +44,5 @@ export function shapeProblems({ panel, series, errors }: PanelData, nodes: numbe
 export function needsPi({ targets = [] }: PanelJson): boolean {
   return targets
     .flatMap(({ expr = '' }) => seriesIn(expr))
-    .some((name) => /^bramble_(pi|backup)_|thermal|scaling_frequency|lcrit/.test(name));
+    .some((name) => /^bramble_(pi|backup|vip)_|thermal|scaling_frequency|lcrit/.test(name));
 }

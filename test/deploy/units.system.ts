@@ -41,6 +41,10 @@ test('bramble-gateway.service: systemd rates its exposure at 2.0 or less', (t) =
   t.true(level <= 2);
 });
 
+test('bramble-vip@.service: systemd rates its exposure at 3.0 or less', (t) => {
+  t.true(exposure('bramble-vip@.service') <= 3);
+});
+
 test('package: holds the program, its links, units, users and kernel settings', async (t) => {
   const folder = temporaryFolder(t);
   const path = await packageFor(folder);

@@ -139,6 +139,14 @@ export class Bed {
     if (code !== 0) throw new Error(`${from.name} cannot be copied: ${stderr}`);
   }
 
+  /** Returns the PID of a process in the node's network namespace, which outlasts the node's reboots. */
+  async enterNetwork(node: TestNode): Promise<number> {
+    const command = ['nsenter', `--net=/run/netns/${node.name}`, 'sh', '-c', 'echo $$; exec cat'];
+    const running = run('nsenter', [...this.#inside('-m'), ...command], true);
+    this.#t.teardown(() => void running.child.stdin?.end());
+    return Number(await running.line(/^\d+$/));
+  }
+
   /** Options for a non-interactive login. */
   get sshOptions(): string[] {
     return sshOptions(this.sshKey, this.knownHosts);

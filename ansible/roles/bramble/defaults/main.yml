@@ -15,6 +15,7 @@ bramble_keys: "{{ inventory_dir }}/keys"
 bramble_version: "{{ bramble_own_version }}"
 bramble_packages: "{{ bramble_checkout or inventory_dir }}/dist"
 bramble_patience: 120
+bramble_vips: []
 
 bramble_backup: true
 bramble_backup_schedule: "03:00"

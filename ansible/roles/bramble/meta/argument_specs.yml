@@ -58,6 +58,20 @@ argument_specs:
       bramble_patience:
         description: How many times to poll, a second apart, until a node is ready or the cluster is healthy. A server's recovery does not count.
         type: int
+      bramble_vips:
+        description: >-
+          The virtual IP addresses that this node can hold. Each entry has an `address`, and may have `check`, `check_interval`,
+          `check_timeout`, `check_failures`, `ttl` and `interface`, which are the flags of `bramble vip`.
+        type: list
+        elements: dict
+        options:
+          address: { type: str, required: true, description: An unused IPv4 address in the node's subnet. }
+          check: { type: str, description: A shell command line that succeeds while the node is healthy. }
+          check_interval: { type: str, description: The pause between two checks. }
+          check_timeout: { type: str, description: The time after which a check has failed. }
+          check_failures: { type: int, description: How many failures in a row make the node unhealthy. }
+          ttl: { type: str, description: How long a dead node blocks the address. }
+          interface: { type: str, description: The network interface. }
       bramble_backup:
         description: Back up the cluster on this node with a systemd timer.
         type: bool

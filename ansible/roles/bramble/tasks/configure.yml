@@ -1,4 +1,11 @@
 ---
+- name: Stop an adopted node from updating its own configuration
+  ansible.builtin.systemd:
+    name: bramble-members.path
+    state: stopped
+    enabled: false
+  when: bramble_found.adoptable | default(false)
+
 - name: Copy the second key of a rotation
   ansible.builtin.copy:
     src: "{{ bramble_second }}"
@@ -24,7 +31,7 @@
     - { name: client.key, owner: root }
   register: bramble_new_keys
 
-- name: Configure the server and the agent
+- name: Configure the server, the agent and the client commands
   ansible.builtin.copy:
     content: "{{ item.content | to_nice_json }}\n"
     dest: "/etc/bramble/{{ item.name }}"
@@ -34,6 +41,7 @@
   loop:
     - { name: server.json, content: "{{ bramble_server_config }}" }
     - { name: agent.json, content: "{{ bramble_agent_config }}" }
+    - { name: client.json, content: { servers: "{{ bramble_servers | split(',') }}", keyFile: /etc/bramble/client.key } }
   loop_control:
     label: "{{ item.name }}"
   register: bramble_new_config
@@ -62,6 +70,14 @@
          else {'peers': bramble_found.config.peers} if bramble_found.begun and 'peers' in bramble_found.config
          else {'join': bramble_members | map(attribute='address')} if bramble_members | length > 0
          else {'peers': bramble_ids | zip(bramble_servers | split(',')) | map('join', '=')} }}
+
+- name: Point the units of the recipes at the client configuration
+  ansible.builtin.copy:
+    content: "BRAMBLE_CONFIG=/etc/bramble/client.json\n"
+    dest: /etc/bramble/client.env
+    owner: root
+    group: root
+    mode: "0644"
 
 - name: Remove a revoked key
   ansible.builtin.file:

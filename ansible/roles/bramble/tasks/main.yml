@@ -101,6 +101,10 @@
     - name: Wait until all nodes are ready
       ansible.builtin.include_tasks: ready.yml
 
+    - name: Set up or remove virtual addresses
+      ansible.builtin.include_tasks: vip.yml
+      when: bramble_vips | length > 0 or bramble_found.vips != ''
+
     - name: Set up or remove the backup timer
       ansible.builtin.include_tasks: "{{ 'backup.yml' if bramble_backup | bool else 'backup-remove.yml' }}"
 

@@ -25,6 +25,15 @@
   vars:
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
 
+- name: Adopt a cluster that was set up without Ansible
+  ansible.builtin.include_tasks: adopt.yml
+  when:
+    - bramble_found.adoptable | default(false)
+    - (bramble_keys_path ~ '/cluster.key') is not file and bramble_keys_outside_inventory
+    - >-
+      inventory_hostname == bramble_nodes | select('in', bramble_surveyed) | map('extract', hostvars)
+      | selectattr('bramble_found.adoptable') | map(attribute='inventory_hostname') | first
+
 # `assert` would evaluate all checks a second time for its message.
 - name: Check the inventory against the node
   ansible.builtin.fail:
@@ -79,9 +88,7 @@
       - ok: "{{ bramble_twins | length == 0 }}"
         otherwise: "{{ bramble_ip }} is also the address of {{ bramble_twins | join(', ') }} in the inventory."
       # Ansible would parse each key as an inventory file, and print it as a host name or in an error.
-      - ok: >-
-          {{ (bramble_keys_path ~ '/cluster.key') is file or bramble_keys_path | basename is match('[.]')
-             or bramble_keys_path | dirname not in ansible_inventory_sources | map('realpath') }}
+      - ok: "{{ (bramble_keys_path ~ '/cluster.key') is file or bramble_keys_outside_inventory }}"
         otherwise: >-
           The keys would go to {{ bramble_keys_path }}, but Ansible reads every file in that folder as part of the inventory.
           Pass the inventory's file to -i instead of its folder, or set bramble_keys to a folder outside it.
@@ -94,6 +101,10 @@
           The node has another cluster key than {{ bramble_keys_path }}, and replacing it would cut the node off from its peers.
           If the node's key is right, move the folder away and run: {{ bramble_fetch }}. If the node belonged to another cluster,
           erase it with apt purge bramble.
+      - ok: "{{ bramble_vips | map(attribute='address') | map('string') | reject('match', '[0-9]+([.][0-9]+){3}$') | list | length == 0 }}"
+        otherwise: Each address in bramble_vips must be an IPv4 address without a prefix length, such as 192.168.1.53.
+      - ok: "{{ bramble_ip not in bramble_vips | map(attribute='address') }}"
+        otherwise: bramble_vips has {{ bramble_ip }}, which is the address of {{ inventory_hostname }}. Choose an unused address.
       - ok: "{{ bramble_package_problem == '' }}"
         otherwise: "{{ bramble_package_problem }}"
       - ok: "{{ not bramble_backup | bool or bramble_found.schedule | default(true) }}"

@@ -9,9 +9,10 @@
   changed_when: true
 
 # An older version may have no gateway.
-- name: Restart the gateway # noqa: command-instead-of-module
+- name: Restart the virtual addresses and the gateway # noqa: command-instead-of-module
   ansible.builtin.shell:
     cmd: |
+      systemctl try-restart --no-block 'bramble-vip@*'
       systemctl --quiet is-active bramble-gateway || exit 0
       systemctl stop bramble-gateway
       systemctl start --no-block bramble-gateway || true

@@ -45,7 +45,8 @@
       active=$(for unit in bramble bramble-agent bramble-gateway; do
         systemctl is-active $unit 2>/dev/null | grep -qx -e active -e activating && printf '%s ' $unit; done)
       PATH=$PATH:/usr/sbin:/sbin
-      missing=$(for tool in nft:nftables tc:iproute2 {{ 'sftp:openssh-client' if bramble_backup_target else '' }}; do
+      missing=$(for tool in nft:nftables tc:iproute2 {{ 'sftp:openssh-client' if bramble_backup_target else '' }} \
+        {{ 'arping:iputils-arping' if bramble_vips else '' }}; do
         command -v ${tool%:*} >/dev/null || printf '%s ' ${tool#*:}; done)
       if grep -qs '^ENABLED=yes' /etc/ufw/ufw.conf; then firewall=ufw
       elif nft list ruleset 2>/dev/null | sed '/^table inet bramble/,/^}/d' | grep -qw -e drop -e reject; then firewall=nftables
@@ -53,12 +54,16 @@
       fi
       schedule=$(systemd-analyze calendar {{ bramble_backup_schedule | quote }} >/dev/null 2>&1 \
         && systemd-analyze timespan {{ bramble_backup_jitter | quote }} >/dev/null 2>&1 && echo true || echo false)
+      # `bramble init` and `bramble join` set this variable. gateway.yml removes it, so the inventory then defines the members.
+      adoptable=$(grep -qs ^BRAMBLE_MEMBERS_FILE= /etc/bramble/agent.env && echo true || echo false)
+      vips=$(grep -ls '^# Written by Ansible' /etc/bramble/vip/*.env | xargs -r basename -s .env | xargs)
       root=$(test "$(id -u)" = 0 && echo true || echo false)
       printf '{"architecture":"%s","version":"%s","build":"%s","previous":"%s","since":"%s","key":"%s","running":%s,' \
         "$(dpkg --print-architecture)" "$version" "${build%% *}" "$previous" "$since" "${key%% *}" "$running"
       printf '"begun":%s,"current":"%s","next":"%s","second":"%s",' "$begun" "$current" "${next%% *}" "${second%% *}"
       printf '"addresses":"%s","active":"%s","missing":"%s",' "$(hostname -I)" "$active" "$missing"
       printf '"firewall":"%s","schedule":%s,"root":%s,' "$firewall" "$schedule" "$root"
+      printf '"adoptable":%s,"vips":"%s",' "$adoptable" "$vips"
       printf '"outdated":{"server":%s,"agent":%s},"config":%s,"agent":%s}' "$server" "$agent" "$config" "$agent_config"
   register: bramble_survey
   changed_when: false

@@ -12,6 +12,8 @@ bramble_own_version: >-
 # Paths on the controller may be relative or start with ~.
 bramble_base: "{{ playbook_dir if bramble_checkout else inventory_dir }}"
 bramble_keys_path: "{{ [bramble_base, bramble_keys | trim | expanduser] | path_join | realpath }}"
+bramble_keys_outside_inventory: >-
+  {{ bramble_keys_path | basename is match('[.]') or bramble_keys_path | dirname not in ansible_inventory_sources | map('realpath') }}
 bramble_packages_url: "{{ bramble_packages | trim | regex_replace('/+$', '') if bramble_packages | trim is match('https?://') else '' }}"
 bramble_packages_path: >-
   {{ ((bramble_checkout or inventory_dir) ~ '/dist/downloads' if bramble_packages_url

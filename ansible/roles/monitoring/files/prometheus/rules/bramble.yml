@@ -171,6 +171,14 @@ groups:
         annotations:
           summary: An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline
           runbook: docs/operations/runbook.md#bramblefaultoverdue
+      - alert: BrambleVipUnheld
+        expr: sum by (cluster, address) (bramble_vip_held{}) == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}
+          runbook: docs/operations/runbook.md#bramblevipunheld
       - alert: BrambleJobOverdue
         expr: min by (cluster, name) (bramble_job_overdue{}) == 1
         for: 60s

@@ -1,0 +1,29 @@
+/** Records the members' addresses in a file. On a node that `bramble init` or `join` has set up, systemd watches it. */
+
+import { renameSync, writeFileSync } from 'node:fs';
+import type { Logger } from 'bramble';
+import type { LocalServer } from './local-server.ts';
+
+const INTERVAL_MS = 1_000;
+
+/** Writes the file once, and then after each membership change. */
+export function recordMembers(path: string, server: Pick<LocalServer, 'status'>, logger: Logger): void {
+  let written = '';
+  let hasWarned = false;
+  setInterval(() => {
+    const { status } = server;
+    // A server without a leader, or one that is still joining, may have an outdated list.
+    if (status?.leader == null || !status.members.some(({ id }) => id === status.node)) return;
+    const members = status.members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+    const text = members.map(({ address }) => `${address}\n`).join('');
+    if (text === written) return;
+    try {
+      writeFileSync(`${path}.new`, text);
+      renameSync(`${path}.new`, path);
+      written = text;
+    } catch (error) {
+      if (!hasWarned) logger.log('warn', `Cannot record the members: ${(error as Error).message}`);
+      hasWarned = true;
+    }
+  }, INTERVAL_MS).unref();
+}

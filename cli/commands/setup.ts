@@ -1,0 +1,92 @@
+/** `bramble init`, `invite` and `join`: they set up a cluster on machines that have the Debian package. */
+
+import { CONNECTION_EXITS } from '../client.ts';
+import type { Command, Flag } from '../parsing/command.ts';
+import { JSON_FLAG, QUIET_FLAG } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
+
+const NODE_FLAGS: readonly Flag[] = [
+  {
+    name: 'listen',
+    type: 'text',
+    placeholder: 'ADDRESS',
+    help: 'this node’s IPv4 address, if it has several; port 7700 if omitted',
+    isFlagOnly: true,
+  },
+  {
+    name: 'node',
+    type: 'text',
+    placeholder: 'ID',
+    help: 'this node’s name (default: the host name)',
+    isFlagOnly: true,
+  },
+  JSON_FLAG,
+  QUIET_FLAG,
+];
+
+const SHARED = {
+  family: 'local',
+  positionals: [],
+  exits: [EXIT.no, ...CONNECTION_EXITS],
+  exitNotes: ['1 the node or the cluster is not ready for this; stderr has the cause.'],
+} as const;
+
+export const INIT: Command = {
+  ...SHARED,
+  words: ['init'],
+  summary: 'Start a new cluster on this machine',
+  details: [
+    'Needs root and the Debian package. Creates the keys and the configuration in /etc/bramble, and starts the server, the agent and the gateway. Run it on the first node only; the others use bramble join.',
+    'It is safe to repeat, and never overwrites keys or data. With --json, it prints {"node","address","voters","console"}.',
+  ],
+  flags: NODE_FLAGS,
+  examples: ['sudo bramble init', 'sudo bramble init --listen 192.168.1.11'],
+  run: async (context) => (await import('../setup/init.ts')).init(context),
+};
+
+export const INVITE: Command = {
+  ...SHARED,
+  words: ['invite'],
+  summary: 'Print an invitation for another node or a client',
+  details: [
+    'Run it as root on any node. The invitation is one line with the servers’ addresses and the secrets of its role. Keep it secret: it works any number of times, until the cluster key is rotated. With --json, it prints {"invitation","role"}.',
+  ],
+  flags: [
+    {
+      name: 'client',
+      type: 'switch',
+      help: 'invite a client, which gets only the client key',
+      isFlagOnly: true,
+    },
+    JSON_FLAG,
+    QUIET_FLAG,
+  ],
+  examples: ['sudo bramble invite | ssh pi2 sudo bramble join', 'sudo bramble invite --client'],
+  run: async (context) => (await import('../setup/invite.ts')).invite(context),
+};
+
+export const JOIN: Command = {
+  ...SHARED,
+  words: ['join'],
+  summary: 'Join a cluster with an invitation, as a node or a client',
+  details: [
+    'Reads the invitation from FILE, from stdin or at a hidden prompt. It is safe to repeat, and never overwrites another cluster’s keys or data.',
+    'A node needs root and the Debian package. The command returns when the node votes. With --json, it prints {"node","address","voters","console"}.',
+    'A client’s settings go to ~/.config/bramble, where commands find them without flags. With --json, it prints {"config","servers"}.',
+  ],
+  positionals: [{ name: 'FILE', optional: true }],
+  flags: NODE_FLAGS,
+  examples: ['sudo bramble join', 'bramble join invitation.txt'],
+  run: async (context) => (await import('../setup/join.ts')).join(context),
+};
+
+export const FOLLOW_MEMBERS: Command = {
+  ...SHARED,
+  words: ['follow-members'],
+  hidden: true,
+  summary: 'Update this node’s configuration after a membership change',
+  details: ['bramble-members.service runs this command when the agent has recorded new members.'],
+  flags: [],
+  examples: ['bramble follow-members'],
+  run: async () => (await import('../setup/follow-members.ts')).followMembers(),
+};

@@ -1,0 +1,36 @@
+/** Finds the client settings that `bramble init`, `bramble join` or the playbooks have saved. */
+
+import { accessSync, constants, existsSync } from 'node:fs';
+import { isAbsolute, join } from 'node:path';
+import { badConfiguration } from '../process/exit.ts';
+import type { Surroundings } from './command.ts';
+
+const NODE_CONFIG = '/etc/bramble/client.json';
+
+/** Null if the user has no home folder. */
+export function userConfigPath({
+  XDG_CONFIG_HOME = '',
+  HOME,
+  USERPROFILE,
+}: Surroundings['environment']): string | null {
+  const home = HOME || USERPROFILE;
+  const folder = isAbsolute(XDG_CONFIG_HOME) ? XDG_CONFIG_HOME : home && join(home, '.config');
+  return folder ? join(folder, 'bramble', 'client.json') : null;
+}
+
+/** Returns the user's file, or else the node's, or null. */
+export function findDefaultConfig(environment: Surroundings['environment']): string | null {
+  const own = userConfigPath(environment);
+  if (own !== null && existsSync(own)) return own;
+  if (!existsSync(NODE_CONFIG)) return null;
+  try {
+    accessSync('/etc/bramble/client.key', constants.R_OK);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EACCES') {
+      throw badConfiguration(
+        'No encryption key: only root can read this node’s. Use sudo or --key-file, or give this user a key with: sudo bramble invite --client | bramble join',
+      );
+    }
+  }
+  return NODE_CONFIG;
+}

@@ -1,0 +1,32 @@
+/** Runs a program of the operating system, such as `ip` or `systemctl`. */
+
+import { execFile } from 'node:child_process';
+import process from 'node:process';
+import { programPath } from '../../core/node/programs.ts';
+import { CommandError, EXIT } from './exit.ts';
+
+export interface ToolResult {
+  readonly stdout: string;
+  /** Null if the program exited with 0. */
+  readonly problem: string | null;
+}
+
+/** The program receives SIGINT after `timeoutMs`; 0 means never. */
+export function tryTool(name: string, args: readonly string[], timeoutMs = 0): Promise<ToolResult> {
+  const env = { ...process.env, LC_ALL: 'C' };
+  return new Promise((resolve) => {
+    // The `timeout` option would discard what the program prints on that signal.
+    const child = execFile(programPath(name), args, { env }, (error, stdout, stderr) => {
+      clearTimeout(timer);
+      resolve({ stdout, problem: error === null ? null : stderr.trim() || error.message.trim() });
+    });
+    const timer = timeoutMs > 0 ? setTimeout(() => child.kill('SIGINT'), timeoutMs) : undefined;
+  });
+}
+
+/** Resolves to the program's output, and throws if it fails. */
+export async function runTool(name: string, ...args: readonly string[]): Promise<string> {
+  const { stdout, problem } = await tryTool(name, args);
+  if (problem === null) return stdout;
+  throw new CommandError(`${name} ${args.join(' ')} failed: ${problem}`, EXIT.no);
+}

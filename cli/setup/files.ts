@@ -1,0 +1,85 @@
+/** Reads and writes configuration files. After a power cut, a file has its old or its new content. */
+
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+import process from 'node:process';
+import { nodeCrypto } from '../../core/node/crypto.ts';
+import { deriveKey, formatKeyFile, type KeyRole, parseKeyFile } from '../../core/wire/keys.ts';
+import { readTextFile } from '../parsing/paths.ts';
+import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
+
+export interface Access {
+  readonly mode: number;
+  readonly owner?: readonly [uid: number, gid: number];
+}
+
+export function readText(path: string): string {
+  try {
+    return readTextFile('/', path);
+  } catch (error) {
+    throw badConfiguration(`Cannot read ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** Null if the file does not exist. */
+export function readJson<T extends object>(path: string): Partial<T> | null {
+  if (!fs.existsSync(path)) return null;
+  const text = readText(path);
+  try {
+    return { ...JSON.parse(text) };
+  } catch (error) {
+    throw badConfiguration(`Cannot read ${path}: ${(error as Error).message}`);
+  }
+}
+
+export function writeFile(path: string, text: string, { mode, owner }: Access = { mode: 0o644 }): void {
+  const draft = `${path}.new`;
+  try {
+    fs.mkdirSync(dirname(path), { recursive: true });
+    fs.rmSync(draft, { force: true });
+    withSync(fs.openSync(draft, 'wx', mode), (file) => {
+      fs.fchmodSync(file, mode);
+      if (owner !== undefined) fs.fchownSync(file, ...owner);
+      fs.writeFileSync(file, text);
+    });
+    fs.renameSync(draft, path);
+    if (process.platform !== 'win32') withSync(fs.openSync(dirname(path), 'r'), () => {});
+  } catch (error) {
+    throw new CommandError(`Cannot write ${path}: ${(error as Error).message}`, EXIT.no);
+  }
+}
+
+function withSync(file: number, use: (file: number) => void): void {
+  try {
+    use(file);
+    fs.fsyncSync(file);
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+/** The format of Ansible's `to_nice_json`, so that the playbooks find nothing to change. */
+export function formatJson(value: object): string {
+  return `${JSON.stringify(value, Object.keys(value).sort(), 4)}\n`;
+}
+
+/** Sets `fields` and keeps all others; `undefined` removes a field. Returns true if that changed the file. */
+export function updateJson(path: string, fields: object): boolean {
+  const previous = readJson(path) ?? {};
+  const text = formatJson({ ...previous, ...fields });
+  if (text === formatJson(previous)) return false;
+  writeFile(path, text);
+  return true;
+}
+
+/** The key file of `role`, from the text of a key file with that role or the cluster key. Otherwise null. */
+export function deriveKeyFile(text: string, role: KeyRole): string | null {
+  const key = parseKeyFile(text);
+  const derived = typeof key === 'string' ? key : deriveKey({ crypto: nodeCrypto, key, role });
+  return typeof derived === 'string' ? null : formatKeyFile(derived);
+}
+
+/** Whether the file at `path` exists, and does not have the key of `role` that derives from `key`. */
+export function hasOtherKey(path: string, key: string, role: KeyRole): boolean {
+  return fs.existsSync(path) && deriveKeyFile(readText(path), role) !== deriveKeyFile(key, role);
+}

@@ -1,0 +1,70 @@
+/** Sets up the first node of a cluster, or completes an interrupted set-up. */
+
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { nodeEntropy } from '../../core/node/crypto.ts';
+import { readKeyFile } from '../../core/node/keys-file.ts';
+import { formatKeyFile, newClusterKey } from '../../core/wire/keys.ts';
+import { notice } from '../io/report.ts';
+import type { Context } from '../parsing/command.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { connectTo, isVoting, readStatus, reportNode } from './cluster.ts';
+import { chooseIdentity } from './identity.ts';
+import {
+  configPath,
+  ERASE_ADVICE,
+  KEY_ROLES,
+  lockInstallation,
+  readServerFile,
+  requireRoot,
+  startUnits,
+  writeMissingFiles,
+} from './installation.ts';
+import { refuseTakenPorts } from './ports.ts';
+
+export async function init(context: Context): Promise<number> {
+  requireRoot(context, '. To try a cluster without installing it, run bramble lab');
+  await lockInstallation(context);
+  const existing = readServerFile();
+  const keyPath = configPath('cluster.key');
+  const hasOwnKey = existing !== null && existsSync(keyPath);
+  const foreignKey = KEY_ROLES.map((role) => configPath(`${role}.key`)).find((path) => existsSync(path));
+  if (!hasOwnKey && foreignKey !== undefined)
+    throw new CommandError(
+      `Cannot start a new cluster: ${foreignKey} belongs to another. ${ERASE_ADVICE}`,
+      EXIT.no,
+    );
+  // New secrets would differ from those of the cluster. tokens.json is the last secret that `join` writes.
+  if (existing?.join !== undefined && !(hasOwnKey && existsSync(configPath('tokens.json'))))
+    throw new CommandError(
+      `This node has begun to join a cluster: run bramble join again. ${ERASE_ADVICE}`,
+      EXIT.no,
+    );
+  const identity = chooseIdentity(context.settings, existing, []);
+  const { node, listen } = identity;
+  await refuseTakenPorts(listen);
+
+  notice(
+    context,
+    hasOwnKey
+      ? 'This node already has a cluster. Its keys and data stay as they are.'
+      : 'Creating the keys and the configuration in /etc/bramble.',
+  );
+  const key = formatKeyFile(
+    hasOwnKey ? (await readKeyFile(keyPath, ['cluster'])).key : newClusterKey(nodeEntropy),
+  );
+  const first = { token: randomBytes(24).toString('hex'), may: ['read', 'write', 'administer'] };
+  await writeMissingFiles({ ...identity, cluster: 'bramble', peers: [`${node}=${listen}`] }, [listen], {
+    key,
+    agentToken: `${randomBytes(20).toString('hex')}\n`,
+    apiTokens: `${JSON.stringify({ first }, null, 2)}\n`,
+  });
+  notice(context, 'Starting the server, the gateway and the agent.');
+  await startUnits();
+  const status = await readStatus(await connectTo(context, [listen], key), (each) => isVoting(each, node));
+  if (isVoting(status, node)) return reportNode(context, identity, status);
+  throw new CommandError(
+    `${node} runs, but has no leader or is not a voter. If bramble join was interrupted, run it again; otherwise run sudo bramble doctor`,
+    EXIT.no,
+  );
+}

@@ -1,0 +1,72 @@
+/**
+ * An invitation is `bramble-invitation-1.DATA.`, where DATA is JSON in zlib format and base64url. The final dot reveals
+ * truncation, and zlib's checksum reveals other damage. Error messages never quote an invitation.
+ */
+
+import { deflateSync, inflateSync } from 'node:zlib';
+import { parseKeyFile } from '../../core/wire/keys.ts';
+import { parseServerAddress } from '../parsing/addresses.ts';
+import { wrongUsage } from '../process/exit.ts';
+
+export const INVITATION_PREFIX = 'bramble-invitation-';
+export const INVITATION_BYTES_MAX = 1_048_576;
+
+/** The texts of files. They are copied verbatim, because the playbooks compare key files by checksum. */
+export interface NodeSecrets {
+  readonly key: string;
+  readonly agentToken: string;
+  readonly apiTokens: string;
+}
+
+export type Invitation = { readonly servers: readonly string[] } & (
+  | { readonly type: 'client'; readonly key: string }
+  | ({ readonly type: 'node' } & NodeSecrets)
+);
+
+export function encodeInvitation(invitation: Invitation): string {
+  return `${INVITATION_PREFIX}1.${deflateSync(JSON.stringify(invitation)).toString('base64url')}.`;
+}
+
+/** Ignores white space and surrounding text, such as a login banner. */
+function findInvitation(text: string): readonly (string | undefined)[] {
+  return /bramble-invitation-(\d*)\.?([\w-]*)(\.)?/.exec(text.replace(/\s/g, ''))?.slice(1) ?? [];
+}
+
+export function hasWholeInvitation(text: string): boolean {
+  return findInvitation(text)[2] !== undefined;
+}
+
+export function decodeInvitation(text: string): Invitation {
+  const [format, data = '', end] = findInvitation(text);
+  if (format === undefined) {
+    const problem = text.trim() === '' ? 'is empty' : 'is not an invitation';
+    throw wrongUsage(`Cannot join: the input ${problem}. Run sudo bramble invite on a node of the cluster`);
+  }
+  if (Number(format) > 1)
+    throw wrongUsage(
+      'Cannot join: the invitation is from a later version of bramble. Install that version here',
+    );
+  try {
+    const json = inflateSync(Buffer.from(data, 'base64url'), { maxOutputLength: INVITATION_BYTES_MAX });
+    const invitation = JSON.parse(json.toString()) as Invitation;
+    if (end !== undefined && isValid(invitation)) return invitation;
+  } catch {
+    // The remedy is the same for all kinds of damage.
+  }
+  throw wrongUsage(
+    'Cannot join: the invitation is truncated or damaged. Copy all of it, including the final dot',
+  );
+}
+
+function isValid({ type, servers, key, ...others }: Invitation): boolean {
+  const parsedKey = parseKeyFile(key);
+  const [role, fields] = { node: ['cluster', 'agentToken,apiTokens'], client: ['client', ''] }[type];
+  return (
+    typeof parsedKey !== 'string' &&
+    parsedKey.role === role &&
+    Object.keys(others).sort().join() === fields &&
+    Object.values(others).every((value) => typeof value === 'string') &&
+    servers.length > 0 &&
+    servers.every((server) => parseServerAddress(server) !== null)
+  );
+}

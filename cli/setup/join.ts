@@ -1,0 +1,166 @@
+/**
+ * Accepts an invitation. All checks precede the first change, so a refusal leaves this machine and the membership as
+ * they were. Each later step is idempotent.
+ */
+
+import { dirname, join as joinPath } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RefusedError } from '../../core/base/errors.ts';
+import type { Client, ClusterStatus } from '../../core/index.ts';
+import { nodeClock } from '../../core/node/clock.ts';
+import { confirm, notice } from '../io/report.ts';
+import type { Context } from '../parsing/command.ts';
+import { userConfigPath } from '../parsing/default-config.ts';
+import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
+import {
+  addressesOf,
+  connectTo,
+  isVoting,
+  joinProblem,
+  POLL_MS,
+  readStatus,
+  reportNode,
+  viewOf,
+} from './cluster.ts';
+import { hasOtherKey, readJson, updateJson, writeFile } from './files.ts';
+import { chooseIdentity } from './identity.ts';
+import {
+  AGENT_PORT,
+  agentOf,
+  configPath,
+  ERASE_ADVICE,
+  type Identity,
+  isRunning,
+  KEY_ROLES,
+  lockInstallation,
+  portOf,
+  readServerFile,
+  requireRoot,
+  startUnits,
+  writeMissingFiles,
+} from './installation.ts';
+import type { Invitation, NodeSecrets } from './invitation.ts';
+import { probeInbound, refuseTakenPorts } from './ports.ts';
+import { readInvitation } from './read-invitation.ts';
+
+/** Catching up may take any time, but the command gives up when the leader has had no contact for this long. */
+const NO_CONTACT_MS = 60_000;
+const PROGRESS_INTERVAL_MS = 5_000;
+
+const cannotJoin = (reason: string): CommandError => new CommandError(`Cannot join: ${reason}`, EXIT.no);
+
+export async function join(context: Context): Promise<number> {
+  const invitation = await readInvitation(context);
+  return invitation.type === 'node' ? joinAsNode(context, invitation) : joinAsClient(context, invitation);
+}
+
+async function joinAsClient(context: Context, { servers: seeds, key }: Invitation): Promise<number> {
+  const { settings, environment, output } = context;
+  if ((settings.text('node') ?? settings.text('listen')) !== null)
+    throw wrongUsage('bramble join: --node and --listen are for a node, but this invitation is for a client');
+  const config = userConfigPath(environment);
+  if (config === null) throw badConfiguration('Cannot join: neither HOME nor XDG_CONFIG_HOME is set');
+  const keyFile = joinPath(dirname(config), 'client.key');
+  const previous = readJson<{ keyFile: string }>(config);
+  if (hasOtherKey(keyFile, key, 'client') || (previous !== null && previous.keyFile !== keyFile))
+    throw cannotJoin(
+      `${dirname(config)} is for another cluster, or has a key from before a rotation. Move that folder away first`,
+    );
+  const servers = addressesOf((await readStatus(await connectTo(context, seeds, key))).members);
+  writeFile(keyFile, key, { mode: 0o600 });
+  updateJson(config, { servers, keyFile });
+  await confirm(
+    context,
+    { config, servers },
+    `Saved the client’s settings in ${config}. Next, run: bramble status`,
+  );
+  for (const name of ['BRAMBLE_SERVERS', 'BRAMBLE_KEY_FILE', 'BRAMBLE_INSECURE', 'BRAMBLE_CONFIG'])
+    if (environment[name]) output.message(`Warning: ${name} takes precedence over these settings. Unset it.`);
+  return EXIT.fine;
+}
+
+async function joinAsNode(context: Context, invitation: Invitation & NodeSecrets): Promise<number> {
+  requireRoot(context, '. This invitation is for a node; a client needs one from bramble invite --client');
+  await lockInstallation(context);
+  const existing = readServerFile();
+  const isOwnFounder = existing?.peers?.length === 1 && !invitation.servers.includes(existing.listen);
+  if (isOwnFounder || KEY_ROLES.some((role) => hasOtherKey(configPath(`${role}.key`), invitation.key, role)))
+    throw cannotJoin(
+      `this machine belongs to another cluster; only the first node runs bramble init. ${ERASE_ADVICE}`,
+    );
+  const identity = chooseIdentity(context.settings, existing, invitation.servers);
+  const { node, listen } = identity;
+  await refuseTakenPorts(listen);
+
+  notice(context, `Contacting the cluster at ${invitation.servers.join(', ')}.`);
+  const client = await connectTo(context, invitation.servers, invitation.key);
+  const problemIn = (each: ClusterStatus) => joinProblem(each, identity, SUPPORTED_VERSION_MAX);
+  const status = await readStatus(client, (each) => problemIn(each) === null);
+  const problem = problemIn(status);
+  if (problem !== null) throw cannotJoin(problem);
+  const others = status.members.filter(({ id }) => id !== node);
+  if (!(await isRunning('bramble'))) await checkFirewalls(context, listen, others);
+
+  notice(context, `Starting the server, the gateway and the agent as ${node}.`);
+  const server = { ...identity, cluster: status.cluster, join: addressesOf(others) };
+  await writeMissingFiles(server, addressesOf([...others, { id: node, address: listen }]), invitation);
+  await startUnits();
+  notice(context, `Adding ${node} to the cluster, and waiting until it votes.`);
+  // With an address, this would move a member of the same name that has joined since the check.
+  await client.members.add(node).catch((error: unknown) => {
+    if (!(error instanceof RefusedError && error.reason === 'server-not-heard')) throw error;
+    throw noContact(identity);
+  });
+  return reportNode(context, identity, await awaitVote(context, client, identity));
+}
+
+async function checkFirewalls(
+  { output }: Context,
+  listen: string,
+  members: ClusterStatus['members'],
+): Promise<void> {
+  for (const { id, address } of members.filter(({ reachable }) => reachable)) {
+    const result = await probeInbound(listen, agentOf(address));
+    if (result === 'blocked') {
+      throw cannotJoin(
+        `a firewall blocks UDP port ${portOf(listen)} of this machine for ${id}. Allow UDP ${portOf(listen)} and TCP ${AGENT_PORT} from all nodes and clients`,
+      );
+    }
+    if (result === 'unknown')
+      output.message(
+        `Warning: the agent of ${id} did not test this machine’s firewall. Check that it runs, and that its TCP port ${AGENT_PORT} is open.`,
+      );
+  }
+}
+
+function noContact({ node, listen }: Identity): CommandError {
+  return cannotJoin(
+    `no leader is in contact with ${node}. Check journalctl -u bramble, and that all nodes allow UDP port ${portOf(listen)}. Then run this command again`,
+  );
+}
+
+async function awaitVote(context: Context, client: Client, identity: Identity): Promise<ClusterStatus> {
+  const { node, listen } = identity;
+  let contactAt = nodeClock.now();
+  for (let reportedAt = contactAt; nodeClock.now() - contactAt < NO_CONTACT_MS; await sleep(POLL_MS)) {
+    const status = await readStatus(client);
+    const members = viewOf(status, status.leader)?.members ?? [];
+    const member = members.find(({ id }) => id === node);
+    if (member !== undefined && member.address !== listen)
+      throw cannotJoin(`the machine at ${member.address} has just joined as ${node} too. ${ERASE_ADVICE}`);
+    if (isVoting(status, node)) return status;
+    if (member?.reachable) contactAt = nodeClock.now();
+    if (nodeClock.now() - reportedAt < PROGRESS_INTERVAL_MS) continue;
+    reportedAt = nodeClock.now();
+    const total = Math.max(...members.map(({ commitIndex }) => commitIndex));
+    const health = viewOf(status, node)?.health ?? 'unknown';
+    notice(
+      context,
+      member?.reachable
+        ? `${node} has applied ${member.appliedIndex} of ${total} entries; health: ${health}.`
+        : 'Waiting for contact with the leader.',
+    );
+  }
+  throw noContact(identity);
+}

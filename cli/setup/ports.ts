@@ -1,0 +1,64 @@
+/** Finds taken and blocked ports before a node is set up. */
+
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { get } from 'node:http';
+import { createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { readJson } from './files.ts';
+import { agentOf, configPath, GATEWAY_ADDRESS, hostOf, isRunning, portOf } from './installation.ts';
+
+const PROBE_ATTEMPTS = 4;
+const PROBE_WAIT_MS = 500;
+const AGENT_TIMEOUT_MS = 3_000;
+
+export async function refuseTakenPorts(listen: string): Promise<void> {
+  const configured = (name: string) => readJson<{ listen: string }>(configPath(name))?.listen;
+  for (const [unit, protocol, address] of [
+    ['bramble', 'UDP', listen],
+    ['bramble-agent', 'TCP', configured('agent.json') ?? agentOf(listen)],
+    ['bramble-gateway', 'TCP', configured('gateway.json') ?? GATEWAY_ADDRESS],
+  ] as const) {
+    const [host, port] = [hostOf(address), portOf(address)];
+    if (!(port > 0) || (await isRunning(unit))) continue;
+    const socket =
+      protocol === 'UDP' ? createSocket('udp4').bind(port, host) : createServer().listen(port, host);
+    try {
+      await once(socket, 'listening');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') continue;
+      throw new CommandError(
+        `Cannot start ${unit}: another program uses ${protocol} port ${port}; sudo ss -lntup names it`,
+        EXIT.no,
+      );
+    } finally {
+      socket.close();
+    }
+  }
+}
+
+/**
+ * Has the agent at `agent` send datagrams to `listen`, which must be free. The server's own traffic would prove nothing,
+ * because a stateful firewall admits replies, and would block only the clients.
+ */
+export async function probeInbound(listen: string, agent: string): Promise<'open' | 'blocked' | 'unknown'> {
+  await using socket = createSocket('udp4').bind(portOf(listen), hostOf(listen));
+  await once(socket, 'listening');
+  const received = once(socket, 'message');
+  for (let attempt = 0; attempt < PROBE_ATTEMPTS; attempt++) {
+    const status = await new Promise((resolve) => {
+      const options = {
+        localAddress: hostOf(listen),
+        agent: false,
+        signal: AbortSignal.timeout(AGENT_TIMEOUT_MS),
+      };
+      get(`http://${agent}/api/probe?port=${portOf(listen)}`, options, (response) =>
+        resolve(response.resume().statusCode),
+      ).on('error', resolve);
+    });
+    if (status !== 200) return 'unknown';
+    if (await Promise.race([received, sleep(PROBE_WAIT_MS, false)])) return 'open';
+  }
+  return 'blocked';
+}
