@@ -4,11 +4,13 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
+import { ROOT, readText } from '../../docs/tools/files.ts';
 import { buildSite, serveSite } from '../../docs/tools/site/site.ts';
+import { SCENES } from '../../web/playground/scenes/scenes.ts';
 import { openBrowser } from '../support/browser.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
-/** Checks links to pages and anchors, and pictures. */
+/** Checks links to pages, anchors and playground scenes, and pictures. */
 function deadLinks(folder: string): string[] {
   const read = (path: string): string => readFileSync(join(folder, path), 'utf8');
   const pages = new Map(globSync('**/*.html', { cwd: folder }).map((path) => [`/${path}`, read(path)]));
@@ -18,12 +20,13 @@ function deadLinks(folder: string): string[] {
       const target = pathname.replace(/\/$/, '/index.html');
       const anchor = ` id="${decodeURIComponent(hash.slice(1))}"`;
       const exists = hash === '' ? existsSync(join(folder, target)) : pages.get(target)?.includes(anchor);
-      return protocol !== 'file:' || exists ? [] : [`${path}: ${link}`];
+      const isScene = target === '/playground.html' && SCENES.some(({ name }) => hash === `#scene=${name}`);
+      return protocol !== 'file:' || exists || (isScene && pages.has(target)) ? [] : [`${path}: ${link}`];
     }),
   );
 }
 
-test('the site has no dead link, needs no other host, and its search finds a reason', async (t) => {
+test('the site has no dead link, needs no other host, draws its diagrams, and its search finds a reason', async (t) => {
   const folder = temporaryFolder(t);
   await buildSite(folder);
 
@@ -40,6 +43,15 @@ test('the site has no dead link, needs no other host, and its search finds a rea
   await page.getByRole('searchbox').fill('waiter-not-heard');
   await page.locator('a.result').first().click();
   await page.waitForURL('**/reference/errors.html#waiter-not-heard');
+  for (const path of globSync('docs/**/*.md', { cwd: ROOT })) {
+    const diagrams = readText(path).match(/^```mermaid$/gm);
+    if (diagrams === null) continue;
+    await page.goto(`http://${address}:${port}/${path.replace(/md$/, 'html')}`);
+    await page
+      .locator('.diagram > svg')
+      .nth(diagrams.length - 1)
+      .waitFor();
+  }
   t.deepEqual([...hosts], ['127.0.0.1']);
   t.deepEqual(deadLinks(folder), []);
 });

@@ -45,10 +45,10 @@ for (const rule of rules()) {
   });
 }
 
-test('the design document shows the counterexample that the model gives', async (t) => {
+test('the protocol page shows the counterexample that the model gives', async (t) => {
   const rule = rules().find(({ name }) => name === 'SENT') ?? null;
   const { steps, broken } = await check(rule);
   t.true(
-    readFileSync('docs/internals/design.md', 'utf8').includes([...steps, `broken: ${broken}`].join('\n')),
+    readFileSync('docs/internals/protocol.md', 'utf8').includes([...steps, `broken: ${broken}`].join('\n')),
   );
 });

@@ -1,10 +1,11 @@
 /** Builds the manual as a static site, and serves it on loopback. */
 
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import { extname, join } from 'node:path';
 import { build } from 'vitepress';
+import { buildPlayground } from '../../../web/playground/build.ts';
 
 const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -15,6 +16,7 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
 
 export async function buildSite(outDir: string): Promise<void> {
   await build(import.meta.dirname, { outDir });
+  await writeFile(join(outDir, 'playground.html'), await buildPlayground());
 }
 
 /** VitePress' own preview server listens on every interface, and its development server exposes the whole checkout. */

@@ -7,6 +7,9 @@ import { chapters } from '../../contents.ts';
 import { ROOT } from '../../files.ts';
 import { slug } from '../../markdown.ts';
 
+/** Plain Markdown links to the playground of a running lab. The site has its own copy. */
+const LAB_PLAYGROUND = 'http://127.0.0.1:7710/playground';
+
 const asIndex = (path: string): string => path.replace(/(^|\/)README\.md(?=#|$)/, '$1index.md');
 
 /** A link to a source file becomes plain text, since the site has only pages. A missing target stays a dead link. */
@@ -19,6 +22,10 @@ function adaptLinks(markdown: MarkdownRenderer): void {
     }
     for (const [index, token] of inline.entries()) {
       const href = token.attrGet('href');
+      if (href?.startsWith(LAB_PLAYGROUND)) {
+        token.attrSet('href', href.replace(LAB_PLAYGROUND, '/playground.html'));
+        token.attrSet('target', '_blank');
+      }
       if (token.type !== 'link_open' || href === null || /^[a-z]+:|^#/.test(href)) continue;
       const file = href.replace(/#.*/, '');
       if (file.endsWith('.md') || !existsSync(join(dirname(env.path), file))) {
@@ -44,6 +51,17 @@ function escapeBraces(markdown: MarkdownRenderer): void {
   }
 }
 
+/** Passes `mermaid` blocks to the theme's component. */
+function drawDiagrams(markdown: MarkdownRenderer): void {
+  const { rules } = markdown.renderer;
+  const render = rules.fence!;
+  rules.fence = (tokens, index, ...rest) => {
+    const { info, content } = tokens[index]!;
+    if (info !== 'mermaid') return render(tokens, index, ...rest);
+    return `<MermaidDiagram source="${markdown.utils.escapeHtml(content)}" />`;
+  };
+}
+
 export default defineConfig({
   title: 'bramble',
   description: 'Distributed locks, logs and key-value storage for small clusters',
@@ -57,7 +75,7 @@ export default defineConfig({
   markdown: {
     anchor: { slugify: slug },
     attrs: { disable: true },
-    config: (markdown) => markdown.use(adaptLinks).use(escapeBraces),
+    config: (markdown) => markdown.use(adaptLinks).use(escapeBraces).use(drawDiagrams),
   },
   vite: { build: { chunkSizeWarningLimit: 2_000 } },
   themeConfig: {
