@@ -277,7 +277,7 @@ test.serial(
     };
     const [five, three] = [await render('replicas=5'), await render('replicas=3')];
     for (const [kind, path] of Object.entries(paths)) await api(path, 'POST', five[kind]);
-    const connected = ['--dry-run=server', '--no-hooks'];
+    const connected = ['--dry-run=server', '--is-upgrade'];
     await t.throwsAsync(render('replicas=3', ...connected), { message: /members remove/ });
     t.deepEqual(await render('replicas=5', ...connected), five);
 
