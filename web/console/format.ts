@@ -92,3 +92,6 @@ export function percent(ratio: number): string {
   if (value > 0 && value < 1) return '<\u00a01\u00a0%';
   return withUnit(Math.round(value), '%');
 }
+
+/** A fraction as a CSS length. */
+export const toPercent = (value: number): string => `${(value * 100).toFixed(2)}%`;

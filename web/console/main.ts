@@ -8,9 +8,9 @@ import { byId, setText } from '../shared/dom.ts';
 import { healAll, healFault, listen, pauseHolder, takeTokenFromUrl } from './connection.ts';
 import { createClusterDiagram } from './diagram/cluster-diagram.ts';
 import { describeTarget } from './diagram/details.ts';
-import { createEventList } from './events/event-list.ts';
-import { createActiveFaultList } from './faults/active-faults.ts';
-import { FaultForm } from './faults/fault-form.ts';
+import { createEventList } from './events/event-list.tsx';
+import { createActiveFaultList } from './faults/active-faults.tsx';
+import { FaultForm } from './faults/fault-form.tsx';
 import { createSheet } from './faults/sheet.ts';
 import type { FaultTarget, Frame } from './frame.ts';
 import { applyEvent, applyTrend, applyView, NO_HISTORY } from './history.ts';
@@ -21,12 +21,12 @@ import { startPages } from './pages/app.tsx';
 import { currentRoute } from './pages/router.ts';
 import { apiToken, readAgent, setApiToken } from './pages/session.ts';
 import { latestView } from './pages/state.ts';
-import { createHeadline, STALE_AFTER_MS } from './panels/headline.ts';
-import { createLocks } from './panels/lock-queues.ts';
-import { createStrips } from './panels/log-strips.ts';
-import { createScenario } from './panels/scenario.ts';
-import { createTimeline } from './panels/timeline.ts';
-import { Replay } from './replay/replay.ts';
+import { drawHeadline, STALE_AFTER_MS } from './panels/headline.tsx';
+import { createLocks } from './panels/lock-queues.tsx';
+import { createStrips } from './panels/log-strips.tsx';
+import { drawScenario } from './panels/scenario.tsx';
+import { drawTimeline } from './panels/timeline.tsx';
+import { Replay } from './replay/replay.tsx';
 
 /** The refresh interval of countdowns. */
 const DRAW_INTERVAL_MS = 250;
@@ -75,11 +75,8 @@ function pause(lock: string): void {
     .then((isDone) => isDone || sheet.open(document.activeElement));
 }
 const drawLocks = createLocks({ onPause: pause, showsOneLock: lecture.isOn });
-const drawTimeline = createTimeline();
 const drawStrips = createStrips();
 const drawEvents = createEventList(lecture.isOn);
-const drawHeadline = createHeadline();
-const drawScenario = createScenario();
 new Replay(() => view?.nodes.map(({ id }) => id) ?? []);
 
 /** Called when the user selects a target in the diagram. */
@@ -147,7 +144,7 @@ listen({
     faultForm.update(next);
     draw();
     latestView.set(next);
-    if (currentRoute.value.page === 'cluster') drawTimeline({ view: next, elapsedMs: 0, nowMs, history });
+    if (currentRoute.value.page === 'cluster') drawTimeline(history, nowMs);
     if (!isFirst) return;
     document.body.classList.add('ready');
     void loadTrend(nowMs - next.clockMs);

@@ -4,9 +4,9 @@ import type { FaultRequest } from '../../../agent/api.ts';
 import { describeFault } from '../../../agent/faults/describe.ts';
 import { protectUnits } from '../format.ts';
 import type { FaultTarget } from '../frame.ts';
-import { type FaultOption, injectLabel, LINK_FAULTS } from './fault-kinds.ts';
+import { type FaultOption, injectLabel, LINK_FAULTS, SERVER_FAULTS } from './fault-kinds.ts';
 
-export const DURATIONS = [
+const DURATIONS = [
   { value: 10, label: '10 s' },
   { value: 20, label: '20 s' },
   { value: 60, label: '1 min' },
@@ -24,6 +24,14 @@ export class FaultDraft {
   flow: Direction = 'both';
   amount = 0;
   seconds = 20;
+
+  get kinds(): readonly FaultOption[] {
+    return this.target?.type === 'server' ? SERVER_FAULTS : LINK_FAULTS;
+  }
+
+  get durations(): typeof DURATIONS {
+    return DURATIONS.filter(({ value }) => value <= (this.kind.secondsMax ?? value));
+  }
 
   /** Null until a target is selected. */
   get request(): FaultRequest | null {

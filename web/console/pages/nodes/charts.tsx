@@ -1,10 +1,9 @@
 // Charts of the last 15 minutes, from the agent's own history.
 
-import { useEffect, useRef } from 'preact/hooks';
 import type { TrendSample } from '../../../../agent/console/api.ts';
 import { formatCount, formatDuration, formatSpan } from '../../format.ts';
 import { leaderPeriods } from '../../history.ts';
-import { createPlot, type Plot, type Point } from '../../panels/plot.ts';
+import { LineChart, type Point } from '../../panels/plot.tsx';
 import { readAgent } from '../session.ts';
 import { usePolled } from '../state.ts';
 import { Card } from '../widgets.tsx';
@@ -25,16 +24,9 @@ function Chart({
   readonly points: readonly Point[];
   readonly seconds: number;
 }) {
-  const host = useRef<HTMLDivElement>(null);
-  const plot = useRef<Plot | null>(null);
-  useEffect(() => {
-    plot.current = createPlot(host.current!, 44);
-    return plot.current.destroy;
-  }, []);
-  useEffect(() => plot.current?.show(points, seconds), [points]);
   return (
     <Card title={title} actions={<span class="soft">{now}</span>}>
-      <div class="plot" ref={host} aria-hidden="true" />
+      <LineChart points={points} seconds={seconds} gutter={44} />
     </Card>
   );
 }

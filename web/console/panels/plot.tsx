@@ -1,12 +1,13 @@
 // A line chart of one series that ends at the present.
 
+import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import { roundStep } from './scale.ts';
 
 /** Seconds from now, and the value; null if it is unknown. */
 export type Point = readonly [number, number | null];
 
-export interface Plot {
+interface Plot {
   show(points: readonly Point[], seconds: number): void;
   destroy(): void;
 }
@@ -17,7 +18,7 @@ const describeAgo = (seconds: number): string =>
   seconds < 120 ? `${seconds} s ago` : `${seconds / 60} min ago`;
 
 /** The stylesheet sets the host's height. `gutter` is the width of the value axis. */
-export function createPlot(host: HTMLElement, gutter: number): Plot {
+function createPlot(host: HTMLElement, gutter: number): Plot {
   let seconds = 120;
   const size = () => ({ width: Math.max(200, host.clientWidth), height: Math.max(80, host.clientHeight) });
   const axis = {
@@ -73,4 +74,16 @@ export function createPlot(host: HTMLElement, gutter: number): Plot {
       plot.destroy();
     },
   };
+}
+
+export function LineChart(props: Readonly<{ points: readonly Point[]; seconds: number; gutter: number }>) {
+  const { points, seconds, gutter } = props;
+  const host = useRef<HTMLDivElement>(null);
+  const plot = useRef<Plot | null>(null);
+  useEffect(() => {
+    plot.current = createPlot(host.current!, gutter);
+    return plot.current.destroy;
+  }, []);
+  useEffect(() => plot.current?.show(points, seconds), [points]);
+  return <div class="plot" ref={host} aria-hidden="true" />;
 }

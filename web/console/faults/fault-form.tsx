@@ -1,15 +1,15 @@
 // The fault injection form: target, kind, direction, amount and duration. The submit button's label describes the
 // complete fault.
 
+import { render } from 'preact';
 import type { ClusterView, FaultKind, FaultView } from '../../../agent/api.ts';
 import { describeSubstitution } from '../../../agent/faults/describe.ts';
 import { mergeSplits } from '../../../agent/faults/plan/sides.ts';
-import { byId, html, setAttributes, setText } from '../../shared/dom.ts';
+import { byId } from '../../shared/dom.ts';
 import { type ApiResult, injectFault, storeToken } from '../connection.ts';
 import { allPairs, type FaultTarget, targetKey } from '../frame.ts';
-import { type Option, radioGroup, sideSelector } from './chips.ts';
-import { confirmationMessage, type Direction, DURATIONS, FaultDraft } from './fault-draft.ts';
-import { amountLabel, isNetworkFault, LINK_FAULTS, replaceFaultIds, SERVER_FAULTS } from './fault-kinds.ts';
+import { confirmationMessage, type Direction, FaultDraft } from './fault-draft.ts';
+import { amountLabel, type FaultOption, isNetworkFault, replaceFaultIds } from './fault-kinds.ts';
 
 const TOKEN_MISSING_MESSAGE =
   'Injecting a fault requires the agent token. The lab prints it with this page’s URL; on a node it is in the agent’s token file.';
@@ -35,6 +35,43 @@ function pickMinority(ids: readonly string[], leader: string | null): string[] {
   return [...first, ...rest].slice(0, Math.max(1, Math.floor((ids.length - 1) / 2))).sort();
 }
 
+interface Option<Value> {
+  readonly value: Value;
+  readonly label: string;
+}
+
+/** A field that shows all its options at once: radio buttons, or checkboxes if the selection is a list. */
+function chips<Value extends string | number>(
+  name: string,
+  legend: string,
+  options: readonly Option<Value>[],
+  selection: Value | readonly Value[],
+  onChange: (value: Value) => void,
+) {
+  const type = Array.isArray(selection) ? 'checkbox' : 'radio';
+  const isChecked = (value: Value) =>
+    Array.isArray(selection) ? selection.includes(value) : value === selection;
+  return (
+    <fieldset key={name}>
+      <legend>{legend}</legend>
+      <div class="chips">
+        {options.map(({ value, label }) => (
+          <label key={value}>
+            <input
+              type={type as 'radio'}
+              name={name}
+              value={value}
+              checked={isChecked(value)}
+              onChange={() => onChange(value)}
+            />
+            <span>{label}</span>
+          </label>
+        ))}
+      </div>
+    </fieldset>
+  );
+}
+
 /** A request that requires the agent token. */
 export interface AuthorizedAction {
   act(token: string): Promise<ApiResult>;
@@ -57,19 +94,8 @@ export class FaultForm {
   readonly #options: FaultFormOptions;
   readonly #draft = new FaultDraft();
   readonly #form = byId<HTMLFormElement>('composer');
-  readonly #targetSelect = html('select', { id: 'where' });
-  readonly #kinds = html('div');
-  readonly #settings = html('div', { class: 'fields' });
-  readonly #hint = html('p', { class: 'note' });
-  readonly #submit = html('button', { type: 'submit', class: 'main' });
-  readonly #message = html('p', { id: 'answer', role: 'status' });
-  readonly #tokenInput = html('input', { type: 'password', id: 'token', autocomplete: 'off' });
-  readonly #tokenField = html(
-    'div',
-    { class: 'field', hidden: true },
-    html('label', { for: 'token' }, 'Token'),
-    this.#tokenInput,
-  );
+  #message = '';
+  #needsToken = false;
   #targets = new Map<string, FaultTarget>();
   #activeFaults: readonly FaultView[] = [];
   #token: string;
@@ -84,23 +110,6 @@ export class FaultForm {
   constructor(options: FaultFormOptions) {
     this.#options = options;
     this.#token = options.token;
-    this.#form.append(
-      html('div', { class: 'field' }, html('label', { for: 'where' }, 'Target'), this.#targetSelect),
-      this.#kinds,
-      this.#hint,
-      this.#settings,
-      this.#tokenField,
-      this.#submit,
-      this.#message,
-    );
-    this.#tokenInput.addEventListener('input', () => {
-      this.#token = this.#tokenInput.value.trim();
-      storeToken(this.#token);
-    });
-    this.#targetSelect.addEventListener('change', () => {
-      const next = this.#targets.get(this.#targetSelect.value);
-      if (next !== undefined) this.select(next);
-    });
     this.#form.addEventListener('focusin', () => {
       this.#hasUserChosen = true;
     });
@@ -108,7 +117,7 @@ export class FaultForm {
       event.preventDefault();
       this.#onSubmit();
     });
-    this.#updateSubmitButton();
+    this.#render();
   }
 
   token(): string {
@@ -132,17 +141,10 @@ export class FaultForm {
     const next = new Map([...links, ...servers, ...sides].map((item) => [targetKey(item), item]));
     if ([...next.keys()].join() === [...this.#targets.keys()].join()) return;
     this.#targets = next;
-    const option = (item: FaultTarget): HTMLOptionElement =>
-      html('option', { value: targetKey(item) }, targetName(item));
-    this.#targetSelect.replaceChildren(
-      ...(links.length > 0 ? [html('optgroup', { label: 'Link' }, ...links.map(option))] : []),
-      html('optgroup', { label: 'Server' }, ...servers.map(option)),
-      ...sides.map(option),
-    );
     const { target } = this.#draft;
     const current = target === null ? undefined : next.get(targetKey(target));
     const [first] = next.values();
-    if (current !== undefined) this.#targetSelect.value = targetKey(current);
+    if (current !== undefined) this.#render();
     else if (first !== undefined) this.#setTarget(first);
   }
 
@@ -155,7 +157,7 @@ export class FaultForm {
       this.#reportedFault = { ...reportedFault, isSeen: true };
     else if (reportedFault.isSeen && !this.#isBusy) {
       this.#reportedFault = null;
-      setText(this.#message, '');
+      this.#render('');
     }
   }
 
@@ -165,11 +167,11 @@ export class FaultForm {
   }
 
   #setTarget(target: FaultTarget): void {
-    this.#draft.target = target;
-    this.#draft.flow = 'both';
-    this.#targetSelect.value = targetKey(target);
-    setText(this.#message, '');
-    this.#showKinds();
+    const draft = this.#draft;
+    draft.target = target;
+    draft.flow = 'both';
+    this.#message = '';
+    this.#setKind(draft.kinds.includes(draft.kind) && target.type !== 'sides' ? draft.kind : draft.kinds[0]!);
     this.#options.onSelect();
   }
 
@@ -178,58 +180,114 @@ export class FaultForm {
     this.select(this.#targets.get('sides')!);
   }
 
-  #showKinds(): void {
+  #setKind(kind: FaultOption): void {
     const draft = this.#draft;
-    const faultKinds = draft.target?.type === 'server' ? SERVER_FAULTS : LINK_FAULTS;
-    if (!faultKinds.includes(draft.kind) || draft.target?.type === 'sides') draft.kind = faultKinds[0]!;
-    this.#kinds.hidden = draft.target?.type === 'sides';
-    const options = faultKinds.map((item) => ({ value: item.kind, label: item.label }));
-    this.#kinds.replaceChildren(
-      radioGroup('kind', 'Fault', options, draft.kind.kind, (value) => {
-        draft.kind = faultKinds.find((item) => item.kind === value)!;
-        this.#showSettings();
-      }),
-    );
-    this.#showSettings();
+    draft.kind = kind;
+    draft.amount = kind.amount?.preset ?? 0;
+    draft.seconds = Math.min(draft.seconds, draft.durations.at(-1)!.value);
+    this.#pendingAction = null;
+    this.#render();
   }
 
-  #showSettings(): void {
-    const draft = this.#draft;
-    const { target, kind } = draft;
-    this.#pendingAction = null;
-    setText(this.#hint, target?.type === 'sides' ? SIDES_HINT : kind.hint);
-    const fields = target === null ? [] : this.#targetFields(target);
-    if (kind.amount !== undefined) {
-      const { field, label, preset } = kind.amount;
-      const choices = kind.amount.choices.map((value) => ({ value, label: amountLabel(field, value) }));
-      draft.amount = preset;
-      fields.push(this.#setting('amount', label, choices));
-    }
-    const durations = DURATIONS.filter(({ value }) => value <= (kind.secondsMax ?? value));
-    draft.seconds = Math.min(draft.seconds, durations.at(-1)!.value);
-    this.#settings.replaceChildren(...fields, this.#setting('seconds', 'Duration', durations));
-    this.#updateSubmitButton();
+  #render(message = this.#message): void {
+    this.#message = message;
+    const { target, missingInput, submitLabel } = this.#draft;
+    const options = (type: FaultTarget['type']) =>
+      [...this.#targets].flatMap(([key, item]) =>
+        item.type === type ? (
+          <option key={key} value={key}>
+            {targetName(item)}
+          </option>
+        ) : (
+          []
+        ),
+      );
+    const setToken = (text: string): void => {
+      this.#token = text.trim();
+      storeToken(this.#token);
+    };
+    const isRetry = this.#pendingAction !== null;
+    render(
+      <>
+        <div class="field">
+          <label for="where">Target</label>
+          <select
+            id="where"
+            value={target === null ? '' : targetKey(target)}
+            onChange={({ currentTarget }) => this.select(this.#targets.get(currentTarget.value)!)}
+          >
+            {options('link').length > 0 && <optgroup label="Link">{options('link')}</optgroup>}
+            <optgroup label="Server">{options('server')}</optgroup>
+            {options('sides')}
+          </select>
+        </div>
+        {target && this.#fields(target)}
+        <div class="field" hidden={!this.#needsToken}>
+          <label for="token">Token</label>
+          <input
+            type="password"
+            id="token"
+            autocomplete="off"
+            onInput={(event) => setToken(event.currentTarget.value)}
+          />
+        </div>
+        {/* A disabled button would lose keyboard focus, so a busy button only gets aria-disabled. */}
+        <button
+          type="submit"
+          class="main"
+          disabled={missingInput !== null && !isRetry}
+          aria-disabled={this.#isBusy}
+        >
+          {isRetry ? 'Retry with this token' : submitLabel}
+        </button>
+        <p id="answer" role="status">
+          {message}
+        </p>
+      </>,
+      this.#form,
+    );
+  }
+
+  #fields(target: FaultTarget) {
+    const { kind, kinds, durations } = this.#draft;
+    const { amount } = kind;
+    const amounts =
+      amount?.choices.map((value) => ({ value, label: amountLabel(amount.field, value) })) ?? [];
+    const options = kinds.map((item) => ({ value: item.kind, label: item.label }));
+    const onKind = (value: FaultKind): void => this.#setKind(kinds.find((item) => item.kind === value)!);
+    return (
+      <>
+        <div hidden={target.type === 'sides'}>{chips('kind', 'Fault', options, kind.kind, onKind)}</div>
+        <p class="note">{target.type === 'sides' ? SIDES_HINT : kind.hint}</p>
+        <div class="fields">
+          {this.#targetField(target)}
+          {amount && this.#setting('amount', amount.label, amounts)}
+          {this.#setting('seconds', 'Duration', durations)}
+        </div>
+      </>
+    );
   }
 
   /** The sides or direction field. Only network faults have one. */
-  #targetFields(target: FaultTarget): HTMLFieldSetElement[] {
+  #targetField(target: FaultTarget) {
     const draft = this.#draft;
     if (target.type === 'sides') {
-      const onChange = (oneSide: readonly string[]): void => {
+      const servers = draft.ids.map((id) => ({ value: id, label: id }));
+      return chips('side', 'One side', servers, target.oneSide, (toggled) => {
+        const oneSide = draft.ids.filter((id) => target.oneSide.includes(id) !== (id === toggled));
         draft.target = { type: 'sides', oneSide };
-        this.#updateSubmitButton();
+        this.#render();
         this.#options.onSelect();
-      };
-      return [sideSelector(draft.ids, target.oneSide, onChange)];
+      });
     }
-    if (!isNetworkFault(draft.kind.kind)) return [];
+    if (!isNetworkFault(draft.kind.kind)) return null;
     const [from, to] = target.type === 'link' ? [target.from, target.to] : [target.node, 'all'];
     const directions: Option<Direction>[] = [
       { value: 'both', label: 'Both' },
       { value: 'forth', label: `${from} → ${to}` },
       { value: 'back', label: `${to} → ${from}` },
     ];
-    return [this.#setting('flow', 'Direction', directions)];
+    return this.#setting('flow', 'Direction', directions);
   }
 
   /** A field that sets one value of the draft. */
@@ -237,20 +295,12 @@ export class FaultForm {
     name: Name,
     legend: string,
     options: readonly Option<FaultDraft[Name]>[],
-  ): HTMLFieldSetElement {
-    return radioGroup(name, legend, options, this.#draft[name], (value) => {
+  ) {
+    return chips(name, legend, options, this.#draft[name], (value) => {
       this.#draft[name] = value;
       this.#pendingAction = null;
-      this.#updateSubmitButton();
+      this.#render();
     });
-  }
-
-  #updateSubmitButton(): void {
-    const submit = this.#submit;
-    submit.disabled = this.#draft.missingInput !== null && this.#pendingAction === null;
-    // A disabled button would lose keyboard focus, so a busy button only gets aria-disabled.
-    setAttributes(submit, { 'aria-disabled': String(this.#isBusy) });
-    setText(submit, this.#pendingAction === null ? this.#draft.submitLabel : 'Retry with this token');
   }
 
   #onSubmit(): void {
@@ -271,10 +321,9 @@ export class FaultForm {
    */
   async attempt(action: AuthorizedAction): Promise<boolean> {
     this.#isBusy = true;
-    setText(this.#message, '');
     this.#form.classList.remove('refused');
-    this.#updateSubmitButton();
-    const progressTimer = setTimeout(() => setText(this.#message, PROGRESS_MESSAGE), PROGRESS_DELAY_MS);
+    this.#render('');
+    const progressTimer = setTimeout(() => this.#render(PROGRESS_MESSAGE), PROGRESS_DELAY_MS);
     const result = await action.act(this.#token);
     clearTimeout(progressTimer);
     this.#isBusy = false;
@@ -291,21 +340,18 @@ export class FaultForm {
         ? null
         : { id: injected.id, isSeen: activeFaults.some(({ id }) => id === injected.id) };
     this.#pendingAction = result.type === 'token' ? action : null;
-    this.#updateSubmitButton();
     this.#form.classList.toggle('refused', result.type !== 'done');
     // Hiding the focused field would lose keyboard focus.
-    if (document.activeElement === this.#tokenInput) this.#submit.focus();
-    this.#tokenField.hidden = result.type !== 'token';
+    if (document.activeElement === byId('token')) this.#form.querySelector('button')?.focus();
+    this.#needsToken = result.type === 'token';
     if (result.type === 'token') {
+      this.#render(this.#token === '' ? TOKEN_MISSING_MESSAGE : TOKEN_WRONG_MESSAGE);
       this.#options.onTokenPrompt();
-      this.#tokenInput.focus();
-      setText(this.#message, this.#token === '' ? TOKEN_MISSING_MESSAGE : TOKEN_WRONG_MESSAGE);
-      return;
+      return byId('token').focus();
     }
     const substitutionNote =
       injected === null ? null : describeSubstitution(action.kind ?? injected.kind, injected.kind);
-    setText(
-      this.#message,
+    this.#render(
       result.type === 'done'
         ? (substitutionNote ?? action.successMessage)
         : replaceFaultIds(result.message, activeFaults),

@@ -1,14 +1,15 @@
 // The replay dialog: "Freeze" fetches the servers' traces and plays them back full screen. The cluster and the live
 // page keep running.
 
-import { byId, html, isShortcut, setText } from '../../shared/dom.ts';
+import { render } from 'preact';
+import { byId, isShortcut, setText } from '../../shared/dom.ts';
 import { makeLegend } from '../../shared/raft-diagram.ts';
 import type { MessageKind } from '../../shared/raft-view.ts';
 import { fetchRecording } from '../connection.ts';
 import { formatCoarseDuration } from '../format.ts';
 import { advancePlayback, buildSegment, timeAt } from './pace.ts';
 import { buildPlayback, type Playback } from './recording.ts';
-import { createScreen, type ReplayView } from './screen.ts';
+import { createScreen, type ReplayView } from './screen.tsx';
 
 const SHORTCUT_KEY = 'f';
 /** Caps the time per animation frame, so that playback does not jump after the tab was hidden. */
@@ -86,15 +87,14 @@ export class Replay {
     showNotice(
       recording === null ? `${unreachable} Showing the previous recording.` : replayNotice(playback),
     );
-    const elections = playback.elections.map(({ leader, term, wonMs }, at) =>
-      html('option', { value: at }, `${leader} wins term ${term}, ${formatCoarseDuration(-wonMs)} earlier`),
-    );
-    const wholeRecordingOption = html(
-      'option',
-      { value: -1 },
-      `All of the last ${formatCoarseDuration(-playback.fromMs)}`,
-    );
-    this.#segmentSelect.replaceChildren(...elections.reverse(), wholeRecordingOption);
+    const elections = playback.elections.map(({ leader, term, wonMs }, at) => (
+      <option
+        key={term}
+        value={at}
+      >{`${leader} wins term ${term}, ${formatCoarseDuration(-wonMs)} earlier`}</option>
+    ));
+    const whole = <option value={-1}>All of the last {formatCoarseDuration(-playback.fromMs)}</option>;
+    render([...elections.reverse(), whole], this.#segmentSelect);
     this.#segmentSelect.selectedIndex = 0;
     this.#dialog.classList.remove('empty');
     this.#view = { playback, segment: buildSegment(playback, null), flights: [], ms: 0 };

@@ -1,10 +1,10 @@
 // Renders one instant of a replay: the diagram, the latest events, the clock, and the marks above the slider.
 
-import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
+import { render } from 'preact';
+import { byId, setAttributes, setText } from '../../shared/dom.ts';
 import { RaftDiagram } from '../../shared/raft-diagram.ts';
 import { type Flight, type HostPosition, SERVER_RADIUS } from '../../shared/raft-view.ts';
 import { withUnit } from '../format.ts';
-import type { ReplayEvent } from './events.ts';
 import { type Segment, sliderPosition } from './pace.ts';
 import { diagramStateAt, flightsWithin, type Playback } from './recording.ts';
 
@@ -53,12 +53,10 @@ function drawMarks({ playback, segment }: ReplayView): void {
   const segmentEvents = playback.events.filter(
     ({ atMs, kind }) => kind !== 'calm' && atMs >= segment.steps[0]! && atMs <= segment.steps.at(-1)!,
   );
-  const marks = segmentEvents.map(({ atMs, kind }) => {
-    const mark = html('i', { class: kind });
-    mark.style.left = `${100 * sliderPosition(segment, atMs)}%`;
-    return mark;
-  });
-  byId('marks').replaceChildren(...marks);
+  const marks = segmentEvents.map(({ atMs, kind, text }) => (
+    <i key={`${atMs} ${text}`} class={kind} style={{ left: `${100 * sliderPosition(segment, atMs)}%` }} />
+  ));
+  render(marks, byId('marks'));
 }
 
 export function createScreen(): (view: ReplayView) => void {
@@ -66,12 +64,6 @@ export function createScreen(): (view: ReplayView) => void {
   const slider = byId<HTMLInputElement>('moment');
   let cachedDiagram: { readonly key: string; readonly picture: RaftDiagram } | null = null;
   let markedSegment: Segment | null = null;
-  const showEvents = keyedList<ReplayEvent, HTMLLIElement>(
-    byId('moments'),
-    ({ atMs, text }) => `${atMs} ${text}`,
-    ({ kind, text }) => html('li', { class: kind }, text),
-    () => {},
-  );
   const getDiagram = (nodes: readonly string[]): RaftDiagram => {
     const [hostWidth, hostHeight] = [Math.max(1, host.clientWidth), Math.max(1, host.clientHeight)];
     const key = `${nodes.join()} ${hostWidth} ${hostHeight}`;
@@ -95,12 +87,16 @@ export function createScreen(): (view: ReplayView) => void {
     markedSegment = segment;
     // Start an election's event list at the fault that caused it, not at the previous election.
     const oldestMs = segment.election === null ? playback.fromMs : segment.steps[0]! - 1_000;
-    showEvents(
-      playback.events
-        .filter(({ atMs }) => atMs >= oldestMs && atMs <= ms)
-        .slice(-EVENTS_SHOWN)
-        .reverse(),
-    );
+    const events = playback.events
+      .filter(({ atMs }) => atMs >= oldestMs && atMs <= ms)
+      .slice(-EVENTS_SHOWN)
+      .reverse()
+      .map(({ atMs, kind, text }) => (
+        <li key={`${atMs} ${text}`} class={kind}>
+          {text}
+        </li>
+      ));
+    render(events, byId('moments'));
     setText(byId('clock'), formatClock(segment, ms));
     slider.value = String(sliderPosition(segment, ms) * Number(slider.max));
     setAttributes(slider, { 'aria-valuetext': formatClock(segment, ms) });

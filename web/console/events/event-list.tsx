@@ -1,6 +1,7 @@
 // The event list, newest first. It is virtualized: only the visible rows are in the DOM.
 
-import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
+import { render } from 'preact';
+import { byId, setAttributes } from '../../shared/dom.ts';
 import { ago, formatCoarseDuration, formatCount } from '../format.ts';
 import type { Frame } from '../frame.ts';
 import { isRepeated, type Row } from './event-rows.ts';
@@ -25,7 +26,8 @@ function formatRowTime({ firstMs, lastMs, times }: Row, nowMs: number): string {
 
 function createFilter(onChange: () => void): () => (row: Row) => boolean {
   const select = byId<HTMLSelectElement>('which');
-  select.append(...Object.keys(FILTERS).map((name) => html('option', {}, name)));
+  const options = Object.keys(FILTERS).map((name) => <option key={name}>{name}</option>);
+  render(options, select);
   select.addEventListener('change', onChange);
   return () => FILTERS[select.value]!;
 }
@@ -35,14 +37,7 @@ const isForLecture = ({ event: { kind } }: Row): boolean => kind !== 'verdict' &
 
 export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
   const box = byId('events');
-  const list = byId('event-list');
-  const [topSpacer, bottomSpacer] = [html('div'), html('div')];
-  list.before(topSpacer);
-  list.after(bottomSpacer);
-  const emptyNote = html('p', { class: 'note' }, 'No events yet.');
-  box.after(emptyNote);
   const heights = new Map<string, number>();
-  const keys = new WeakMap<Element, string>();
   let allRows: readonly Row[] = [];
   let rows: readonly Row[] = [];
   let nowMs = 0;
@@ -53,29 +48,28 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
   const resizeObserver = new ResizeObserver((entries) => {
     for (const { target, borderBoxSize } of entries) {
       const height = borderBoxSize[0]?.blockSize ?? 0;
-      if (height > 0) heights.set(keys.get(target)!, height);
+      if (height > 0) heights.set((target as HTMLElement).dataset.key!, height);
     }
   });
-  const show = keyedList<Row, HTMLLIElement>(
-    list,
-    ({ key }) => key,
-    ({ key, event }) => {
-      const row = html('li', { class: event.kind }, html('span'), html('time'));
-      keys.set(row, key);
-      resizeObserver.observe(row);
-      return row;
-    },
-    (element, row) => {
-      setText(element.firstElementChild!, describeEvent(row.event));
-      setText(element.lastElementChild!, formatRowTime(row, nowMs));
-    },
-  );
+  const measure = (row: Element | null): void => void (row && resizeObserver.observe(row));
   const rowHeight = ({ key }: Row): number => heights.get(key) ?? ROW_PIXELS;
-  const draw = (): void => {
-    const slice = visibleSlice(rows.map(rowHeight), box.scrollTop, box.clientHeight);
-    topSpacer.style.height = `${slice.above}px`;
-    bottomSpacer.style.height = `${slice.below}px`;
-    show(rows.slice(slice.from, slice.to));
+  const draw = (scrollTop = box.scrollTop): void => {
+    const slice = visibleSlice(rows.map(rowHeight), scrollTop, box.clientHeight);
+    render(
+      <>
+        <div style={{ height: `${slice.above}px` }} />
+        <ol id="event-list" aria-labelledby="history-title">
+          {rows.slice(slice.from, slice.to).map((row) => (
+            <li key={row.key} data-key={row.key} class={row.event.kind} ref={measure}>
+              <span>{describeEvent(row.event)}</span>
+              <time>{formatRowTime(row, nowMs)}</time>
+            </li>
+          ))}
+        </ol>
+        <div style={{ height: `${slice.below}px` }} />
+      </>,
+      box,
+    );
   };
   const saveScrollAnchor = (): void => {
     const { top, hidden }: Slice = visibleSlice(rows.map(rowHeight), box.scrollTop, 0);
@@ -101,11 +95,11 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
       wasLecture = isLecture();
       rows = allRows.filter(wasLecture ? isForLecture : selection());
       for (const key of heights.keys()) if (heights.size > 2 * allRows.length + 100) heights.delete(key);
-      emptyNote.hidden = (wasLecture ? rows : allRows).length > 0;
+      byId('no-events').hidden = (wasLecture ? rows : allRows).length > 0;
       const anchorIndex = rows.findIndex(({ key }) => key === scrollAnchor?.key);
       if (scrollAnchor !== null && anchorIndex !== -1) {
         const before = rows.slice(0, anchorIndex).reduce((sum, row) => sum + rowHeight(row), 0);
-        topSpacer.style.height = `${before}px`;
+        draw(before + scrollAnchor.hiddenPixels);
         box.scrollTop = before + scrollAnchor.hiddenPixels;
       }
     }
