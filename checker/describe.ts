@@ -109,8 +109,11 @@ export function operationLabel({ action, outcome, code }: Operation): string {
 }
 
 export function quote(text: string, charactersMax = 40): string {
-  const truncated = text.length > charactersMax ? `${text.slice(0, charactersMax - 1)}…` : text;
-  return JSON.stringify(truncated);
+  return JSON.stringify(truncate(text, charactersMax));
+}
+
+export function truncate(text: string, charactersMax: number): string {
+  return text.length > charactersMax ? `${text.slice(0, charactersMax - 1)}…` : text;
 }
 
 function formatValue(value: Value): string {

@@ -7,7 +7,7 @@
  */
 
 import type { Verdict } from './check.ts';
-import { formatSpan } from './describe.ts';
+import { formatSpan, truncate } from './describe.ts';
 import type { Finding } from './findings.ts';
 import { type Row, timelineRows } from './timeline.ts';
 
@@ -82,7 +82,7 @@ function renderLanes(rows: readonly Row[], end: number): string {
     for (const row of clientRows) {
       const left = x(row.from);
       const right = row.to === null ? WIDTH - LANE_RIGHT : Math.max(x(row.to), left + BAR_WIDTH_MIN);
-      const text = truncateLabel(row.text, WIDTH - LANE_LEFT - LANE_RIGHT);
+      const text = truncate(row.text, Math.floor(plotWidth / CHARACTER_WIDTH));
       const textWidth = text.length * CHARACTER_WIDTH;
       const textLeft = Math.min(left, WIDTH - LANE_RIGHT - textWidth);
       let level = levelRightEdges.findIndex((occupiedUntil) => occupiedUntil < Math.min(left, textLeft));
@@ -147,11 +147,6 @@ function renderTable(rows: readonly Row[]): string {
   );
   return `<div class="scroll"><table><thead><tr><th></th><th class="number">client</th><th>on</th><th>operation</th><th class="number">from</th><th class="number">to</th></tr></thead>
 <tbody>${body.join('\n')}</tbody></table></div>`;
-}
-
-function truncateLabel(text: string, width: number): string {
-  const charactersMax = Math.floor(width / CHARACTER_WIDTH);
-  return text.length <= charactersMax ? text : `${text.slice(0, charactersMax - 1)}…`;
 }
 
 function round(value: number): number {

@@ -7,7 +7,7 @@
  *     ✗      3  get → "a"     7 ms     8 ms                    ├─┤
  */
 
-import { formatSpan, operationLabel } from './describe.ts';
+import { formatSpan, operationLabel, truncate } from './describe.ts';
 import { compareByInvocation, type Finding } from './findings.ts';
 import type { LostHold, Operation } from './history.ts';
 
@@ -62,7 +62,7 @@ export function timeline(finding: Finding, emphasize: (text: string) => string =
   const cells = rows.map((row) => [
     row.impossible ? '✗' : ' ',
     String(row.client),
-    truncateLabel(row.text),
+    truncate(row.text, OPERATION_WIDTH_MAX),
     formatSpan(row.from),
     row.to === null ? '?' : formatSpan(row.to),
   ]);
@@ -92,8 +92,4 @@ function bar({ from, to }: Row, end: number): string {
   const last = column(to);
   if (last === first) return `${' '.repeat(first)}│`;
   return `${' '.repeat(first)}├${'─'.repeat(last - first - 1)}┤`;
-}
-
-function truncateLabel(text: string): string {
-  return text.length <= OPERATION_WIDTH_MAX ? text : `${text.slice(0, OPERATION_WIDTH_MAX - 1)}…`;
 }

@@ -120,7 +120,7 @@ export const FIRST_ANSWER_KEPT_MS = 600_000;
  * The memory of the idempotency table. Each cached result takes a fixed size plus its key, and a transaction a few
  * bytes more for each write. With 36-character keys it holds 280,000 results: 470 requests per second for ten minutes.
  */
-export const FIRST_ANSWERS_BYTES_MAX = 64 * 1_048_576;
+export const IDEMPOTENCY_TABLE_BYTES_MAX = 64 * 1_048_576;
 export const CACHED_RESULT_BYTES = 200;
 export const CACHED_RESULT_BYTES_PER_WRITE = 8;
 /**
@@ -217,7 +217,7 @@ export const KEEP_ALIVE_MS = 10_000;
 /** A client fetches the member list after this time. Shorter-lived commands skip the request. */
 export const MEMBER_DISCOVERY_DELAY_MS = 1_000;
 /** A waiter that misses this many retransmission intervals is skipped when the lock is granted. */
-export const WAITER_SILENT_INTERVALS = 3;
+export const WAITER_MISSED_INTERVALS = 3;
 /** The maximum duration of a long poll (tail, watch). The server then responds even without changes. */
 export const LONG_POLL_MS_MAX = 20_000;
 

@@ -233,7 +233,7 @@ export class Raft {
   }
 
   /**
-   * Asks a majority to confirm that this server still leads, for a linearizable read or a renewal (dissertation §6.4).
+   * Has a majority confirm that this server still leads, for a linearizable read or a renewal (dissertation §6.4).
    * A later Ready returns `id` as confirmed or abandoned. Returns false if this server may not serve now.
    */
   confirm(id: number): boolean {

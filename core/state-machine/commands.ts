@@ -169,7 +169,7 @@ export type Operation =
    * has not arrived yet will never execute. The result is that of the acquire. For sessions with a request table.
    */
   | {
-      readonly type: 'take-back';
+      readonly type: 'cancel-acquire';
       readonly lock: string;
       readonly owner: number;
       readonly slot: number;

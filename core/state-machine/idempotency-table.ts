@@ -16,7 +16,7 @@ import {
   CACHED_RESULT_BYTES,
   CACHED_RESULT_BYTES_PER_WRITE,
   FIRST_ANSWER_KEPT_MS,
-  FIRST_ANSWERS_BYTES_MAX,
+  IDEMPOTENCY_TABLE_BYTES_MAX,
 } from '../base/limits.ts';
 import type { OperationResult, WriteOperation } from './commands.ts';
 import { refused } from './effects.ts';
@@ -98,7 +98,7 @@ export class IdempotencyTable {
     const cached = this.#byKey.get(key);
     if (cached !== undefined)
       return cached.digest === digest ? cached.answer : refused(CODES.badRequest, 'key-of-another-request');
-    if (this.#bytes + estimateResultBytes(key, operation) > FIRST_ANSWERS_BYTES_MAX)
+    if (this.#bytes + estimateResultBytes(key, operation) > IDEMPOTENCY_TABLE_BYTES_MAX)
       return refused(CODES.unavailable, 'too-many-idempotency-keys');
     const answer = execute();
     if (isCacheable(answer)) this.#insert({ key, digest, answer, timeMs: this.#timeMs });

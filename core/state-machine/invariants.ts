@@ -8,8 +8,8 @@ import { utf8Bytes } from '../base/bytes.ts';
 import {
   CLIENT_IDS_MAX,
   FIRST_ANSWER_KEPT_MS,
-  FIRST_ANSWERS_BYTES_MAX,
   GRANTS_PER_SESSION_MAX,
+  IDEMPOTENCY_TABLE_BYTES_MAX,
   KEYS_MAX,
   KV_CHANGES_BYTES_MAX,
   KV_CHANGES_KEPT,
@@ -346,5 +346,5 @@ function* checkIdempotencyTable({ timeMs, cachedResults }: MachineImage): Steps 
     bytes += cachedResultBytes(answer);
     previous = answer.timeMs;
   });
-  assert(bytes <= FIRST_ANSWERS_BYTES_MAX, 'the idempotency table exceeds its size limit');
+  assert(bytes <= IDEMPOTENCY_TABLE_BYTES_MAX, 'the idempotency table exceeds its size limit');
 }

@@ -13,8 +13,8 @@ import { CODES } from '../base/codes.ts';
 import {
   CLIENT_IDS_MAX,
   FILES_LOCK,
-  FIRST_ANSWERS_BYTES_MAX,
   HOLDERS_MAX,
+  IDEMPOTENCY_TABLE_BYTES_MAX,
   KEYS_MAX,
   LEASES_MAX,
   LOGS_MAX,
@@ -53,7 +53,7 @@ import { Writes } from './writes.ts';
 
 type Request = Extract<Command, { type: 'request' }>;
 type Once = Extract<Operation, { type: 'once' }>;
-type CancelAcquire = Extract<Operation, { type: 'take-back' }>;
+type CancelAcquire = Extract<Operation, { type: 'cancel-acquire' }>;
 
 export interface MachineCounts {
   readonly sessions: number;
@@ -73,7 +73,7 @@ const LIMITS = {
   keys: KEYS_MAX,
   values: VALUES_BYTES_MAX,
   logs: LOGS_MAX,
-  'idempotency-keys': FIRST_ANSWERS_BYTES_MAX,
+  'idempotency-keys': IDEMPOTENCY_TABLE_BYTES_MAX,
   'client-ids': CLIENT_IDS_MAX,
 } as const;
 
@@ -472,7 +472,7 @@ export class Machine {
         const holder: Holder = { session, owner: operation.owner };
         return this.#locks.cancel(operation.lock, holder, groupByLock(request.silent), draft);
       }
-      case 'take-back':
+      case 'cancel-acquire':
         return this.#cancelAcquire(operation, session, groupByLock(request.silent), draft);
       case 'release':
         return this.#locks.release(operation, session, groupByLock(request.silent), draft);

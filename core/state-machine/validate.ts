@@ -46,7 +46,7 @@ export function validateOperation(operation: Operation): Reason | null {
     case 'cancel':
       if (!isLockName(operation.lock)) return 'bad-name';
       return isIntegerInRange(operation.owner, 1) ? null : 'malformed';
-    case 'take-back':
+    case 'cancel-acquire':
       if (!isLockName(operation.lock)) return 'bad-name';
       return [operation.owner, operation.sequence].every((number) => isIntegerInRange(number, 1)) &&
         isIntegerInRange(operation.slot, 0)

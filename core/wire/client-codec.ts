@@ -229,7 +229,7 @@ const RESPONSE_BODY = union<ResponseBody>('response', {
   faults: [24, { faults: list(FAULTS_MAX, ACTIVE_FAULT) }],
   leased: [25, { session: VARINT, lock: NAME, token: VARINT, ...RENEWAL, sharing: trailing(SHARING) }],
   'lock-incidents': [26, { incidents: pageOf(INCIDENT) }],
-  'released-early': [27, { term: VARINT }],
+  'release-deferred': [27, { term: VARINT }],
   'group-renewed': [28, { term: VARINT, group: VARINT, rejected: TOKENS, confirmedAttempt: VARINT }],
   'raft-notes': [40, { page: RAFT_TRACE }],
 });

@@ -248,7 +248,7 @@ export type ResponseBody =
    * A deferred release: the leader of `term` will write it, unless it loses leadership first, and then sends the
    * `answer`. Sent only to a client that has promised to retry the release.
    */
-  | { readonly type: 'released-early'; readonly term: number }
+  | { readonly type: 'release-deferred'; readonly term: number }
   /** `confirmedAttempt` is the last attempt received before the leader started the round that confirmed the renewal. */
   | { readonly type: 'renewed'; readonly ttlMs: number; readonly confirmedAttempt: number }
   /**

@@ -109,7 +109,7 @@ export function requiredClusterVersion(command: Command): number {
     return 4;
   if (command.type === 'trim' || (command.type === 'open-session' && command.profile === 'lease')) return 4;
   const requiresVersion3 =
-    command.type === 'request' && ['take-back', 'administer'].includes(command.operation.type);
+    command.type === 'request' && ['cancel-acquire', 'administer'].includes(command.operation.type);
   if (requiresVersion3 || usesTable(command)) return 3;
   const requiresVersion2 =
     command.type === 'pass-over' || (command.type === 'request' && command.operation.type === 'fenced');

@@ -150,7 +150,7 @@ export const OPERATION = union<Operation>('operation', {
     { tag: 28, when: ({ upToToken }) => upToToken !== undefined, layout: { lock: NAME, upToToken: VARINT } },
   ],
   'close-session': [12, {}],
-  'take-back': [14, { lock: NAME, owner: VARINT, slot: VARINT, sequence: VARINT }],
+  'cancel-acquire': [14, { lock: NAME, owner: VARINT, slot: VARINT, sequence: VARINT }],
   administer: [15, { change: union<ClusterChange>('cluster change', CLUSTER_CHANGES) }],
   once: [
     16,
@@ -165,7 +165,7 @@ export function lockOf(operation: Operation): string | null {
   switch (operation.type) {
     case 'acquire':
     case 'cancel':
-    case 'take-back':
+    case 'cancel-acquire':
     case 'release':
     case 'force-release':
       return operation.lock;

@@ -12,14 +12,15 @@ export interface SessionAges {
   readonly contactAgoMs: number;
 }
 
-export type PeerMessage =
+export type PeerMessage = { readonly from: ServerId } & PeerBody;
+
+type PeerBody =
   /**
    * Requests the changes after number `after` of the session activity that the leader of `ofTerm` recorded. A follower
    * sends it to subscribe and to acknowledge, and a new leader to inherit. Earlier releases drop it as malformed.
    */
   | {
       readonly type: 'activity-fetch';
-      readonly from: ServerId;
       readonly term: number;
       readonly ofTerm: number;
       readonly after: number;
@@ -30,7 +31,6 @@ export type PeerMessage =
    */
   | {
       readonly type: 'activity';
-      readonly from: ServerId;
       readonly term: number;
       readonly ofTerm: number;
       readonly after: number;
@@ -41,45 +41,37 @@ export type PeerMessage =
       readonly sessions: readonly SessionAges[];
     }
   /** Measures the round-trip time. The response echoes `number`. */
-  | { readonly type: 'probe'; readonly from: ServerId; readonly number: number }
-  | { readonly type: 'probed'; readonly from: ServerId; readonly number: number }
+  | { readonly type: 'probe'; readonly number: number }
+  | { readonly type: 'probed'; readonly number: number }
   /**
    * Requests the identity of the server at an address. `peers` is the sender's initial peer list, as sorted
    * `id=address` strings.
    */
-  | { readonly type: 'who'; readonly from: ServerId; readonly peers: readonly string[] }
+  | { readonly type: 'who'; readonly peers: readonly string[] }
   /** The response to `who`. `clusterId` is '' while the server is empty and belongs to no cluster. */
   | {
       readonly type: 'am';
-      readonly from: ServerId;
       readonly clusterName: string;
       readonly clusterId: string;
       readonly peers: readonly string[];
     }
   /** A join request. The server retries it until the configuration contains its name and storage id. */
-  | { readonly type: 'join'; readonly from: ServerId; readonly address: string }
+  | { readonly type: 'join'; readonly address: string }
   /**
    * The leader's response to a join if the committed configuration has no member of that name. `seenAt` is the
    * request's source address.
    */
-  | { readonly type: 'no-member'; readonly from: ServerId; readonly seenAt: string }
+  | { readonly type: 'no-member'; readonly seenAt: string }
   /** A leader offers a snapshot to a follower that needs compacted entries. The follower fetches it in chunks. */
   | {
       readonly type: 'snapshot-offer';
-      readonly from: ServerId;
       readonly term: number;
       readonly index: number;
       readonly sizeBytes: number;
     }
-  | {
-      readonly type: 'snapshot-fetch';
-      readonly from: ServerId;
-      readonly index: number;
-      readonly offset: number;
-    }
+  | { readonly type: 'snapshot-fetch'; readonly index: number; readonly offset: number }
   | {
       readonly type: 'snapshot-part';
-      readonly from: ServerId;
       readonly index: number;
       readonly offset: number;
       readonly bytes: Uint8Array;
@@ -90,7 +82,6 @@ export type PeerMessage =
    */
   | {
       readonly type: 'records-fetch';
-      readonly from: ServerId;
       readonly index: number;
       readonly log: number;
       readonly start: number;
@@ -103,7 +94,6 @@ export type PeerMessage =
    */
   | {
       readonly type: 'records-part';
-      readonly from: ServerId;
       readonly index: number;
       readonly log: number;
       readonly start: number;
@@ -117,25 +107,15 @@ export type PeerMessage =
    * A follower reports that it has installed the snapshot or abandoned the fetch. In the latter case, the leader offers
    * another snapshot.
    */
-  | {
-      readonly type: 'snapshot-result';
-      readonly from: ServerId;
-      readonly index: number;
-      readonly installed: boolean;
-    }
+  | { readonly type: 'snapshot-result'; readonly index: number; readonly installed: boolean }
   /**
    * A follower that is low on disk space reports its free bytes after writing and applying the Raft log up to `index`.
    * Earlier releases drop this message as malformed.
    */
-  | { readonly type: 'room'; readonly from: ServerId; readonly index: number; readonly bytes: number }
+  | { readonly type: 'room'; readonly index: number; readonly bytes: number }
   /**
    * A follower notifies the leader that the entry at `index`, of term `entryTerm`, is committed. The follower has
    * fetched part of a former leader's snapshot, and snapshots cover only committed entries. Earlier releases ignore
    * this message.
    */
-  | {
-      readonly type: 'committed';
-      readonly from: ServerId;
-      readonly index: number;
-      readonly entryTerm: number;
-    };
+  | { readonly type: 'committed'; readonly index: number; readonly entryTerm: number };

@@ -34,9 +34,9 @@ import {
   CACHED_RESULT_BYTES,
   CLIENT_IDS_MAX,
   DIGEST_BYTES,
-  FIRST_ANSWERS_BYTES_MAX,
   GRANTS_PER_SESSION_MAX,
   IDEMPOTENCY_KEY_BYTES_MAX,
+  IDEMPOTENCY_TABLE_BYTES_MAX,
   KEY_BYTES_MAX,
   KEYS_MAX,
   KV_CHANGES_KEPT,
@@ -80,7 +80,7 @@ const SECTIONS = {
   clientIds: 5,
   keyExpiries: 6,
 } as const;
-const CACHED_RESULTS_MAX = Math.ceil(FIRST_ANSWERS_BYTES_MAX / CACHED_RESULT_BYTES);
+const CACHED_RESULTS_MAX = Math.ceil(IDEMPOTENCY_TABLE_BYTES_MAX / CACHED_RESULT_BYTES);
 const NONCE_BYTES = 16;
 /**
  * An upper bound for decoding the list of locks and the grants of one lock. It holds because each grant belongs to a

@@ -46,7 +46,7 @@ const UNFRAGMENTED_BYTES_MAX = 500;
 
 /** Operations that free space or unblock other clients. */
 const FREEING_OPERATIONS: ReadonlySet<string> = new Set<Operation['type']>([
-  ...(['release', 'force-release', 'cancel', 'take-back', 'close-session'] as const),
+  ...(['release', 'force-release', 'cancel', 'cancel-acquire', 'close-session'] as const),
   ...(['delete-log', 'trim-log', 'kv-delete'] as const),
 ]);
 

@@ -24,7 +24,7 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   // If scaled like GRANTS_PER_SESSION_MAX, this would be less than the number of requests that a client has in flight.
   SESSION_SLOTS_MAX: 1_000,
   WAITERS_PER_LOCK_MAX: 6,
-  FIRST_ANSWERS_BYTES_MAX: 6_000,
+  IDEMPOTENCY_TABLE_BYTES_MAX: 6_000,
   KV_CHANGES_KEPT: 16,
   KV_CHANGES_BYTES_MAX: 16_384,
   PAGE_BYTES_MAX: 256,

@@ -161,7 +161,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a waiter times out between two retransmissions',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'return Math.max(\n      heardAt + WAITER_SILENT_INTERVALS * waiter.resendMs,\n      availableSince + CLIENT_RETRY_MS_MAX,\n    );',
+    from: 'return Math.max(\n      heardAt + WAITER_MISSED_INTERVALS * waiter.resendMs,\n      availableSince + CLIENT_RETRY_MS_MAX,\n    );',
     to: 'return heardAt + 0.5 * waiter.resendMs;',
     within: 100,
     ...LONG,

@@ -4,7 +4,17 @@
 import test from 'ava';
 import { checkHistory, shortest } from '#checker/index.ts';
 import { Prng } from '#core/base/prng.ts';
-import { historyOf, type Line, line, lostLine, validHistory } from './history-kit.ts';
+import {
+  historyOf,
+  type Line,
+  line,
+  lostLine,
+  offset,
+  records,
+  release,
+  token,
+  validHistory,
+} from './history-kit.ts';
 
 /** Valid concurrent operations with other keys and clients, to surround the anomaly. */
 const noise = validHistory(new Prng(1), {
@@ -23,11 +33,7 @@ const files = (shared: boolean, owner: string, depth = 1) =>
 const append = (data: string, token: number, log = 'file_1') =>
   ['append', log, { data, lock: 'files', token }] as const;
 const free = (data: string) => ['append', 'audit', { data, lock: null, token: null }] as const;
-const release = (token: number) => ['release', 'files', { token }] as const;
 const read = (log: string, from = 0, limit = 10) => ['read', log, { from, limit }] as const;
-const records = (...data: string[]) => ({ result: data.map((each, offset) => ({ offset, data: each })) });
-const token = (number: number) => ({ result: { token: number } });
-const offset = (number: number) => ({ result: { offset: number } });
 
 interface Anomaly {
   readonly name: string;

@@ -422,3 +422,10 @@ function mutateArgument(prng: Prng, chosen: Line): void {
   else if (typeof arg.token === 'number') arg.token = near(prng, arg.token);
   else if (typeof arg.data === 'string') arg.data = prng.pick(['x', 'y']);
 }
+
+export const release = (token: number) => ['release', 'files', { token }] as const;
+export const records = (...data: string[]) => ({
+  result: data.map((each, offset) => ({ offset, data: each })),
+});
+export const token = (number: number) => ({ result: { token: number } });
+export const offset = (number: number) => ({ result: { offset: number } });

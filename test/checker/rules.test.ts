@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { checkHistory } from '#checker/index.ts';
-import { historyOf, type Line, line, lostLine } from './history-kit.ts';
+import { historyOf, type Line, line, lostLine, offset, records, release, token } from './history-kit.ts';
 
 interface Rule {
   readonly name: string;
@@ -14,15 +14,11 @@ const put = (value: string) => ['put', 'x', value] as const;
 const get = ['get', 'x', null] as const;
 const acquire = (owner: string, { shared = false, depth = 1 } = {}) =>
   ['acquire', 'files', { shared, owner, depth }] as const;
-const release = (token: number) => ['release', 'files', { token }] as const;
 const append = (data: string) => ['append', 'audit', { data, lock: null, token: null }] as const;
 const read = ['read', 'audit', { from: 0, limit: 9 }] as const;
 const guarded = (data: string, under: number) =>
   ['append', 'file_1', { data, lock: 'files', token: under }] as const;
 const readGuarded = ['read', 'file_1', { from: 0, limit: 9 }] as const;
-const token = (number: number) => ({ result: { token: number } });
-const records = (...data: string[]) => ({ result: data.map((each, at) => ({ offset: at, data: each })) });
-const offset = (number: number) => ({ result: { offset: number } });
 
 const rules: readonly Rule[] = [
   {

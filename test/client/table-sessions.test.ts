@@ -60,7 +60,7 @@ test('lock: when waitMs expires, the client cancels the acquire by slot and numb
   const { clock, servers, client } = scene({
     [A]: withTable({
       acquire: (_request, reply) => void (isTakenBack && reply(noAnswer(2, 'wait-cancelled'))),
-      'take-back': (_request, reply) => {
+      'cancel-acquire': (_request, reply) => {
         isTakenBack = true;
         reply(noAnswer(2, 'wait-cancelled'));
       },
@@ -70,8 +70,13 @@ test('lock: when waitMs expires, the client cancels the acquire by slot and numb
   const error = await t.throwsAsync(settled(clock, waiting), { instanceOf: RefusedError });
   t.is(error?.reason, 'wait-cancelled');
   const [acquire] = servers.of('acquire') as [Sent];
-  const takeBack = operationOf(servers.of('take-back')[0] as Sent);
-  t.deepEqual(takeBack, { type: 'take-back', lock: 'files', owner: 1, ...placeOf(acquire) } as Operation);
+  const takeBack = operationOf(servers.of('cancel-acquire')[0] as Sent);
+  t.deepEqual(takeBack, {
+    type: 'cancel-acquire',
+    lock: 'files',
+    owner: 1,
+    ...placeOf(acquire),
+  } as Operation);
 });
 
 test('lock: the client keeps the slot of an unanswered acquire until it can cancel it, and then releases any grant', async (t) => {
@@ -84,7 +89,7 @@ test('lock: the client keeps the slot of an unanswered acquire until it can canc
     {
       [A]: withTable({
         acquire: () => {},
-        'take-back': whenHeard((_request, reply) => reply(answer(5, 2_000, 0))),
+        'cancel-acquire': whenHeard((_request, reply) => reply(answer(5, 2_000, 0))),
       }),
     },
     { timeoutMs: 2_000 },
@@ -153,10 +158,10 @@ test('lock: the client cancels a refused acquire if an earlier, unanswered attem
   const { clock, servers, client } = scene({
     [A]: withTable({
       acquire: ({ attempt }, reply) => void (attempt > 1 && reply(refused(4, 'too-many-grants'))),
-      'take-back': (_request, reply) => reply(noAnswer(2, 'wait-cancelled')),
+      'cancel-acquire': (_request, reply) => reply(noAnswer(2, 'wait-cancelled')),
     }),
   });
   await t.throwsAsync(settled(clock, client.lock('files')), { instanceOf: UnknownOutcomeError });
   await pass(clock, 20);
-  t.is(servers.of('take-back').length, 1);
+  t.is(servers.of('cancel-acquire').length, 1);
 });

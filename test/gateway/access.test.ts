@@ -24,6 +24,9 @@ function reasonOf(run: () => unknown): string {
   }
 }
 
+const refusalOf = (access: Access, ...request: Parameters<Access['admit']>): string =>
+  reasonOf(() => access.admit(...request));
+
 const head = (headers: Record<string, string>, host = '10.0.0.1:7780') => ({ headers, host });
 
 test('Access: a web page of another origin is refused, with and without a token', (t) => {
@@ -35,20 +38,10 @@ test('Access: a web page of another origin is refused, with and without a token'
     { 'sec-fetch-site': 'same-site' },
   ];
   for (const headers of foreign) {
-    t.is(
-      reasonOf(() => open.admit(head(headers), 'read')),
-      'foreign-origin',
-      JSON.stringify(headers),
-    );
+    t.is(refusalOf(open, head(headers), 'read'), 'foreign-origin', JSON.stringify(headers));
     const known = { ...headers, authorization: 'Bearer right' };
-    t.is(
-      reasonOf(() => closed.admit(head(known), 'write')),
-      'foreign-origin',
-    );
-    t.is(
-      reasonOf(() => closed.admit(head(headers), null)),
-      'foreign-origin',
-    );
+    t.is(refusalOf(closed, head(known), 'write'), 'foreign-origin');
+    t.is(refusalOf(closed, head(headers), null), 'foreign-origin');
   }
   t.is(
     open.admit(head({ origin: 'http://10.0.0.1:7780', 'sec-fetch-site': 'same-origin' }), 'read'),
@@ -64,34 +57,19 @@ test('Access: a page behind a proxy that replaces Host is of the same origin', (
     const behindProxy = head({ origin, authorization, ...proof } as unknown as Record<string, string>);
     t.is(closed.admit(behindProxy, 'write'), sensor);
     // Without tokens, a page could make its own name lead to the proxy.
-    t.is(
-      reasonOf(() => open.admit(behindProxy, 'write')),
-      'foreign-origin',
-    );
+    t.is(refusalOf(open, behindProxy, 'write'), 'foreign-origin');
   }
 });
 
 test('Access: a gateway without tokens refuses a host name that is not its own', (t) => {
-  t.is(
-    reasonOf(() => open.admit(head({}, 'rebound.example.org'), 'read')),
-    'other-host',
-  );
+  t.is(refusalOf(open, head({}, 'rebound.example.org'), 'read'), 'other-host');
   t.is(closed.admit(head({ authorization: 'Bearer right' }, 'proxy.example.org'), 'write'), sensor);
 });
 
 test('Access: a token is needed, must be known, and must allow what is asked for', (t) => {
-  t.is(
-    reasonOf(() => closed.admit(head({}), 'read')),
-    'token-missing',
-  );
-  t.is(
-    reasonOf(() => closed.admit(head({ authorization: 'Bearer wrong' }), 'read')),
-    'token-unknown',
-  );
-  t.is(
-    reasonOf(() => closed.admit(head({ authorization: 'Bearer right' }), 'read')),
-    'not-allowed',
-  );
+  t.is(refusalOf(closed, head({}), 'read'), 'token-missing');
+  t.is(refusalOf(closed, head({ authorization: 'Bearer wrong' }), 'read'), 'token-unknown');
+  t.is(refusalOf(closed, head({ authorization: 'Bearer right' }), 'read'), 'not-allowed');
   const basic = `Basic ${Buffer.from('sensor:right').toString('base64')}`;
   t.is(closed.admit(head({ authorization: basic }), 'write'), sensor);
   t.is(closed.admit(head({}), null), ANONYMOUS);

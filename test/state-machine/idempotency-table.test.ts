@@ -1,5 +1,5 @@
 import test from 'ava';
-import { FIRST_ANSWER_KEPT_MS, FIRST_ANSWERS_BYTES_MAX } from '#core/base/limits.ts';
+import { FIRST_ANSWER_KEPT_MS, IDEMPOTENCY_TABLE_BYTES_MAX } from '#core/base/limits.ts';
 import type { WriteOperation } from '#core/state-machine/commands.ts';
 import { IdempotencyTable } from '#core/state-machine/idempotency-table.ts';
 import { Machine } from '#core/state-machine/machine.ts';
@@ -95,7 +95,7 @@ test('IdempotencyTable.once: a full table rejects new keys until its oldest resu
   const sendNewKey = () =>
     answers.once({ key: `${executed}`.padStart(200, '0'), digest, operation }, () => done(++executed));
   while (sendNewKey().code === 0);
-  t.is(executed, Math.floor(FIRST_ANSWERS_BYTES_MAX / 400));
+  t.is(executed, Math.floor(IDEMPOTENCY_TABLE_BYTES_MAX / 400));
   t.deepEqual(sendNewKey(), refusal(5, 'too-many-idempotency-keys'));
   t.deepEqual(
     answers.once({ key: '0'.repeat(200), digest, operation }, () => done(0)),
@@ -119,7 +119,7 @@ test('IdempotencyTable.once: a transaction is charged in proportion to its numbe
       return { ...done(), results };
     });
   while (sendNewKey().code === 0);
-  t.is(executed, Math.floor(FIRST_ANSWERS_BYTES_MAX / 1_200));
+  t.is(executed, Math.floor(IDEMPOTENCY_TABLE_BYTES_MAX / 1_200));
 });
 
 test('IdempotencyTable: results expire individually, in time order', (t) => {

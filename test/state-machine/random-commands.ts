@@ -215,7 +215,7 @@ export class RandomCommands {
     if (waiters.length === 0 || rng.chance(0.2)) {
       const sequence = Math.max(1, next + rng.between(-4, 3));
       return {
-        type: 'take-back',
+        type: 'cancel-acquire',
         lock: rng.pick(LOCKS),
         owner: rng.between(1, 4),
         slot: rng.between(0, 9),
@@ -224,7 +224,7 @@ export class RandomCommands {
     }
     const { lock, owner, sequence } = rng.pick(waiters);
     const slot = requests.find((one) => one.sequence === sequence)?.slot ?? 0;
-    return { type: 'take-back', lock, owner, slot, sequence };
+    return { type: 'cancel-acquire', lock, owner, slot, sequence };
   }
 
   #keyOperation(choice: number, key: string, value: string): KeyOperation {

@@ -65,7 +65,7 @@ test('RequestTable: slots beyond the last, and requests without one, are refused
   t.is(driver.machine.requestState(driver.open(), 1, 1, 0).type, 'above');
 });
 
-test('take-back: cancels a waiting acquire, and both requests get the same result', (t) => {
+test('cancel-acquire: cancels a waiting acquire, and both requests get the same result', (t) => {
   const driver = new Driver();
   const reader = driver.open();
   driver.hold(reader, 'a', { mode: 'shared' });
@@ -73,30 +73,30 @@ test('take-back: cancels a waiting acquire, and both requests get the same resul
   send(0, 1, acquire('a'));
   driver.acquire(driver.open(), 'a', { mode: 'shared' });
   const answer = refusal(2, 'wait-cancelled');
-  t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
+  t.deepEqual(send(1, 2, { type: 'cancel-acquire', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
   t.deepEqual(driver.answerOf(session, 1), answer);
   t.is(driver.machine.lock('a')?.grants.length, 2, 'the reader behind it has the lock');
 });
 
-test('take-back: an acquire that arrives after its take-back never waits', (t) => {
+test('cancel-acquire: an acquire that arrives after its cancel-acquire never waits', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
   const { send, state } = withTable(driver);
   const answer = refusal(2, 'wait-cancelled');
-  t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
+  t.deepEqual(send(1, 2, { type: 'cancel-acquire', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
   t.is(send(0, 1, acquire('a')), null);
   t.deepEqual(state(0, 1), { type: 'answered', answer });
   t.is(driver.machine.counts.waiters, 0);
 });
 
-test('take-back: if the lock was already granted, the grant stays and is the result', (t) => {
+test('cancel-acquire: if the lock was already granted, the grant stays and is the result', (t) => {
   const { driver, send } = withTable();
   const granted = send(0, 1, acquire('a'));
-  t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), granted);
+  t.deepEqual(send(1, 2, { type: 'cancel-acquire', lock: 'a', owner: 1, slot: 0, sequence: 1 }), granted);
   t.is(driver.machine.holderOf('a')?.token, granted?.value);
 });
 
-test('take-back: is malformed if it names another lock, itself or a closed request', (t) => {
+test('cancel-acquire: is malformed if it names another lock, itself or a closed request', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
   const { send } = withTable(driver);
@@ -104,7 +104,7 @@ test('take-back: is malformed if it names another lock, itself or a closed reque
   send(1, 2, put('v'));
   send(1, 3, put('v'));
   const wrong = refusal(4, 'malformed');
-  const takeBack = { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 } as const;
+  const takeBack = { type: 'cancel-acquire', lock: 'a', owner: 1, slot: 0, sequence: 1 } as const;
   t.deepEqual(send(2, 4, { ...takeBack, lock: 'b' }), wrong);
   t.deepEqual(send(2, 5, { ...takeBack, slot: 2, sequence: 5 }), wrong);
   t.deepEqual(send(2, 6, { ...takeBack, slot: 1, sequence: 2 }), wrong);

@@ -49,7 +49,7 @@ const OLDER_REASONS = REASONS.slice(0, REASONS.indexOf('internal-error'));
 export const OPERATION_TYPES: readonly Operation['type'][] = [
   'acquire',
   'cancel',
-  'take-back',
+  'cancel-acquire',
   'release',
   'force-release',
   'append',
@@ -100,7 +100,7 @@ export function operation(prng: Prng, type: Operation['type'] = prng.pick(OPERAT
       };
     case 'cancel':
       return { type, lock: name, owner: counter(prng) };
-    case 'take-back':
+    case 'cancel-acquire':
       return {
         type,
         lock: name,
@@ -368,7 +368,7 @@ export const RESPONSE_TYPES: readonly ResponseBody['type'][] = [
   'faults',
   'raft-notes',
   'lock-incidents',
-  'released-early',
+  'release-deferred',
 ];
 
 function lockInfo(prng: Prng): LockInfo {
@@ -416,7 +416,7 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
     case 'kept-alive':
     case 'changed':
       return { type };
-    case 'released-early':
+    case 'release-deferred':
       return { type, term: counter(prng) };
     case 'faults':
       return {

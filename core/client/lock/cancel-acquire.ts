@@ -43,7 +43,7 @@ class TableCancellation implements Cancellation {
     if (this.#request !== null || this.#session.ended) return;
     const { lock, owner } = this.#operation;
     const { sequence, slot = 0 } = this.#acquire;
-    const cancel = { type: 'take-back', lock, owner, slot, sequence } as const;
+    const cancel = { type: 'cancel-acquire', lock, owner, slot, sequence } as const;
     this.#request = this.#session.begin(cancel, NO_DEADLINE);
   }
 

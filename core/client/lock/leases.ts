@@ -14,7 +14,7 @@ import {
   COUNTER_MAX,
   SESSION_TIMEOUT_MS,
   TTL_DEFAULT_MS,
-  WAITER_SILENT_INTERVALS,
+  WAITER_MISSED_INTERVALS,
 } from '../../base/limits.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, RequestHints, ResponseBody } from '../../wire/client-messages.ts';
@@ -111,7 +111,7 @@ export class Leases {
       throw refusal({ ...errorContext, lock: existing.lock }, CODES.badRequest, 'lease-of-another-lock');
     const session = existing?.session ?? (await this.#open(lease, errorContext));
     this.#announcer.onLease(session, options.holder);
-    const resendMs = Math.ceil(Math.min(ttlMs, SESSION_TIMEOUT_MS) / WAITER_SILENT_INTERVALS);
+    const resendMs = Math.ceil(Math.min(ttlMs, SESSION_TIMEOUT_MS) / WAITER_MISSED_INTERVALS);
     const mode = shared ? 'shared' : 'exclusive';
     const operation = {
       ...({ type: 'acquire', lock, owner: 1, mode, ttlMs, resendMs, wait: true } as const),

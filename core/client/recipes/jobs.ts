@@ -8,9 +8,10 @@
  *   overwrite a newer attempt, and no attempt starts after a success that it has not seen.
  */
 
-import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
+import { LockLostError, UsageError } from '../../base/errors.ts';
 import { sleep } from '../../base/ports.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
+import { isRefusal } from '../request/outcome.ts';
 import type { Startup } from '../request/retry.ts';
 import { type Host, type JobOptions, type JobPlan, planJob } from './job-options.ts';
 import {
@@ -106,9 +107,6 @@ function periodWaitMs(plan: JobPlan, at: number): number {
 }
 
 const jobLock = (name: string, action: string): string => lockName(name, action, { suffix: '.once' });
-
-const isRefusal = (error: unknown, ...reasons: string[]): boolean =>
-  error instanceof RefusedError && reasons.includes(error.reason);
 
 function failureExitCode(error: unknown): number {
   const code = (error as { exitCode?: number } | null)?.exitCode;

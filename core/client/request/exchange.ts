@@ -183,7 +183,7 @@ export class Exchange {
   /** Handles a response. Returns false if it does not match the request and was ignored. */
   onResponse({ attempt, body }: ClientResponse): boolean {
     if (this.#settled || attempt < 1 || attempt > this.#attempts.count) return false;
-    const isDeferred = body.type === 'released-early' && this.#options.onDeferred !== undefined;
+    const isDeferred = body.type === 'release-deferred' && this.#options.onDeferred !== undefined;
     const isControl = body.type === 'ack' || body.type === 'refused' || isDeferred;
     if (!isControl && body.type !== RESPONSE_TYPES[this.#options.body.type]) return false;
     if (isControl || respondsImmediately(this.#options.body)) this.#sampleRoundTrip(attempt);
@@ -193,7 +193,7 @@ export class Exchange {
       this.#options.onAck?.();
     } else if (body.type === 'refused') {
       this.#execute(this.#policy.onRefusal(attempt, body));
-    } else if (body.type === 'released-early') {
+    } else if (body.type === 'release-deferred') {
       this.#execute(this.#policy.onDeferredRelease());
       this.#options.onDeferred?.(body.term);
       this.#resolve({ type: 'response', body, attempt });

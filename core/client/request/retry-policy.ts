@@ -39,6 +39,7 @@
  * | listing                  | history-trimmed, another cluster      | 8 attempts             | data/listing.ts      |
  * | idempotent write         | a lost session (d)                    | half the key's life    | indefinite-errors.ts |
  * | a recipe's write         | unavailability, an unknown outcome    | 60 s, every 250 ms     | recipes/steps.ts     |
+ * | a long call's first step | an outage                             | the caller's `waitMs`  | retry.ts             |
  *
  * exchange.ts executes the decisions. backoff.ts computes the delays, and leader-tracker.ts holds what all requests of
  * a client know about the servers.

@@ -91,7 +91,7 @@ export interface PerformOptions {
 export const RELEASE_DEFERRED: OperationResult = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
 
 const isDeferred = (outcome: Outcome): boolean =>
-  outcome.type === 'response' && outcome.body.type === 'released-early';
+  outcome.type === 'response' && outcome.body.type === 'release-deferred';
 
 export class Sessions {
   readonly #channel: Channel;

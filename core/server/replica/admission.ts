@@ -21,7 +21,7 @@ export function isGrowing(operation: Operation): boolean {
     // A client needs an id before it can delete anything, so a full disk must not block this operation.
     case 'new-client-id':
     case 'cancel':
-    case 'take-back':
+    case 'cancel-acquire':
     case 'release':
     case 'force-release':
     case 'delete-log':

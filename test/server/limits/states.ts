@@ -2,9 +2,9 @@
 
 import {
   CACHED_RESULT_BYTES,
-  FIRST_ANSWERS_BYTES_MAX,
   GRANTS_PER_SESSION_MAX,
   HOLDERS_MAX,
+  IDEMPOTENCY_TABLE_BYTES_MAX,
   KEYS_MAX,
   LOGS_MAX,
   SESSIONS_MAX,
@@ -73,7 +73,7 @@ function logs(): Pick<MachineImage, 'logs'> {
 }
 
 function cachedResults(): Pick<MachineImage, 'cachedResults'> {
-  const count = Math.floor(FIRST_ANSWERS_BYTES_MAX / (CACHED_RESULT_BYTES + 36)) - SPARE;
+  const count = Math.floor(IDEMPOTENCY_TABLE_BYTES_MAX / (CACHED_RESULT_BYTES + 36)) - SPARE;
   return {
     cachedResults: times(count, (at) => ({
       key: idOf(at, 36),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { FIRST_ANSWER_KEPT_MS, FIRST_ANSWERS_BYTES_MAX } from '#core/base/limits.ts';
+import { FIRST_ANSWER_KEPT_MS, IDEMPOTENCY_TABLE_BYTES_MAX } from '#core/base/limits.ts';
 import type { Cluster } from '../../support/simulated.ts';
 import { inCluster, reasonOf } from '../../support/simulated.ts';
 
@@ -7,7 +7,7 @@ import { inCluster, reasonOf } from '../../support/simulated.ts';
 function crowd(cluster: Cluster): void {
   const table = cluster.leader?.server?.inside.machine.cachedResults ?? {};
   const real = () => Reflect.get(Object.getPrototypeOf(table), 'bytes', table);
-  Object.defineProperty(table, 'bytes', { get: () => real() + FIRST_ANSWERS_BYTES_MAX - 10_000 });
+  Object.defineProperty(table, 'bytes', { get: () => real() + IDEMPOTENCY_TABLE_BYTES_MAX - 10_000 });
 }
 
 for (const version of [4, 5]) {

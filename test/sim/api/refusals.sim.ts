@@ -22,7 +22,7 @@ const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
 const OPERATIONS: Readonly<Record<Operation['type'], true>> = {
   acquire: true,
   cancel: true,
-  'take-back': true,
+  'cancel-acquire': true,
   release: true,
   'force-release': true,
   append: true,

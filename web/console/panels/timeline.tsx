@@ -30,7 +30,7 @@ interface LaneProps {
 
 function Lane({ title, name, bars, nowMs, shownMs }: LaneProps) {
   const track = useRef<HTMLUListElement>(null);
-  const width = track.current?.clientWidth ?? 0;
+  const width = track.current?.clientWidth ?? byId('timeline').clientWidth - GUTTER;
   const position = (atMs: number): number => Math.max(0, Math.min(1, 1 + (atMs - nowMs) / shownMs));
   const visibleBars = bars.filter(({ toMs }) => toMs > nowMs - shownMs);
   const placedBars = assignRows(visibleBars, ROWS_MAX);

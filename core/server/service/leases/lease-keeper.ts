@@ -11,7 +11,7 @@
 import { critical } from '../../../base/assert.ts';
 import { ChurnMap } from '../../../base/churn.ts';
 import { Deadlines } from '../../../base/deadlines.ts';
-import { COMMAND_LIST_MAX, SESSION_TIMEOUT_MS, WAITER_SILENT_INTERVALS } from '../../../base/limits.ts';
+import { COMMAND_LIST_MAX, SESSION_TIMEOUT_MS, WAITER_MISSED_INTERVALS } from '../../../base/limits.ts';
 import type { Timer } from '../../../base/ports.ts';
 import type {
   Command,
@@ -225,7 +225,7 @@ export class LeaseKeeper {
     const heardAt = memory.waiterLastContactAt(waiter.session, waiter.sequence);
     const availableSince = Math.max(memory.servingSince, pauseAwareClock.resumedAt);
     return Math.max(
-      heardAt + WAITER_SILENT_INTERVALS * waiter.resendMs,
+      heardAt + WAITER_MISSED_INTERVALS * waiter.resendMs,
       availableSince + CLIENT_RETRY_MS_MAX,
     );
   }

@@ -6,7 +6,7 @@
  * leaves, and while a key has a TTL, after each quarter of the remaining TTL.
  */
 
-import { CLIENT_IDS_MAX, FIRST_ANSWERS_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
+import { CLIENT_IDS_MAX, IDEMPOTENCY_TABLE_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
@@ -66,7 +66,7 @@ export class Timekeeper {
         ? NEVER
         : timeMs + Math.min((keyExpiryAtMs - timeMs) / 4, TIME_ENTRY_INTERVAL_MS);
     const resultExpiryAtMs =
-      cachedResults.bytes > FIRST_ANSWERS_BYTES_MAX / 2 ? cachedResults.dueAtMs : NEVER;
+      cachedResults.bytes > IDEMPOTENCY_TABLE_BYTES_MAX / 2 ? cachedResults.dueAtMs : NEVER;
     const clientIdExpiryAtMs = clientIds.size > CLIENT_IDS_MAX / 2 ? clientIds.dueAtMs : NEVER;
     return Math.min(
       keyExpiryAtMs,

@@ -177,7 +177,7 @@ export class Operations {
     const { deferredReleases, replica } = this.#options;
     if (operation.type === 'release' && deferredReleases.isBuffered(operation, request)) {
       if (request.willRetry === true)
-        return this.#options.responder.respond(caller, { type: 'released-early', term: replica.term });
+        return this.#options.responder.respond(caller, { type: 'release-deferred', term: replica.term });
       if (deferredReleases.flush() !== null) return;
     }
     this.#options.responder.respond(caller, { type: 'ack' });
@@ -245,7 +245,7 @@ export class Operations {
       case 'release':
       case 'force-release':
       case 'cancel':
-      case 'take-back':
+      case 'cancel-acquire':
         return [operation.lock];
       case 'close-session':
         return new Set([...this.#options.replica.machine.grantsOf(session)].map((grant) => grant.lock));

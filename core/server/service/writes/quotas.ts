@@ -6,7 +6,7 @@ import {
   CLIENT_ID_SALT_DIGITS,
   CLIENT_IDS_MAX,
   FIRST_ANSWER_KEPT_MS,
-  FIRST_ANSWERS_BYTES_MAX,
+  IDEMPOTENCY_TABLE_BYTES_MAX,
 } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
 import type { Operation } from '../../../state-machine/commands.ts';
@@ -15,7 +15,7 @@ import type { ReplicatedState } from '../../replica/interface.ts';
 import { FairShares } from './fair-shares.ts';
 
 export class Quotas {
-  readonly #idempotencyKeyShares = new FairShares(FIRST_ANSWERS_BYTES_MAX, FIRST_ANSWER_KEPT_MS);
+  readonly #idempotencyKeyShares = new FairShares(IDEMPOTENCY_TABLE_BYTES_MAX, FIRST_ANSWER_KEPT_MS);
   readonly #clientIdShares = new FairShares(CLIENT_IDS_MAX, CLIENT_ID_KEPT_MS);
   readonly #replica: Pick<ReplicatedState, 'machine'>;
   readonly #clock: Clock;
