@@ -56,7 +56,9 @@ test('encodeCommand: a command with both lists full fits a message, and one more
   const bytes = encodeCommand(command);
   t.true(bytes.length < MESSAGE_BYTES_MAX);
   t.deepEqual(decodeCommand(bytes), { ok: true, value: command });
-  t.throws(() => encodeCommand({ ...command, silent: [...full, full[0]!] }), { message: /too many unresponsive waiters/ });
+  t.throws(() => encodeCommand({ ...command, silent: [...full, full[0]!] }), {
+    message: /too many unresponsive waiters/,
+  });
   t.throws(() => encodeCommand({ ...command, grants: [...grants, grants[0]!] }), {
     message: /too many expired grants/,
   });
