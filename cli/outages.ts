@@ -1,7 +1,7 @@
 /** Retries a write until an outage ends, and remembers whether an earlier attempt had an indefinite outcome. */
 
 import { UnknownOutcomeError, UnreachableError } from '../core/base/errors.ts';
-import { FIRST_ANSWER_KEPT_MS } from '../core/base/limits.ts';
+import { CACHED_RESULT_TTL_MS } from '../core/base/limits.ts';
 import type { Clock } from '../core/base/ports.ts';
 import { preservingIndefinite } from '../core/client/request/indefinite-errors.ts';
 import { retry } from '../core/client/request/retry.ts';
@@ -15,7 +15,7 @@ export interface OutageOptions {
 }
 
 /** Allows for clock drift between client and leader by treating an idempotency key as expired slightly early. */
-const IDEMPOTENCY_KEY_TTL_MS = 0.99 * FIRST_ANSWER_KEPT_MS;
+const IDEMPOTENCY_KEY_TTL_MS = 0.99 * CACHED_RESULT_TTL_MS;
 
 /**
  * Calls `write` until a server responds. `mayBeDuplicate` is true if an attempt had an unknown outcome so long ago that

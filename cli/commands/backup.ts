@@ -3,7 +3,7 @@
  * file.
  */
 
-import { CONNECTION_EXITS } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS } from '../client.ts';
 import type { Command, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
@@ -17,8 +17,8 @@ const DIRECTORY_FLAG: Flag = {
 };
 
 export const BACKUP: Command = {
+  ...CLIENT_COMMAND,
   words: ['backup'],
-  family: 'client',
   summary: 'Back up all logs, keys and settings to a file',
   details: [
     'The backup is a point-in-time snapshot, taken while the cluster keeps serving requests. The file is not encrypted, so protect it as you do the servers. An earlier backup or an empty file is replaced when the new backup is complete. Any other file is refused.',

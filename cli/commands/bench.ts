@@ -1,12 +1,12 @@
 /** `bramble bench`: measures a running cluster. */
 
-import { CONNECTION_EXITS } from '../client.ts';
+import { CLIENT_COMMAND } from '../client.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 
 export const BENCH: Command = {
+  ...CLIENT_COMMAND,
   words: ['bench'],
-  family: 'client',
   summary: 'Measure the throughput and latency of a cluster',
   details: [
     'Runs each workload as fast as the cluster responds, which slows down its other clients. Each client has its own connection and one request in flight.',
@@ -14,7 +14,6 @@ export const BENCH: Command = {
     'The command uses one log, one key and some locks, named bench- and a random id. It removes them when it ends, fails or is interrupted.',
     'With --json, each line is {"workload","clients","operations","perSecond","p50Ms","p90Ms","p99Ms","maxMs"}.',
   ],
-  positionals: [],
   flags: [
     {
       name: 'workloads',
@@ -50,7 +49,6 @@ export const BENCH: Command = {
     },
     ...CLIENT_FLAGS,
   ],
-  exits: CONNECTION_EXITS,
   examples: ['bramble bench', 'bramble bench --workloads lock,put --clients 64 --duration 30s'],
   run: async (context) => (await import('../benchmark/run.ts')).runBench(context),
 };

@@ -3,7 +3,7 @@
 import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client, ElectionState } from '../../core/index.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
 import { notice } from '../io/report.ts';
 import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
@@ -23,8 +23,8 @@ const CANDIDATE_FLAGS: readonly string[] = [
 ];
 
 export const ELECT: Command = {
+  ...CLIENT_COMMAND,
   words: ['elect'],
-  family: 'client',
   summary: 'Leader election: run CMD as the leader, or show who leads',
   details: [
     'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait in FIFO order, indefinitely or for --wait. The leader resigns when CMD exits. With --value and no CMD, it prints its token and leads until Ctrl-C. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',

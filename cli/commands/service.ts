@@ -2,7 +2,7 @@
 
 import { escapeControls } from '../../core/base/printable.ts';
 import type { ServiceState } from '../../core/index.ts';
-import { CONNECTION_EXITS, withClient } from '../client.ts';
+import { CLIENT_COMMAND, withClient } from '../client.ts';
 import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
 import { printList } from '../io/report.ts';
 import { JOB_TTL_FLAG, readTtl } from '../lock/hold-flags.ts';
@@ -13,8 +13,8 @@ import { EXIT } from '../process/exit.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 export const SERVICE_REGISTER: Command = {
+  ...CLIENT_COMMAND,
   words: ['service', 'register'],
-  family: 'client',
   summary: 'Register an address while CMD runs, or until Ctrl-C',
   details: [
     'ADDRESS is any non-empty string, such as 10.0.0.11:8080. Listings escape its control characters. If the node dies, the address disappears within --ttl, or twice that across a failover.',
@@ -30,7 +30,6 @@ export const SERVICE_REGISTER: Command = {
     CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
-  exits: CONNECTION_EXITS,
   exitNotes: CMD_EXIT_NOTES,
   examples: ['bramble service register api 10.0.0.11:8080 -- ./api --port 8080'],
   async run(context) {
@@ -42,15 +41,13 @@ export const SERVICE_REGISTER: Command = {
 };
 
 export const SERVICE_LIST: Command = {
+  ...CLIENT_COMMAND,
   words: ['service', 'list'],
-  family: 'client',
   summary: 'List the instances of all services, or the addresses of NAME',
   details: [
     'With NAME, each line is one address, oldest first. With --json, each line is {"service","address","token"}.',
   ],
   positionals: [{ name: 'NAME', optional: true }],
-  flags: CLIENT_FLAGS,
-  exits: CONNECTION_EXITS,
   examples: ['bramble service list', 'bramble service list api'],
   async run(context) {
     const [nameFilter] = context.positionals;
@@ -71,15 +68,14 @@ export const SERVICE_LIST: Command = {
 };
 
 export const SERVICE_WATCH: Command = {
+  ...CLIENT_COMMAND,
   words: ['service', 'watch'],
-  family: 'client',
   summary: 'Print the addresses of a service, now and after each change',
   details: [
     'Runs until Ctrl-C. Each line is "instances" and the addresses, separated by tabs, or "none". After 2 s without a response from the cluster, it is "unknown".',
     'With --json, each line is {"service","type","instances":[{"address","token"}]}. type is "instances", or "unknown" without the list.',
   ],
   positionals: [{ name: 'NAME' }],
-  flags: CLIENT_FLAGS,
   exits: [EXIT.refused],
   examples: ['bramble service watch api --json'],
   async run(context) {

@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import process from 'node:process';
 import { CODES } from '../../core/base/codes.ts';
-import { RefusedError, UnknownOutcomeError, UnreachableError } from '../../core/base/errors.ts';
+import { RefusedError } from '../../core/base/errors.ts';
+import { isOutage, retry } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { hasExplicitTimeout, outageReporter } from '../client.ts';
@@ -159,33 +160,29 @@ async function acquireThroughOutages(
 ): Promise<LockHandle> {
   const startedAt = nodeClock.now();
   const retriesForever = waitsForCluster && !hasExplicitTimeout(context);
-  let isOutageReported = false;
+  let remainingMs = waitMs;
+  const attempt = () => acquire(remainingMs);
   let wasSuspended = false;
   const onContinued = (): void => {
     wasSuspended = true;
   };
   process.on('SIGCONT', onContinued);
   try {
-    for (let remainingMs = waitMs; ; ) {
-      try {
-        return await acquire(remainingMs);
-      } catch (error) {
-        // Node runs expired timers before signal handlers, so SIGCONT may not be delivered until the next iteration.
-        await new Promise((resolve) => setImmediate(resolve));
-        const isOutage = error instanceof UnreachableError || error instanceof UnknownOutcomeError;
-        if (isOutage && user?.isSuspended === true) {
-          await user.whenResumed();
-          wasSuspended = true;
-        }
-        if (waitMs !== null) remainingMs = waitMs - (nodeClock.now() - startedAt);
-        // A timer may fire a fraction of a millisecond early.
-        const hasTime = remainingMs === null ? retriesForever || wasSuspended : remainingMs >= 1;
-        if (!isOutage || !hasTime) throw error;
-        wasSuspended = false;
-        if (!isOutageReported) outageReporter(context)(error);
-        isOutageReported = true;
+    return await retry(attempt, async (error, failures) => {
+      // Node runs expired timers before signal handlers, so SIGCONT may not be delivered until the next iteration.
+      await new Promise((resolve) => setImmediate(resolve));
+      if (!isOutage(error)) throw error;
+      if (user?.isSuspended === true) {
+        await user.whenResumed();
+        wasSuspended = true;
       }
-    }
+      if (waitMs !== null) remainingMs = waitMs - (nodeClock.now() - startedAt);
+      // A timer may fire a fraction of a millisecond early.
+      const hasTime = remainingMs === null ? retriesForever || wasSuspended : remainingMs >= 1;
+      if (!hasTime) throw error;
+      wasSuspended = false;
+      if (failures === 1) outageReporter(context)(error);
+    });
   } finally {
     process.off('SIGCONT', onContinued);
   }

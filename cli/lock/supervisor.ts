@@ -18,7 +18,6 @@ import { connectionVariables, jobVariables } from '../job/job-environment.ts';
 import { JobReporter } from '../job/job-report.ts';
 import { isUnderNohup } from '../job/nohup.ts';
 import { warnIfProcessOne } from '../job/process-one.ts';
-import { createYieldCheck } from '../job/stopped-job.ts';
 import type { Context } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { isUtf8Argument } from '../parsing/raw-arguments.ts';
@@ -224,5 +223,30 @@ function runResult(end: JobEnd, reporter: JobReporter): RunResult {
     end,
     isStopped: end.type === 'too-late' || (end.type === 'ended' && end.stopped),
     exitCode: (isLost = false) => reporter.exitCode(end, isLost),
+  };
+}
+
+/**
+ * Decides when a suspended job (Ctrl-Z, or terminal input from the background) yields its lock. As with `flock`, it
+ * keeps the lock while no other client wants it. A waiter could otherwise block indefinitely, so the job yields once
+ * there is a waiter and it has been suspended for longer than the lock's TTL.
+ *
+ * Returns a function that reports whether to yield the lock now. Call it periodically.
+ */
+function createYieldCheck(options: {
+  readonly client: Client;
+  readonly lock: LockHandle;
+  readonly isSuspended: () => boolean;
+}): () => Promise<boolean> {
+  const { client, lock, isSuspended } = options;
+  let suspendedSinceMs: number | null = null;
+  return async () => {
+    if (!isSuspended()) suspendedSinceMs = null;
+    else suspendedSinceMs ??= nodeClock.now();
+    if (suspendedSinceMs === null || nodeClock.now() - suspendedSinceMs < lock.ttlMs) return false;
+    // If no server responds, the next call retries.
+    const locks = await client.locks.list().catch(() => []);
+    const hasWaiters = locks.some((info) => info.lock === lock.name && info.waiters.length > 0);
+    return hasWaiters && isSuspended();
   };
 }

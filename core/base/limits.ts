@@ -115,7 +115,7 @@ export const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 /** The stored prefix of a request's SHA-256, which detects an idempotency key reused for different content. */
 export const DIGEST_BYTES = 16;
 /** How long the idempotency table keeps a result, in cluster time (the time during which the cluster had a leader). */
-export const FIRST_ANSWER_KEPT_MS = 600_000;
+export const CACHED_RESULT_TTL_MS = 600_000;
 /**
  * The memory of the idempotency table. Each cached result takes a fixed size plus its key, and a transaction a few
  * bytes more for each write. With 36-character keys it holds 280,000 results: 470 requests per second for ten minutes.

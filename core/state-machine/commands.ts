@@ -231,7 +231,7 @@ export type Command =
       readonly type: 'request';
       readonly session: number;
       readonly operation: Operation;
-      readonly silent: readonly UnresponsiveWaiter[];
+      readonly unresponsive: readonly UnresponsiveWaiter[];
       /**
        * The cluster time (total time with a leader), as this leader measures it. Present only in entries whose effect
        * depends on it, and in entries that only advance the time, whose session is 0. Needs cluster version 4.
@@ -239,7 +239,11 @@ export type Command =
       readonly timeMs?: number;
     } & RequestNumber)
   /** The leader proposes this when a session has timed out and all of its leases have expired. */
-  | { readonly type: 'end-session'; readonly session: number; readonly silent: readonly UnresponsiveWaiter[] }
+  | {
+      readonly type: 'end-session';
+      readonly session: number;
+      readonly unresponsive: readonly UnresponsiveWaiter[];
+    }
   /**
    * Ends the listed grants whose tokens are still current. Has no effect unless `term` equals the term of the Raft
    * entry that carries this command.
@@ -248,7 +252,7 @@ export type Command =
       readonly type: 'expire';
       readonly term: number;
       readonly grants: readonly { readonly lock: string; readonly token: number }[];
-      readonly silent: readonly UnresponsiveWaiter[];
+      readonly unresponsive: readonly UnresponsiveWaiter[];
     }
   /** Advances the cluster time and deletes expired keys. Needs cluster version 5. */
   | { readonly type: 'expire-keys'; readonly timeMs: number }
@@ -257,7 +261,7 @@ export type Command =
   /** Enforces retention: removes the records below `before` from the log with this id. Needs cluster version 4. */
   | { readonly type: 'trim'; readonly log: number; readonly before: number }
   /** Removes unresponsive waiters that block other clients from their queues. Needs cluster version 2. */
-  | { readonly type: 'pass-over'; readonly silent: readonly UnresponsiveWaiter[] };
+  | { readonly type: 'skip-waiters'; readonly unresponsive: readonly UnresponsiveWaiter[] };
 
 /**
  * The result of a request, which its session caches. `value` is:

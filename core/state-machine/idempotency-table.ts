@@ -7,7 +7,7 @@
  *
  * Invariants:
  * - The time never decreases.
- * - A result is cached for FIRST_ANSWER_KEPT_MS after its entry's time. If the table is full, new keys are rejected.
+ * - A result is cached for CACHED_RESULT_TTL_MS after its entry's time. If the table is full, new keys are rejected.
  */
 
 import { ChurnMap } from '../base/churn.ts';
@@ -15,7 +15,7 @@ import { CODES, type Reason } from '../base/codes.ts';
 import {
   CACHED_RESULT_BYTES,
   CACHED_RESULT_BYTES_PER_WRITE,
-  FIRST_ANSWER_KEPT_MS,
+  CACHED_RESULT_TTL_MS,
   IDEMPOTENCY_TABLE_BYTES_MAX,
 } from '../base/limits.ts';
 import type { OperationResult, WriteOperation } from './commands.ts';
@@ -69,7 +69,7 @@ export class IdempotencyTable {
 
   /** When the next key expires; Infinity if there is none. */
   get dueAtMs(): number {
-    return (this.#byTime[this.#oldest]?.timeMs ?? Number.POSITIVE_INFINITY) + FIRST_ANSWER_KEPT_MS;
+    return (this.#byTime[this.#oldest]?.timeMs ?? Number.POSITIVE_INFINITY) + CACHED_RESULT_TTL_MS;
   }
 
   /** The digest of the request that has used this key, or null. */
@@ -83,7 +83,7 @@ export class IdempotencyTable {
     this.#timeMs = timeMs;
     for (;;) {
       const cached = this.#byTime[this.#oldest] ?? null;
-      if (cached === null || timeMs - cached.timeMs < FIRST_ANSWER_KEPT_MS) break;
+      if (cached === null || timeMs - cached.timeMs < CACHED_RESULT_TTL_MS) break;
       this.#byKey.delete(cached.key);
       this.#bytes -= cachedResultBytes(cached);
       this.#byTime[this.#oldest++] = null;

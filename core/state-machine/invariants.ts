@@ -6,8 +6,8 @@
 import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import {
+  CACHED_RESULT_TTL_MS,
   CLIENT_IDS_MAX,
-  FIRST_ANSWER_KEPT_MS,
   GRANTS_PER_SESSION_MAX,
   IDEMPOTENCY_TABLE_BYTES_MAX,
   KEYS_MAX,
@@ -334,7 +334,7 @@ function* checkKeyExpiries({ keyExpiries, entries }: MachineImage): Steps {
 function* checkIdempotencyTable({ timeMs, cachedResults }: MachineImage): Steps {
   const keys = new Set<string>();
   let bytes = 0;
-  let previous = Math.max(0, timeMs - FIRST_ANSWER_KEPT_MS + 1);
+  let previous = Math.max(0, timeMs - CACHED_RESULT_TTL_MS + 1);
   yield* each(cachedResults, (answer) => {
     assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two cached results`);
     assert(answer.timeMs >= previous, () => `the result for idempotency key ${answer.key} is out of order`);

@@ -180,14 +180,14 @@ export class Machine {
       case 'end-session':
         if (this.#sessions.has(command.session)) {
           draft.executed = true;
-          this.#endSession(command.session, groupByLock(command.silent), draft);
+          this.#endSession(command.session, groupByLock(command.unresponsive), draft);
         }
         break;
       case 'expire':
         // If n1 proposed this and then lost leadership to n2, n2 has restarted all lease timers. The grants that n1
         // found expired may then be valid again.
         if (command.term === term) {
-          this.#locks.expire(command.grants, groupByLock(command.silent), draft);
+          this.#locks.expire(command.grants, groupByLock(command.unresponsive), draft);
           draft.executed = draft.ended.length > 0;
         }
         break;
@@ -203,8 +203,8 @@ export class Machine {
         this.#logs.enforceRetention(command.log, command.before, draft);
         draft.executed = draft.files.length > 0;
         break;
-      case 'pass-over':
-        this.#locks.skipUnresponsive(groupByLock(command.silent), draft);
+      case 'skip-waiters':
+        this.#locks.skipUnresponsive(groupByLock(command.unresponsive), draft);
         draft.executed = draft.dequeued.length > 0;
         break;
       default:
@@ -470,14 +470,14 @@ export class Machine {
         return this.#locks.acquire({ session, sequence, index, operation }, draft);
       case 'cancel': {
         const holder: Holder = { session, owner: operation.owner };
-        return this.#locks.cancel(operation.lock, holder, groupByLock(request.silent), draft);
+        return this.#locks.cancel(operation.lock, holder, groupByLock(request.unresponsive), draft);
       }
       case 'cancel-acquire':
-        return this.#cancelAcquire(operation, session, groupByLock(request.silent), draft);
+        return this.#cancelAcquire(operation, session, groupByLock(request.unresponsive), draft);
       case 'release':
-        return this.#locks.release(operation, session, groupByLock(request.silent), draft);
+        return this.#locks.release(operation, session, groupByLock(request.unresponsive), draft);
       case 'force-release':
-        return this.#locks.forceRelease(operation, groupByLock(request.silent), draft);
+        return this.#locks.forceRelease(operation, groupByLock(request.unresponsive), draft);
       case 'once':
         return this.#once(operation, draft);
       case 'new-client-id':
@@ -485,7 +485,7 @@ export class Machine {
       case 'administer':
         return refused(CODES.inProgress, 'change-under-way');
       case 'close-session':
-        this.#endSession(session, groupByLock(request.silent), draft);
+        this.#endSession(session, groupByLock(request.unresponsive), draft);
         return done();
       default:
         return this.#writes.execute(operation, draft);

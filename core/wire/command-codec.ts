@@ -34,8 +34,8 @@ const WAITERS = commandList('unresponsive waiters', struct({ lock: NAME, session
 const OPEN_SESSION = { nonce: NAME, profile: PROFILE };
 
 const SLOT_REQUEST: Codec<Extract<Command, { type: 'request' }>> = {
-  write(writer, { session, sequence, slot, silent, operation }) {
-    WAITERS.write(writer.varint(session).varint(sequence).varint(slot!), silent);
+  write(writer, { session, sequence, slot, unresponsive, operation }) {
+    WAITERS.write(writer.varint(session).varint(sequence).varint(slot!), unresponsive);
     OPERATION.write(writer, operation);
   },
   read: (reader) => ({
@@ -44,7 +44,7 @@ const SLOT_REQUEST: Codec<Extract<Command, { type: 'request' }>> = {
     sequence: reader.varint(),
     answeredBelow: 0,
     slot: reader.varint(),
-    silent: WAITERS.read(reader),
+    unresponsive: WAITERS.read(reader),
     operation: OPERATION.read(reader),
   }),
 };
@@ -59,12 +59,12 @@ const COMMAND = union<Command>('command', {
   ],
   request: [
     3,
-    { session: VARINT, sequence: VARINT, answeredBelow: VARINT, silent: WAITERS, operation: OPERATION },
+    { session: VARINT, sequence: VARINT, answeredBelow: VARINT, unresponsive: WAITERS, operation: OPERATION },
     { tag: 8, when: usesTable, layout: SLOT_REQUEST },
   ],
-  'end-session': [4, { session: VARINT, silent: WAITERS }],
-  expire: [5, { term: VARINT, grants: commandList('expired grants', FENCE), silent: WAITERS }],
-  'pass-over': [6, { silent: WAITERS }],
+  'end-session': [4, { session: VARINT, unresponsive: WAITERS }],
+  expire: [5, { term: VARINT, grants: commandList('expired grants', FENCE), unresponsive: WAITERS }],
+  'skip-waiters': [6, { unresponsive: WAITERS }],
   trim: [10, { log: VARINT, before: VARINT }],
   'expire-keys': [11, { timeMs: VARINT }],
   compact: [12, {}],
@@ -112,7 +112,7 @@ export function requiredClusterVersion(command: Command): number {
     command.type === 'request' && ['cancel-acquire', 'administer'].includes(command.operation.type);
   if (requiresVersion3 || usesTable(command)) return 3;
   const requiresVersion2 =
-    command.type === 'pass-over' || (command.type === 'request' && command.operation.type === 'fenced');
+    command.type === 'skip-waiters' || (command.type === 'request' && command.operation.type === 'fenced');
   return requiresVersion2 ? 2 : 1;
 }
 

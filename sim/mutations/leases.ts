@@ -137,7 +137,7 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a lock is granted to an unresponsive waiter',
     file: 'core/server/service/leases/lease-keeper.ts',
-    from: 'if (this.isSilent(waiter, pauseAwareClock.now()))',
+    from: 'if (this.isUnresponsive(waiter, pauseAwareClock.now()))',
     to: 'if (false)',
     within: 100,
     ...LONG,

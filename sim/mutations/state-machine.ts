@@ -138,8 +138,8 @@ export const STATE_MACHINE: readonly Mutation[] = [
   {
     title: 'a cached result is evicted too early',
     file: 'core/state-machine/idempotency-table.ts',
-    from: '< FIRST_ANSWER_KEPT_MS',
-    to: '< FIRST_ANSWER_KEPT_MS / 2',
+    from: '< CACHED_RESULT_TTL_MS',
+    to: '< CACHED_RESULT_TTL_MS / 2',
     within: 5,
     ...TEN_MINUTES,
   },

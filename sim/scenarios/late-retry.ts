@@ -4,7 +4,7 @@
  */
 
 import { UnavailableError, UnknownOutcomeError } from '../../core/base/errors.ts';
-import { FIRST_ANSWER_KEPT_MS } from '../../core/base/limits.ts';
+import { CACHED_RESULT_TTL_MS } from '../../core/base/limits.ts';
 import type { ScenarioContext, Steps } from './context.ts';
 
 const SLACK_MS = 10_000;
@@ -40,9 +40,9 @@ export function* retryAfterTenMinutes(context: ScenarioContext): Steps {
     life.dead = true;
   };
   yield* send();
-  yield* advance(FIRST_ANSWER_KEPT_MS / 2);
+  yield* advance(CACHED_RESULT_TTL_MS / 2);
   yield* send();
-  yield* advance(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS);
+  yield* advance(CACHED_RESULT_TTL_MS / 2 - 4 * SLACK_MS);
   yield* send();
   if (offsets[0] !== offsets[1] || offsets[0] !== offsets[2])
     fail(`a request that is retried within ten minutes gets the offsets ${offsets.join(', ')}`);

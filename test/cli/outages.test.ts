@@ -4,7 +4,7 @@ import test from 'ava';
 import { retryThroughOutages } from '#cli/outages.ts';
 import { exitForError } from '#cli/process/exit.ts';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
-import { FIRST_ANSWER_KEPT_MS } from '#core/base/limits.ts';
+import { CACHED_RESULT_TTL_MS } from '#core/base/limits.ts';
 
 const UNKNOWN = new UnknownOutcomeError('no answer');
 const UNREACHABLE = new UnreachableError('no answer; nothing was begun');
@@ -36,7 +36,7 @@ test('outages: an unknown outcome is retried only with an idempotency key', asyn
 });
 
 test('outages: a success reports a possible duplicate if an indefinite attempt has outlived its idempotency key', async (t) => {
-  const attemptMs = FIRST_ANSWER_KEPT_MS / 2;
+  const attemptMs = CACHED_RESULT_TTL_MS / 2;
   t.like(await retry([UNKNOWN, UNREACHABLE], { attemptMs }), { mayBeDuplicate: true });
   t.like(await retry([UNREACHABLE, UNREACHABLE], { attemptMs }), { mayBeDuplicate: false });
 });

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { type BrambleError, UnknownOutcomeError } from '#core/base/errors.ts';
-import { FIRST_ANSWER_KEPT_MS } from '#core/base/limits.ts';
+import { CACHED_RESULT_TTL_MS } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import type { WriteOptions } from '#core/client/options/types.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
@@ -121,7 +121,7 @@ test('indefinite outcome: a write that was never indefinite fails definitely in 
 test('indefinite outcome: a write is not retried once its idempotency key may have expired', async (t) => {
   let sleptMs = 0;
   const first: Handler = (request, ...rest) => {
-    sleptMs = FIRST_ANSWER_KEPT_MS;
+    sleptMs = CACHED_RESULT_TTL_MS;
     afterLoss(ENDED)(request, ...rest);
   };
   const { clock, client, servers } = moving(

@@ -22,7 +22,7 @@ test('kv-bind: however a grant ends, its ephemeral keys are deleted in the same 
     (driver, session, token) => driver.release(session, 'l', token),
     (driver, _, token) => driver.expire('l', token),
     (driver, session) => driver.run(session, { type: 'force-release', lock: 'l' }),
-    (driver, session) => driver.apply({ type: 'end-session', session, silent: [] }),
+    (driver, session) => driver.apply({ type: 'end-session', session, unresponsive: [] }),
     (driver, session) => driver.run(session, { type: 'close-session' }),
   ];
   for (const end of ends) {
@@ -69,7 +69,7 @@ test('kv-bind: a later plain write unbinds a key, and another grant can bind it 
   driver.release(session, 'l', first, 1);
   t.deepEqual(keys(), ['kept', 'taken']);
   const machine = Machine.fromImage(driver.machine.image());
-  machine.apply({ index: 99, term: 1, command: { type: 'end-session', session, silent: [] } });
+  machine.apply({ index: 99, term: 1, command: { type: 'end-session', session, unresponsive: [] } });
   t.deepEqual(
     machine.image().entries.map(({ key }) => key),
     ['kept'],

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { FIRST_ANSWER_KEPT_MS, IDEMPOTENCY_TABLE_BYTES_MAX } from '#core/base/limits.ts';
+import { CACHED_RESULT_TTL_MS, IDEMPOTENCY_TABLE_BYTES_MAX } from '#core/base/limits.ts';
 import type { WriteOperation } from '#core/state-machine/commands.ts';
 import { IdempotencyTable } from '#core/state-machine/idempotency-table.ts';
 import { Machine } from '#core/state-machine/machine.ts';
@@ -67,8 +67,8 @@ test('once: a result is cached for exactly ten minutes of cluster time', (t) => 
   driver.run(session, once('17', put('1')), [], 1_000);
   driver.run(session, once('18', put('2')), [], 500);
   t.is(driver.machine.timeMs, 1_000, 'the time is monotonic');
-  t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + FIRST_ANSWER_KEPT_MS - 1), done(1));
-  t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + FIRST_ANSWER_KEPT_MS), done(3));
+  t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + CACHED_RESULT_TTL_MS - 1), done(1));
+  t.deepEqual(driver.run(session, once('17', put('1')), [], 1_000 + CACHED_RESULT_TTL_MS), done(3));
   t.is(driver.machine.counts.cachedResults, 1);
 });
 
@@ -79,7 +79,7 @@ test('once: a restored state has the cached results and their times', (t) => {
   const machine = Machine.fromImage(driver.machine.image());
   t.is(machine.timeMs, 1_000);
   const sequence = driver.next(session);
-  const request = { type: 'request', session, sequence, answeredBelow: sequence, silent: [] } as const;
+  const request = { type: 'request', session, sequence, answeredBelow: sequence, unresponsive: [] } as const;
   const command = { ...request, operation: once('17', put('1')), timeMs: 2_000 };
   t.deepEqual(machine.apply({ index: 99, term: 1, command }).answers, [
     { session, sequence, answer: done(1) },
@@ -101,9 +101,9 @@ test('IdempotencyTable.once: a full table rejects new keys until its oldest resu
     answers.once({ key: '0'.repeat(200), digest, operation }, () => done(0)),
     done(1),
   );
-  answers.advanceTime(FIRST_ANSWER_KEPT_MS - 1);
+  answers.advanceTime(CACHED_RESULT_TTL_MS - 1);
   t.is(sendNewKey().code, 5);
-  answers.advanceTime(FIRST_ANSWER_KEPT_MS);
+  answers.advanceTime(CACHED_RESULT_TTL_MS);
   t.is(sendNewKey().code, 0);
 });
 
@@ -126,7 +126,7 @@ test('IdempotencyTable: results expire individually, in time order', (t) => {
   const answers = new IdempotencyTable();
   const keys = () => answers.image().map(({ key }) => key);
   const expected: string[] = [];
-  for (let timeMs = 0; timeMs < 3 * FIRST_ANSWER_KEPT_MS; timeMs += FIRST_ANSWER_KEPT_MS / 10) {
+  for (let timeMs = 0; timeMs < 3 * CACHED_RESULT_TTL_MS; timeMs += CACHED_RESULT_TTL_MS / 10) {
     answers.advanceTime(timeMs);
     const key = `at ${timeMs}`;
     t.deepEqual(

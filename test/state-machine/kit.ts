@@ -47,13 +47,21 @@ export class Driver {
   run(
     session: number,
     operation: Operation,
-    silent: readonly UnresponsiveWaiter[] = [],
+    unresponsive: readonly UnresponsiveWaiter[] = [],
     timeMs?: number,
   ): OperationResult | null {
     const sequence = this.next(session);
     this.#sequences.set(session, sequence);
     const time = timeMs === undefined ? {} : { timeMs };
-    this.apply({ type: 'request', session, sequence, answeredBelow: sequence, operation, silent, ...time });
+    this.apply({
+      type: 'request',
+      session,
+      sequence,
+      answeredBelow: sequence,
+      operation,
+      unresponsive,
+      ...time,
+    });
     return this.answerOf(session, sequence);
   }
 
@@ -91,8 +99,8 @@ export class Driver {
     return this.run(session, { type: 'append', log, data: bytes, fence });
   }
 
-  expire(lock: string, token: number, silent: readonly UnresponsiveWaiter[] = []): Effects {
-    return this.apply({ type: 'expire', term: this.term, grants: [{ lock, token }], silent });
+  expire(lock: string, token: number, unresponsive: readonly UnresponsiveWaiter[] = []): Effects {
+    return this.apply({ type: 'expire', term: this.term, grants: [{ lock, token }], unresponsive });
   }
 }
 

@@ -27,9 +27,10 @@ class Model {
     this.answers.set(`${party.session}/${party.sequence}`, answer);
   }
 
-  settle(lock: string, silent: readonly { session: number; owner: number }[] = []): void {
+  settle(lock: string, unresponsive: readonly { session: number; owner: number }[] = []): void {
     const queue = this.queue(lock).filter((party) => {
-      if (!silent.some((one) => one.session === party.session && one.owner === party.owner)) return true;
+      if (!unresponsive.some((one) => one.session === party.session && one.owner === party.owner))
+        return true;
       this.#answer(party, refusal(2, 'waiter-not-heard', this.current(lock)));
       return false;
     });
@@ -71,7 +72,7 @@ class Model {
     this.#answer(party, refusal(2, 'lock-is-held', this.current(lock)));
   }
 
-  release(lock: string, party: Party, token: number, silent: readonly Party[]): void {
+  release(lock: string, party: Party, token: number, unresponsive: readonly Party[]): void {
     const held = this.grants(lock).find((one) => one.token === token);
     if (held === undefined) {
       this.#answer(party, refusal(2, 'token-not-current', this.current(lock)));
@@ -80,18 +81,18 @@ class Model {
     } else {
       held.depth--;
       this.#answer(party, done(held.depth));
-      if (held.depth === 0) this.end(lock, token, silent);
+      if (held.depth === 0) this.end(lock, token, unresponsive);
     }
   }
 
-  end(lock: string, token: number, silent: readonly Party[]): void {
+  end(lock: string, token: number, unresponsive: readonly Party[]): void {
     const grants = this.grants(lock);
     if (!grants.some((one) => one.token === token)) return;
     this.held.set(
       lock,
       grants.filter((one) => one.token !== token),
     );
-    this.settle(lock, silent);
+    this.settle(lock, unresponsive);
   }
 
   cancel(lock: string, party: Party): void {
@@ -162,8 +163,8 @@ for (let seed = 1; seed <= scale(200); seed++) {
       const party = { session, owner, mode, sequence: driver.next(session) };
       const tokens = model.grants(lock).map(({ token }) => token);
       const token = tokens.length > 0 && rng.chance(0.9) ? rng.pick(tokens) : rng.between(0, model.token + 2);
-      const silent = model.queue(lock).filter(() => rng.chance(0.2));
-      const named = silent.map((one) => ({ lock, session: one.session, owner: one.owner }));
+      const unresponsive = model.queue(lock).filter(() => rng.chance(0.2));
+      const named = unresponsive.map((one) => ({ lock, session: one.session, owner: one.owner }));
       model.answers = new Map();
       // An old wait pins the session's window; a client would hold back its next request too.
       const full = (number: number) =>
@@ -171,7 +172,7 @@ for (let seed = 1; seed <= scale(200); seed++) {
       if (sessions.some(full)) {
         const stuck = sessions.findIndex(full);
         model.endSession(sessions[stuck] as number, places);
-        driver.apply({ type: 'end-session', session: sessions[stuck] as number, silent: [] });
+        driver.apply({ type: 'end-session', session: sessions[stuck] as number, unresponsive: [] });
         sessions[stuck] = driver.open();
         continue;
       }
@@ -188,17 +189,17 @@ for (let seed = 1; seed <= scale(200); seed++) {
         const right = grant !== undefined && rng.chance(0.8);
         const from = right ? grant.session : session;
         const as = { session: from, owner: right ? grant.owner : owner, mode, sequence: driver.next(from) };
-        model.release(lock, as, token, silent);
+        model.release(lock, as, token, unresponsive);
         driver.run(from, { type: 'release', lock, owner: as.owner, token }, named);
       } else if (choice < 88) {
         model.cancel(lock, party);
         driver.run(session, { type: 'cancel', lock, owner });
       } else if (choice < 97) {
-        model.end(lock, token, silent);
+        model.end(lock, token, unresponsive);
         driver.expire(lock, token, named);
       } else {
         model.endSession(session, places);
-        driver.apply({ type: 'end-session', session, silent: [] });
+        driver.apply({ type: 'end-session', session, unresponsive: [] });
         sessions[sessions.indexOf(session)] = driver.open();
         // Opening the session was a separate step, so this step's results are not compared.
         model.answers = new Map();

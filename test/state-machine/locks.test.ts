@@ -161,7 +161,7 @@ test('Locks.expire: ends exactly the named current grants, and only if the comma
     type: 'expire',
     term: 4,
     grants: [{ lock: 'a', token: one }],
-    silent: [],
+    unresponsive: [],
   });
   t.false(stale.executed);
   t.deepEqual(stale.ended, []);
@@ -178,24 +178,24 @@ test('Locks.expire: ends exactly the named current grants, and only if the comma
 
 test('Locks.passOver: the named waiters leave the queue, and the readers behind them join the current readers', (t) => {
   const { driver, sessions } = withSessions(5);
-  const [holder, silent, reader, writer, late] = sessions as [number, number, number, number, number];
+  const [holder, unresponsive, reader, writer, late] = sessions as [number, number, number, number, number];
   driver.hold(holder, 'a', { mode: 'shared' });
-  driver.acquire(silent, 'a');
+  driver.acquire(unresponsive, 'a');
   driver.acquire(reader, 'a', { mode: 'shared' });
   driver.acquire(writer, 'a');
   driver.acquire(late, 'a', { mode: 'shared' });
   const named = [
-    { lock: 'a', session: silent, owner: 1 },
-    { lock: 'free', session: silent, owner: 1 },
+    { lock: 'a', session: unresponsive, owner: 1 },
+    { lock: 'free', session: unresponsive, owner: 1 },
   ];
-  t.true(driver.apply({ type: 'pass-over', silent: named }).executed);
-  t.deepEqual(driver.answerOf(silent, 1), refusal(2, 'waiter-not-heard'));
+  t.true(driver.apply({ type: 'skip-waiters', unresponsive: named }).executed);
+  t.deepEqual(driver.answerOf(unresponsive, 1), refusal(2, 'waiter-not-heard'));
   t.is(driver.answerOf(reader, 1)?.code, 0);
   t.deepEqual(
     driver.machine.lock('a')?.waiters.map(({ session }) => session),
     [writer, late],
   );
-  t.false(driver.apply({ type: 'pass-over', silent: named }).executed);
+  t.false(driver.apply({ type: 'skip-waiters', unresponsive: named }).executed);
 });
 
 test('Locks.expire: one command ends grants of many locks, and grants each lock to its next waiter', (t) => {
@@ -204,7 +204,7 @@ test('Locks.expire: one command ends grants of many locks, and grants each lock 
   const grants = ['a', 'b', 'c'].map((lock) => ({ lock, token: driver.hold(first, lock) }));
   driver.run(second, acquire('c', { owner: 1 }));
   driver.run(second, acquire('a', { owner: 2 }));
-  driver.apply({ type: 'expire', term: 1, grants, silent: [] });
+  driver.apply({ type: 'expire', term: 1, grants, unresponsive: [] });
   t.is(driver.effects.ended.length, 3);
   t.deepEqual(
     driver.effects.granted.map(({ lock, session }) => [lock, session]),
@@ -232,12 +232,12 @@ test('Locks: an unresponsive waiter is skipped only by the entry that frees the 
   const silentSequence = driver.next(second);
   driver.acquire(second, 'a');
   driver.acquire(third, 'a');
-  const silent = [{ lock: 'a', session: second, owner: 1 }];
+  const unresponsive = [{ lock: 'a', session: second, owner: 1 }];
   const release = { type: 'release', lock: 'a', owner: 1, token } as const;
   // Depth 2 to 1: the lock stays, and so does the waiter.
-  t.deepEqual(driver.run(first, release, silent), done(1));
+  t.deepEqual(driver.run(first, release, unresponsive), done(1));
   t.is(driver.machine.lock('a')?.waiters.length, 2);
-  t.deepEqual(driver.run(first, release, silent), done(0));
+  t.deepEqual(driver.run(first, release, unresponsive), done(0));
   t.deepEqual(driver.answerOf(second, silentSequence), refusal(2, 'waiter-not-heard', 0));
   t.is(driver.machine.holderOf('a')?.session, third);
   t.deepEqual(
@@ -252,12 +252,12 @@ test('Locks: an unresponsive waiter is skipped only by the entry that frees the 
 
 test('Locks: cancel, force-release and the end of a session also skip unresponsive waiters', (t) => {
   const [holder, first, second, heard] = [1, 2, 3, 4];
-  const silent = [first, second].map((session) => ({ lock: 'a', session, owner: 1 }));
+  const unresponsive = [first, second].map((session) => ({ lock: 'a', session, owner: 1 }));
   const ways: readonly ((driver: Driver) => unknown)[] = [
-    (driver) => driver.run(first, { type: 'cancel', lock: 'a', owner: 1 }, silent),
-    (driver) => driver.run(heard, { type: 'force-release', lock: 'a' }, silent),
-    (driver) => driver.run(holder, { type: 'close-session' }, silent),
-    (driver) => driver.apply({ type: 'end-session', session: holder, silent }),
+    (driver) => driver.run(first, { type: 'cancel', lock: 'a', owner: 1 }, unresponsive),
+    (driver) => driver.run(heard, { type: 'force-release', lock: 'a' }, unresponsive),
+    (driver) => driver.run(holder, { type: 'close-session' }, unresponsive),
+    (driver) => driver.apply({ type: 'end-session', session: holder, unresponsive }),
   ];
   for (const [at, passOn] of ways.entries()) {
     const { driver } = withSessions(4);
@@ -333,7 +333,7 @@ test("Locks.endSession: ends the session's grants and waits, and grants its lock
   driver.hold(second, 'b');
   driver.acquire(first, 'b');
   driver.acquire(third, 'b');
-  driver.apply({ type: 'end-session', session: first, silent: [] });
+  driver.apply({ type: 'end-session', session: first, unresponsive: [] });
   t.like(driver.effects.ended, [{ lock: 'a', token, cause: 'session-ended' }]);
   t.deepEqual(driver.effects.endedSessions, [first]);
   t.is(driver.machine.holderOf('a')?.session, second);
@@ -445,7 +445,7 @@ test('Locks: a lock has at most WAITERS_PER_LOCK_MAX waiters; cancelling, ending
   }
   t.is(driver.machine.counts.waiters, WAITERS_PER_LOCK_MAX / 2);
   for (const session of sessions.slice(0, sessions.length / 10)) {
-    driver.apply({ type: 'end-session', session, silent: [] });
+    driver.apply({ type: 'end-session', session, unresponsive: [] });
   }
   t.is(driver.machine.counts.waiters, (WAITERS_PER_LOCK_MAX / 2) * 0.9);
   driver.release(holder, 'a', token);

@@ -166,7 +166,7 @@ test('coursework: a retried append gets the cached result and is not written aga
     sequence,
     answeredBelow: 1,
     operation: { type: 'append', log: 'file_0', data: new Uint8Array([1]), fence },
-    silent: [],
+    unresponsive: [],
   });
   t.false(effects.executed);
   t.deepEqual(effects.files, []);

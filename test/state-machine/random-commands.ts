@@ -66,7 +66,11 @@ export class RandomCommands {
       return { type: 'open-session', nonce: nonce(number), profile, ...table };
     }
     if (rng.chance(0.005)) {
-      return { type: 'end-session', session: this.#session(sessions), silent: this.#silent(machine) };
+      return {
+        type: 'end-session',
+        session: this.#session(sessions),
+        unresponsive: this.#unresponsive(machine),
+      };
     }
     if (rng.chance(0.05)) {
       const term = rng.chance(0.9) ? this.#term : this.#term - 1;
@@ -74,9 +78,9 @@ export class RandomCommands {
         const lock = rng.pick(LOCKS);
         return { lock, token: this.#token(machine, lock) };
       });
-      return { type: 'expire', term, grants, silent: this.#silent(machine) };
+      return { type: 'expire', term, grants, unresponsive: this.#unresponsive(machine) };
     }
-    if (rng.chance(0.01)) return { type: 'pass-over', silent: this.#silent(machine) };
+    if (rng.chance(0.01)) return { type: 'skip-waiters', unresponsive: this.#unresponsive(machine) };
     if (rng.chance(0.01)) return { type: 'trim', log: rng.between(1, 9), before: rng.between(0, 20) };
     if (rng.chance(0.01)) return this.#timeOnly();
     if (rng.chance(0.01)) return { type: 'expire-keys', timeMs: (this.#timeMs += rng.between(0, 60_000)) };
@@ -86,7 +90,7 @@ export class RandomCommands {
   /** A command that only advances the cluster time. */
   #timeOnly(): Command {
     this.#timeMs += this.#rng.between(0, 60_000);
-    const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, silent: [] } as const;
+    const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, unresponsive: [] } as const;
     return { ...request, operation: { type: 'close-session' }, timeMs: this.#timeMs };
   }
 
@@ -103,7 +107,14 @@ export class RandomCommands {
       ? Math.max(1, Math.min(truthful, sequence))
       : rng.between(0, next + 3);
     const operation = this.#operation(machine, session);
-    return { type: 'request', session, sequence, answeredBelow, operation, silent: this.#silent(machine) };
+    return {
+      type: 'request',
+      session,
+      sequence,
+      answeredBelow,
+      operation,
+      unresponsive: this.#unresponsive(machine),
+    };
   }
 
   /**
@@ -121,8 +132,8 @@ export class RandomCommands {
     const operation: Operation = rng.chance(0.02)
       ? { type: 'administer', change: { type: 'member-remove', node: 'n9' } }
       : this.#operation(machine, session);
-    const silent = this.#silent(machine);
-    const request = { type: 'request', session, sequence, answeredBelow: 0, slot, silent } as const;
+    const unresponsive = this.#unresponsive(machine);
+    const request = { type: 'request', session, sequence, answeredBelow: 0, slot, unresponsive } as const;
     if (rng.chance(0.05)) return { ...request, operation: this.#batch(machine), timeMs: this.#timeMs };
     if (rng.chance(0.03))
       return { ...request, operation: { type: 'new-client-id', sender: 1 }, timeMs: this.#timeMs };
@@ -244,11 +255,11 @@ export class RandomCommands {
     return this.#rng.between(0, machine.tokensIssued + 2);
   }
 
-  #silent(machine: Machine): UnresponsiveWaiter[] {
+  #unresponsive(machine: Machine): UnresponsiveWaiter[] {
     const rng = this.#rng;
     if (rng.chance(0.8)) return [];
     const waiters = machine.lock(rng.pick(LOCKS))?.waiters ?? [];
-    const silent = waiters.filter(() => rng.chance(0.3));
-    return silent.map(({ lock, session, owner }) => ({ lock, session, owner }));
+    const unresponsive = waiters.filter(() => rng.chance(0.3));
+    return unresponsive.map(({ lock, session, owner }) => ({ lock, session, owner }));
   }
 }

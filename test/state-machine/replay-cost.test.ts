@@ -12,7 +12,7 @@ function costOf(operation: Operation): number {
   } as const;
   const machine = Machine.fromImage({ ...new Machine().image(), nextSession: 2, sessions: [session] });
   const numbers = { session: 1, sequence: 1, slot: 0, answeredBelow: 0 };
-  machine.apply({ index: 1, term: 1, command: { type: 'request', ...numbers, operation, silent: [] } });
+  machine.apply({ index: 1, term: 1, command: { type: 'request', ...numbers, operation, unresponsive: [] } });
   return machine.replayCost;
 }
 

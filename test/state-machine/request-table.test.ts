@@ -17,7 +17,7 @@ function withTable(driver = new Driver()) {
   });
   const session = opened?.session ?? 0;
   const send = (slot: number, sequence: number, operation: Operation) => {
-    driver.apply({ type: 'request', session, sequence, answeredBelow: 0, slot, operation, silent: [] });
+    driver.apply({ type: 'request', session, sequence, answeredBelow: 0, slot, operation, unresponsive: [] });
     return driver.answerOf(session, sequence);
   };
   const state = (slot: number, sequence: number) => driver.machine.requestState(session, sequence, 0, slot);

@@ -12,13 +12,13 @@ function request(
   numbers: { session: number; sequence: number; answeredBelow: number },
   operation: Operation,
 ) {
-  return driver.apply({ type: 'request', ...numbers, operation, silent: [] });
+  return driver.apply({ type: 'request', ...numbers, operation, unresponsive: [] });
 }
 
 test('Sessions.open: sessions are numbered by a counter that is not reset', (t) => {
   const driver = new Driver();
   t.is(driver.open(), 1);
-  driver.apply({ type: 'end-session', session: 1, silent: [] });
+  driver.apply({ type: 'end-session', session: 1, unresponsive: [] });
   t.is(driver.open(), 2);
 });
 
@@ -30,7 +30,7 @@ test('Sessions.open: a repeated open gives the same session while it lives, and 
   t.false(repeated.executed);
   t.deepEqual(repeated.opened, { nonce: nonce(1), session: 1 });
   t.is(driver.machine.openedBy(nonce(1)), 1);
-  driver.apply({ type: 'end-session', session: 1, silent: [] });
+  driver.apply({ type: 'end-session', session: 1, unresponsive: [] });
   t.is(driver.machine.openedBy(nonce(1)), null);
   t.is(driver.apply(open).opened?.session, 2);
 });
@@ -52,7 +52,7 @@ test('Sessions.open: at SESSIONS_MAX a new one is refused and none is evicted; a
   t.is(refused.opened, null);
   t.is(driver.machine.counts.sessions, SESSIONS_MAX);
   t.is(driver.apply({ type: 'open-session', nonce: nonce(1), profile: 'default' }).opened?.session, 1);
-  driver.apply({ type: 'end-session', session: 77, silent: [] });
+  driver.apply({ type: 'end-session', session: 77, unresponsive: [] });
   t.is(driver.open(), SESSIONS_MAX + 1);
 });
 
@@ -137,7 +137,7 @@ test('Sessions: a request of an unknown or ended session executes nothing', (t) 
   const session = driver.open();
   t.is(driver.machine.requestState(99, 1, 1).type, 'no-session');
   t.false(request(driver, { session: 99, sequence: 1, answeredBelow: 1 }, put('v')).executed);
-  driver.apply({ type: 'end-session', session, silent: [] });
+  driver.apply({ type: 'end-session', session, unresponsive: [] });
   t.is(driver.machine.requestState(session, 1, 1).type, 'no-session');
   t.false(request(driver, { session, sequence: 1, answeredBelow: 1 }, put('v')).executed);
   t.is(driver.machine.kv.revision, 0);
@@ -145,7 +145,7 @@ test('Sessions: a request of an unknown or ended session executes nothing', (t) 
 
 test('Machine.apply: the end of a session that does not exist executes nothing', (t) => {
   const driver = new Driver();
-  const effects = driver.apply({ type: 'end-session', session: 1, silent: [] });
+  const effects = driver.apply({ type: 'end-session', session: 1, unresponsive: [] });
   t.false(effects.executed);
   t.deepEqual(effects.endedSessions, []);
 });

@@ -64,7 +64,7 @@ function* scripted(machine: Machine, round: number): Generator<Command, void> {
   let sequence = 0;
   const request = (operation: Operation): Command => {
     const numbers = { session, sequence: ++sequence, answeredBelow: sequence };
-    return { type: 'request', ...numbers, operation, silent: [], timeMs: machine.timeMs };
+    return { type: 'request', ...numbers, operation, unresponsive: [], timeMs: machine.timeMs };
   };
   const log = 'segmented';
   yield request({ type: 'create-log', log, guard: null, keep: { bytes: 100_000 } });

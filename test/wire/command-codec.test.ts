@@ -5,7 +5,7 @@ import type { Command } from '#core/state-machine/commands.ts';
 import { decodeCommand, encodeCommand, requiredClusterVersion } from '#core/wire/command-codec.ts';
 import { scale } from '../support/scale.ts';
 
-const silent = [
+const unresponsive = [
   { lock: 'a', session: 3, owner: 1 },
   { lock: 'b', session: Number.MAX_SAFE_INTEGER, owner: 2 },
 ];
@@ -19,7 +19,7 @@ const commands: Command[] = [
     sequence: 300,
     answeredBelow: 299,
     operation: { type: 'append', log: 'l', data: new Uint8Array([0, 255]), fence: { lock: 'g', token: 7 } },
-    silent: [],
+    unresponsive: [],
   },
   {
     type: 'request',
@@ -27,12 +27,12 @@ const commands: Command[] = [
     sequence: 1,
     answeredBelow: 1,
     operation: { type: 'release', lock: 'a', owner: 1, token: 4 },
-    silent,
+    unresponsive,
   },
-  { type: 'end-session', session: 9, silent },
-  { type: 'expire', term: 5, grants: [{ lock: 'a', token: 1 }], silent: [] },
-  { type: 'expire', term: 0, grants: [], silent },
-  { type: 'pass-over', silent },
+  { type: 'end-session', session: 9, unresponsive },
+  { type: 'expire', term: 5, grants: [{ lock: 'a', token: 1 }], unresponsive: [] },
+  { type: 'expire', term: 0, grants: [], unresponsive },
+  { type: 'skip-waiters', unresponsive },
 ];
 
 for (const command of commands) {
@@ -52,11 +52,11 @@ test('encodeCommand: a command with both lists full fits a message, and one more
   const most = Number.MAX_SAFE_INTEGER;
   const grants = Array.from({ length: COMMAND_LIST_MAX }, () => ({ lock, token: most }));
   const full = Array.from({ length: COMMAND_LIST_MAX }, () => ({ lock, session: most, owner: most }));
-  const command = { type: 'expire', term: most, grants, silent: full } as const;
+  const command = { type: 'expire', term: most, grants, unresponsive: full } as const;
   const bytes = encodeCommand(command);
   t.true(bytes.length < MESSAGE_BYTES_MAX);
   t.deepEqual(decodeCommand(bytes), { ok: true, value: command });
-  t.throws(() => encodeCommand({ ...command, silent: [...full, full[0]!] }), {
+  t.throws(() => encodeCommand({ ...command, unresponsive: [...full, full[0]!] }), {
     message: /too many unresponsive waiters/,
   });
   t.throws(() => encodeCommand({ ...command, grants: [...grants, grants[0]!] }), {
@@ -82,9 +82,9 @@ test('decodeCommand: any bytes give a command that encodes to the same bytes, or
 test('requiredClusterVersion: only the commands that were added later need more than the first cluster version', (t) => {
   const fence = { lock: 'a', token: 1 };
   const operation = { type: 'fenced', fence, operation: { type: 'kv-delete', key: 'k' } } as const;
-  const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, silent: [] } as const;
+  const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, unresponsive: [] } as const;
   t.is(requiredClusterVersion({ ...request, operation: operation.operation }), 1);
   t.is(requiredClusterVersion({ ...request, operation }), 2);
-  t.is(requiredClusterVersion({ type: 'expire', term: 1, grants: [], silent }), 1);
-  t.is(requiredClusterVersion({ type: 'pass-over', silent }), 2);
+  t.is(requiredClusterVersion({ type: 'expire', term: 1, grants: [], unresponsive }), 1);
+  t.is(requiredClusterVersion({ type: 'skip-waiters', unresponsive }), 2);
 });

@@ -206,7 +206,7 @@ test('captureMachine: later commands do not change a captured state', (t) => {
     machine.apply({
       index: machine.index + 1,
       term: 1,
-      command: { type: 'end-session', session, silent: [] },
+      command: { type: 'end-session', session, unresponsive: [] },
     });
   t.notDeepEqual(encodeMachine(machine.image()), before);
   same(t, atOnce(second).subarray(0, before.length + 1), before);

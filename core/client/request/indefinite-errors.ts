@@ -5,7 +5,7 @@
 
 import type { Reason } from '../../base/codes.ts';
 import { BrambleError, UnknownOutcomeError } from '../../base/errors.ts';
-import { FIRST_ANSWER_KEPT_MS } from '../../base/limits.ts';
+import { CACHED_RESULT_TTL_MS } from '../../base/limits.ts';
 import type { Channel } from './channel.ts';
 import type { RequestContext } from './outcome.ts';
 
@@ -49,7 +49,7 @@ export const UNCACHED_REASONS: readonly Reason[] = [
 /**
  * How long a write with an idempotency key may be retried. The rest of the key's lifetime covers the retry's delivery.
  */
-const IDEMPOTENT_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;
+const IDEMPOTENT_RETRY_MS_MAX = CACHED_RESULT_TTL_MS / 2;
 
 /**
  * Call this before the first attempt of a write with an idempotency key. The returned function runs before each retry

@@ -207,8 +207,8 @@ test('bramble server: refuses to start on the partial data of a killed restore',
 
 test('bramble backup: leaves no partial file when a signal stops it', async (t) => {
   const folder = temporaryFolder(t);
-  const silent = ['--servers', '127.0.0.1:1', '--insecure', '--timeout', '1h'];
-  const backup = startBramble(t, ['backup', join(folder, 'copy'), ...silent]);
+  const unresponsive = ['--servers', '127.0.0.1:1', '--insecure', '--timeout', '1h'];
+  const backup = startBramble(t, ['backup', join(folder, 'copy'), ...unresponsive]);
   await eventually(() => readdirSync(folder).length > 0, 'the backup has started');
   backup.child.kill('SIGTERM');
   t.is((await backup.ended).signal, 'SIGTERM');

@@ -155,7 +155,7 @@ export async function writeLog(
     for (let bytes = 0; bytes < 200_000; ) {
       const operation = operationAt(index++ - INDEX);
       const numbers = { session: 1, sequence: index, slot: 0, answeredBelow: 0 };
-      const command = { type: 'request', ...numbers, operation, silent: [] } as const;
+      const command = { type: 'request', ...numbers, operation, unresponsive: [] } as const;
       machine.apply({ index, term: TERM, command });
       const data = encodeCommand(command);
       entries.push({ index, term: TERM, type: 'command', data });

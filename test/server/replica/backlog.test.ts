@@ -20,7 +20,7 @@ function commandAt(index: number): Command {
     index === 3
       ? { type: 'create-log', log: 'bulk', guard: null }
       : { type: 'append', log: 'bulk', fence: null, data: new Uint8Array(1_000_000).fill(index) };
-  return { type: 'request', session: 1, sequence: index, answeredBelow: index, operation, silent: [] };
+  return { type: 'request', session: 1, sequence: index, answeredBelow: index, operation, unresponsive: [] };
 }
 
 function entryAt(index: number): LogEntry {

@@ -29,7 +29,7 @@ function leader() {
   const send = (session: number, operation: Operation) => {
     const sequence = (sequences.get(session) ?? 0) + 1;
     sequences.set(session, sequence);
-    return apply({ type: 'request', session, sequence, answeredBelow: 1, operation, silent: [] });
+    return apply({ type: 'request', session, sequence, answeredBelow: 1, operation, unresponsive: [] });
   };
   const acquire = (session: number, owner = 1) =>
     send(session, {
@@ -40,7 +40,7 @@ function leader() {
   const append = (session: number, token: number) =>
     send(session, { type: 'append', log: 'file', data: Uint8Array.of(1), fence: { lock: 'files', token } });
   const expire = (token: number) =>
-    apply({ type: 'expire', term: 1, grants: [{ lock: 'files', token }], silent: [] });
+    apply({ type: 'expire', term: 1, grants: [{ lock: 'files', token }], unresponsive: [] });
   for (const digit of '123') apply({ type: 'open-session', nonce: digit.repeat(32), profile: 'default' });
   send(3, { type: 'create-log', log: 'file', guard: 'files' });
   return { clock, names, incidents, send, acquire, append, expire };

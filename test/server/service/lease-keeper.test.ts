@@ -26,7 +26,7 @@ test('LeaseKeeper: the leader also revokes an expired lease for a non-blocking a
   t.deepEqual(proposed, [], 'the lock has no waiter');
   t.true(leaseKeeper.mayBecomeFree(REQUESTER));
   clock.advance(5);
-  t.deepEqual(proposed, [{ type: 'expire', term: 1, grants: [{ lock: 'a', token }], silent: [] }]);
+  t.deepEqual(proposed, [{ type: 'expire', term: 1, grants: [{ lock: 'a', token }], unresponsive: [] }]);
   t.false(leaseKeeper.mayBecomeFree(REQUESTER), 'a new acquire is ordered after the expiry entry');
 });
 
@@ -86,9 +86,11 @@ test('LeaseKeeper: when hundreds become unresponsive at once, the leader lists e
   clock.advance(100);
   t.true(checks() - before <= 2 * 300, `${checks() - before} looks at 300 waiters`);
   clock.advance(30_000);
-  const silent = proposed.flatMap((command) => (command.type === 'end-session' ? command.silent : []));
-  t.deepEqual([proposed.length, silent.length], [600, 300]);
-  t.is(new Set(silent.map(({ session }) => session)).size, 300);
+  const unresponsive = proposed.flatMap((command) =>
+    command.type === 'end-session' ? command.unresponsive : [],
+  );
+  t.deepEqual([proposed.length, unresponsive.length], [600, 300]);
+  t.is(new Set(unresponsive.map(({ session }) => session)).size, 300);
 });
 
 test('LeaseKeeper: a new grant does not make the leader scan all contended locks', (t) => {
@@ -135,7 +137,7 @@ test('LeaseKeeper: a reader joins the current readers once the writer ahead of i
   clock.advance(CLIENT_RETRY_MS_MAX);
   t.deepEqual(proposed, [], 'the writer may be alive');
   clock.advance(20);
-  t.deepEqual(proposed, [{ type: 'pass-over', silent: [GONE] }]);
+  t.deepEqual(proposed, [{ type: 'skip-waiters', unresponsive: [GONE] }]);
   clock.advance(1_000);
   t.is(proposed.length, 1, 'proposed only once until it is applied');
 });
@@ -145,13 +147,13 @@ test('LeaseKeeper: after a pause, the leader gives waiters time to retry before 
   for (const session of [1, 2, 3]) acquire(session, 'b', 'exclusive');
   clock.advance(2 * CLIENT_RETRY_MS_MAX);
   const [first] = machine.waiters('b');
-  const isSilent = (): boolean => leaseKeeper.isSilent(first as Waiter, pauseAwareClock.now());
-  t.true(isSilent(), 'it has not retried');
+  const isSilent = (): boolean => leaseKeeper.isUnresponsive(first as Waiter, pauseAwareClock.now());
+  t.true(isUnresponsive(), 'it has not retried');
   clock.stop(60_000);
   clock.advance(CLIENT_RETRY_MS_MAX - 10);
-  t.false(isSilent());
+  t.false(isUnresponsive());
   clock.advance(200);
-  t.true(isSilent());
+  t.true(isUnresponsive());
 });
 
 test('LeaseKeeper: a later or non-blocking reader joins immediately if only an unresponsive writer is ahead of it', (t) => {
@@ -160,14 +162,14 @@ test('LeaseKeeper: a later or non-blocking reader joins immediately if only an u
   t.deepEqual(later.proposed, [], 'no reader can join');
   later.acquire(3, 'b', 'shared', TTL_MS, 5_000);
   later.clock.advance(20);
-  t.deepEqual(later.proposed, [{ type: 'pass-over', silent: [GONE] }]);
+  t.deepEqual(later.proposed, [{ type: 'skip-waiters', unresponsive: [GONE] }]);
   const { clock, leaseKeeper, proposed } = writerGone();
   const reader = { lock: 'b', session: 3, owner: 1, mode: 'shared' } as const;
   t.false(leaseKeeper.mayBecomeFree(reader), 'the writer may be alive');
   clock.advance(3_000);
   t.true(leaseKeeper.mayBecomeFree(reader));
   clock.advance(20);
-  t.deepEqual(proposed, [{ type: 'pass-over', silent: [GONE] }]);
+  t.deepEqual(proposed, [{ type: 'skip-waiters', unresponsive: [GONE] }]);
   t.false(leaseKeeper.mayBecomeFree({ ...reader, session: 1 }), 'a current holder reenters');
 });
 
@@ -181,7 +183,7 @@ test('LeaseKeeper: a non-blocking acquire revokes only expired leases', (t) => {
   t.is(proposed.length, 1, 'no waiter needs skipping');
 });
 
-test('LeaseKeeper: the leader skips no waiter if the cluster version has no pass-over entry', (t) => {
+test('LeaseKeeper: the leader skips no waiter if the cluster version has no skip-waiters entry', (t) => {
   const { clock, leaseKeeper, proposed, acquire } = writerGone(1);
   clock.advance(3_000);
   t.false(leaseKeeper.mayBecomeFree({ lock: 'b', session: 3, owner: 1, mode: 'shared' }));

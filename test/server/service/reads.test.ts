@@ -47,7 +47,7 @@ function watched() {
     apply({
       ...({ type: 'request', session: 1, sequence: ++sequence, answeredBelow: sequence } as const),
       operation,
-      silent: [],
+      unresponsive: [],
     });
   };
   return { clock, reads, responses, put };

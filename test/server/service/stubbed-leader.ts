@@ -105,7 +105,7 @@ export function stubbedLeader({
     /** `open` and `execute` apply an entry of an earlier leader. */
     open: (session: number) => apply({ type: 'open-session', nonce: nonce(session), profile: 'default' }),
     execute: (session: number, sequence: number, operation: Operation, answeredBelow = 1) =>
-      apply({ type: 'request', session, sequence, answeredBelow, operation, silent: [] }),
+      apply({ type: 'request', session, sequence, answeredBelow, operation, unresponsive: [] }),
     /** Sends an operation of session 1. */
     perform: (sequence: number, operation: Operation, answeredBelow = 1) =>
       send({ type: 'operation', operation }, { sequence, answeredBelow }),

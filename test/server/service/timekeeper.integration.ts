@@ -1,5 +1,5 @@
 import test from 'ava';
-import { FIRST_ANSWER_KEPT_MS, IDEMPOTENCY_TABLE_BYTES_MAX } from '#core/base/limits.ts';
+import { CACHED_RESULT_TTL_MS, IDEMPOTENCY_TABLE_BYTES_MAX } from '#core/base/limits.ts';
 import type { Cluster } from '../../support/simulated.ts';
 import { inCluster, reasonOf } from '../../support/simulated.ts';
 
@@ -25,7 +25,7 @@ for (const version of [4, 5]) {
         await put('through the same client', 'sensor'),
         await reasonOf(b.kv.put('a', 'b', { idempotencyKey: 'another client' })),
       ];
-      await pause(1.2 * FIRST_ANSWER_KEPT_MS);
+      await pause(1.2 * CACHED_RESULT_TTL_MS);
       const left = cluster.leader?.server?.inside.machine.counts.cachedResults;
       return { during, left, later: await put('one more', 'importer') };
     }, version);

@@ -1,5 +1,5 @@
 /**
- * Decides when to revoke an expired lease, when to expire a session, and which waiters are unresponsive ("silent"). It
+ * Decides when to revoke an expired lease, when to expire a session, and which waiters are unresponsive. It
  * only proposes entries: nothing changes until they are applied.
  *
  * The leader checks for expiry only after it has processed the requests already received, even if its event loop was
@@ -64,7 +64,7 @@ export class LeaseKeeper {
    * grant outright: an expiry, a forced release or the end of the session.
    */
   readonly #pendingEndsByToken = new ChurnMap<number, number>();
-  /** The index of the last entry that skipped silent waiters. The next such entry waits until it is applied. */
+  /** The index of the last entry that skipped unresponsive waiters. The next such entry waits until it is applied. */
   #skipEntryIndex = 0;
   /** When to check each wanted lock, each grant with ephemeral keys (by fencing token), and each session. */
   readonly #lockChecks = new Deadlines<string>();
@@ -216,11 +216,11 @@ export class LeaseKeeper {
     return (this.leases.get(token)?.expiresAt ?? now) > now && !this.#pendingEndsByToken.has(token);
   }
 
-  isSilent(waiter: Waiter, now: number): boolean {
-    return now > this.#silentAfter(waiter);
+  isUnresponsive(waiter: Waiter, now: number): boolean {
+    return now > this.#unresponsiveAfter(waiter);
   }
 
-  #silentAfter(waiter: Waiter): number {
+  #unresponsiveAfter(waiter: Waiter): number {
     const { memory, pauseAwareClock } = this.#options;
     const heardAt = memory.waiterLastContactAt(waiter.session, waiter.sequence);
     const availableSince = Math.max(memory.servingSince, pauseAwareClock.resumedAt);
@@ -231,7 +231,7 @@ export class LeaseKeeper {
   }
 
   /**
-   * When a reader that is queued only behind silent waiters can join a shared lock. No grant ends in that case, so no
+   * When a reader that is queued only behind unresponsive waiters can join a shared lock. No grant ends in that case, so no
    * other entry would skip those waiters. Returns `now` or later, or Infinity if there is no such reader.
    */
   #joinableAt(lock: string, now: number): number {
@@ -239,36 +239,39 @@ export class LeaseKeeper {
     const [grant] = replica.machine.grants(lock);
     if (grant?.mode !== 'shared' || replica.version < 2) return Number.POSITIVE_INFINITY;
     for (const waiter of replica.machine.waiters(lock)) {
-      if (this.isSilent(waiter, now)) continue;
-      return replica.machine.couldJoin(lock, waiter) ? now : this.#silentAfter(waiter) + 1;
+      if (this.isUnresponsive(waiter, now)) continue;
+      return replica.machine.couldJoin(lock, waiter) ? now : this.#unresponsiveAfter(waiter) + 1;
     }
     return this.#triedLocks.has(lock) && this.#waiterCounts.has(lock) ? now : Number.POSITIVE_INFINITY;
   }
 
   /**
-   * The silent waiters that an entry must list when it frees these locks. Only waiters ahead of the first live
+   * The unresponsive waiters that an entry must list when it frees these locks. Only waiters ahead of the first live
    * exclusive waiter matter, since no waiter behind it can get the lock.
    *
    * @param alreadyListed - waiters that the preceding entries already list, and locks whose waiters are all listed; this call
    * adds to it
    */
-  silentWaiters(locks: Iterable<string>, alreadyListed = new Set<string | Waiter>()): UnresponsiveWaiter[] {
+  unresponsiveWaiters(
+    locks: Iterable<string>,
+    alreadyListed = new Set<string | Waiter>(),
+  ): UnresponsiveWaiter[] {
     const { pauseAwareClock } = this.#options;
-    const silent: UnresponsiveWaiter[] = [];
+    const unresponsive: UnresponsiveWaiter[] = [];
     for (const lock of locks) {
       if (alreadyListed.has(lock)) continue;
       for (const waiter of this.#options.replica.machine.waiters(lock)) {
         if (alreadyListed.has(waiter)) continue;
         // A command lists at most COMMAND_LIST_MAX waiters. The next entry that frees the lock lists the rest.
-        if (silent.length >= COMMAND_LIST_MAX) return silent;
-        if (this.isSilent(waiter, pauseAwareClock.now())) {
-          silent.push({ lock, session: waiter.session, owner: waiter.owner });
+        if (unresponsive.length >= COMMAND_LIST_MAX) return unresponsive;
+        if (this.isUnresponsive(waiter, pauseAwareClock.now())) {
+          unresponsive.push({ lock, session: waiter.session, owner: waiter.owner });
           alreadyListed.add(waiter);
         } else if (waiter.mode === 'exclusive') break;
       }
       alreadyListed.add(lock);
     }
-    return silent;
+    return unresponsive;
   }
 
   /**
@@ -285,7 +288,7 @@ export class LeaseKeeper {
     const isExpired = ({ token }: Grant): boolean =>
       (this.leases.get(token)?.expiresAt ?? Number.POSITIVE_INFINITY) <= now &&
       !this.#pendingEndsByToken.has(token);
-    // If the request is compatible with the current holders, only silent waiters can block it.
+    // If the request is compatible with the current holders, only unresponsive waiters can block it.
     if (
       isCompatibleWith(grants, requester)
         ? replica.version < 2 || !this.#waiterCounts.has(lock)
@@ -303,7 +306,7 @@ export class LeaseKeeper {
 
   #hasLiveWaiter(lock: string, now: number): boolean {
     for (const waiter of this.#options.replica.machine.waiters(lock))
-      if (!this.isSilent(waiter, now)) return true;
+      if (!this.isUnresponsive(waiter, now)) return true;
     return false;
   }
 
@@ -355,13 +358,13 @@ export class LeaseKeeper {
     }
     if (expired.size > 0) {
       const grants = Array.from(expired.values(), ({ lock, token }) => ({ lock, token }));
-      const silent = this.silentWaiters(new Set(grants.map(({ lock }) => lock)));
-      const index = this.#propose({ type: 'expire', term: replica.term, grants, silent });
+      const unresponsive = this.unresponsiveWaiters(new Set(grants.map(({ lock }) => lock)));
+      const index = this.#propose({ type: 'expire', term: replica.term, grants, unresponsive });
       if (index !== null) for (const { token } of grants) this.markEnding(token, Number.POSITIVE_INFINITY);
     }
     if (joinableLocks.length > 0 && replica.machine.index >= this.#skipEntryIndex)
       this.#skipEntryIndex =
-        this.#propose({ type: 'pass-over', silent: this.silentWaiters(joinableLocks) }) ?? 0;
+        this.#propose({ type: 'skip-waiters', unresponsive: this.unresponsiveWaiters(joinableLocks) }) ?? 0;
     this.#scheduleExpiryCheck();
   }
 
@@ -411,7 +414,7 @@ export class LeaseKeeper {
     const claim = grantOrWaiterOf(replica.machine, session);
     if (claim === null) return now;
     if ('token' in claim) return this.#pendingEndsByToken.has(claim.token) ? now : Number.NEGATIVE_INFINITY;
-    return Math.min(timeoutAt, this.#silentAfter(claim));
+    return Math.min(timeoutAt, this.#unresponsiveAfter(claim));
   }
 
   /** Proposes ending a session, unless already proposed. Its grants can then no longer be renewed. */
@@ -420,8 +423,8 @@ export class LeaseKeeper {
     const { memory } = this.#options;
     if (memory.isEnding(session)) return;
     const grants = [...machine.grantsOf(session)];
-    const silent = this.silentWaiters(new Set(grants.map((grant) => grant.lock)), alreadyListed);
-    if (this.#propose({ type: 'end-session', session, silent }) === null) return;
+    const unresponsive = this.unresponsiveWaiters(new Set(grants.map((grant) => grant.lock)), alreadyListed);
+    if (this.#propose({ type: 'end-session', session, unresponsive }) === null) return;
     critical(() => {
       memory.markEnding(session);
       for (const grant of grants) this.markEnding(grant.token, Number.POSITIVE_INFINITY);

@@ -27,7 +27,7 @@ export class ClusterTime {
 
   /** A command that only records the time. Session 0 does not exist, so its operation is never executed. */
   toCommand(): Command {
-    const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, silent: [] } as const;
+    const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, unresponsive: [] } as const;
     return { ...request, operation: { type: 'close-session' }, timeMs: this.now() };
   }
 

@@ -188,14 +188,14 @@ export class Operations {
     const machine = this.#options.replica.machine;
     const { leaseKeeper, deferredReleases, trimmer } = this.#options;
     const { session, sequence, answeredBelow = 1 } = request;
-    const silent = leaseKeeper.silentWaiters(this.#locksFreedBy(session, operation));
+    const unresponsive = leaseKeeper.unresponsiveWaiters(this.#locksFreedBy(session, operation));
     const command: Command = {
       type: 'request',
       session,
       sequence,
       answeredBelow,
       operation: completeOperation(operation, session, this.#options),
-      silent,
+      unresponsive,
       ...(slot === undefined ? {} : { slot }),
       ...(needsTime(operation, machine) ? { timeMs: this.#options.time.now() } : {}),
     };

@@ -2,10 +2,10 @@
 
 import type { Reason } from '../../../base/codes.ts';
 import {
+  CACHED_RESULT_TTL_MS,
   CLIENT_ID_KEPT_MS,
   CLIENT_ID_SALT_DIGITS,
   CLIENT_IDS_MAX,
-  FIRST_ANSWER_KEPT_MS,
   IDEMPOTENCY_TABLE_BYTES_MAX,
 } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
@@ -15,7 +15,7 @@ import type { ReplicatedState } from '../../replica/interface.ts';
 import { FairShares } from './fair-shares.ts';
 
 export class Quotas {
-  readonly #idempotencyKeyShares = new FairShares(IDEMPOTENCY_TABLE_BYTES_MAX, FIRST_ANSWER_KEPT_MS);
+  readonly #idempotencyKeyShares = new FairShares(IDEMPOTENCY_TABLE_BYTES_MAX, CACHED_RESULT_TTL_MS);
   readonly #clientIdShares = new FairShares(CLIENT_IDS_MAX, CLIENT_ID_KEPT_MS);
   readonly #replica: Pick<ReplicatedState, 'machine'>;
   readonly #clock: Clock;
