@@ -7,7 +7,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockLostError } from '../../core/base/errors.ts';
-import { outlastOutage } from '../../core/client/request/startup.ts';
+import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { hasExplicitTimeout, outageReporter, withClient } from '../client.ts';

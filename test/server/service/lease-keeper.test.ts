@@ -64,10 +64,10 @@ function crowd(holders: number, version = 2) {
   const leader = stubbedLeader({ version });
   const { leaseKeeper } = leader;
   let checks = 0;
-  const { isSilent } = leaseKeeper;
-  leaseKeeper.isSilent = (...waiter) => {
+  const { isUnresponsive } = leaseKeeper;
+  leaseKeeper.isUnresponsive = (...waiter) => {
     checks += 1;
-    return isSilent.apply(leaseKeeper, waiter);
+    return isUnresponsive.apply(leaseKeeper, waiter);
   };
   leaseKeeper.startServing();
   const acquire = (session: number, lock: string, mode: LockMode, ttlMs = TTL_MS, resendMs = 500): void => {
@@ -147,7 +147,7 @@ test('LeaseKeeper: after a pause, the leader gives waiters time to retry before 
   for (const session of [1, 2, 3]) acquire(session, 'b', 'exclusive');
   clock.advance(2 * CLIENT_RETRY_MS_MAX);
   const [first] = machine.waiters('b');
-  const isSilent = (): boolean => leaseKeeper.isUnresponsive(first as Waiter, pauseAwareClock.now());
+  const isUnresponsive = (): boolean => leaseKeeper.isUnresponsive(first as Waiter, pauseAwareClock.now());
   t.true(isUnresponsive(), 'it has not retried');
   clock.stop(60_000);
   clock.advance(CLIENT_RETRY_MS_MAX - 10);

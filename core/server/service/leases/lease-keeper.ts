@@ -231,8 +231,8 @@ export class LeaseKeeper {
   }
 
   /**
-   * When a reader that is queued only behind unresponsive waiters can join a shared lock. No grant ends in that case, so no
-   * other entry would skip those waiters. Returns `now` or later, or Infinity if there is no such reader.
+   * When a reader that is queued only behind unresponsive waiters can join a shared lock. No grant ends in that case,
+   * so no other entry would skip those waiters. Returns `now` or later, or Infinity if there is no such reader.
    */
   #joinableAt(lock: string, now: number): number {
     const { replica } = this.#options;
