@@ -200,7 +200,9 @@ export async function acquireMutex(t: Teardown, name: string): Promise<() => Pro
 
 /** Starts `bramble ARGS`. */
 export function startBramble(t: Teardown, args: readonly string[], options: RunOptions = {}): Running {
-  return startProgram(t, process.execPath, [options.entry ?? ENTRY, ...args], options);
+  // A command without a key must not find the settings that the developer has saved with `bramble join`.
+  const environment = { XDG_CONFIG_HOME: '/nonexistent', ...options.environment };
+  return startProgram(t, process.execPath, [options.entry ?? ENTRY, ...args], { ...options, environment });
 }
 
 /** Runs `bramble ARGS` to completion. */
