@@ -23,8 +23,9 @@ test('stepsOf: no block is skipped without a reason', (t) => {
   t.throws(() => stepsOf(block('yaml', 'a: b')), { message: /cannot run a "yaml" block/ });
   t.throws(() => stepsOf(block('text', 'a')), { message: /cannot run a "text" block/ });
   t.throws(() => stepsOf(block('js', '// a.mjs\nb()')), { message: /no later block runs a.mjs/ });
-  t.throws(() => stepsOf(`${block('yaml', 'a: b')}Not run in CI:\n`));
-  t.like(stepsOf(`${block('sh', 'a')}Not run in CI: needs a Pi.\n`), [{ type: 'skip' }]);
+  t.throws(() => stepsOf(`${block('yaml', 'a: b')}<!-- Not run in CI: -->\n`));
+  t.throws(() => stepsOf(`${block('yaml', 'a: b')}Not run in CI: readers would see this.\n`));
+  t.like(stepsOf(`${block('sh', 'a')}<!-- Not run in CI: needs a Pi. -->\n`), [{ type: 'skip' }]);
   t.like(stepsOf(`1. A list\n\n   \`\`\`console\n   $ a\n   \`\`\`\n`), [{ command: 'a' }]);
 });
 

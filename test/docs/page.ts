@@ -1,6 +1,6 @@
 // Turns the code blocks of a page into steps. CONTRIBUTING.md describes the conventions.
 //
-// Invariant: every block becomes a step, is the output of one, or has a visible reason. Anything else is an error.
+// Invariant: every block becomes a step, is the output of one, or has a reason in a comment. Anything else is an error.
 
 export interface CommandStep {
   readonly type: 'command';
@@ -39,7 +39,7 @@ const PROGRAMS: Readonly<Record<string, readonly [interpreter: string, extension
 
 const FENCE =
   /^(?<indent> *)(?<fence>`{3,}|~{3,})(?<language>\w*).*\n(?<text>[\s\S]*?)^ *\k<fence>$(?=\s*(?<caption>(?:[^\n`~].*\n)*))/gm;
-const REASON = /Not run in CI: \S+ \S/;
+const REASON = /^<!-- Not run in CI: \S+ \S.* -->$/m;
 const FILE_NAME = /^(?:#!.*\n)?(?:#|\/\/) ([\w-]+\.\w+)\n/;
 
 function blocksOf(page: string): Block[] {
@@ -81,13 +81,13 @@ export function stepsOf(page: string): Step[] {
     const { line, language, text, caption } = block;
     const name = FILE_NAME.exec(text)?.[1];
     const program = PROGRAMS[language];
-    if (REASON.test(text) || REASON.test(caption)) {
+    if (REASON.test(caption)) {
       steps.push({ type: 'skip', line });
     } else if (language === 'console') {
       steps.push(...transcriptSteps(block));
     } else if (name !== undefined) {
       const stem = new RegExp(`${name.replace('.', '\\.')}|(?:import|from) ${name.split('.')[0]}\\b`);
-      if (!blocks.some((later) => stem.test(later.text) && !REASON.test(later.text + later.caption)))
+      if (!blocks.some((later) => stem.test(later.text) && !REASON.test(later.caption)))
         throw new Error(`line ${line}: no later block runs ${name}`);
       steps.push({ type: 'file', line, name, text });
     } else if (program !== undefined) {
@@ -96,7 +96,7 @@ export function stepsOf(page: string): Step[] {
       steps.push({ type: 'file', line, name: file, text });
       steps.push(commandStep(line, `${program[0]} ${file}`, linesOf(output)));
     } else {
-      throw new Error(`line ${line}: cannot run a "${language}" block; add "Not run in CI: REASON"`);
+      throw new Error(`line ${line}: cannot run a "${language}" block; add "<!-- Not run in CI: REASON -->"`);
     }
   }
   return steps;

@@ -10,19 +10,6 @@ import { ROOT } from '../../docs/tools/files.ts';
 import { cleanEnvironment, type Teardown, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 import { type CommandStep, outputMatches, type Step } from './page.ts';
 
-/** The cluster of docs/getting-started.md. The subshell keeps it out of the reader's job table. */
-const CLUSTER = `
-export BRAMBLE_INSECURE=1 BRAMBLE_SERVERS=127.0.0.1:7700,127.0.0.1:7701,127.0.0.1:7702
-(for n in 1 2 3; do
-  bramble server --listen 127.0.0.1:$((7699 + n)) --data n$n \\
-    --peers n1=127.0.0.1:7700,n2=127.0.0.1:7701,n3=127.0.0.1:7702 >n$n.log 2>&1 &
-done)
-bramble kv list --timeout ${WAIT_TIMEOUT_MS}ms >formed.log 2>&1`;
-
-const GATEWAY = `
-(bramble gateway >gateway.log 2>&1 &)
-until curl -sf -o /dev/null http://127.0.0.1:7780/v1/ready; do sleep 0.2; done`;
-
 const JOB_NOTICE = /^\[\d+\][+-]? |^bash: line \d+: +\d+ (?:Killed|Terminated)/;
 const POLL_MS = 25;
 
@@ -31,7 +18,7 @@ function linesOf(output: string): string[] {
   return lines.filter((line) => !JOB_NOTICE.test(line));
 }
 
-/** A folder in which `bramble`, `node` and both libraries work as they do after docs/install.md. */
+/** A folder in which `bramble`, `node` and the JavaScript library work as they do after docs/install.md. */
 function prepareFolder(folder: string): NodeJS.ProcessEnv {
   mkdirSync(join(folder, '.bin'));
   mkdirSync(join(folder, 'node_modules'));
@@ -40,7 +27,6 @@ function prepareFolder(folder: string): NodeJS.ProcessEnv {
   symlinkSync(join(ROOT, 'core'), join(folder, 'node_modules/bramble'));
   return cleanEnvironment({
     PATH: `${folder}/.bin:${process.env.PATH}`,
-    PYTHONPATH: join(ROOT, 'clients/python/src'),
     PYTHONDONTWRITEBYTECODE: '1',
     PYTHONUNBUFFERED: '1',
     no_proxy: '*',
@@ -82,16 +68,10 @@ export class Shell {
     });
   }
 
-  async startCluster({ hasGateway }: { readonly hasGateway: boolean }): Promise<void> {
-    const command = hasGateway ? `${CLUSTER} &&${GATEWAY}` : CLUSTER;
-    const defaults = { line: 0, output: [], exitCode: 0, isBackground: false, isPolled: false };
-    await this.run({ type: 'command', command, ...defaults });
-  }
-
   /** Throws if the output or the exit code differs from the page. */
   async run(step: Step): Promise<void> {
     if (step.type === 'skip') return;
-    if (step.type === 'file') return writeFileSync(join(this.#folder, step.name), step.text, { mode: 0o755 });
+    if (step.type === 'file') return writeFileSync(join(this.#folder, step.name), step.text);
     const deadline = performance.now() + this.#timeoutMs;
     this.#send(step);
     while (!this.#matches(step)) {
