@@ -45,7 +45,7 @@ export function readAddress(sshHost: string, variables: Variables, warn: Warn): 
     (isLoopback || sshIp !== null ? (clusterIp ?? sshIp) : null);
   if (ip === null && clusterIp !== null) {
     warn(
-      `the node will use DHCP, because bramble_address ${clusterIp} is not in the network of a bramble_gateway`,
+      `the node will use DHCP, because bramble_address ${clusterIp} is not in the network of a bramble_router`,
     );
   }
   return ip === null ? null : { ip, prefix, gateway, nameServers };
@@ -98,12 +98,12 @@ export function checkAddress(address: StaticAddress, timeServers: readonly strin
     );
   }
   if (gateway === null) {
-    warn('bramble_gateway is not set, so the node cannot reach the internet to install packages');
+    warn('bramble_router is not set, so the node cannot reach the internet to install packages');
   } else if (gateway === ip) {
-    throw new Error(`bramble_gateway is ${gateway}, the node's own address; it must be the router's`);
+    throw new Error(`bramble_router (or bramble_gateway) is ${gateway}, the node's own address; it must be the router's`);
   } else if (!inSubnet(gateway, ip, prefix) || !isAssignable(gateway, prefix)) {
     throw new Error(
-      `bramble_gateway is ${gateway}, which is not a host in ${network}: set it to your router's address, or check bramble_network_prefix`,
+      `bramble_router (or bramble_gateway) is ${gateway}, which is not a host in ${network}: set it to your router's address, or check bramble_network_prefix`,
     );
   }
   if (nameServers.length === 0) warn('bramble_name_servers is not set, so the node cannot resolve names');
