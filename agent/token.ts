@@ -13,7 +13,7 @@ export const hmac: Hmac = (key, text) => createHmac('sha256', key).update(text).
 export const SEND_TOKEN_FLAG: Flag = {
   name: 'send-token',
   type: 'switch',
-  help: 'send the agent token in clear text, which agents of release a7961ef require',
+  help: 'send the agent token in clear text, which agents of release 0.1.0 require',
 };
 
 /** A shorter token could be guessed by brute force within the rate limit. */

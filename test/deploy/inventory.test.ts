@@ -43,6 +43,13 @@ test('readNode: a host has its own variables and those of its groups', (t) => {
   });
 });
 
+test('readNode: bramble_router and bramble_gateway both name the router, and the latter wins', (t) => {
+  const renamed = INVENTORY.replace('bramble_gateway', 'bramble_router');
+  t.deepEqual(readNode(renamed, 'pi1'), readNode(INVENTORY, 'pi1'));
+  const both = INVENTORY.replace('bramble_gateway', 'bramble_router: 192.168.1.2\n    bramble_gateway');
+  t.is(readNode(both, 'pi1').address?.gateway, '192.168.1.1');
+});
+
 test('readNode: a name in place of an address means DHCP; the host wins over its groups', (t) => {
   t.like(readNode(INVENTORY, 'pi2'), { address: null, user: 'admin' });
 });
@@ -234,7 +241,7 @@ test('checkAddress: refuses an unusable address or router, and warns about serve
   t.is(check({}), '');
   t.is(check({ ip: '10.0.1.0', prefix: 16 }), '');
   for (const gateway of ['192.168.1.1', '10.0.0.7', '10.0.0.0', '10.0.0.255']) {
-    t.throws(() => check({ gateway }), { message: /^bramble_gateway is/ }, gateway);
+    t.throws(() => check({ gateway }), { message: /^bramble_router \(or bramble_gateway\) is/ }, gateway);
   }
   for (const ip of ['10.0.0.0', '10.0.0.255', '224.0.0.7']) {
     t.throws(() => check({ ip }), { message: /cannot have the address/ }, ip);
@@ -242,6 +249,6 @@ test('checkAddress: refuses an unusable address or router, and warns about serve
   t.regex(check({ nameServers: ['192.168.1.1'] }), /bramble_name_servers has 192\.168\.1\.1/);
   t.regex(
     check({ gateway: null, nameServers: [] }),
-    /bramble_gateway is not set.*\nbramble_name_servers is not/,
+    /bramble_router is not set.*\nbramble_name_servers is not/,
   );
 });

@@ -41,8 +41,11 @@ argument_specs:
       bramble_network_prefix:
         description: The prefix length of the nodes' network. By default, 24.
         type: raw
-      bramble_gateway:
+      bramble_router:
         description: The IPv4 address of the network's router.
+        type: str
+      bramble_gateway:
+        description: Another name for bramble_router, which it overrides. It is unrelated to the HTTP gateway.
         type: str
       bramble_name_servers:
         description: The IPv4 addresses of the DNS servers.

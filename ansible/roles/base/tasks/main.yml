@@ -7,7 +7,7 @@
         installed $name && echo "time other"
       done
       if installed chrony; then
-        # Release a7961ef wrote the whole of chrony.conf.
+        # Release 0.1.0 wrote the whole of chrony.conf.
         if grep -qs -e 'Jump to the right time as often' -e '^# Written by Ansible, role base' /etc/chrony/chrony.conf; then
           echo "time chrony-managed"
         elif grep -Eqs '^ *sourcedir +/etc/chrony/sources.d' /etc/chrony/chrony.conf; then echo "time chrony"
@@ -49,7 +49,7 @@
       lines: "{{ base_journal_settings }}"
       notify: Restart journald
 
-- name: Remove the journal limit of release a7961ef
+- name: Remove the journal limit of release 0.1.0
   ansible.builtin.file:
     path: /etc/systemd/journald.conf.d/size.conf
     state: absent

@@ -38,7 +38,7 @@ argument_specs:
         type: str
       bramble_gateway_legacy_requests:
         type: bool
-        description: Whether the gateways run with --legacy-requests, for programs of release f2b6ee89. site.yml and upgrade.yml apply it.
+        description: Whether the gateways run with --legacy-requests, for programs of release 0.2.0. site.yml and upgrade.yml apply it.
       bramble_fault_injection:
         description: >-
           Let the servers inject disk faults, and network faults that the kernel lacks. Kill, pause and partition need only the agent token.

@@ -4,7 +4,7 @@
 #
 #   none        The host does not have it.
 #   installed   site.yml installed it, and reset.yml removes it with its data.
-#   inherited   Release a7961ef managed it without recording who installed it. site.yml manages it, and reset.yml leaves it.
+#   inherited   Release 0.1.0 managed it without recording who installed it. site.yml manages it, and reset.yml leaves it.
 #   owner       It was there before. bramble only adds its own files.
 #
 # `monitoring_state` has the rest of survey.py's result.

@@ -1,5 +1,5 @@
 ---
-# Removes what site.yml installed. What was there before stays, and so does what release a7961ef may have found there.
+# Removes what site.yml installed. What was there before stays, and so does what release 0.1.0 may have found there.
 
 - name: Purge the packages that site.yml installed
   ansible.builtin.include_role:
@@ -70,7 +70,7 @@
     loop_var: monitoring_profile
   when: monitoring_state.has_ufw
 
-- name: Explain how to delete what release a7961ef may have installed
+- name: Explain how to delete what release 0.1.0 may have installed
   ansible.builtin.debug:
     msg: >-
       {{ inventory_hostname }} keeps {{ monitoring_inherited | map('extract', monitoring_names) | join(', ') }} with all data, because
