@@ -1,10 +1,11 @@
 // The Windows binary and the library under Wine, against a server and an agent on Linux.
 
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { build } from 'esbuild';
 import { ALL_COMMANDS } from '../../bin/commands.ts';
+import { encodeInvitation } from '../../cli/setup/invitation.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { nodeBinary } from '../../deploy/build/node-binary.ts';
 import { ROOT } from '../../deploy/build/places.ts';
@@ -79,6 +80,10 @@ const FINITE: readonly Step[] = [
   ['gateway token revoke app --tokens tokens.json', /app/],
   ['chaos lost-reply --duration 1s', /^PASSED/m],
   ['check history.jsonl', /^linearizable/],
+  ['init', /needs bramble’s Debian package/, 78],
+  ['invite', /needs bramble’s Debian package/, 78],
+  ['follow-members', /^$/],
+  ['vip 127.0.0.53', /needs Linux/, 78],
 ];
 const REFUSED: readonly Step[] = [
   ...['server', 'agent', 'gateway', 'lab', 'restore copy'],
@@ -153,8 +158,17 @@ test.serial('Wine: the library takes a lock', async (t) => {
   t.regex(running.output(), /^\d+\n$/);
 });
 
+test.serial('Wine: after bramble join, a client needs no settings', async (t) => {
+  const key = readFileSync(join(wine.folder, 'client.key'), 'utf8');
+  const invitation = encodeInvitation({ type: 'client', servers: ['127.0.0.1:7700'], key });
+  writeFileSync(join(wine.folder, 'invitation.txt'), `${invitation}\r\n`);
+  const running = wine.start('bramble join invitation.txt\nbramble kv get colour');
+  t.is(await running.exitCode, 0, running.output());
+  t.regex(running.output(), /^green$/m);
+});
+
 test('Wine: the steps cover every command', (t) => {
-  const lines = [...KEYS, ...ENDLESS, ...FINITE, ...REFUSED].map(([line]) => `${line} `);
+  const lines = [...KEYS, ...ENDLESS, ...FINITE, ...REFUSED, ['join']].map(([line]) => `${line} `);
   const names = ALL_COMMANDS.filter(({ family }) => !['agent', 'gateway'].includes(family)).map(({ words }) =>
     words.join(' '),
   );
