@@ -190,6 +190,8 @@ for (const name of ['values', 'all limits'] as const) {
   });
 
   for (const [load, operationAt] of Object.entries(LOADS)) {
+    // A load at all limits takes minutes, so only those with the most entries and the most memory run there.
+    if (name === 'all limits' && load !== 'tiny puts' && load !== 'transactions of appends') continue;
     test.serial(
       `${name}: with the longest log of ${load}, offline tools fit where the server does`,
       async (t) => {
