@@ -33,6 +33,8 @@ export function settle(): void {
 export function inMacrotask<T>(run: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     setImmediate(() => {
+      // An earlier rejection belongs to another test in this process, which may since have handled it.
+      unhandled = null;
       try {
         resolve(run());
       } catch (error) {

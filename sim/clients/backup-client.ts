@@ -4,7 +4,6 @@
  */
 
 import { equalBytes } from '../../core/base/bytes.ts';
-import { BrambleError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { LogEntry } from '../../core/raft/types.ts';
@@ -14,6 +13,7 @@ import { decodeCommand } from '../../core/wire/command-codec.ts';
 import { decodeSnapshotPayload } from '../../core/wire/peer-codec.ts';
 import { encodeMachine } from '../../core/wire/snapshot-codec.ts';
 import type { DriftingClock } from '../world/clock.ts';
+import { ignoreClientError } from './outcomes.ts';
 
 const PAUSE_MS = 400;
 /** The pause between two pages of records, to make the backup as slow as a large one. */
@@ -37,12 +37,8 @@ export class BackupClient {
   async work({ client, clock }: { readonly client: Client; readonly clock: DriftingClock }): Promise<void> {
     for (;;) {
       await clock.pause(PAUSE_MS);
-      try {
-        await this.#checkBackup(client, clock);
-      } catch (error) {
-        // The leader has changed, so start a new backup.
-        if (!(error instanceof BrambleError)) throw error;
-      }
+      // If the leader changes, start a new backup.
+      await this.#checkBackup(client, clock).catch(ignoreClientError);
     }
   }
 

@@ -11,6 +11,7 @@ import type { Endpoint } from '../../core/transport/interface.ts';
 import { decodeResponse } from '../../core/wire/client-codec.ts';
 import type { ClientProcess } from '../world/client-process.ts';
 import type { ServerProcess } from '../world/server-process.ts';
+import { ignoreClientError } from './outcomes.ts';
 import type { Recorder } from './recorder.ts';
 import { GUARDED_LOGS } from './simulated-client.ts';
 
@@ -27,11 +28,7 @@ export interface CourseworkOptions {
 /** Opens one connection after another until the process ends. */
 export async function useCoursework(options: CourseworkOptions): Promise<void> {
   for (;;) {
-    try {
-      await connectOnce(options);
-    } catch (error) {
-      if (!(error instanceof BrambleError)) throw error;
-    }
+    await connectOnce(options).catch(ignoreClientError);
   }
 }
 

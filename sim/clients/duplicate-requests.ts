@@ -8,6 +8,7 @@ import { BrambleError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { DriftingClock } from '../world/clock.ts';
+import { mustFail } from './outcomes.ts';
 
 const PAUSE_MS_MAX = 2_000;
 
@@ -60,14 +61,7 @@ function toSettled<T>(pending: Promise<T>): Promise<Settled<T>> {
 }
 
 /** Asserts that a different request that reuses an idempotency key is rejected. */
-export async function mustBeRefused(pending: Promise<unknown>): Promise<void> {
-  try {
-    await pending;
-  } catch (error) {
-    if (error instanceof BrambleError && error.definite) return;
-    throw error;
-  }
-  throw new Error(
-    'a request received the cached result of a different request with the same idempotency key',
-  );
+export function mustBeRefused(pending: Promise<unknown>): Promise<void> {
+  const problem = 'a request received the cached result of a different request with the same idempotency key';
+  return mustFail(problem, () => pending);
 }

@@ -3,13 +3,14 @@
  * force-releases them. The rival must never get a lock that the holder still considers held.
  */
 
-import { BrambleError } from '../../core/base/errors.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
 import type { ConnectedClient } from '../checks/call-deadlines.ts';
 import type { DriftingClock } from '../world/clock.ts';
+import { repeat } from './outcomes.ts';
 
 const LOCKS = ['many-1', 'many-2', 'many-3', 'many-4'];
 const TTLS_MS = [1_600, 1_600, 2_000, 6_000];
+const PAUSE_MS = 50;
 const HOLD_MS_MAX = 8_000;
 const RIVAL_PAUSE_MS_MAX = 1_000;
 /** The longest pause of the holder's process. It exceeds most of the TTLs. */
@@ -31,7 +32,9 @@ export class ManyLocks {
   }
 
   async hold(connected: ConnectedClient): Promise<void> {
-    await Promise.all(LOCKS.map((lock) => repeat(connected, () => this.#holdOnce(connected, lock))));
+    await Promise.all(
+      LOCKS.map((lock) => repeat(connected.clock, PAUSE_MS, () => this.#holdOnce(connected, lock))),
+    );
   }
 
   async #holdOnce({ client, clock, entropy }: ConnectedClient, lock: string): Promise<void> {
@@ -51,7 +54,7 @@ export class ManyLocks {
 
   compete(connected: ConnectedClient): Promise<void> {
     const { client, clock, entropy } = connected;
-    return repeat(connected, async () => {
+    return repeat(connected.clock, PAUSE_MS, async () => {
       await clock.pause(entropy.fraction() * RIVAL_PAUSE_MS_MAX);
       const lock = entropy.pick(LOCKS);
       const upToToken = this.#handles.get(lock)?.token;
@@ -67,15 +70,5 @@ export class ManyLocks {
         );
       await taken.release();
     });
-  }
-}
-
-/** Runs `step` until the process is killed, whatever the client reports. */
-async function repeat({ clock }: ConnectedClient, step: () => Promise<void>): Promise<never> {
-  for (;;) {
-    await step().catch((error: unknown) => {
-      if (!(error instanceof BrambleError)) throw error;
-    });
-    await clock.pause(50);
   }
 }

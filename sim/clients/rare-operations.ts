@@ -10,6 +10,7 @@ import { CLOCK_DRIFT_MAX, RENEW_FRACTION } from '../../core/base/limits.ts';
 import type { Client } from '../../core/client/client.ts';
 import { decodeSnapshotPayload } from '../../core/wire/peer-codec.ts';
 import type { DriftingClock } from '../world/clock.ts';
+import { mustFail, repeat } from './outcomes.ts';
 
 const TTL_MS = 1_600;
 const PAUSE_MS = 200;
@@ -29,17 +30,12 @@ const TRIMMED_LOG = 'diary';
 
 /** Runs rounds of rare operations until the process is killed. Throws on a violation. */
 export async function runRareOperations({ client, clock }: ConnectedClient): Promise<void> {
-  for (let number = 1; ; number++) {
-    try {
-      await appendAndTrim(client, number);
-      // Use a new name each round: after an unknown outcome, the previous log may still be created or deleted.
-      await checkLogLifecycle({ client, clock }, `errand_${number}`);
-      await checkRetention({ client, clock }, `kept_${number}`);
-    } catch (error) {
-      if (!(error instanceof BrambleError)) throw error;
-    }
-    await clock.pause(PAUSE_MS);
-  }
+  await repeat(clock, PAUSE_MS, async (number) => {
+    await appendAndTrim(client, number);
+    // Use a new name each round: after an unknown outcome, the previous log may still be created or deleted.
+    await checkLogLifecycle({ client, clock }, `errand_${number}`);
+    await checkRetention({ client, clock }, `kept_${number}`);
+  });
 }
 
 async function appendAndTrim(client: Client, number: number): Promise<void> {
@@ -96,17 +92,6 @@ async function checkLogLifecycle({ client, clock }: ConnectedClient, name: strin
   await client.append(name, 'next');
   await mustRead(client, name, { from: 0, texts: ['next'] });
   await logs.delete(name);
-}
-
-/** Accepts any definite error, because the client's session may have expired. */
-async function mustFail(problem: string, work: () => Promise<unknown>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    if (error instanceof BrambleError && error.definite) return;
-    throw error;
-  }
-  throw new Error(problem);
 }
 
 /** Asserts that the records starting at `from` are exactly `texts`. */

@@ -3,35 +3,24 @@
  * committed data, so the linearizable read must return the same or a newer state.
  */
 
-import { BrambleError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/client/client.ts';
-import type { DriftingClock } from '../world/clock.ts';
+import type { ConnectedClient } from '../checks/call-deadlines.ts';
+import { repeat } from './outcomes.ts';
 
 const LOG = 'open';
 const KEY = 'a';
 const PAUSE_MS = 40;
 
 /** Reads until the process is killed. Throws on a violation. `servers` has one client pinned to each server. */
-export async function readStale(
-  cluster: { readonly client: Client; readonly clock: DriftingClock },
-  servers: readonly Client[],
-): Promise<void> {
+export async function readStale(cluster: ConnectedClient, servers: readonly Client[]): Promise<void> {
   await Promise.all(servers.map((server) => compareForever(cluster, server)));
 }
 
-async function compareForever(
-  { client, clock }: { readonly client: Client; readonly clock: DriftingClock },
-  server: Client,
-): Promise<void> {
-  for (;;) {
-    try {
-      await compareRecords(client, server);
-      await compareValues(client, server);
-    } catch (error) {
-      if (!(error instanceof BrambleError)) throw error;
-    }
-    await clock.pause(PAUSE_MS);
-  }
+async function compareForever({ client, clock }: ConnectedClient, server: Client): Promise<void> {
+  await repeat(clock, PAUSE_MS, async () => {
+    await compareRecords(client, server);
+    await compareValues(client, server);
+  });
 }
 
 async function compareRecords(cluster: Client, server: Client): Promise<void> {

@@ -3,12 +3,12 @@
  * have observed every change, in order and exactly once.
  */
 
-import { BrambleError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { Machine } from '../../core/state-machine/machine.ts';
 import type { ConnectedClient } from '../checks/call-deadlines.ts';
 import type { DriftingClock } from '../world/clock.ts';
+import { repeat } from './outcomes.ts';
 
 /** The delay before restarting a watch. */
 const RESTART_DELAY_MS = 100;
@@ -29,24 +29,12 @@ export class Watcher {
     this.#entropy = entropy;
   }
 
-  /** Watches until its process ends. */
+  /** Watches until its process ends. Each watch is restarted, because it fails after a long outage. */
   async watch(): Promise<void> {
     await Promise.all([
-      this.#restartForever(() => this.#tailLog()),
-      this.#restartForever(() => this.#watchKeys()),
+      repeat(this.#clock, RESTART_DELAY_MS, () => this.#tailLog()),
+      repeat(this.#clock, RESTART_DELAY_MS, () => this.#watchKeys()),
     ]);
-  }
-
-  /** Restarts `watch` forever, because a watch fails after a long outage. */
-  async #restartForever(watch: () => Promise<void>): Promise<void> {
-    for (;;) {
-      try {
-        await watch();
-      } catch (error) {
-        if (!(error instanceof BrambleError)) throw error;
-      }
-      await this.#clock.pause(RESTART_DELAY_MS);
-    }
   }
 
   async #tailLog(): Promise<void> {

@@ -8,10 +8,12 @@
 import type { Conditions } from '../../core/base/fault-kinds.ts';
 import { findMember, votersOf } from '../../core/raft/configuration.ts';
 import type { RaftMessage } from '../../core/raft/messages.ts';
+import type { Endpoint } from '../../core/transport/interface.ts';
+import { decodePeerMessage } from '../../core/wire/peer-codec.ts';
 import { ClientProcess } from '../world/client-process.ts';
 import type { SimulatedCluster } from '../world/cluster.ts';
 import type { Disk } from '../world/disk.ts';
-import { HEALTHY } from '../world/network.ts';
+import { HEALTHY, type Network } from '../world/network.ts';
 import { DATA, type ServerProcess } from '../world/server-process.ts';
 import type { Fault, FaultKind, Trigger } from './schedule.ts';
 
@@ -353,4 +355,16 @@ export class Nemesis {
       ),
     );
   }
+}
+
+/**
+ * A backlog lets heartbeats through, which the network recognizes by the size of their encrypted datagrams. The
+ * session activity shares those datagrams, so it is lost while a backlog lasts.
+ */
+export function dropActivityDuringBacklog(endpoint: Endpoint, { backlogs }: Network): void {
+  const send = endpoint.send.bind(endpoint);
+  endpoint.send = (to, message, onSettled) => {
+    const decoded = backlogs.size === 0 ? null : decodePeerMessage(message);
+    return !(decoded?.ok === true && decoded.value.type === 'activity') && send(to, message, onSettled);
+  };
 }

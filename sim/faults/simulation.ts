@@ -28,9 +28,8 @@ import { SimulatedCluster } from '../world/cluster.ts';
 import { Network } from '../world/network.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { watchDisk, watchEndpoint } from '../world/watch.ts';
-import { dropActivityDuringBacklog } from './backlog.ts';
 import { Extras } from './extras.ts';
-import { Nemesis } from './nemesis.ts';
+import { dropActivityDuringBacklog, Nemesis } from './nemesis.ts';
 import { drawFaults, FALLBACK_FAULTS, type Fault, type FaultKind } from './schedule.ts';
 
 /** The minimum coverage that every run must reach. */

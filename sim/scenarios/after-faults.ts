@@ -1,9 +1,9 @@
 /** Selects, by seed, the slow scenarios that run after the faults have healed. */
 
+import { describeProgress } from '../checks/agreement.ts';
 import type { Extras } from '../faults/extras.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { interruptSnapshotFetch } from './broken-fetch.ts';
-import { coldStart } from './cold-start.ts';
 import type { ScenarioContext, Steps } from './context.ts';
 import { rejectFromStaleState } from './denial-from-memory.ts';
 import { changeMembershipEarly } from './early-change.ts';
@@ -72,4 +72,16 @@ export function* runConvergedScenarios(
       yield* seed % 8 === 0 ? deliverDelayedEntries(context) : stallWithUnappliedEntries(context);
       return true;
   }
+}
+
+const RECOVERY_MS_MAX = 60_000;
+
+/** Scenario: all servers lose power at once. They must recover from their disks and serve requests again. */
+function* coldStart({ leader, advance, fail }: ScenarioContext, members: readonly ServerProcess[]): Steps {
+  for (const server of members) server.powerCut('synced');
+  for (const server of members) server.start();
+  const isServing = (): boolean =>
+    members.every(({ server }) => server !== null) && leader()?.raft?.serving === true;
+  if (!(yield* advance(RECOVERY_MS_MAX, isServing)))
+    fail(`the servers do not serve a minute after a power cut: ${describeProgress(members)}`);
 }
