@@ -3,6 +3,9 @@ import { PAGE_RECORDS_MAX } from '#core/base/limits.ts';
 import type { Client, ScannedKey } from '#core/index.ts';
 import { inCluster } from '../support/simulated.ts';
 
+/** Without heartbeats, minutes of simulated time cost little. */
+const SINGLE_SERVER = { size: 1 };
+
 /** Writes a whole page of keys that sort between `a/…` and `z/…`. */
 async function fillPage(client: Client): Promise<void> {
   for (let first = 0; first < PAGE_RECORDS_MAX; first += 100)
@@ -38,7 +41,7 @@ test('kv.scan: reports remaining TTLs and ephemeral keys as of its revision, als
       await pause(5_000);
       t.is(await a.kv.get('z/expires'), null);
     });
-  });
+  }, SINGLE_SERVER);
   t.deepEqual(scanned, {
     'a/timed': '7 min',
     'z/bound': 'ephemeral',

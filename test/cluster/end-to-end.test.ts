@@ -1,9 +1,11 @@
 // A smoke test of each main feature with real processes: three servers, the command line, the library, a gateway and an
 // agent.
 
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { connect } from '#core/index.ts';
+import type { LabDescription } from '../../lab/local/cluster.ts';
 import { startAgent } from '../support/agents.ts';
 import { Cluster } from '../support/cluster.ts';
 import { startGateway } from '../support/gateways.ts';
@@ -86,8 +88,11 @@ test.serial('gateway: the library reads a key that was written over HTTP', async
 
 test.serial('lab: starts, serves the console, and stops on Ctrl-C', async (t) => {
   const lab = startBramble(t, ['lab', '--nodes', '1', '--no-workload', '--json']);
-  const { console: url } = JSON.parse(await lab.line(/^\{"servers"/)) as { console: string };
+  const { console: url, keyFile, historyFile } = JSON.parse(await lab.line(/^\{"servers"/)) as LabDescription;
   t.regex(await (await fetch(url)).text(), /<title>.*bramble/i);
+  t.true(existsSync(keyFile));
+  t.is(readFileSync(historyFile, 'utf8'), '', 'there is no workload, so the history is empty');
   lab.kill('SIGINT');
   t.is((await lab.ended).code, 0, lab.stderr);
+  t.false(existsSync(keyFile), 'the temporary folder is removed');
 });

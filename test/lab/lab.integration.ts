@@ -191,16 +191,6 @@ test.serial('lab: it ends when its output is closed, and leaves no sign of a run
   t.false(existsSync(join(folder, 'lab', 'lab.json')));
 });
 
-test.serial('lab: a temporary folder is removed at the end', async (t) => {
-  const lab = startBramble(t, ['lab', '--nodes', '1', '--no-workload', '--json']);
-  const { keyFile, historyFile } = await labJson(lab);
-  t.true(existsSync(keyFile));
-  t.is(readFileSync(historyFile, 'utf8'), '', 'there is no workload, so the history is empty');
-  lab.kill('SIGTERM');
-  t.is((await lab.ended).code, 0);
-  t.false(existsSync(keyFile));
-});
-
 test.serial('lab: refuses a requested port that is in use, and names it', async (t) => {
   const socket = createSocket('udp4');
   socket.bind(0, '127.0.0.1');

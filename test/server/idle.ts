@@ -12,18 +12,14 @@ const CLIENTS = 5;
 const WATCHES_MAX = 4;
 
 async function counters(server: TestServer): Promise<{ lastIndex: number; written: number; syncs: number }> {
-  const client = await connect({ servers: [server.address], insecure: true });
-  try {
-    const metrics = (await client.status()).servers[0]?.status?.metrics ?? [];
-    const value = (name: string) => metrics.find((metric) => metric.name === name)?.value ?? -1;
-    return {
-      lastIndex: value('last_index'),
-      written: value('disk_bytes_written'),
-      syncs: value('disk_syncs'),
-    };
-  } finally {
-    await client.close();
-  }
+  await using client = await connect({ servers: [server.address], insecure: true });
+  const metrics = (await client.status()).servers[0]?.status?.metrics ?? [];
+  const value = (name: string) => metrics.find((metric) => metric.name === name)?.value ?? -1;
+  return {
+    lastIndex: value('last_index'),
+    written: value('disk_bytes_written'),
+    syncs: value('disk_syncs'),
+  };
 }
 
 /** Returns the result of `sample` once it has stayed the same for a while, since files are written in the background. */

@@ -3,6 +3,7 @@
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import type { LockMode, OperationResult } from '#core/state-machine/commands.ts';
+import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
 import { acquire, Driver, done, refusal } from './kit.ts';
 
@@ -147,6 +148,9 @@ function sorted(answers: ReadonlyMap<string, OperationResult>): [string, Operati
   return [...answers].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
+const grantFields = (one: Omit<Held, 'sequence'>) => [one.session, one.owner, one.token, one.depth, one.mode];
+const waiterFields = (one: Party) => [one.session, one.owner, one.mode, one.sequence];
+
 for (let seed = 1; seed <= scale(200); seed++) {
   test(`Locks: agree with the naive model after any operations (seed ${seed})`, (t) => {
     const rng = new Prng(seed);
@@ -208,19 +212,11 @@ for (let seed = 1; seed <= scale(200); seed++) {
       const answers = new Map(
         driver.effects.answers.map((one) => [`${one.session}/${one.sequence}`, one.answer]),
       );
-      t.deepEqual(sorted(answers), sorted(model.answers), `round ${round}`);
+      same(t, sorted(answers), sorted(model.answers), `round ${round}`);
       for (const name of locks) {
-        const state = driver.machine.lock(name);
-        t.deepEqual(
-          (state?.grants ?? []).map((one) => [one.session, one.owner, one.token, one.depth, one.mode]),
-          model.grants(name).map((one) => [one.session, one.owner, one.token, one.depth, one.mode]),
-          `round ${round}`,
-        );
-        t.deepEqual(
-          (state?.waiters ?? []).map((one) => [one.session, one.owner, one.mode, one.sequence]),
-          model.queue(name).map((one) => [one.session, one.owner, one.mode, one.sequence]),
-          `round ${round}`,
-        );
+        const { grants = [], waiters = [] } = driver.machine.lock(name) ?? {};
+        same(t, grants.map(grantFields), model.grants(name).map(grantFields), `round ${round}`);
+        same(t, waiters.map(waiterFields), model.queue(name).map(waiterFields), `round ${round}`);
       }
     }
     t.true(model.token > 20);

@@ -1,14 +1,14 @@
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import type { TransactionWrite } from '#core/state-machine/commands.ts';
+import { same } from '../support/same.ts';
 import { Driver, refusal } from './kit.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const put = (key: string, value: string): TransactionWrite => ({ type: 'kv-put', key, value });
 const add = (key: string, by: number): TransactionWrite => ({ type: 'kv-add', key, by });
 
-function setUp(fence: { lock: string; token: number } | null = null) {
-  const driver = new Driver();
+function setUp(fence: { lock: string; token: number } | null = null, driver = new Driver()) {
   const session = driver.open();
   driver.run(session, { type: 'create-log', log: 'open', guard: null });
   driver.run(session, { type: 'create-log', log: 'guarded', guard: 'g' });
@@ -87,7 +87,9 @@ test('transaction: the fencing token must be valid for every log in it', (t) => 
 test('transaction: a random one has the same effect as its writes one by one, or no effect', (t) => {
   const prng = new Prng(3);
   const { driver, session, run } = setUp();
-  const single = setUp();
+  // Only the machine under test pays for the invariant checks.
+  const single = setUp(null, new Driver({ check: false }));
+  const entriesOf = ({ machine }: Driver) => machine.kv.list('', '', Number.POSITIVE_INFINITY).entries;
   let done = 0;
   for (let round = 0; round < 2_000; round++) {
     const writes = Array.from({ length: prng.between(1, 5) }, (): TransactionWrite => {
@@ -100,10 +102,10 @@ test('transaction: a random one has the same effect as its writes one by one, or
         add(key, prng.between(-2, 3)),
       ]);
     });
-    const image = driver.machine.image();
+    const before = entriesOf(driver);
     const isDone = run(writes)?.code === 0;
     if (!isDone) {
-      t.deepEqual(driver.machine.image().entries, image.entries);
+      same(t, entriesOf(driver), before);
       continue;
     }
     done += 1;
@@ -111,7 +113,7 @@ test('transaction: a random one has the same effect as its writes one by one, or
       const alone = { type: 'batch', fence: null, writes: [write] } as const;
       t.is(single.driver.run(single.session, write.type === 'kv-add' ? alone : (write as never))?.code, 0);
     }
-    t.deepEqual(driver.machine.image().entries, single.driver.machine.image().entries);
+    same(t, entriesOf(driver), entriesOf(single.driver));
   }
   t.true(done > 500 && session > 0);
 });

@@ -6,7 +6,15 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { connect } from '#core/index.ts';
-import { bramble, connectTo, type Ended, startServer, temporaryFolder } from '../support/processes.ts';
+import {
+  bramble,
+  connectTo,
+  type Ended,
+  shared,
+  startServer,
+  type Teardown,
+  temporaryFolder,
+} from '../support/processes.ts';
 import { scale } from '../support/scale.ts';
 import { recordOffsets } from '../support/segment.ts';
 
@@ -21,7 +29,7 @@ interface WrittenLog {
 }
 
 /** The data directory of a server that wrote some batches and was then killed or stopped. */
-async function writeLog(t: ExecutionContext, end: 'SIGKILL' | 'SIGTERM'): Promise<WrittenLog> {
+async function writeLog(t: Teardown, end: 'SIGKILL' | 'SIGTERM'): Promise<WrittenLog> {
   const server = await startServer(t, { dataDir: join(temporaryFolder(t), 'data') });
   const client = await connectTo(t, server);
   await client.logs.create('open');
@@ -98,20 +106,22 @@ async function assertTruncatesBitFlip(
   await server.kill();
 }
 
+const afterKill = shared(test, (scope) => writeLog(scope, 'SIGKILL'));
+const afterStop = shared(test, (scope) => writeLog(scope, 'SIGTERM'));
 const ALL_RECORDS: readonly string[] = Array.from({ length: RECORDS }, (_, record) => `record ${record}\n`);
 
 test('server: a flipped bit followed by a valid record is refused with the segment and the offset', async (t) => {
-  const log = await writeLog(t, 'SIGKILL');
+  const log = afterKill();
   await assertRefusesBitFlips(t, log, { flips: scale(40), prng: new Prng(1) });
 });
 
 test('server: after kill -9 it drops a last batch with a flipped bit, as it drops a torn batch', async (t) => {
-  const log = await writeLog(t, 'SIGKILL');
+  const log = afterKill();
   await assertTruncatesBitFlip(t, log, { at: log.bytes.length - 1, expected: ALL_RECORDS.slice(0, -1) });
 });
 
 test('server: after a clean shutdown a last batch with a flipped bit is refused', async (t) => {
-  const log = await writeLog(t, 'SIGTERM');
+  const log = afterStop();
   // The seal is the last record, and the last batch precedes it.
   await assertRefusesBitFlips(t, log, {
     flips: scale(10),
@@ -121,6 +131,6 @@ test('server: after a clean shutdown a last batch with a flipped bit is refused'
 });
 
 test('server: a flipped bit in the seal loses no record', async (t) => {
-  const log = await writeLog(t, 'SIGTERM');
+  const log = afterStop();
   await assertTruncatesBitFlip(t, log, { at: log.bytes.length - 1, expected: ALL_RECORDS });
 });

@@ -55,13 +55,9 @@ async function untilRefused(server: TestServer): Promise<void> {
 }
 
 async function metric(server: TestServer, name: string): Promise<number> {
-  const client = await connect({ servers: [server.address], insecure: true });
-  try {
-    const { servers } = await client.status();
-    return servers[0]?.status?.metrics.find((one) => one.name === name)?.value ?? 0;
-  } finally {
-    await client.close();
-  }
+  await using client = await connect({ servers: [server.address], insecure: true });
+  const { servers } = await client.status();
+  return servers[0]?.status?.metrics.find((one) => one.name === name)?.value ?? 0;
 }
 
 test('server: on a full disk it refuses new data with code 5, still renews and releases, and recovers when there is room', async (t) => {

@@ -8,6 +8,7 @@ import { Prng } from '#core/base/prng.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { SectorWriter } from '#core/storage/wal/sector-writer.ts';
 import { temporaryFolder } from '../support/processes.ts';
+import { same } from '../support/same.ts';
 
 const SIZE = 16_384;
 
@@ -27,7 +28,7 @@ test.serial(
       await file.writeDurably(record, at, prng.chance(0.9) ? SIZE : undefined);
       expected.set(record, at);
       at += record.length;
-      t.deepEqual(new Uint8Array(readFileSync(path)), expected);
+      same(t, new Uint8Array(readFileSync(path)), expected);
       if (!prng.chance(0.05)) continue;
       await file.close();
       file = await realFileSystem.open(path, 'write');

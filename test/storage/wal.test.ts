@@ -6,6 +6,7 @@ import type { LogEntry } from '#core/raft/types.ts';
 import { DamageError, type Storage } from '#core/storage/interface.ts';
 import { decodeSegmentHeader, stampRecord, writeRecord } from '#core/storage/wal/format.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
 import { recordOffsets, recordsOf } from '../support/segment.ts';
 import {
@@ -80,7 +81,7 @@ async function assertDamage(
   t.is(error?.file, expected.file.slice(DIRECTORY.length + 1), expected.about);
   t.is(error?.offset, expected.offset, expected.about);
   t.regex(error?.message ?? '', new RegExp(`${expected.offset}`));
-  t.deepEqual(unlocked(fileSystem), before, 'nothing was changed');
+  same(t, unlocked(fileSystem), before, 'nothing was changed');
 }
 
 const BATCHES = [entries(1, 3), entries(3, 4), [entry(4, 'x'.repeat(60)), entry(5)], [entry(6), entry(7)]];
@@ -103,7 +104,7 @@ test('recoverLog: a WAL truncated at every byte of its last batch gives exactly 
     for (const [about, bytes] of Object.entries(tails)) {
       const after = withFile(disk, FIRST, bytes);
       const storage = await open(after);
-      t.deepEqual(storage.recovered.entries, ACKNOWLEDGED, `${about} at ${end}`);
+      same(t, storage.recovered.entries, ACKNOWLEDGED, `${about} at ${end}`);
       const tornEnd = bytes.findLastIndex((byte) => byte !== 0) + 1;
       t.is(storage.recovered.cutBytes, Math.max(0, tornEnd - durable), `${about} at ${end}`);
       t.false(storage.recovered.sealed);
@@ -168,7 +169,7 @@ test('recoverLog: a final batch with a flipped bit looks like a torn one, and is
   const last = recordOffsets(whole).at(-2) as number;
   for (const at of positions(last, whole.length)) {
     const storage = await open(withFile(disk, FIRST, flipped(whole, at, at % 8)));
-    t.deepEqual(storage.recovered.entries, ACKNOWLEDGED);
+    same(t, storage.recovered.entries, ACKNOWLEDGED);
     t.is(storage.recovered.cutBytes, whole.length - last);
   }
 });
@@ -322,7 +323,7 @@ test('Wal: small batches overwrite preallocated zeros, which never remain after 
     await writeDurably(storage, { entries: [entry(++index, 'z'.repeat(2_000))] });
   }
   await storage.close();
-  for (const path of [FIRST, SECOND]) t.deepEqual(fileSystem.get(path), recordsOf(fileSystem.get(path)));
+  for (const path of [FIRST, SECOND]) same(t, fileSystem.get(path), recordsOf(fileSystem.get(path)));
   const again = await open(fileSystem.reboot(), 3 * PREALLOCATE_BYTES);
   t.true(again.recovered.sealed);
   t.is(again.recovered.entries.length, index);

@@ -1,6 +1,6 @@
 // Endpoints on the simulator's network. Their keys are real, and all other randomness comes from a seed.
 
-import { utf8Text } from '#core/base/bytes.ts';
+import { utf8, utf8Text } from '#core/base/bytes.ts';
 import type { Entropy } from '#core/base/ports.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
@@ -85,7 +85,17 @@ export function pair(options: {
   const common = { network, clock, entropy, insecure: options.insecure ?? false };
   const server = party({ ...common, address: SERVER_ADDRESS, role: 'server', more: options.server ?? {} });
   const client = party({ ...common, address: CLIENT_ADDRESS, role: 'client', more: options.client ?? {} });
-  return { clock, network, entropy, server, client };
+  /** Adds further clients, at 10.0.1.1:1 and so on. */
+  const addClients = (count: number): Party[] =>
+    Array.from({ length: count }, (_, at) =>
+      party({ ...common, address: `10.0.1.${at + 1}:1`, role: 'client' }),
+    );
+  /** Sends a string to the server, and lets time pass. */
+  const say = (from: Party, text: string, ms = 50): void => {
+    from.endpoint.send(SERVER_ADDRESS, utf8(text));
+    clock.advance(ms);
+  };
+  return { clock, network, entropy, server, client, addClients, say };
 }
 
 /** Keeps a copy of every datagram that passes from now on. */

@@ -232,12 +232,18 @@ export function flush(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
+/** Advances the clock. Most steps run no event, and then no promise callback can be pending. */
+function hasRunEvents(clock: ManualClock, ms: number): boolean {
+  const { count } = clock.events;
+  clock.advance(ms);
+  return clock.events.count > count;
+}
+
 /** Lets time pass in small steps, so that promise callbacks run in between. */
 export async function pass(clock: ManualClock, ms: number, stepMs = 1): Promise<void> {
   await flush();
   for (let passed = 0; passed < ms; passed += stepMs) {
-    clock.advance(Math.min(stepMs, ms - passed));
-    await flush();
+    if (hasRunEvents(clock, Math.min(stepMs, ms - passed))) await flush();
   }
 }
 
@@ -251,8 +257,7 @@ export async function settled<T>(clock: ManualClock, promise: Promise<T>, within
   await flush();
   for (let passed = 0; !done; passed++) {
     if (passed > withinMs) throw new Error(`the promise did not settle within ${withinMs} ms`);
-    clock.advance(1);
-    await flush();
+    if (hasRunEvents(clock, 1)) await flush();
   }
   return promise;
 }

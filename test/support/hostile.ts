@@ -104,7 +104,7 @@ export async function capture(server: TestServer): Promise<Captured> {
 }
 
 /** One forged boot: its key and the counter of its datagrams. */
-class Sender {
+export class Sender {
   readonly #knowledge: HandshakeState;
   readonly #boot: Uint8Array;
   readonly #aead: Aead | null;

@@ -70,9 +70,8 @@ test("Endpoint.send: the queues for known servers share one limit, and a server'
 });
 
 test("Remote.isBusy: is true from when the remote's queue is half full until the queue is delivered", (t) => {
-  const { clock, client, server } = pair({ seed: 13 });
-  client.endpoint.send(server.address, utf8('x'));
-  clock.advance(50);
+  const { clock, client, server, say } = pair({ seed: 13 });
+  say(client, 'x');
   const { from } = server.received[0]!;
   const half = SEND_QUEUE_BYTES_PER_REMOTE / 2;
   for (let sent = 0; sent <= half; sent += 1_000_000) {
@@ -96,12 +95,11 @@ test('Endpoint: any number of forged boot ids evicts no sender, and causes a bou
       return nodeCrypto.hkdf(options);
     },
   };
-  const { clock, network, entropy, client, server } = pair({
+  const { clock, network, entropy, client, server, say } = pair({
     seed: 18,
     server: { crypto, bootsMax: { peers: 2, others: 2 } },
   });
-  client.endpoint.send(server.address, utf8('a'));
-  clock.advance(50);
+  say(client, 'a');
   const hint = Uint8Array.from(Buffer.from(server.endpoint.boot, 'hex')).subarray(0, 4);
   const before = derivations;
   const forgeries = 3 * DERIVATIONS_PER_SECOND_MAX;
@@ -114,31 +112,26 @@ test('Endpoint: any number of forged boot ids evicts no sender, and causes a bou
   t.true(derivations - before <= DERIVATIONS_PER_SECOND_MAX + 100);
   t.true((server.endpoint.counters.refused.rate ?? 0) > DERIVATIONS_PER_SECOND_MAX);
   t.true(server.endpoint.reply(server.received[0]!.from, utf8('still known')));
-  client.endpoint.send(server.address, utf8('b'));
-  clock.advance(50);
+  say(client, 'b');
   t.deepEqual(server.texts(), ['a', 'b']);
   t.deepEqual(client.texts(), ['still known']);
 });
 
 test('Endpoint: with too many clients, a server evicts the least recently used one, which can reconnect', (t) => {
-  const { clock, network, entropy, server } = pair({
+  const { clock, network, entropy, server, addClients, say } = pair({
     seed: 19,
     server: { bootsMax: { peers: 2, others: 2 } },
   });
-  const clients = [1, 2, 3].map((number) =>
-    party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
-  );
+  const clients = addClients(3);
   const peer = party({ network, clock, entropy, address: '10.0.0.2:7700', role: 'server' });
-  peer.endpoint.send(server.address, utf8('peer'));
-  clock.advance(50);
+  say(peer, 'peer');
   const passed = record(network);
   for (const client of clients) {
     // A replay by a third party does not count as use of the client's channel.
     for (const { datagram, from } of passed.filter(({ from }) => from === clients[0]!.address))
       network.send(datagram, from, SERVER_ADDRESS);
     clock.advance(50);
-    client.endpoint.send(server.address, utf8('a'));
-    clock.advance(50);
+    say(client, 'a');
   }
   const [fromPeer, fromFirst, , fromThird] = server.received.map(({ from }) => from);
   t.false(server.endpoint.reply(fromFirst!, utf8('x')));
@@ -152,38 +145,31 @@ test('Endpoint: with too many clients, a server evicts the least recently used o
   t.deepEqual(server.texts(), ['peer', 'a', 'a', 'a']);
   clients[0]!.endpoint.suspect(server.address);
   clock.advance(50);
-  clients[0]!.endpoint.send(server.address, utf8('b'));
-  clock.advance(50);
+  say(clients[0]!, 'b');
   t.true(server.endpoint.reply(fromFirst!, utf8('again')));
   clock.advance(50);
   t.deepEqual(clients[0]!.texts(), ['again']);
 });
 
 test('Endpoint: a server drops the channel of a long-idle client, accepts the client again later, and refuses replays', (t) => {
-  const { clock, network, entropy, server } = pair({ seed: 22, server: { bootsMax: { awake: 1 } } });
-  const [first, second, third] = [1, 2, 3].map((number) =>
-    party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
-  );
+  const { clock, network, server, addClients, say } = pair({ seed: 22, server: { bootsMax: { awake: 1 } } });
+  const [first, second, third] = addClients(3);
   const passed = record(network);
   for (const text of ['a', 'b']) {
-    first!.endpoint.send(server.address, utf8(text));
-    clock.advance(0.6 * CLIENT_DORMANT_AFTER_MS);
+    say(first!, text, 0.6 * CLIENT_DORMANT_AFTER_MS);
   }
   const { from } = server.received[0]!;
-  third!.endpoint.send(server.address, utf8('others come'));
-  clock.advance(50);
+  say(third!, 'others come');
   t.true(server.endpoint.reply(from, utf8('awake')), 'the client was active recently');
   clock.advance(CLIENT_DORMANT_AFTER_MS);
-  second!.endpoint.send(server.address, utf8('c'));
-  clock.advance(50);
+  say(second!, 'c');
   t.false(server.endpoint.reply(from, utf8('asleep')));
   for (const { datagram, from: sender } of passed.filter(({ to }) => to === SERVER_ADDRESS))
     network.send(datagram, sender, SERVER_ADDRESS);
   clock.advance(50);
   t.deepEqual(server.texts(), ['a', 'b', 'others come', 'c']);
   t.false(server.endpoint.reply(from, utf8('asleep')), 'a replay does not reopen the channel');
-  first!.endpoint.send(server.address, utf8('d'));
-  clock.advance(50);
+  say(first!, 'd');
   t.true(server.endpoint.reply(from, utf8('awake again')));
   clock.advance(50);
   t.deepEqual(server.texts(), ['a', 'b', 'others come', 'c', 'd']);
@@ -206,13 +192,12 @@ test('Channels: the limit on the number of clients also bounds how many dormant 
 });
 
 test('Endpoint: evicting a client frees its partly received messages and its send queue', (t) => {
-  const { clock, network, entropy, server } = pair({ seed: 29, server: { bootsMax: { others: 1 } } });
+  const { clock, network, entropy, server, say } = pair({ seed: 29, server: { bootsMax: { others: 1 } } });
   const message = new Uint8Array(MESSAGE_BYTES_MAX);
   const clients = 2 + Math.max(REASSEMBLY_BYTES_TOTAL, SEND_QUEUE_BYTES_TOTAL) / (4 * MESSAGE_BYTES_MAX);
   for (let number = 1; number <= clients; number++) {
     const client = party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' });
-    client.endpoint.send(server.address, utf8('a'));
-    clock.advance(5);
+    say(client, 'a', 5);
     // One fragment of each message arrives, and nothing goes back.
     let passed = 0;
     network.filter = ({ to }) => to === SERVER_ADDRESS && passed++ < 4;
@@ -229,13 +214,11 @@ test('Endpoint: evicting a client frees its partly received messages and its sen
 });
 
 test('Endpoint: a server that evicted a client never reuses a counter for it', (t) => {
-  const { clock, network, entropy, server } = pair({
+  const { clock, network, entropy, server, addClients } = pair({
     seed: 20,
     server: { bootsMax: { others: 2 } },
   });
-  const clients = [1, 2, 3, 4].map((number) =>
-    party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
-  );
+  const clients = addClients(4);
   server.endpoint.onMessage((from) => server.endpoint.reply(from, utf8('x')));
   const seen = new Set<string>();
   let repeated = 0;
@@ -262,24 +245,19 @@ test('Endpoint: a server that evicted a client never reuses a counter for it', (
 });
 
 test('Endpoint: a server does not reuse the counter of a datagram that was still unsent when it evicted the client', (t) => {
-  const { clock, network, entropy, server } = pair({ seed: 26, server: { bootsMax: { others: 1 } } });
-  const [first, second] = [1, 2].map((number) =>
-    party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
-  );
-  first!.endpoint.send(server.address, utf8('a'));
-  clock.advance(50);
+  const { clock, server, addClients, say } = pair({ seed: 26, server: { bootsMax: { others: 1 } } });
+  const [first, second] = addClients(2);
+  say(first!, 'a');
   const { from } = server.received[0]!;
   // Slows the event loop, so that the second client arrives in the turn in which the server responds to the first.
   clock.soon = (callback) => void clock.after(1, callback);
-  second!.endpoint.send(server.address, utf8('b'));
-  clock.advance(0.5);
+  say(second!, 'b', 0.5);
   t.true(server.endpoint.reply(from, utf8('last')));
   clock.advance(0.5);
   t.false(server.endpoint.reply(from, utf8('forgotten')));
   first!.endpoint.suspect(server.address);
   clock.advance(50);
-  first!.endpoint.send(server.address, utf8('c'));
-  clock.advance(50);
+  say(first!, 'c');
   t.true(server.endpoint.reply(from, utf8('new')));
   clock.advance(50);
   t.deepEqual(first!.texts(), ['last', 'new']);
@@ -296,10 +274,9 @@ test('Endpoint.send: the number of destinations is bounded, and one in use is ne
 });
 
 test('Endpoint: a flood of forged hellos from one address does not keep a new client out', (t) => {
-  const { clock, network, entropy, client, server } = pair({ seed: 26 });
+  const { clock, network, entropy, client, server, say } = pair({ seed: 26 });
   const passed = record(network);
-  client.endpoint.send(server.address, utf8('a'));
-  clock.advance(50);
+  say(client, 'a');
   const hello = passed[0]!.datagram;
   for (let round = 0; round < 100; round++) {
     for (let count = 0; count < 50; count++) {
@@ -311,7 +288,6 @@ test('Endpoint: a flood of forged hellos from one address does not keep a new cl
   }
   t.true((server.endpoint.counters.refused.rate ?? 0) > 1_000);
   const late = party({ network, clock, entropy, address: '10.0.0.8:1', role: 'client' });
-  late.endpoint.send(server.address, utf8('b'));
-  clock.advance(10);
+  say(late, 'b', 10);
   t.deepEqual(server.texts(), ['a', 'b']);
 });

@@ -119,21 +119,19 @@ test('Endpoint: encrypted and insecure endpoints cannot communicate', (t) => {
 
 test('Endpoint: an endpoint with another cluster key cannot decrypt any datagram', (t) => {
   const keys = clientKeyRing(nodeCrypto, newClusterKey(new Prng(99)));
-  const { clock, client, server } = pair({ seed: 5, client: { keys } });
-  client.endpoint.send(server.address, utf8('x'));
-  clock.advance(2_000);
+  const { client, server, say } = pair({ seed: 5, client: { keys } });
+  say(client, 'x', 2_000);
   t.true((server.endpoint.counters.refused.seal ?? 0) > 0);
   t.is(server.received.length, 0);
 });
 
 test('Endpoint: a client ignores hellos, and datagrams from unknown boots', (t) => {
-  const { clock, network, entropy, client, server } = pair({ seed: 6 });
+  const { clock, network, entropy, client, say } = pair({ seed: 6 });
   const other = party({ network, clock, entropy, address: '10.0.0.8:1', role: 'client' });
   other.endpoint.send(client.address, utf8('x'));
   clock.advance(500);
   t.true((client.endpoint.counters.refused.handshake ?? 0) > 0);
-  client.endpoint.send(server.address, utf8('x'));
-  clock.advance(50);
+  say(client, 'x');
   const hint = Uint8Array.from(Buffer.from(client.endpoint.boot, 'hex')).subarray(0, 4);
   const forged = encodeHeader({
     kind: 'data',
@@ -148,14 +146,13 @@ test('Endpoint: a client ignores hellos, and datagrams from unknown boots', (t) 
 });
 
 test('Endpoint: servers recognise each other as peers, and refuse a server of another cluster', (t) => {
-  const { clock, network, entropy, server } = pair({ seed: 7 });
+  const { clock, network, entropy, server, say } = pair({ seed: 7 });
   const common = { network, clock, entropy, role: 'server' } as const;
   const peer = party({ ...common, address: '10.0.0.2:7700' });
   const stranger = party({ ...common, address: '10.0.0.3:7700', more: { clusterId: new Uint8Array(16) } });
   peer.endpoint.send(server.address, utf8('vote'));
   server.endpoint.send(peer.address, utf8('append'));
-  stranger.endpoint.send(server.address, utf8('hi'));
-  clock.advance(500);
+  say(stranger, 'hi', 500);
   t.deepEqual(server.texts(), ['vote']);
   t.deepEqual(peer.texts(), ['append']);
   t.is(server.received[0]!.from.keyClass, 'peer');
@@ -187,9 +184,8 @@ test('Endpoint: during a key rotation, old and new keys interoperate in both dir
 });
 
 test('Endpoint: messages of one turn for one address share a datagram, up to its size', (t) => {
-  const { clock, network, client, server } = pair({ seed: 9 });
-  client.endpoint.send(server.address, utf8('known'));
-  clock.advance(50);
+  const { clock, network, client, server, say } = pair({ seed: 9 });
+  say(client, 'known');
   const passed = record(network);
   for (let count = 0; count < 10; count++) client.endpoint.send(server.address, utf8(`message ${count}`));
   clock.advance(50);
@@ -202,9 +198,8 @@ test('Endpoint: messages of one turn for one address share a datagram, up to its
 });
 
 test('Endpoint: after suspect, one hello reaches a restarted server, which gets no message meant for its earlier boot', (t) => {
-  const { clock, network, entropy, client, server } = pair({ seed: 10, delayMs: [1, 1] });
-  client.endpoint.send(server.address, utf8('before'));
-  clock.advance(1_000);
+  const { clock, network, entropy, client, server, say } = pair({ seed: 10, delayMs: [1, 1] });
+  say(client, 'before', 1_000);
   void server.endpoint.close();
   const large = new Prng(10).bytes(200_000);
   const over: boolean[] = [];
@@ -259,17 +254,15 @@ test('Endpoint: when another cluster takes over an address, the client is notifi
 });
 
 test('Endpoint.suspect: changes nothing if the server did not restart, and does not speed up the hellos', (t) => {
-  const { clock, network, client, server } = pair({ seed: 11, delayMs: [1, 1] });
-  client.endpoint.send(server.address, utf8('one'));
-  clock.advance(1_000);
+  const { clock, network, client, server, say } = pair({ seed: 11, delayMs: [1, 1] });
+  say(client, 'one', 1_000);
   const passed = record(network);
   for (let count = 0; count < 1_000; count++) {
     client.endpoint.suspect(server.address);
     clock.advance(1);
   }
   t.true(passed.length <= 2 * 11, `${passed.length} datagrams in a second of suspicion`);
-  client.endpoint.send(server.address, utf8('two'));
-  clock.advance(1_000);
+  say(client, 'two', 1_000);
   t.deepEqual(server.texts(), ['one', 'two']);
   t.is(clock.timers, 0);
 });
@@ -316,21 +309,18 @@ test('Endpoint.send: messages of every size near the datagram boundary arrive in
 });
 
 test('Endpoint: a large message does not block small ones', (t) => {
-  const { clock, client, server } = pair({ seed: 16, delayMs: [5, 5] });
-  client.endpoint.send(server.address, utf8('known'));
-  clock.advance(100);
+  const { clock, client, server, say } = pair({ seed: 16, delayMs: [5, 5] });
+  say(client, 'known', 100);
   client.endpoint.send(server.address, new Uint8Array(MESSAGE_BYTES_MAX));
   clock.advance(50);
-  client.endpoint.send(server.address, utf8('quick'));
-  clock.advance(6);
+  say(client, 'quick', 6);
   t.deepEqual(server.texts(), ['known', 'quick']);
 });
 
 test('Endpoint: replies go to the source of the newest authentic datagram, not to the source of a replay', (t) => {
-  const { clock, network, client, server } = pair({ seed: 17 });
+  const { clock, network, client, server, say } = pair({ seed: 17 });
   const passed = record(network);
-  client.endpoint.send(server.address, utf8('a'));
-  clock.advance(50);
+  say(client, 'a');
   const { from } = server.received[0]!;
   network.send(passed[2]!.datagram, '10.6.6.6:6', SERVER_ADDRESS);
   clock.advance(50);
@@ -341,16 +331,13 @@ test('Endpoint: replies go to the source of the newest authentic datagram, not t
     network.send(datagram, '10.0.0.77:7', to);
     return false;
   };
-  client.endpoint.send(server.address, utf8('b'));
-  clock.advance(50);
+  say(client, 'b');
   t.is(from.address, '10.0.0.77:7');
   const late: Uint8Array[] = [];
   network.filter = ({ datagram }) => late.push(datagram) === 0;
-  client.endpoint.send(server.address, utf8('sent before it moved back'));
-  clock.advance(50);
+  say(client, 'sent before it moved back');
   network.filter = () => true;
-  client.endpoint.send(server.address, utf8('c'));
-  clock.advance(50);
+  say(client, 'c');
   network.send(late[0]!, '10.0.0.77:7', SERVER_ADDRESS);
   clock.advance(50);
   t.is(server.received.length, 4);
@@ -358,10 +345,9 @@ test('Endpoint: replies go to the source of the newest authentic datagram, not t
 });
 
 test('Endpoint: refuses an old hello reply as stale', (t) => {
-  const { clock, network, client, server } = pair({ seed: 22 });
+  const { clock, network, client, say } = pair({ seed: 22 });
   const passed = record(network);
-  client.endpoint.send(server.address, utf8('a'));
-  clock.advance(50);
+  say(client, 'a');
   network.send(passed[1]!.datagram, SERVER_ADDRESS, CLIENT_ADDRESS);
   clock.advance(50);
   t.is(client.endpoint.counters.refused['handshake-stale'], 1);
@@ -384,10 +370,9 @@ test('Endpoint.close: stops its timers, refuses to send, and receives nothing mo
 });
 
 test('Endpoint: the header is as documented', (t) => {
-  const { clock, network, client, server } = pair({ seed: 24 });
+  const { network, client, server, say } = pair({ seed: 24 });
   const passed = record(network);
-  client.endpoint.send(server.address, utf8('a'));
-  clock.advance(50);
+  say(client, 'a');
   const { datagram } = passed[2]!;
   t.deepEqual([...datagram.subarray(0, 4)], [0xb7, 0x4c, 1, 2]);
   t.is(Buffer.from(datagram.subarray(4, 20)).toString('hex'), client.endpoint.boot);
@@ -397,9 +382,8 @@ test('Endpoint: the header is as documented', (t) => {
 });
 
 test('Endpoint.close: still sends a small message that was queued in the same turn', (t) => {
-  const { clock, client, server } = pair({ seed: 25 });
-  client.endpoint.send(server.address, utf8('a'));
-  clock.advance(50);
+  const { clock, client, server, say } = pair({ seed: 25 });
+  say(client, 'a');
   client.endpoint.send(server.address, utf8('bye'));
   client.endpoint.send(server.address, new Uint8Array(50_000));
   void client.endpoint.close();

@@ -5,42 +5,28 @@ import { concatBytes, unhex, utf8 } from '#core/base/bytes.ts';
 import { MESSAGE_BYTES_MAX, REASSEMBLY_BYTES_PER_SENDER } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { nodeCrypto } from '#core/node/crypto.ts';
-import { encodeHeader, nonceOf } from '#core/wire/frame.ts';
 import { encodeHello } from '#core/wire/hello.ts';
-import { clientKeyRing, trafficKey } from '#core/wire/keys.ts';
-import { seal } from '#core/wire/seal.ts';
+import { clientKeyRing } from '#core/wire/keys.ts';
 import { mutated } from '../support/arbitrary.ts';
 import { CLUSTER_ID, CLUSTER_KEY, pair, party } from '../support/endpoints.ts';
 import { encodeAckFrame, encodeFragmentFrame, encodeMessageFrame } from '../support/frames.ts';
+import { Sender } from '../support/hostile.ts';
 import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
 
 const EVIL_ADDRESS = '10.6.6.6:6';
 
 /** Returns a function that seals any plaintext for the server, as a client that has the client key. */
-function sealer(serverBoot: string, boot: Uint8Array): (plaintext: Uint8Array) => Uint8Array {
-  const receiver = unhex(serverBoot)!;
+function sealer(serverBoot: string, prng: Prng): (plaintext: Uint8Array) => Uint8Array {
   const classKey = clientKeyRing(nodeCrypto, CLUSTER_KEY).classKeys.get('client')![0]!;
-  const key = trafficKey({
-    crypto: nodeCrypto,
-    classKey,
-    keyClass: 'client',
-    clusterId: CLUSTER_ID,
-    sender: boot,
-    receiver,
-  });
-  const aead = nodeCrypto.aead(key);
-  let counter = 0;
-  return (plaintext) => {
-    const hint = receiver.subarray(0, 4);
-    const header = encodeHeader({ kind: 'data', keyClass: 'client', boot, counter: ++counter, hint });
-    return seal({ aead, header, nonce: nonceOf(header), plaintext });
-  };
+  const cluster = { clusterId: CLUSTER_ID, serverBoot: unhex(serverBoot)! };
+  const sender = new Sender({ ...cluster, keyClass: 'client', classKey, helloAead: null }, prng);
+  return (plaintext) => sender.seal(plaintext);
 }
 
 test('Endpoint: authentic datagrams of random, false and mutated frames are refused and do no harm', (t) => {
-  const { clock, network, entropy, client, server } = pair({ seed: 1 });
-  const sealed = sealer(server.endpoint.boot, entropy.bytes(16));
+  const { clock, network, entropy, client, server, say } = pair({ seed: 1 });
+  const sealed = sealer(server.endpoint.boot, entropy);
   const prng = new Prng(2);
   // The server responds to every message, so that the hostile acknowledgements have transfers to refer to.
   server.endpoint.onMessage((from, message) => {
@@ -78,14 +64,13 @@ test('Endpoint: authentic datagrams of random, false and mutated frames are refu
   t.true((refused.fragment ?? 0) > 0);
   clock.advance(100);
   server.received.length = 0;
-  client.endpoint.send(server.address, utf8('good'));
-  clock.advance(100);
+  say(client, 'good', 100);
   t.deepEqual(server.texts(), ['good']);
 });
 
 test('Endpoint: a sender that never finishes its messages hits its own limit, and other senders are not affected', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 3, delayMs: [1, 1] });
-  const sealed = sealer(server.endpoint.boot, entropy.bytes(16));
+  const sealed = sealer(server.endpoint.boot, entropy);
   const count = 1_024;
   const part = new Uint8Array(Math.ceil(MESSAGE_BYTES_MAX / count));
   const begun = 1_000;

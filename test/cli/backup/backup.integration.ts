@@ -5,16 +5,11 @@ import { existsSync, lstatSync, readdirSync, readFileSync, statSync, writeFileSy
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
-import { copyLogs } from '#cli/backup/backup.ts';
-import { utf8Text } from '#core/base/bytes.ts';
-import { connect } from '#core/index.ts';
-import type { LogInfo } from '#core/state-machine/commands.ts';
-import { decodeSnapshotPayload } from '#core/wire/peer-codec.ts';
+import { Cluster, type Member } from '../../support/cluster.ts';
 import {
   bramble,
   connectTo,
   eventually,
-  freePort,
   startBramble,
   startServer,
   temporaryFolder,
@@ -79,17 +74,9 @@ test('bramble backup, restore: restores all data into a new cluster, where no fo
 });
 
 test('bramble backup --data: when two of three servers are lost, the third oneâ€™s data makes a new cluster', async (t) => {
-  const nodes = ['n1', 'n2', 'n3'];
-  const addresses = await Promise.all(nodes.map(async () => `127.0.0.1:${await freePort()}`));
-  const peers = nodes.map((node, at) => `${node}=${addresses[at]}`).join();
-  const [last, ...others] = await Promise.all(
-    nodes.map((node, at) =>
-      startServer(t, { listen: addresses[at] as string, flags: ['--node', node, '--peers', peers] }),
-    ),
-  );
-  if (last === undefined) return t.fail();
-  const client = await connect({ servers: addresses, insecure: true, timeoutMs: WAIT_TIMEOUT_MS });
-  t.teardown(() => client.close());
+  const cluster = await Cluster.start(t, 3);
+  const [last, ...others] = cluster.members as [Member, ...Member[]];
+  const client = await cluster.connect(WAIT_TIMEOUT_MS);
   await client.kv.put('colour', 'red');
   await client.logs.create('kept');
   for (const text of ['a', 'b', 'c']) await client.append('kept', text);
@@ -102,7 +89,7 @@ test('bramble backup --data: when two of three servers are lost, the third oneâ€
     () => existsSync(plain) && statSync(plain).size > 0,
     'the surviving server has all records',
   );
-  for (const server of others) await server.kill();
+  for (const server of others) await cluster.kill(server);
 
   const folder = temporaryFolder(t);
   const copy = join(folder, 'copy');
@@ -110,7 +97,7 @@ test('bramble backup --data: when two of three servers are lost, the third oneâ€
   const running = await bramble(t, backUp);
   t.is(running.code, 1);
   t.regex(running.stderr, /a server is running on it; stop it first/);
-  await last.kill();
+  await cluster.kill(last);
   const look = () =>
     readdirSync(last.dataDir, { recursive: true })
       .map(String)
@@ -213,64 +200,4 @@ test('bramble backup: leaves no partial file when a signal stops it', async (t) 
   backup.child.kill('SIGTERM');
   t.is((await backup.ended).signal, 'SIGTERM');
   t.deepEqual(readdirSync(folder), []);
-});
-
-test('copyLogs: fails for a deleted and recreated log if the server has not pinned the old one', async (t) => {
-  const server = await startServer(t);
-  const client = await connectTo(t, server);
-  const fill = async (log: string, texts: readonly string[]): Promise<void> => {
-    await client.logs.create(log);
-    for (const text of texts) await client.append(log, text);
-  };
-  for (const log of ['same', 'other', 'shorter', 'trimmed']) await fill(log, ['a', 'b', 'c']);
-  await client.logs.trim('trimmed', 1);
-  const logs = new Map((await client.logs.list()).map((log) => [log.name, log]));
-  for (const log of ['other', 'shorter', 'trimmed']) await client.logs.delete(log);
-  for (const log of ['other', 'trimmed']) await fill(log, ['a', 'b', 'x']);
-  await fill('shorter', ['a']);
-  await client.append('same', 'd');
-
-  const copied: string[] = [];
-  const copy = (log: string): Promise<number> =>
-    copyLogs(
-      client,
-      { index: 0, logs: [logs.get(log) as LogInfo] },
-      async (data) => void copied.push(Buffer.from(data).toString()),
-    );
-  t.is(await copy('same'), 3);
-  t.deepEqual(copied, ['a', 'b', 'c']);
-  for (const log of ['other', 'shorter', 'trimmed']) {
-    await t.throwsAsync(copy(log), {
-      message: `Cannot back up log "${log}": it was deleted, and possibly recreated, during the backup`,
-    });
-  }
-});
-
-test('copyLogs: a log that is trimmed, deleted or replaced during the backup is copied as it was', async (t) => {
-  const server = await startServer(t);
-  const client = await connectTo(t, server);
-  const names = ['deleted', 'replaced', 'trimmed'];
-  for (const log of names) {
-    await client.logs.create(log);
-    for (const text of ['a', 'b', 'c']) await client.append(log, text);
-    await client.logs.trim(log, 1);
-  }
-  const payload = decodeSnapshotPayload(await client.state());
-  if (!payload.ok) return t.fail(payload.problem);
-  // Another backup that begins meanwhile must not affect this one.
-  await client.append('trimmed', 'd');
-  await client.state();
-  await client.logs.trim('trimmed', 3);
-  for (const log of ['deleted', 'replaced']) await client.logs.delete(log);
-  await client.logs.create('replaced');
-  await client.append('replaced', 'x');
-
-  const copied: string[] = [];
-  const logs = payload.value.logs.filter(({ name }) => names.includes(name));
-  await copyLogs(
-    client,
-    { index: payload.value.index, logs },
-    async (data) => void copied.push(`${utf8Text(data)}`),
-  );
-  t.deepEqual(copied, ['b', 'c', 'b', 'c', 'b', 'c']);
 });

@@ -8,6 +8,7 @@ import {
   bramble,
   eventually,
   freePort,
+  shared,
   startServer,
   type Teardown,
   temporaryFolder,
@@ -20,7 +21,7 @@ async function start(t: Teardown, options: Parameters<typeof startServer>[1] = {
   return { server, client };
 }
 
-async function makeBackup(t: Teardown): Promise<string> {
+const backupFile = shared(test, async (t) => {
   const { server, client } = await start(t);
   await client.logs.create('ledger', { guard: 'books' });
   await client.kv.put('colour', 'red');
@@ -28,7 +29,7 @@ async function makeBackup(t: Teardown): Promise<string> {
   const file = join(temporaryFolder(t), 'backup');
   await server.run(['backup', file]);
   return file;
-}
+});
 
 async function restore(t: Teardown, file: string, ...flags: string[]) {
   const dataDir = join(temporaryFolder(t), 'data');
@@ -49,7 +50,7 @@ async function restore(t: Teardown, file: string, ...flags: string[]) {
 }
 
 test('bramble restore: tokens, revisions, cursors and ids of an earlier restore match nothing', async (t) => {
-  const file = await makeBackup(t);
+  const file = backupFile();
   const live = async (colour: string) => {
     const { client } = await restore(t, file);
     const lock = await client.lock('books', { ttlMs: 60_000 });
@@ -86,7 +87,7 @@ test('bramble restore: tokens, revisions, cursors and ids of an earlier restore 
 });
 
 test('bramble restore --floor: a joining server and the command line have the exact numbers', async (t) => {
-  const file = await makeBackup(t);
+  const file = backupFile();
   const { floor, server, client } = await restore(t, file, '--floor', '8000000000000000');
   t.is(floor, 8e15);
   const joined = await start(t, { flags: ['--node', 'n2', '--join', server.address] });
@@ -101,8 +102,9 @@ test('bramble restore --floor: a joining server and the command line have the ex
   t.is((await server.run(['append', 'ledger', 'x', '--lock', 'books', '--token', `${floor + 1}`])).code, 0);
 
   // The clock is behind this cluster's numbers, so it cannot supply the next floor.
-  await server.run(['backup', file]);
-  const again = ['restore', file, '--data', join(temporaryFolder(t), 'data')];
+  const later = join(temporaryFolder(t), 'backup');
+  await server.run(['backup', later]);
+  const again = ['restore', later, '--data', join(temporaryFolder(t), 'data')];
   const byClock = await bramble(t, again);
   t.is(byClock.code, 78);
   t.regex(byClock.stderr, /Set the clock, or pass --floor/);

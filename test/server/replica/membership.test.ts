@@ -1,11 +1,10 @@
 import test from 'ava';
-import { SILENT_LOGGER } from '#core/base/ports.ts';
 import type { Configuration } from '#core/raft/configuration.ts';
 import type { Raft } from '#core/raft/raft.ts';
-import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { Membership } from '#core/server/replica/peers/membership.ts';
 import type { Policy } from '#core/server/replica/policy.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { portsOn } from './kit.ts';
 
 /** n1 leads three voters. Those in `heard` have just replied. `wiped` requests to join with another disk. */
 function leaderHearing(
@@ -52,15 +51,7 @@ function leaderHearing(
   const policy = {
     joiner: (node: string) => (node === wiped ? { node, storageId: 'new' } : null),
   } as unknown as Policy;
-  const pauseAwareClock = new PauseAwareClock(clock);
-  const membership = new Membership({
-    self: 'n1',
-    raft,
-    policy,
-    clock,
-    pauseAwareClock,
-    logger: SILENT_LOGGER,
-  });
+  const membership = new Membership({ self: 'n1', raft, policy, ...portsOn(clock) });
   const commit = (index: number): void => {
     Object.assign(raft, { commitIndex: index });
     membership.tick();
@@ -167,15 +158,7 @@ test('Membership: a repeated transfer request shares the result of the running t
   } as unknown as Raft;
   const policy = { bestSuccessor: () => 'n2' } as unknown as Policy;
   const clock = new ManualClock();
-  const pauseAwareClock = new PauseAwareClock(clock);
-  const membership = new Membership({
-    self: 'n1',
-    raft,
-    policy,
-    clock,
-    pauseAwareClock,
-    logger: SILENT_LOGGER,
-  });
+  const membership = new Membership({ self: 'n1', raft, policy, ...portsOn(clock) });
   const results: (string | null)[] = [];
   for (const node of ['', '', 'n2', 'n3']) {
     membership.request({ type: 'transfer-leader', node }, (refused) => results.push(refused));

@@ -1,11 +1,10 @@
 import test from 'ava';
-import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { type Configuration, votersOf } from '#core/raft/configuration.ts';
 import type { Raft } from '#core/raft/raft.ts';
-import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { Policy } from '#core/server/replica/policy.ts';
 import type { SpaceState, Storage } from '#core/storage/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { portsOn } from './kit.ts';
 
 interface Disk {
   readonly roomy: boolean;
@@ -50,15 +49,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
     transferTo: (node: string) => void transfers.push(node),
   } as unknown as Raft;
   const self = { node: 'n1', storageId: 'n1' };
-  const pauseAwareClock = new PauseAwareClock(clock);
-  const policy = new Policy({
-    self,
-    raft,
-    storage: own as Storage,
-    clock,
-    pauseAwareClock,
-    logger: SILENT_LOGGER,
-  });
+  const policy = new Policy({ self, raft, storage: own as Storage, ...portsOn(clock) });
   return { policy, transfers, steppedDownAt, proposed, clock };
 }
 

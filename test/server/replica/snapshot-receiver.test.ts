@@ -11,6 +11,7 @@ import {
 } from '#core/server/replica/snapshots/snapshot-sender.ts';
 import { decodePeerMessage, encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { peersTo, SNAPSHOT } from './kit.ts';
 
 const FROM = { node: 'a', storageId: '1'.repeat(32) };
 const TAKES_ANY_STATE: Partial<SnapshotTarget<unknown>> = {
@@ -40,21 +41,9 @@ function followerAfterLastPart() {
       install: async ({ index }: { readonly index: number }) => installed.push(index) > 0,
       ...TAKES_ANY_STATE,
     },
-    peers: {
-      send: (_node: string, message: Uint8Array) => {
-        const decoded = decodePeerMessage(message);
-        if (decoded.ok && decoded.value.type === 'snapshot-result') results.push(decoded.value.installed);
-      },
-    },
+    peers: peersTo((message) => message.type === 'snapshot-result' && results.push(message.installed)),
   } as unknown as SnapshotReceiverOptions<unknown>);
-  const payload = {
-    index: 10,
-    term: 1,
-    configuration: new Uint8Array(),
-    machine: new Uint8Array(),
-    logs: [],
-  };
-  const bytes = encodeSnapshotPayload(payload);
+  const bytes = encodeSnapshotPayload(SNAPSHOT);
   receiver.receive({ type: 'snapshot-offer', from: FROM, term: 1, index: 10, sizeBytes: bytes.length });
   receiver.receive({ type: 'snapshot-part', from: FROM, index: 10, offset: 0, bytes });
   return { clock, receiver, installed, results, state };
@@ -102,13 +91,7 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
     storage: { holdRecords: () => () => {} },
     source: {
       term: 1,
-      take: async () => ({
-        index: 10,
-        term: 1,
-        configuration: new Uint8Array(),
-        machine: new Uint8Array(9),
-        logs: [],
-      }),
+      take: async () => SNAPSHOT,
       finished: (_node: string, index: number | null) => finished.push(index),
     },
     peers: {
@@ -132,12 +115,7 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
       install: () => new Promise<boolean>((resolve) => void clock.after(installMs, () => resolve(true))),
       ...TAKES_ANY_STATE,
     },
-    peers: {
-      send: (_node: string, message: Uint8Array) => {
-        const decoded = decodePeerMessage(message);
-        if (decoded.ok) clock.soon(() => leader.receive(decoded.value));
-      },
-    },
+    peers: peersTo((message) => clock.soon(() => leader.receive(message))),
   } as unknown as SnapshotReceiverOptions<unknown>);
   leader.begin('b');
   await settled();

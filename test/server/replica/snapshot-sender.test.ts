@@ -5,8 +5,8 @@ import {
   type SnapshotSenderOptions,
 } from '#core/server/replica/snapshots/snapshot-sender.ts';
 import type { OnSettled } from '#core/transport/interface.ts';
-import { decodePeerMessage } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { peersTo, SNAPSHOT } from './kit.ts';
 
 const FROM = { node: 'b', storageId: '2'.repeat(32) };
 
@@ -16,13 +16,6 @@ async function offered(storage: object = {}) {
   const taken: number[] = [];
   const finished: (number | null)[] = [];
   const clock = new ManualClock();
-  const payload = {
-    index: 10,
-    term: 1,
-    configuration: new Uint8Array(),
-    machine: new Uint8Array(9),
-    logs: [],
-  };
   const sender = new SnapshotSender({
     self: { node: 'a', storageId: '1'.repeat(32) },
     clock,
@@ -33,15 +26,10 @@ async function offered(storage: object = {}) {
       finished: (_node: string, index: number | null) => finished.push(index),
       take: async () => {
         taken.push(10);
-        return payload;
+        return SNAPSHOT;
       },
     },
-    peers: {
-      send: (_node: string, message: Uint8Array, over: OnSettled = () => {}) => {
-        const decoded = decodePeerMessage(message);
-        if (decoded.ok) sent.push({ type: decoded.value.type, over });
-      },
-    },
+    peers: peersTo((message, over) => sent.push({ type: message.type, over })),
   } as unknown as SnapshotSenderOptions);
   sender.begin('b');
   await settled();

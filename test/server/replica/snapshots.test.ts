@@ -5,9 +5,10 @@ import { encodeConfiguration } from '#core/raft/configuration.ts';
 import type { Role } from '#core/raft/interface.ts';
 import { Snapshots, type SnapshotsOptions } from '#core/server/replica/snapshots/snapshots.ts';
 import { Machine } from '#core/state-machine/machine.ts';
-import { decodePeerMessage, encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
+import { encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { peersTo } from './kit.ts';
 
 const FROM = { node: 'a', storageId: '1'.repeat(32) };
 
@@ -78,12 +79,7 @@ async function install(
       hasEnded: false,
       replace: ({ index }: { readonly index: number }) => replaced.push(index),
     },
-    peers: {
-      send: (_node: string, message: Uint8Array) => {
-        const decoded = decodePeerMessage(message);
-        if (decoded.ok && decoded.value.type === 'snapshot-result') results.push(decoded.value.installed);
-      },
-    },
+    peers: peersTo((message) => message.type === 'snapshot-result' && results.push(message.installed)),
   } as unknown as SnapshotsOptions);
   const bytes = encodeSnapshotPayload({
     index: 10,

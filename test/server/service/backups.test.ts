@@ -4,22 +4,23 @@ import type { SnapshotPayload } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { openOn } from '../../support/storage-kit.ts';
 
+type Options = ConstructorParameters<typeof Backups>[0];
+
+const backupsOf = (
+  storage: Options['storage'],
+  take: Options['snapshots']['take'],
+  clock = new ManualClock(),
+) => new Backups({ clock, storage, snapshots: { take }, replica: { confirm: (done) => done(1) } });
+
 test('Backups: a resent request gets the same snapshot again, and a new request gets a new one', async (t) => {
   let taken = 0;
   let finish: () => void = () => {};
-  const backups = new Backups({
-    clock: new ManualClock(),
-    storage: await openOn(),
-    snapshots: {
-      take: async (): Promise<SnapshotPayload> => {
-        const index = ++taken;
-        await new Promise<void>((resolve) => {
-          finish = resolve;
-        });
-        return { index, term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
-      },
-    },
-    replica: { confirm: (done) => done(1) },
+  const backups = backupsOf(await openOn(), async (): Promise<SnapshotPayload> => {
+    const index = ++taken;
+    await new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+    return { index, term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
   });
   const indexes: number[] = [];
   const send = (request: string): void =>
@@ -42,20 +43,13 @@ test('Backups: all requests that arrive while the server takes a snapshot share 
   let inFlight = 0;
   let most = 0;
   let index = 0;
-  const backups = new Backups({
-    clock: new ManualClock(),
-    storage: await openOn(),
-    snapshots: {
-      take: async (): Promise<SnapshotPayload> => {
-        const parts = { term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
-        const taken = { index: ++index, ...parts };
-        most = Math.max(most, ++inFlight);
-        await new Promise((resolve) => setImmediate(resolve));
-        inFlight--;
-        return taken;
-      },
-    },
-    replica: { confirm: (done) => done(1) },
+  const backups = backupsOf(await openOn(), async (): Promise<SnapshotPayload> => {
+    const parts = { term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
+    const taken = { index: ++index, ...parts };
+    most = Math.max(most, ++inFlight);
+    await new Promise((resolve) => setImmediate(resolve));
+    inFlight--;
+    return taken;
   });
   const send = (request: string): Promise<number> =>
     new Promise((resolve) => {
@@ -82,12 +76,7 @@ test('Backups: the server holds the records until the backup has been idle for 3
   };
   const log = { id: 7, name: 'a', guard: null, start: 0, count: 1, bytes: 1, chain: 0 };
   const parts = { configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [log] };
-  const backups = new Backups({
-    clock,
-    storage,
-    replica: { confirm: (done) => done(1) },
-    snapshots: { take: async () => ({ index: 5, term: 1, ...parts }) },
-  });
+  const backups = backupsOf(storage, async () => ({ index: 5, term: 1, ...parts }), clock);
   const send = (body: Parameters<Backups['serve']>[1]): Promise<string> =>
     new Promise((resolve) =>
       backups.serve('a', body, (result) => resolve(typeof result === 'string' ? result : result.type)),
