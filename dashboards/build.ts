@@ -21,10 +21,16 @@ export function rulesFile(options?: Parameters<typeof ruleGroups>[0]): string {
 }
 
 /**
- * The files live in the Ansible role, because a collection that is installed from git cannot follow a link out of its
- * folder. grafana/ and prometheus/ in this folder link to them.
+ * The Ansible role needs its own copy: a collection that is installed from git has no build step, and cannot follow a
+ * link out of its folder. Links from here to the role would dangle after `cp -r`.
  */
 const ROLE_FILES = join(dashboardsDirectory, '..', 'ansible', 'roles', 'monitoring', 'files');
+
+const HANDWRITTEN_FILES = [
+  'grafana/provisioning/dashboards/bramble.yaml',
+  'grafana/provisioning/datasources/bramble.yaml',
+  'prometheus/prometheus.yml',
+];
 
 /** Every generated file, by its path. */
 function generatedFiles(): Map<string, string> {
@@ -35,7 +41,14 @@ function generatedFiles(): Map<string, string> {
     ]),
     ['prometheus/rules/bramble.yml', rulesFile()],
   ];
-  return new Map(generated.map(([path, text]) => [join(ROLE_FILES, path), text]));
+  const copied = HANDWRITTEN_FILES.map((path): [string, string] => [
+    path,
+    readFileSync(join(dashboardsDirectory, path), 'utf8'),
+  ]);
+  return new Map([
+    ...generated.map(([path, text]) => [join(dashboardsDirectory, path), text] as const),
+    ...[...generated, ...copied].map(([path, text]) => [join(ROLE_FILES, path), text] as const),
+  ]);
 }
 
 /** The generated files that are missing or out of date. */

@@ -9,7 +9,6 @@ import { filesUnder, tarArchive } from '../container/layers.ts';
 import type { ChartOptions } from '../helm/chart.ts';
 
 const FOLDER = import.meta.dirname;
-const MONITORING_FILES = '../../ansible/roles/monitoring/files';
 
 export function composeName(version: string): string {
   return `bramble-compose-${version}.tar.gz`;
@@ -24,12 +23,12 @@ export function packageCompose({ version, image = LOCAL_REPOSITORY, outfile }: C
     filesUnder(FOLDER, path as string),
   );
   const entry = (path: string, content: Buffer) => ({
-    path: `bramble-compose/${path.replace(MONITORING_FILES, 'dashboards')}`,
+    path: `bramble-compose/${path.replace('../../', '')}`,
     mode: 0o644,
     content,
   });
   const entries = [
-    entry('compose.yaml', Buffer.from(text.replaceAll(MONITORING_FILES, './dashboards'))),
+    entry('compose.yaml', Buffer.from(text.replaceAll('- ../../', '- ./'))),
     ...mounted.map((path) => entry(path, readFileSync(join(FOLDER, path)))),
   ];
   writeFileSync(outfile, gzipSync(tarArchive(entries)));

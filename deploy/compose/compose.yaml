@@ -105,8 +105,8 @@ services:
     restart: unless-stopped
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
     volumes:
-      - ../../ansible/roles/monitoring/files/prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro
-      - ../../ansible/roles/monitoring/files/prometheus/rules:/etc/prometheus/rules:ro
+      - ../../dashboards/prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ../../dashboards/prometheus/rules:/etc/prometheus/rules:ro
       - ./targets:/etc/prometheus/targets:ro
       - prometheus:/prometheus
     ports: ["127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"]
@@ -128,9 +128,9 @@ services:
       GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
       GF_PLUGINS_PREINSTALL_DISABLED: "true"
     volumes:
-      - ../../ansible/roles/monitoring/files/grafana/provisioning/dashboards:/etc/grafana/provisioning/dashboards:ro
-      - ../../ansible/roles/monitoring/files/grafana/provisioning/datasources:/etc/grafana/provisioning/datasources:ro
-      - ../../ansible/roles/monitoring/files/grafana/dashboards:/etc/grafana/dashboards:ro
+      - ../../dashboards/grafana/provisioning/dashboards:/etc/grafana/provisioning/dashboards:ro
+      - ../../dashboards/grafana/provisioning/datasources:/etc/grafana/provisioning/datasources:ro
+      - ../../dashboards/grafana/dashboards:/etc/grafana/dashboards:ro
     ports: ["127.0.0.1:${GRAFANA_PORT:-3000}:3000"]
 
 volumes:

@@ -9,8 +9,7 @@ declare const BRAMBLE_MONITORING_FILES: string | undefined;
 
 /** Returns the checkout's files by their paths in dashboards/, as gzipped JSON in base64. */
 export function packFiles(): string {
-  // dashboards/ links to this folder, but a checkout on Windows may have no links.
-  const root = join(import.meta.dirname, '../../ansible/roles/monitoring/files');
+  const root = join(import.meta.dirname, '..', '..', 'dashboards');
   const paths = ['grafana', 'prometheus']
     .flatMap((folder) =>
       readdirSync(join(root, folder), { recursive: true }).map((name) =>

@@ -1,7 +1,7 @@
 // Lists and reads the files of the repository.
 
 import { execFileSync } from 'node:child_process';
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** A file of the repository; `path` is relative to its root, with slashes. */
@@ -21,7 +21,7 @@ export function repositoryPaths(): string[] {
     { cwd: ROOT, encoding: 'utf8', maxBuffer: 64 * 1024 * 1024 },
   );
   const paths = [...new Set(listed.split('\0').filter((path) => path !== ''))];
-  return paths.filter((path) => statSync(join(ROOT, path), { throwIfNoEntry: false })?.isFile()).sort();
+  return paths.filter((path) => existsSync(join(ROOT, path))).sort();
 }
 
 export function readSource(path: string): Source {
