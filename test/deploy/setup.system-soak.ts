@@ -79,6 +79,10 @@ test.before(async (t) => {
     execFileSync('scp', ['-q', ...bed.sshOptions, ...packages, `pi@${address}:`]);
   await onAll(`mkdir /etc/dnsmasq.d; printf 'local=/example.org/\\ntxt-record=example.org,%s\\n' $(hostname) >/etc/dnsmasq.d/test
     dpkg --install ~pi/*.deb && rm ~pi/*.deb && systemctl start dnsmasq`);
+  const networks = new Map<string, number>();
+  for (const node of nodes) networks.set(node.name, await bed.enterNetwork(node));
+  observer = new VipObserver(vip, networks);
+  suite.teardown(() => observer.stop());
   const profile = `export XDG_CONFIG_HOME=${temporaryFolder(suite)}
     bramble() { ${await programFor()} "$@"; }
     ssh() { host=${bed.controller}\${1#pi}; shift; command ssh ${bed.sshOptions.join(' ')} "pi@$host" "$@"; }`;
@@ -160,10 +164,6 @@ test.serial('vip refuses the address of this node, of a member and of a foreign 
 
 test.serial('the address moves after each failure, and never has two holders', async (t) => {
   t.timeout(TIMEOUT_MS);
-  const networks = new Map<string, number>();
-  for (const node of nodes) networks.set(node.name, await bed.enterNetwork(node));
-  observer = new VipObserver(vip, networks);
-  suite.teardown(() => observer.stop());
   const recipe = readFileSync(join(ROOT, 'docs/recipes/virtual-ip.md'), 'utf8');
   await onAll(/^sudo mkdir[^`]+/m.exec(recipe)![0].replaceAll('192.168.1.53', vip));
   const unit = `bramble-vip@${vip}`;
@@ -233,9 +233,15 @@ test.serial('site.yml adopts the cluster with its data, its secrets and its addr
     `cat /proc/$(systemctl show -P MainPID bramble-vip@${vip})/environ`,
   );
   t.true(environment.split('\0').includes(`BRAMBLE_CHECK=${check}`));
-
-  deployment.describe(nodes, { prometheus: false });
-  t.deepEqual((await deployment.succeed('site.yml')).changed, { pi1: 1, pi2: 1, pi3: 1 });
-  t.deepEqual(observer.holders(), []);
-  t.is(observer.overlapMs, 0);
 });
+
+test.serial(
+  'site.yml removes an address that has left the inventory, and changes nothing else',
+  async (t) => {
+    t.timeout(TIMEOUT_MS);
+    deployment.describe(nodes, { prometheus: false });
+    t.deepEqual((await deployment.succeed('site.yml')).changed, { pi1: 1, pi2: 1, pi3: 1 });
+    t.deepEqual(observer.holders(), []);
+    t.is(observer.overlapMs, 0);
+  },
+);
