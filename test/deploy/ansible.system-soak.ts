@@ -14,9 +14,8 @@ import { eventually } from '../support/processes.ts';
 
 const PLAYBOOK_MS_MAX = 15 * 60_000;
 const FIRST = identityOfCheckout().version;
-const NEXT = '98.0.0';
 const BROKEN = '99.0.0';
-/** What the next program can write. */
+/** Identifies the next build, which has the same version. ansible-upgrade.system-soak.ts changes the version. */
 const NEXT_WRITES = CLUSTER_VERSION + 1;
 
 interface Stage {
@@ -39,7 +38,6 @@ test.before(async (t) => {
   const broken = join(deployment.folder, 'broken');
   writeFileSync(broken, '#!/bin/sh\necho "this version is broken" >&2\nexit 1\n', { mode: 0o755 });
   await deployment.package(FIRST);
-  await deployment.package(NEXT, { clusterVersionMax: NEXT_WRITES });
   await deployment.package(BROKEN, { program: broken });
   await Promise.all(nodes.slice(0, 3).map((node) => bed.start(node)));
   deployment.describe(nodes.slice(0, 3));
@@ -132,27 +130,30 @@ async function appendUntil(client: Client, log: string, over: () => boolean) {
   return { acknowledged, failed, slowestMs };
 }
 
-test.serial('upgrade.yml: no request fails during a rolling upgrade', async (t) => {
-  const { deployment, nodes } = t.context;
+/** The highest cluster version that each running server supports. */
+async function supported({ deployment }: Stage): Promise<unknown> {
+  const { stdout } = await deployment.start(['cluster-version', '--json']).ended;
+  return (JSON.parse(stdout.toString()) as { supported: unknown }).supported;
+}
+
+const allThree = (version: number) => ({ pi1: version, pi2: version, pi3: version });
+
+test.serial('upgrade.yml: no request fails during a rolling upgrade to another build', async (t) => {
+  const { deployment } = t.context;
   const { servers, clientKey: keyFile } = deployment;
   const client = await connect({ servers, keyFile, timeoutMs: 60_000 });
   t.teardown(() => client.close());
   await client.logs.create('upgrade');
-  const checked = await deployment.play('upgrade.yml', '--check', '-e', `bramble_version=${NEXT}`);
+  await deployment.package(FIRST, { clusterVersionMax: NEXT_WRITES });
+  const checked = await deployment.play('upgrade.yml', '--check');
   t.is(checked.code, 0, problems(checked));
   let over = false;
   const appended = appendUntil(client, 'upgrade', () => over);
-  const played = await deployment.play('upgrade.yml', '-e', `bramble_version=${NEXT}`);
+  const played = await deployment.play('upgrade.yml');
   over = true;
   const { acknowledged, failed, slowestMs } = await appended;
   t.is(played.code, 0, problems(played));
-  t.deepEqual(await versions(t.context, nodes.slice(0, 3)), [NEXT, NEXT, NEXT]);
-  const isNew = async ({ address }: TestNode): Promise<boolean> => {
-    const { stdout } = await deployment.start(['status', '--json', '--servers', `${address}:7700`]).ended;
-    return stdout.toString().includes(`"version":"${NEXT}"`);
-  };
-  for (const node of nodes.slice(0, 3))
-    await eventually(() => isNew(node), `${node.name} runs the new program`);
+  t.deepEqual(await supported(t.context), allThree(NEXT_WRITES));
   t.log(
     `${acknowledged.length} appends meanwhile, ${failed.length} failed; the slowest took ${Math.round(slowestMs)} ms`,
   );
@@ -167,14 +168,9 @@ test.serial('upgrade.yml: no request fails during a rolling upgrade', async (t) 
 
 test.serial('rollback.yml: reverts all nodes in one run', async (t) => {
   const { deployment } = t.context;
-  const supported = async (): Promise<unknown> => {
-    const { stdout } = await deployment.start(['cluster-version', '--json']).ended;
-    return (JSON.parse(stdout.toString()) as { supported: unknown }).supported;
-  };
-  const allThree = (version: number) => ({ pi1: version, pi2: version, pi3: version });
-  t.deepEqual(await supported(), allThree(NEXT_WRITES));
   await deployment.succeed('rollback.yml');
-  t.deepEqual(await supported(), allThree(CLUSTER_VERSION));
+  t.deepEqual(await supported(t.context), allThree(CLUSTER_VERSION));
+  await deployment.package(FIRST);
 });
 
 test.serial(
