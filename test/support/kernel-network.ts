@@ -1,7 +1,7 @@
 // Servers, each in its own network namespace with this one as their router, and agents beside them. For tc and nft
 // faults, which need real interfaces.
 //
-// Used by tests on this machine's kernel, and by sequences-guest.ts in user-mode Linux.
+// Used by tests on this machine's kernel, and by measured-guest.ts in user-mode Linux.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -36,8 +36,8 @@ export interface NetworkOptions {
   readonly wildcardNode?: number;
   /** The data directories that are not temporary folders, by node. */
   readonly data?: Readonly<Record<number, string>>;
-  /** The command that runs bramble. */
-  readonly program?: readonly string[];
+  /** A prefix for every command on the machines. */
+  readonly wrapper?: readonly string[];
 }
 
 const DEFAULTS = {
@@ -47,7 +47,7 @@ const DEFAULTS = {
   port: 7_700,
   wildcardNode: 0,
   data: {},
-  program: [process.execPath, ENTRY],
+  wrapper: [],
 };
 
 async function makeNetwork(t: Teardown, network: KernelNetwork): Promise<void> {
@@ -62,18 +62,24 @@ async function makeNetwork(t: Teardown, network: KernelNetwork): Promise<void> {
   };
   remove();
   t.teardown(remove);
-  for (const node of nodes) {
+  createNamespaces(network);
+}
+
+/** With a command `prefix`, this creates a copy of the network elsewhere. */
+export function createNamespaces(network: KernelNetwork, prefix: readonly string[] = []): void {
+  for (const node of network.options.nodes) {
     const name = network.namespaceOf(node);
     const router = network.hostOf(node, 254);
-    ip('netns', 'add', name);
-    ip('link', 'add', name, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
-    ip('addr', 'add', `${router}/24`, 'dev', name);
-    ip('link', 'set', name, 'up');
-    writeFileSync(`/proc/sys/net/ipv4/conf/${name}/forwarding`, '1');
-    for (const host of network.hostsOf(node)) ip('-n', name, 'addr', 'add', `${host}/24`, 'dev', 'eth0');
-    ip('-n', name, 'link', 'set', 'lo', 'up');
-    ip('-n', name, 'link', 'set', 'eth0', 'up');
-    ip('-n', name, 'route', 'add', 'default', 'via', router);
+    const input = `ip netns add ${name}
+      ip link add ${name} type veth peer name eth0 netns ${name}
+      ip addr add ${router}/24 dev ${name}
+      ip link set ${name} up
+      echo 1 >/proc/sys/net/ipv4/conf/${name}/forwarding
+      for host in ${network.hostsOf(node).join(' ')}; do ip -n ${name} addr add $host/24 dev eth0; done
+      ip -n ${name} link set lo up
+      ip -n ${name} link set eth0 up
+      ip -n ${name} route add default via ${router}`;
+    execFileSync('env', [...prefix, 'sh', '-e'], { input, env });
   }
 }
 
@@ -114,7 +120,8 @@ export class KernelNetwork {
       ...this.options,
       nodes: [1, 2],
       agents: [1],
-      port: 7_800,
+      // With this port, both clusters have the same tc tag.
+      port: 9_489,
     }).#startCluster();
   }
 
@@ -148,11 +155,17 @@ export class KernelNetwork {
 
   /** Starts a program on a machine. `ip netns exec` becomes that program, so signals reach it. */
   startOn(node: number, ...command: string[]): Running {
-    return startProgram(this.#t, 'ip', ['netns', 'exec', this.namespaceOf(node), ...command]);
+    return startProgram(this.#t, 'ip', [
+      'netns',
+      'exec',
+      this.namespaceOf(node),
+      ...this.options.wrapper,
+      ...command,
+    ]);
   }
 
   async #start(node: number, args: readonly string[]): Promise<Running> {
-    const running = this.startOn(node, ...this.options.program, ...args, '--node', `n${node}`, '--insecure');
+    const running = this.startOn(node, process.execPath, ENTRY, ...args, '--node', `n${node}`, '--insecure');
     await running.line(/"event":"listening"/);
     return running;
   }
@@ -270,6 +283,6 @@ export class KernelNetwork {
   }
 
   on(node: number, ...command: string[]): string {
-    return ip('netns', 'exec', this.namespaceOf(node), ...command);
+    return ip('netns', 'exec', this.namespaceOf(node), ...this.options.wrapper, ...command);
   }
 }

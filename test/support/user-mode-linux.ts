@@ -1,18 +1,18 @@
 // Runs a program in user-mode Linux, whose kernel has netem.
 
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Teardown, temporaryFolder } from './processes.ts';
 
 const MODULES = '/usr/lib/uml/modules';
 
-/** Resolves to the JSON that the program prints after `RESULT`. `variables` have the form `NAME=value`. */
-export async function runInGuest<Result>(
+/** Starts a guest that runs `script` with `interpreter`. Its console uses the two file descriptors, or else a pipe. */
+export function startGuest(
   t: Teardown,
-  program: string,
-  variables: readonly string[] = [],
-): Promise<Result> {
+  [interpreter, script]: readonly [string, string],
+  terminal?: readonly [number, number],
+): ChildProcess {
   // Each system call of the guest switches between two host processes, which is faster on one core.
   const [, core = '0'] =
     /^Cpus_allowed_list:.*?(\d+)$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
@@ -22,16 +22,20 @@ export async function runInGuest<Result>(
       ...['-c', core, 'linux.uml'],
       ...['mem=2048M', 'root=/dev/root', 'rootfstype=hostfs', 'rootflags=/', 'ro', 'quiet', 'con=null'],
       ...[
-        'con0=null,fd:1',
+        `con0=${terminal ? 'fd:0' : 'null'},fd:1`,
         `uml_dir=${temporaryFolder(t)}`,
         'umid=netem',
         `init=${join(import.meta.dirname, 'netem-guest.sh')}`,
       ],
-      ...[`NODE=${process.execPath}`, `GUEST=${program}`, ...variables],
+      ...[`INTERPRETER=${interpreter}`, `GUEST=${script}`],
       `MODULES=${MODULES}/${readdirSync(MODULES)[0]}`,
     ],
     // A session of its own: the guest's processes are threads and children that end with their group.
-    { stdio: ['ignore', 'pipe', 'ignore'], detached: true, env: { ...process.env, TMPDIR: '/dev/shm' } },
+    {
+      stdio: [terminal?.[0] ?? 'ignore', terminal?.[1] ?? 'pipe', 'ignore'],
+      detached: true,
+      env: { ...process.env, TMPDIR: '/dev/shm' },
+    },
   );
   t.teardown(() => {
     try {
@@ -40,8 +44,14 @@ export async function runInGuest<Result>(
       // The guest has already switched itself off.
     }
   });
+  return guest;
+}
+
+/** Resolves to the JSON that the program prints after `RESULT`. */
+export async function runInGuest<Result>(t: Teardown, program: string): Promise<Result> {
+  const guest = startGuest(t, [process.execPath, program]);
   let said = '';
-  for await (const part of guest.stdout) said += String(part);
+  for await (const part of guest.stdout!) said += String(part);
   const line = /^RESULT (.*)$/m.exec(said)?.[1];
   if (line === undefined) throw new Error(`the guest said: ${said.slice(-4_000)}`);
   return JSON.parse(line) as Result;

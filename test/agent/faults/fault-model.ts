@@ -1,9 +1,10 @@
 // What a set of kernel faults must look like in the agents' lists, in their metrics and to probe traffic, and what it
 // does look like. Both are sorted lines, so that a difference reads well.
 
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { KernelNetwork } from '../../support/kernel-network.ts';
-import { type Running, startProgram, type Teardown } from '../../support/processes.ts';
 
 export const DELAY_MS = 200;
 
@@ -69,28 +70,20 @@ export function expectedLines(
   return [...listed, ...new Set(effective.flatMap(metricLines)), ...traffic].sort();
 }
 
-export class Observer {
-  readonly #clusters: readonly KernelNetwork[];
-  readonly #prober: Running;
-  #probes = 0;
-
-  constructor(t: Teardown, clusters: readonly KernelNetwork[]) {
-    this.#clusters = clusters;
-    const args = [join(import.meta.dirname, 'probe.py'), String(DELAY_MS)];
-    // The prober must not wait for the processor, or it would see prompt datagrams as late.
-    this.#prober = startProgram(t, 'nice', ['-n', '-20', 'python3', ...args], { keepStdin: true });
-  }
-
-  async lines(): Promise<string[]> {
-    const reports = await Promise.all(
-      this.#clusters.flatMap((cluster) => cluster.options.agents.map((node) => reportedLines(cluster, node))),
-    );
-    const links = this.#clusters.flatMap(linksOf);
-    this.#prober.child.stdin?.write(`${JSON.stringify(links)}\n`);
-    const line = await this.#prober.line(new RegExp(`^${++this.#probes} `));
-    const arrivals = JSON.parse(line.slice(line.indexOf(' '))) as string[][];
-    return [...reports.flat(), ...links.map(({ name }, index) => `${name}: ${arrivals[index]}`)].sort();
-  }
+/** `prefix` runs a command where the faults act, if that is not this machine. */
+export async function observedLines(
+  clusters: readonly KernelNetwork[],
+  prefix: readonly string[] = [],
+): Promise<string[]> {
+  const reports = await Promise.all(
+    clusters.flatMap((cluster) => cluster.options.agents.map((node) => reportedLines(cluster, node))),
+  );
+  const links = clusters.flatMap(linksOf);
+  const probe = [...prefix, 'python3', '-S', join(import.meta.dirname, 'probe.py'), String(DELAY_MS)];
+  const probing = promisify(execFile)('env', probe);
+  probing.child.stdin?.end(JSON.stringify(links));
+  const arrivals = JSON.parse((await probing).stdout) as string[][];
+  return [...reports.flat(), ...links.map(({ name }, index) => `${name}: ${arrivals[index]}`)].sort();
 }
 
 async function reportedLines(cluster: KernelNetwork, node: number): Promise<string[]> {

@@ -1,5 +1,5 @@
 // The tc injector with real netem, in user-mode Linux, since the kernels of test machines often lack it. Servers and
-// agents are slow there, so only sequences.system-soak.ts starts them.
+// agents are slow there, so only the long tier includes them.
 
 import { join } from 'node:path';
 import test from 'ava';

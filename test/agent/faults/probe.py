@@ -1,6 +1,6 @@
 """Probes links between the network namespaces of a test, and prints what became of each probe.
 
-Reads one JSON list of links per line. Faults match the servers' ports, which are in use, so the probes go through raw
+Reads a JSON list of links. Faults match the servers' ports, which are in use, so the probes go through raw
 sockets. These receive a copy of each datagram that has passed the firewall; the servers discard theirs.
 """
 
@@ -47,10 +47,7 @@ def probe(links: list[Link]) -> list[list[str]]:
         for receiver in ready:
             copies = arrivals.get(receiver.recv(65536)[-8:], [])
             copies.append("prompt" if time.monotonic() - start < DELAY_SECONDS else "late")
-    for each in sockets.values():
-        each.close()
     return list(arrivals.values())
 
 
-for number, line in enumerate(sys.stdin, 1):
-    print(number, json.dumps(probe(json.loads(line))), flush=True)
+print(json.dumps(probe(json.load(sys.stdin))))

@@ -5,12 +5,14 @@
 import { deepStrictEqual } from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '#core/base/prng.ts';
-import { KernelNetwork } from '../../support/kernel-network.ts';
+import { createNamespaces, KernelNetwork } from '../../support/kernel-network.ts';
 import { eventually, type Teardown } from '../../support/processes.ts';
-import { actsOn, DELAY_MS, expectedLines, linksOf, Observer, type Part } from './fault-model.ts';
+import { actsOn, DELAY_MS, expectedLines, linksOf, observedLines, type Part } from './fault-model.ts';
+import { startGuestKernel } from './guest-kernel.ts';
 
 export interface SequenceOptions {
   readonly backend: 'nft' | 'tc';
+  readonly subnet: number;
   readonly seed: number;
   /** A round has ten steps in random order, with each kind of step among them. */
   readonly rounds: number;
@@ -55,19 +57,14 @@ const AMOUNTS = {
   delay: { delayMs: DELAY_MS },
 };
 
-/** Two clusters on the same machines, one of which has two addresses. */
-export async function startClusters(t: Teardown, subnet: number): Promise<KernelNetwork[]> {
-  const first = await KernelNetwork.start(t, { subnet, agents: [1, 2, 3], wildcardNode: 2 });
-  return [first, await first.secondCluster()];
-}
-
 /** Resolves to the steps, or rejects with them and the difference. */
-export async function runSequence(
-  t: Teardown,
-  clusters: readonly KernelNetwork[],
-  options: SequenceOptions,
-): Promise<readonly string[]> {
-  const sequence = new Sequence(clusters, new Observer(t, clusters), options);
+export async function runSequence(t: Teardown, options: SequenceOptions): Promise<readonly string[]> {
+  const { backend, subnet } = options;
+  const { inGuest, wrapper } = backend === 'tc' ? await startGuestKernel(t) : { inGuest: [], wrapper: [] };
+  // Two clusters share the machines, one of which has two addresses.
+  const first = await KernelNetwork.start(t, { subnet, agents: [1, 2, 3], wildcardNode: 2, wrapper });
+  if (backend === 'tc') createNamespaces(first, inGuest);
+  const sequence = new Sequence([first, await first.secondCluster()], inGuest, options);
   await sequence.run().catch((error: Error) => {
     throw new Error([...sequence.log, `seed ${options.seed}: ${error.message}`].join('\n'));
   });
@@ -78,15 +75,15 @@ class Sequence {
   readonly log: string[] = [];
   readonly #clusters: readonly KernelNetwork[];
   readonly #machines: KernelNetwork;
-  readonly #observer: Observer;
+  readonly #probePrefix: readonly string[];
   readonly #options: SequenceOptions;
   readonly #random: Prng;
   #parts: (Part & { readonly id: string })[] = [];
 
-  constructor(clusters: readonly KernelNetwork[], observer: Observer, options: SequenceOptions) {
+  constructor(clusters: readonly KernelNetwork[], probePrefix: readonly string[], options: SequenceOptions) {
     this.#clusters = clusters;
     this.#machines = clusters[0]!;
-    this.#observer = observer;
+    this.#probePrefix = probePrefix;
     this.#options = options;
     this.#random = new Prng(options.seed);
   }
@@ -103,8 +100,8 @@ class Sequence {
     for (let round = 0; round < rounds; round++) {
       const deck = [
         ...[add, add, add, add, interfere, interfere, interfere],
-        () => this.#add(2),
-        () => this.#clear(),
+        () => this.#expire(),
+        () => this.#clear({ isById: round % 2 === 0 }),
         () => this.#restart(RESTARTS[round % RESTARTS.length]!),
       ];
       while (deck.length > 0) {
@@ -121,7 +118,7 @@ class Sequence {
     const expected = expectedLines(this.#clusters, this.#parts, blockedNode);
     let observed: string[] = [];
     await eventually(async () => {
-      observed = await this.#observer.lines();
+      observed = await observedLines(this.#clusters, this.#probePrefix);
       return isDeepStrictEqual(observed, expected);
     }, 'lists, metrics and traffic agree').catch((error: Error) => {
       const without = (all: string[], some: string[]) =>
@@ -189,11 +186,19 @@ class Sequence {
     if (ttlSeconds >= 60) this.#parts.push(...parts.map((part) => ({ ...part, id: added.id })));
   }
 
-  async #clear(): Promise<void> {
+  /** Adds a fault that expires. A few draws usually find a link that accepts it. */
+  async #expire(): Promise<void> {
+    for (let draw = 0; draw < 5; draw++) {
+      await this.#add(2);
+      if (this.log.at(-1) !== 'refused') return;
+    }
+  }
+
+  async #clear({ isById }: { isById: boolean }): Promise<void> {
     const { cluster, id, node, kind } = this.#random.pick(this.#parts);
     // The agent may not have noticed the interference yet.
     if (this.#random.chance(0.5)) this.#run(node, BACKENDS[this.#options.backend].interference[0]);
-    if (this.#random.chance(0.25)) return this.#clearAll(cluster);
+    if (!isById) return this.#clearAll(cluster);
     this.log.push(`clear ${id}, a ${kind}`);
     await cluster.clear(id, this.#random.pick(cluster.options.agents));
     this.#parts = this.#parts.filter((part) => part.id !== id);
