@@ -26,7 +26,7 @@ const ENDLESS: readonly Step[] = [
   ['service register api 127.0.0.1:80 --ttl 60s', /Registered/],
   ['service watch api', /127.0.0.1:80/],
   ['kv watch --initial', /127.0.0.1:80/],
-  ['kv watch --initial -- cmd /c echo ran', /^ran/],
+  ['kv watch "" --initial -- cmd /c echo ran', /^ran/],
 ];
 const FINITE: readonly Step[] = [
   ['version', /^bramble \d/],
