@@ -2,10 +2,13 @@
 
 import { accessSync, constants, existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
+import process from 'node:process';
 import { badConfiguration } from '../process/exit.ts';
 import type { Surroundings } from './command.ts';
 
 const NODE_CONFIG = '/etc/bramble/client.json';
+
+export const isRootOnNode = (): boolean => process.getuid?.() === 0 && existsSync(NODE_CONFIG);
 
 /** Null if the user has no home folder. */
 export function userConfigPath({
@@ -18,8 +21,9 @@ export function userConfigPath({
   return folder ? join(folder, 'bramble', 'client.json') : null;
 }
 
-/** Returns the user's file, or else the node's, or null. */
+/** Returns the user's file, or else the node's, or null. On a node, root always gets the node's own cluster. */
 export function findDefaultConfig(environment: Surroundings['environment']): string | null {
+  if (isRootOnNode()) return NODE_CONFIG;
   const own = userConfigPath(environment);
   if (own !== null && existsSync(own)) return own;
   if (!existsSync(NODE_CONFIG)) return null;

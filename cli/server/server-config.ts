@@ -222,7 +222,7 @@ export function readInsecure(settings: Settings, keyHint = CLIENT_KEY_HINT): boo
   if (!insecure && keyFile === null) {
     throw badConfiguration(
       `No encryption key: pass --key-file FILE (BRAMBLE_KEY_FILE; ${keyHint}), ` +
-        'or --insecure (BRAMBLE_INSECURE=1) on a trusted network',
+        'or --insecure (BRAMBLE_INSECURE=1) on a trusted network. bramble init and bramble join set the keys up for you',
     );
   }
   return insecure;

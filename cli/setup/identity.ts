@@ -44,13 +44,17 @@ export function chooseIdentity(
       `Cannot name this node ${JSON.stringify(node)}: pass --node with 1 to 32 characters of a-z, 0-9 and -`,
     );
   const requested = settings.text('listen')?.trim() ?? existing?.listen ?? chooseAddress(machine, peers);
-  const listen = parseServerAddress(requested) ?? '';
+  const listen = parseServerAddress(requested);
+  if (listen === null)
+    throw wrongUsage(
+      `Cannot use ${requested}: expected an IPv4 address, optionally with a port of 1024 to 65535. ${listChoices(machine.addresses)}`,
+    );
   const isOwn = machine.addresses.some(({ address }) => address === hostOf(listen));
   if (existing !== null && (node !== existing.node || listen !== existing.listen || !isOwn)) {
     const detail =
       listen === existing.listen && !isOwn
         ? ', but does not have that address. Its SD card may be a clone'
-        : '';
+        : `. To change that in a cluster with other nodes, first run sudo bramble members remove ${existing.node}`;
     throw new CommandError(
       `This machine is already set up as ${existing.node} at ${existing.listen}${detail}. ${ERASE_ADVICE}`,
       EXIT.no,

@@ -10,7 +10,7 @@ import type { Client, ClusterStatus } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { confirm, notice } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
-import { userConfigPath } from '../parsing/default-config.ts';
+import { isRootOnNode, userConfigPath } from '../parsing/default-config.ts';
 import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
 import {
@@ -59,6 +59,10 @@ async function joinAsClient(context: Context, { servers: seeds, key }: Invitatio
   const { settings, environment, output } = context;
   if ((settings.text('node') ?? settings.text('listen')) !== null)
     throw wrongUsage('bramble join: --node and --listen are for a node, but this invitation is for a client');
+  if (isRootOnNode())
+    throw cannotJoin(
+      'this invitation is for a client, but root already uses this node’s cluster. Run bramble join without sudo',
+    );
   const config = userConfigPath(environment);
   if (config === null) throw badConfiguration('Cannot join: neither HOME nor XDG_CONFIG_HOME is set');
   const keyFile = joinPath(dirname(config), 'client.key');
@@ -73,7 +77,7 @@ async function joinAsClient(context: Context, { servers: seeds, key }: Invitatio
   await confirm(
     context,
     { config, servers },
-    `Saved the client’s settings in ${config}. Next, run: bramble status`,
+    `Joined as a client, and saved the settings in ${config}. Next, run: bramble status`,
   );
   for (const name of ['BRAMBLE_SERVERS', 'BRAMBLE_KEY_FILE', 'BRAMBLE_INSECURE', 'BRAMBLE_CONFIG'])
     if (environment[name]) output.message(`Warning: ${name} takes precedence over these settings. Unset it.`);

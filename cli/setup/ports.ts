@@ -11,7 +11,7 @@ import { agentOf, configPath, GATEWAY_ADDRESS, hostOf, isRunning, portOf } from 
 
 const PROBE_ATTEMPTS = 4;
 const PROBE_WAIT_MS = 500;
-const AGENT_TIMEOUT_MS = 3_000;
+const AGENT_TIMEOUT_MS = 15_000;
 
 export async function refuseTakenPorts(listen: string): Promise<void> {
   const configured = (name: string) => readJson<{ listen: string }>(configPath(name))?.listen;
@@ -47,18 +47,22 @@ export async function probeInbound(listen: string, agent: string): Promise<'open
   await once(socket, 'listening');
   const received = once(socket, 'message');
   for (let attempt = 0; attempt < PROBE_ATTEMPTS; attempt++) {
-    const status = await new Promise((resolve) => {
-      const options = {
-        localAddress: hostOf(listen),
-        agent: false,
-        signal: AbortSignal.timeout(AGENT_TIMEOUT_MS),
-      };
-      get(`http://${agent}/api/probe?port=${portOf(listen)}`, options, (response) =>
-        resolve(response.resume().statusCode),
-      ).on('error', resolve);
-    });
-    if (status !== 200) return 'unknown';
+    if (!(await requestProbe(listen, agent))) return 'unknown';
     if (await Promise.race([received, sleep(PROBE_WAIT_MS, false)])) return 'open';
   }
   return 'blocked';
+}
+
+/** Resolves to whether the agent has accepted the request. It may still be restarting after the previous join. */
+async function requestProbe(listen: string, agent: string): Promise<boolean> {
+  const url = `http://${agent}/api/probe?port=${portOf(listen)}`;
+  for (const signal = AbortSignal.timeout(AGENT_TIMEOUT_MS); !signal.aborted; await sleep(PROBE_WAIT_MS)) {
+    const status = await new Promise((resolve) => {
+      get(url, { localAddress: hostOf(listen), agent: false, signal })
+        .on('response', (response) => resolve(response.resume().statusCode))
+        .on('error', () => resolve(null));
+    });
+    if (status !== null) return status === 200;
+  }
+  return false;
 }

@@ -140,6 +140,7 @@ test.serial('nodes and a laptop join, also after a power cut, and all nodes lear
   await interrupted;
   t.regex(await succeed(JOIN_PI3), /pi1, pi2, pi3 \(1 may fail\)/);
   await succeed('ssh pi1 sudo bramble invite --client | bramble join');
+  t.regex((await bed.ssh(pi1, 'bramble invite --client | bramble join')).stderr, /root already uses/);
   t.is((await succeed('bramble status')).match(/^pi\d .* yes$/gm)?.length, 3);
   for (const node of nodes) {
     const agents = async () => new Set((await agentText(node, '/api/status')).match(/[\d.]+:7710/g));

@@ -1,12 +1,16 @@
 // A client joins a real server, and an agent provides what a joining node needs.
 
+import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { deriveKeyFile } from '#cli/setup/files.ts';
 import { encodeInvitation } from '#cli/setup/invitation.ts';
 import { probeInbound } from '#cli/setup/ports.ts';
 import { formatKeyFile } from '#core/wire/keys.ts';
+import { sendProbe } from '../../../agent/http/probe.ts';
 import { startAgent } from '../../support/agents.ts';
 import { bramble, eventually, freePort, startServer, temporaryFolder } from '../../support/processes.ts';
 
@@ -24,6 +28,16 @@ test('a client joins from stdin or a file, needs no flags afterwards, and keeps 
   const foreign = invite(formatKeyFile({ role: 'client', bytes: new Uint8Array(32).fill(1) }));
   t.regex((await run(['join'], foreign)).stderr, /another cluster/);
   t.like(await run(['status']), { code: 0, stderr: '' });
+});
+
+test('the firewall test waits for an agent that is restarting', async (t) => {
+  const port = await freePort();
+  await using agent = createServer((_request, response) => {
+    void sendProbe('127.0.0.1', new URLSearchParams(`port=${port}`)).then(() => response.end());
+  });
+  agent.once('connection', (socket) => socket.destroy());
+  await once(agent.listen(0, '127.0.0.1'), 'listening');
+  t.is(await probeInbound(`127.0.0.1:${port}`, `127.0.0.1:${(agent.address() as AddressInfo).port}`), 'open');
 });
 
 test('an agent records the members, and sends a probe to its caller', async (t) => {
