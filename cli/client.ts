@@ -1,9 +1,11 @@
 /** Creates a client from a command's flags, and closes it however the command ends. */
 
+import { UnreachableError } from '../core/base/errors.ts';
 import type { Logger } from '../core/base/ports.ts';
 import { type OutageWait, outlastOutage } from '../core/client/request/retry.ts';
 import type { Client } from '../core/index.ts';
 import { nodeClock } from '../core/node/clock.ts';
+import { isNumeric } from '../core/transport/address.ts';
 import { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
 import type { Context } from './parsing/command.ts';
 import { CLIENT_FLAGS } from './parsing/flags.ts';
@@ -25,6 +27,9 @@ export const CLIENT_COMMAND = {
 
 /** How long a client may take to close. A session that is not closed by then expires by itself. */
 const CLOSE_MS_MAX = 1_000;
+
+/** A very short --timeout is meant for the request, and must leave time for an ordinary lookup. */
+const LOOKUP_MS_MIN = 1_000;
 
 /** After this long without a response, the terminal shows which servers the command is waiting for. */
 const PROGRESS_DELAY_MS = 1_000;
@@ -106,9 +111,27 @@ export async function openClient(context: Context, name: string): Promise<Client
     ? { insecure }
     : { keyFile: fromFolder(folder, settings.text('key-file') as string) };
   const timeout = hasExplicitTimeout(context) ? { timeoutMs } : {};
-  const client = await connect({ servers, name, logger, ...timeout, ...security });
+  const connecting = connect({ servers, name, logger, ...timeout, ...security });
+  const client = await (servers.some(isNumeric) ? connecting : limitLookup(connecting, servers, timeoutMs));
   isConnected = true;
   return client;
+}
+
+/** The library waits for the first of its host names as long as the resolver does. A command waits for --timeout. */
+function limitLookup(
+  connecting: Promise<Client>,
+  servers: readonly string[],
+  timeoutMs: number,
+): Promise<Client> {
+  return new Promise((resolve, reject) => {
+    const giveUp = (): void => {
+      connecting.then(closeClient).catch(() => {});
+      const remedy = 'give an IP address, fix the name or raise --timeout';
+      reject(new UnreachableError(`Cannot resolve ${servers.join(', ')} in time: ${remedy}`));
+    };
+    const timer = setTimeout(giveUp, Math.min(Math.max(timeoutMs, LOOKUP_MS_MIN), 2 ** 31 - 1));
+    void connecting.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }
 
 /** The addresses of --servers, each with its port. */

@@ -9,7 +9,6 @@
  */
 
 import { UsageError } from './base/errors.ts';
-import { REQUEST_TIMEOUT_MS } from './base/limits.ts';
 import { type Logger, SILENT_LOGGER } from './base/ports.ts';
 import { Client } from './client/client.ts';
 import { knownOptions } from './client/options/validate-names.ts';
@@ -137,11 +136,6 @@ export interface ConnectOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long `connect` waits until the first server's name resolves: `timeoutMs` by default, and at least a second. With
-   * `Infinity`, it waits as long as the resolver does.
-   */
-  readonly lookupTimeoutMs?: number | undefined;
-  /**
    * The name shown as the holder of this client's locks, up to 64 characters. Defaults to the program's name; '' is
    * anonymous.
    */
@@ -162,7 +156,6 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
   gateway: 'value',
   insecure: 'value',
   timeoutMs: 'value',
-  lookupTimeoutMs: 'value',
   name: 'value',
   logger: 'value',
   localAddress: 'value',
@@ -175,7 +168,7 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
  *
  * @throws UsageError if an option is invalid
  * @throws KeyFileError if the key file cannot be used
- * @throws UnreachableError if no server's name resolves within `lookupTimeoutMs`
+ * @throws UnreachableError if no server's name can be resolved
  */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   checkOptions(options, 'Cannot connect');
@@ -196,12 +189,8 @@ async function openClient(
     throw new UsageError('Cannot connect: logger has no method log(level, message, fields)');
   }
   const warn = (problem: string): void => logger.log('warn', problem);
-  if (options.lookupTimeoutMs !== undefined && !(options.lookupTimeoutMs > 0)) {
-    throw new UsageError('Cannot connect: lookupTimeoutMs must be a number of milliseconds above 0');
-  }
-  const { lookupTimeoutMs = options.timeoutMs ?? REQUEST_TIMEOUT_MS } = options;
   const list = new ServerList(options.servers);
-  const servers = await keepAlive(list.resolve(warn, Number(lookupTimeoutMs)));
+  const servers = await keepAlive(list.resolve(warn));
   const lookUp = list.lookUp((all) => all);
   const endpoint = await openClientEndpoint({ ...options, logger, towards: servers.flat() });
   try {

@@ -124,7 +124,7 @@ export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Ro
 
 function openClient({ servers, keyFile, timeoutMs }: GatewayConfig, logger: Logger): Promise<Client> {
   const security = keyFile === null ? { insecure: true } : { keyFile, gateway: true };
-  return connect({ servers, timeoutMs, lookupTimeoutMs: Infinity, name: 'gateway', logger, ...security });
+  return connect({ servers, timeoutMs, name: 'gateway', logger, ...security });
 }
 
 function ownNamesOf({ host, hostNames }: GatewayConfig): (host: string) => boolean {

@@ -161,12 +161,7 @@ export async function openLocalServer(options: {
 }
 
 function connectLocal(address: string, security: Security): Promise<Client> {
-  return connect({
-    servers: [address],
-    timeoutMs: RESPONSE_TIMEOUT_MS,
-    lookupTimeoutMs: Infinity,
-    ...security,
-  });
+  return connect({ servers: [address], timeoutMs: RESPONSE_TIMEOUT_MS, ...security });
 }
 
 function incidentView({ number, type, lock, token, client, current }: LockIncident): IncidentView {

@@ -60,7 +60,6 @@ async function queryStatus(
     const client = await connect({
       servers: [...new Set(servers)],
       timeoutMs: TIMEOUT_MS,
-      lookupTimeoutMs: Infinity,
       ...security,
     });
     try {

@@ -8,8 +8,6 @@ import { keepAlive, type Resolver, systemResolver } from './host-lookup.ts';
 
 /** Once one server has an address, the other names get this long, so that the servers normally keep their order. */
 const LOOKUP_GRACE_MS = 250;
-/** A very short timeout is meant for requests, and must leave time for an ordinary lookup. */
-const LOOKUP_MS_MIN = 1_000;
 
 /**
  * Resolves `host:port`, or a host alone, which gets the default port. If a name has both kinds of addresses, IPv4 is
@@ -68,13 +66,9 @@ export class ServerList {
 
   /**
    * Looks up all names. One that fails or is slow is skipped, and `warn` gets the reason, so a machine whose name
-   * disappears while it is down does not keep the client from the other servers. Rejects if all names fail, or
-   * if none resolves within `timeoutMs`.
+   * disappears while it is down does not keep the client from the other servers. Rejects if all names fail.
    */
-  async resolve(
-    warn: (problem: string) => void = () => {},
-    timeoutMs = Number.POSITIVE_INFINITY,
-  ): Promise<Servers> {
+  async resolve(warn: (problem: string) => void = () => {}): Promise<Servers> {
     let isLate = false;
     const problems = new Map<HostPort, string>();
     const lookups = this.#servers.map(async (server) => {
@@ -88,7 +82,7 @@ export class ServerList {
       server.addresses = found.map(formatAddress);
       if (isLate) this.#onLateResult();
     });
-    await this.#firstResolved(lookups, timeoutMs);
+    await Promise.any(lookups).catch(({ errors }: AggregateError) => Promise.reject(errors[0]));
     await new Promise((resolve) => {
       const timer = setTimeout(resolve, LOOKUP_GRACE_MS);
       void Promise.allSettled(lookups).then(() => resolve(clearTimeout(timer)));
@@ -105,21 +99,6 @@ export class ServerList {
       this.#onLateResult();
     };
     return Object.assign(() => this.resolve().then(select), { subscribe });
-  }
-
-  #firstResolved(lookups: readonly Promise<void>[], timeoutMs: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => {
-        const names = this.#servers.map(({ name }) => formatAddress(name)).join(', ');
-        const remedy = 'give an IP address, fix the name or raise the timeout';
-        reject(new UnreachableError(`Cannot resolve ${names} in time: ${remedy}`));
-      };
-      const delayMs = timeoutMs > LOOKUP_MS_MIN ? Math.min(timeoutMs, 2 ** 31 - 1) : LOOKUP_MS_MIN;
-      const timer = setTimeout(giveUp, delayMs).unref();
-      void Promise.any(lookups)
-        .then(resolve, ({ errors }: AggregateError) => reject(errors[0]))
-        .finally(() => clearTimeout(timer));
-    });
   }
 
   #current(): Servers {

@@ -83,11 +83,8 @@ test('no program waits for names that hang, neither to start nor to exit', async
   const program = `const { connect } = await import('${import.meta.resolve('#core/index.ts')}');
     const client = await connect({ servers: '${HANGING},pi1'.split(','), insecure: true });
     await client.kv.put('k', 'w');
-    await client.close();
-    await connect({ servers: ['off1'], insecure: true, timeoutMs: 1 }).catch((error) => console.log(String(error)));`;
-  const ended = await pi2.run('--input-type=module', '-e', program);
-  t.like(ended, { code: 0, stderr: '' });
-  t.regex(ended.stdout.toString(), /^UnreachableError: Cannot resolve off1:7700 in time/);
+    await client.close();`;
+  t.like(await pi2.run('--input-type=module', '-e', program), { code: 0, stderr: '' });
 
   await pi2.start(`gateway --servers ${HANGING},pi1`).line(/listening/);
   await pi1.start('agent --node n1 --server 10.89.0.11:7700 --listen 0.0.0.0:7710').line(/listening/);
