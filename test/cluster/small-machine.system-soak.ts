@@ -63,7 +63,7 @@ test('a quarter of a core and 256 MB per node: no election, lost lock or killed 
   };
   const client = await newClient();
   await client.logs.create('events');
-  const body = JSON.stringify({ kind: 'slow-disk', delayMs: SYNC_MS, ttlMs: 2 * LOAD_MS });
+  const body = JSON.stringify({ kind: 'slow-disk', delayMs: SYNC_MS, ttlSeconds: 1_200 });
   for (const { agent } of nodes)
     await request(agent, '/api/faults', {
       method: 'POST',

@@ -33,11 +33,18 @@ export function limited(
     });
   }
   const quota = cores * PERIOD_MICROSECONDS;
+  // The weight secures the quota against other tests.
   const settings = existsSync(join(ROOT, 'cgroup.controllers'))
-    ? { 'cpu.max': `${quota} ${PERIOD_MICROSECONDS}`, 'memory.max': bytes, 'memory.swap.max': 0 }
+    ? {
+        'cpu.max': `${quota} ${PERIOD_MICROSECONDS}`,
+        'cpu.weight': 10_000,
+        'memory.max': bytes,
+        'memory.swap.max': 0,
+      }
     : {
         'cpu.cfs_period_us': PERIOD_MICROSECONDS,
         'cpu.cfs_quota_us': quota,
+        'cpu.shares': 102_400,
         'memory.limit_in_bytes': bytes,
         'memory.swappiness': 0,
       };
