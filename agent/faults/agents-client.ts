@@ -20,7 +20,7 @@ export interface FoundAgents {
 }
 
 const RESPONSE_TIMEOUT_MS = 5_000;
-/** How long the other agents get after the first response, if a responsive agent can forward requests to them. */
+/** How long after its response an agent is asked whether it misses the other agents too. */
 const GRACE_MS = 500;
 /**
  * The timeout of a request that changes faults. The agent may first have to start its guard and then wait for other
@@ -56,7 +56,7 @@ export class AgentsClient {
     return responsive.find(isWanted) ?? (responsive[0] as Agent);
   }
 
-  /** Waits for the wanted agent, for one that can forward requests to the missing ones, or else for all. */
+  /** Waits for the wanted agent, or else for all that are not known to be absent. */
   async #discover(
     isWanted: (agent: Agent, at: number) => boolean,
     { mayForward }: { readonly mayForward: boolean },
@@ -72,7 +72,9 @@ export class AgentsClient {
       if (!mayForward) return;
       void sleep(GRACE_MS, undefined, { ref: false }).then(async () => {
         // Callers send their requests through the first responsive agent.
-        if (isWaiting && agent === agents.find(Boolean) && (await this.#knowsOthers(agent))) enough.resolve();
+        if (!isWaiting || agent !== agents.find(Boolean)) return;
+        const missed = await this.#countMissedBy(agent);
+        if (missed >= agents.filter((each) => each === null).length) enough.resolve();
       });
     });
     await Promise.race([Promise.all(lookups), enough.promise]);
@@ -86,10 +88,13 @@ export class AgentsClient {
     );
   }
 
-  /** An agent that was started without `--agents` knows only its own node. */
-  async #knowsOthers({ url, node }: Agent): Promise<boolean> {
+  /** The number of nodes whose agents this agent does not reach either. */
+  async #countMissedBy({ url, node }: Agent): Promise<number> {
     const view = await this.request<Partial<ClusterView>>(`${url}/api/status`).catch(() => null);
-    return view?.nodes?.some(({ id, agent }) => id !== node && agent !== null) === true;
+    const others = view?.nodes?.filter(({ id }) => id !== node) ?? [];
+    // An agent that was started without `--agents` polls nobody.
+    if (others.every(({ agent }) => agent === null)) return 0;
+    return others.filter(({ agent, health }) => agent === null || health === 'agent not responding').length;
   }
 
   async #identify(address: string): Promise<Agent | null> {

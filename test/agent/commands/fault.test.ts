@@ -30,7 +30,7 @@ test('fault clear: does not report the fault of an unresponsive agent as cleared
     response.end(
       JSON.stringify({
         node: { id: 'n1' },
-        nodes: [{ id: 'n2', agent: hung }],
+        nodes: [{ id: 'n2', agent: hung, health: 'agent not responding' }],
         faults: isHere ? [] : [fault],
       }),
     );

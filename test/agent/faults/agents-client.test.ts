@@ -38,18 +38,23 @@ test('OtherAgents: keeps using the IP address of an agent that does not know its
   t.is(asked.at(-1), '127.0.0.1');
 });
 
-test('AgentsClient: waits for a slow agent only if no other agent can forward requests to it', async (t) => {
-  const findsSlowAgent = async (knownUrl: string | null): Promise<boolean> => {
+test('AgentsClient: waits for a slow agent unless another agent misses it too', async (t) => {
+  const findsSlowAgent = async (seen: object, delayMs: number): Promise<boolean> => {
     const viewed = Promise.withResolvers<void>();
     const quick = await serve(t, ({ url }, response) => {
-      response.end(JSON.stringify({ node: { id: 'n1' }, nodes: [{ id: 'n2', agent: knownUrl }] }));
+      response.end(JSON.stringify({ node: { id: 'n1' }, nodes: [{ id: 'n2', ...seen }] }));
       if (url === '/api/status') viewed.resolve();
     });
     const slow = await serve(t, async (_, response) => {
       await viewed.promise;
-      setTimeout(() => response.end('{"node":{"id":"n2"}}'), knownUrl === null ? 100 : 3_000).unref();
+      setTimeout(() => response.end('{"node":{"id":"n2"}}'), delayMs).unref();
     });
     return (await new AgentsClient([slow, quick], null).find()).absent.length === 0;
   };
-  t.deepEqual(await Promise.all([findsSlowAgent(null), findsSlowAgent('http://n2')]), [true, false]);
+  const found = await Promise.all([
+    findsSlowAgent({ agent: null }, 100),
+    findsSlowAgent({ agent: 'http://n2', health: 'ok' }, 100),
+    findsSlowAgent({ agent: 'http://n2', health: 'agent not responding' }, 3_000),
+  ]);
+  t.deepEqual(found, [true, true, false]);
 });
