@@ -158,6 +158,9 @@ export const DISKS: readonly Mutation[] = [
     file: 'core/server/replica/proposals.ts',
     from: "!growing || policy.majorityHasRoom() ? 'ok' : 'low'",
     to: "'ok'",
+    also: [
+      { file: 'core/server/replica/proposals.ts', from: '!diskAdmission.admits(data.length)', to: 'false' },
+    ],
     within: 1_000,
     kinds: ['full-disk'],
   },

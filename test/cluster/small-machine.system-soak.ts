@@ -1,6 +1,7 @@
 // Three nodes, each with a server, an agent and a gateway, carry ordinary load within the limits of a small board.
 
 import { chmodSync, writeFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
@@ -47,6 +48,8 @@ test('a quarter of a core and 256 MB per node: no election, lost lock or killed 
     ]) {
       const running = group.start(`${data}.bin`, [...line.split(' '), '--key-file', keyFile]);
       processes.push(running);
+      // As in the server's unit.
+      if (line.startsWith('server')) setPriority(running.pid, -10);
       await running.line(/"event":"listening"/);
     }
   });
@@ -112,5 +115,6 @@ test('a quarter of a core and 256 MB per node: no election, lost lock or killed 
       ended: processes.filter(({ hasEnded }) => hasEnded).map(({ stderr }) => stderr),
     },
     { elections: 0, lost: 0, ended: [] },
+    processes.map(({ stderr }) => stderr).join(''),
   );
 });
