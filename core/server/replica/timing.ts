@@ -28,10 +28,7 @@ export interface Measurements {
 }
 
 /** `quietMs` is the time since the last write or read. */
-export function timingFor(
-  { roundTripMs, linkMs, loopLagMs, syncP99Ms }: Measurements,
-  quietMs = 0,
-): Timing {
+export function timingFor({ roundTripMs, linkMs, loopLagMs, syncP99Ms }: Measurements, quietMs = 0): Timing {
   // Ten round trips keep a leader in office through jitter, but about three suffice for an election.
   const unclampedMs = 10 * Math.max(roundTripMs, linkMs / 3) + 2 * loopLagMs;
   const clampedMs = Math.min(Math.max(unclampedMs, ELECTION_TIMEOUT_FLOOR_MS), ELECTION_TIMEOUT_CEILING_MS);
