@@ -135,6 +135,7 @@ export async function watch(user: User): Promise<void> {
         prefix,
         since: latest ? Number.POSITIVE_INFINITY : first,
         mayBeComplete,
+        isLatest: Boolean(latest),
       }),
     );
 }
@@ -142,15 +143,25 @@ export async function watch(user: User): Promise<void> {
 function watchProblem(
   model: Model,
   observedChanges: readonly KvChange[],
-  { prefix, since, mayBeComplete }: { prefix: string; since: number; mayBeComplete: boolean },
+  {
+    prefix,
+    since,
+    mayBeComplete,
+    isLatest,
+  }: { prefix: string; since: number; mayBeComplete: boolean; isLatest: boolean },
 ): string | null {
   const { changes, revision } = model;
   // The model does not know the changes before a restore.
   const baseRevision = revision - changes.length;
   const last = observedChanges.at(-1) as KvChange;
-  if (last.revision > revision) return `revision ${last.revision} is not reached`;
+  const unreached = observedChanges.find((change) => change.revision > revision);
+  if (unreached !== undefined) return `revision ${unreached.revision} is not reached`;
   for (const [at, change] of observedChanges.entries()) {
-    if (change.revision < (observedChanges[at - 1]?.revision ?? 0))
+    // With `latest`, each key is read when its turn comes, so only the values of one key are in order.
+    const previous = isLatest
+      ? observedChanges.slice(0, at).findLast(({ key }) => key === change.key && change.value !== null)
+      : observedChanges[at - 1];
+    if (change.revision < (previous?.revision ?? 0))
       return `the watch's revisions decrease: ${abbreviate(observedChanges)}`;
     // If the servers have compacted a deletion, the watch reports it with its own last revision instead of the real
     // one.
