@@ -116,6 +116,20 @@ export const DIFFERENCES: readonly Difference[] = [
     edits: [[/test\((\s*'Python and TypeScript compute)/g, 'test.skip($1']],
   },
   {
+    reason:
+      'Since f2b6ee89, the job of a stopped wrapper keeps its lock until another client wants it. Both behaviours are released, and in neither does the job outlive its lock.',
+    releases: ['a7961ef'],
+    edits: [
+      ["await gone(pids);\n  await free(t, 'stopped');", "await free(t, 'stopped');\n  await gone(pids);"],
+    ],
+  },
+  {
+    reason:
+      'This test stops the internal watcher process, and expects the grant to be printed meanwhile. Since f2b6ee89, that needs the watcher.',
+    releases: ['a7961ef'],
+    edits: [[/test\.serial\((\s*'the watcher killed as it is to start CMD)/g, 'test.serial.skip($1']],
+  },
+  {
     reason: 'connect() without options used to be refused, and now reads the environment.',
     releases: BEFORE_0_9,
     edits: [['[undefined as never, /the options are undefined', '[null as never, /the options are null']],
