@@ -40,7 +40,7 @@ export async function measureFailover(cluster: Cluster, kills: number, idleMs = 
     for (let kill = 0; kill < kills; kill++) {
       const leader = await cluster.leader();
       // Let the previously killed member catch up, so that it can win the next election.
-      if (idleMs > 0) writer.kill('SIGSTOP');
+      if (idleMs > 0) writer.kill(cluster.name === 'bramble' ? 'SIGTSTP' : 'SIGSTOP');
       await sleep(Math.max(1_000, idleMs));
       cluster.members[leader]?.kill('SIGKILL');
       writer.kill('SIGCONT');

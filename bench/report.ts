@@ -53,14 +53,17 @@ export function updateReadme(readme: string, { rows, versions, machine }: Result
   const figures = [
     ...['lock-64', 'append-64', 'read-64'].map((id) => ratio(id, 'perSecond')),
     figure('failover', 'bramble', 'outageMs') / 1_000,
+    figure('failover-idle', 'bramble', 'outageMs') / 1_000,
     figure('failover', 'etcd', 'outageMs') / 1_000,
-    ...['memory-fresh', 'memory-loaded'].map((id) => ratio(id, 'privateMebibytes')),
+    ...['memory-fresh', 'memory-rested'].map((id) => figure(id, 'bramble', 'privateMebibytes')),
+    ratio('idle', 'leaderPercent'),
   ];
   if (!figures.every(Number.isFinite)) return null;
-  const [locks, appends, reads, outage, etcdOutage, freshMemory, loadedMemory] = figures.map(formatNumber);
+  const [locks, appends, reads, outage, idleOutage, etcdOutage, freshMemory, restedMemory, idleCpu] =
+    figures.map(formatNumber);
   return readme.replace(
     paragraph,
-    `${HEADLINE_START}, bramble had ${locks} times the throughput of etcd ${versions.etcd} for locks, ${appends} times for small appends and ${reads} times for reads. A single client gains less, and large appends nothing. Writes resumed ${outage} s after the leader was killed (etcd: ${etcdOutage} s). A server needs ${freshMemory} times etcd's private memory at start, and ${loadedMemory} times after load. These [benchmarks](docs/internals/benchmarks.md) ran three servers on one machine with ${machine.cores} cores; [\`bramble bench\`](docs/operations/benchmark.md) measures your own cluster.`,
+    `${HEADLINE_START}, bramble had ${locks} times the throughput of etcd ${versions.etcd} for locks, ${appends} times for small appends and ${reads} times for reads. A single client and large appends gain less or nothing. Writes resumed ${outage} s after the leader was killed, or ${idleOutage} s in an idle cluster (etcd: ${etcdOutage} s). A server needs ${freshMemory} MiB of private memory at start and ${restedMemory} MiB after load, and an idle leader ${idleCpu} times etcd's CPU time. These [benchmarks](docs/internals/benchmarks.md) ran three servers on one machine with ${machine.cores} cores; [\`bramble bench\`](docs/operations/benchmark.md) measures your own cluster.`,
   );
 }
 

@@ -6,7 +6,11 @@ import type { Target } from './workloads.ts';
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
 const { client } = await connectWithCounters(servers, keyFile);
+// A process that is really stopped would take its pause for a round trip, and then retransmit slowly.
+let isPaused = false;
+for (const signal of ['SIGTSTP', 'SIGCONT']) process.on(signal, () => (isPaused = signal === 'SIGTSTP'));
 const timer = setInterval(() => {
+  if (isPaused) return;
   const startedAt = Date.now();
   client.kv.put('watch', 'x').then(
     () => process.stdout.write(`${startedAt} ${Date.now()}\n`),

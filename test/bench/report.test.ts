@@ -81,14 +81,16 @@ test('updateReadme: replaces one paragraph, but only if the results have all its
     ...RESULTS.rows,
     row('lock-64', { bramble: rates(450), etcd: rates(100) }),
     row('append-64', { bramble: rates(50), etcd: rates(100) }),
-    row('memory-loaded', { bramble: [{ privateMebibytes: 80 }], etcd: [{ privateMebibytes: 20 }] }),
+    row('failover-idle', { bramble: [{ outageMs: 600 }] }),
+    row('idle', { bramble: [{ leaderPercent: 1 }], etcd: [{ leaderPercent: 2 }] }),
+    row('memory-rested', { bramble: [{ privateMebibytes: 80 }], etcd: [{ privateMebibytes: 20 }] }),
   ];
   const lines = (updateReadme(readme, { ...RESULTS, rows }) as string).split('\n');
   const changed = lines.filter((line, index) => line !== readme.split('\n')[index]);
   t.is(changed.length, 1);
   t.regex(
     changed.join(),
-    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .*etcd: 1 s.* needs 3 times .* 4 times after load/,
+    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .* 0\.6 s .*etcd: 1 s.* needs 30 MiB .* 80 MiB after load.* 0\.5 times/,
   );
 });
 
