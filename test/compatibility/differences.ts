@@ -127,6 +127,7 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'This test stops the internal watcher process, and expects the grant to be printed meanwhile. Since f2b6ee89, that needs the watcher.',
     releases: ['a7961ef'],
+    // Skipped, since the watcher now acquires the lock. The tests of f2b6ee89 cover its death before the job starts.
     edits: [[/test\.serial\((\s*'the watcher killed as it is to start CMD)/g, 'test.serial.skip($1']],
   },
   {
