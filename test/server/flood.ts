@@ -5,7 +5,12 @@ import type { ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { type Client, type ConnectOptions, connect } from '#core/index.ts';
 import { capture, FloodSocket, Hostile } from '../support/hostile.ts';
-import { diskBytesWritten, megabytes, residentBytes } from '../support/process-counters.ts';
+import {
+  ACCESS_TIME_BYTES_MAX,
+  diskBytesWritten,
+  megabytes,
+  residentBytes,
+} from '../support/process-counters.ts';
 import { startServer, type TestServer } from '../support/processes.ts';
 
 /** The sum of the limits on queues and half-received messages, plus garbage that is not collected yet. */
@@ -113,7 +118,8 @@ export async function flood(
   ]) {
     t.is(between.get(name), before.get(name), `${name} after ${alone} hostile datagrams alone`);
   }
-  t.is(diskBytesWritten(server.pid), diskBefore, "and nothing is written by the kernel's count");
+  const dirtied = diskBytesWritten(server.pid) - diskBefore;
+  t.true(dirtied <= ACCESS_TIME_BYTES_MAX, `the kernel counts ${dirtied} bytes written`);
 
   let over = false;
   const working = work(server, () => over);

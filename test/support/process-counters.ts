@@ -17,6 +17,12 @@ export function diskBytesWritten(pid: number): number {
   return isCounted ? field(pid, 'io', 'write_bytes') : 0;
 }
 
+/**
+ * What `diskBytesWritten` may count for a server that writes nothing. It loads libsodium only once it is busy, and ext4
+ * without a journal charges the first reader of each file with the block that holds the access time.
+ */
+export const ACCESS_TIME_BYTES_MAX = 4 * 4_096;
+
 /** Calls that wrote to a file, a pipe or a socket by its descriptor. */
 export function writeCalls(pid: number): number {
   return isCounted ? field(pid, 'io', 'syscw') : 0;
