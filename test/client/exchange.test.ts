@@ -473,3 +473,29 @@ test('Exchange: the backoff of a pinned request grows, even after all servers ha
   await pass(clock, 1_000);
   t.is(endpoint.sent.length, 7);
 });
+
+test('Exchange: a pause of the client is not a round trip, but a slow response is', (t) => {
+  const timeoutAfter = (wait: (clock: ManualClock) => void): number => {
+    const clock = new ManualClock();
+    const tracker = new LeaderTracker([A]);
+    tracker.estimate(A).sample(1);
+    const ports = {
+      clock,
+      endpoint: new FakeServers(clock),
+      entropy: new Prng(1),
+      tracker,
+      lastSuccessAt: 0,
+    };
+    const exchange = new Exchange(1, ports, { body: { type: 'ping' }, timeoutMs: 60_000 }, () => {});
+    wait(clock);
+    exchange.onResponse({ request: 1, attempt: 1, body: { type: 'ack' } });
+    return tracker.timeoutMs(A);
+  };
+  const responseFirst = timeoutAfter((clock) => clock.skip(5_000));
+  const timerFirst = timeoutAfter((clock) => {
+    clock.stop(5_000);
+    clock.advance(25);
+  });
+  const slow = timeoutAfter((clock) => clock.advance(5_000));
+  t.deepEqual([responseFirst, timerFirst, slow], [20, 20, 2_000]);
+});

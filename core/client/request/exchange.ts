@@ -10,7 +10,12 @@
 
 import { assert, unreachable } from '../../base/assert.ts';
 import { CODES, type Reason } from '../../base/codes.ts';
-import { DATAGRAM_BYTES_MAX, RESPONSE_STALL_MS, TRANSFER_STALL_MS } from '../../base/limits.ts';
+import {
+  DATAGRAM_BYTES_MAX,
+  RESEND_CEILING_MS,
+  RESPONSE_STALL_MS,
+  TRANSFER_STALL_MS,
+} from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
@@ -82,6 +87,7 @@ export class Exchange {
   readonly #startedAt: number;
   #settled = false;
   #timer: Timer | null = null;
+  #timerDueAt = Number.POSITIVE_INFINITY;
   #lastMeasuredAttempt = 0;
 
   constructor(request: number, ports: RetryPorts, options: ExchangeOptions, onDone: () => void) {
@@ -222,6 +228,7 @@ export class Exchange {
       case 'await-leader':
         if (decision.probe !== null) this.#transmit(decision.probe);
         this.#timer?.cancel();
+        this.#timerDueAt = Number.POSITIVE_INFINITY;
         this.#timer = tracker.leaderQueue.wait(clock, decision.turn, () => this.#onTimeout());
         return;
       case 'expire':
@@ -275,18 +282,31 @@ export class Exchange {
   #startTimer(delayMs: number): void {
     const { clock, tracker } = this.#ports;
     this.#timer?.cancel();
+    this.#timerDueAt = clock.now() + delayMs;
     this.#timer = this.#policy.isQueued
       ? tracker.queuedAcquires.wait(clock, delayMs, () => this.#onTimeout())
       : clock.after(Math.max(0, Math.min(delayMs, this.#policy.remainingMs)), () => this.#onTimeout());
   }
 
+  /**
+   * A long overdue timer shows that this process was paused. The attempts in flight would measure that pause, and the
+   * inflated timeout would delay the next failover by seconds.
+   */
+  #discardSamplesAfterPause(): void {
+    if (this.#ports.clock.now() - this.#timerDueAt > RESEND_CEILING_MS / 2)
+      this.#lastMeasuredAttempt = this.#attempts.count;
+  }
+
   #onTimeout(): void {
+    this.#discardSamplesAfterPause();
+    this.#timerDueAt = Number.POSITIVE_INFINITY;
     if (!this.#settled) this.#execute(this.#policy.onTimeout(this.#partialResponse.nextFragmentBy));
   }
 
   #sampleRoundTrip(attempt: number): void {
     const { clock, tracker } = this.#ports;
     const transmission = this.#attempts.get(attempt);
+    this.#discardSamplesAfterPause();
     // Only the first response to an attempt is a valid sample, because the network may deliver a late duplicate.
     if (transmission === undefined || !transmission.isSmall || attempt <= this.#lastMeasuredAttempt) return;
     this.#lastMeasuredAttempt = attempt;
