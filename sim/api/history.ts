@@ -12,6 +12,11 @@ export const NEVER = Number.POSITIVE_INFINITY;
 
 /** The search stops after trying this many steps. A valid generated history needs a few hundred. */
 const TRIES_MAX = 300_000;
+/**
+ * Two bursts with unknown outcomes can interleave in millions of ways, and so use up the tries. A second search then
+ * lets only this many of their steps take effect.
+ */
+const FEW_GROUPED_STEPS = 6;
 
 export interface Step {
   readonly label: string;
@@ -38,7 +43,7 @@ export function checkSteps(initial: Model, steps: readonly Step[]): string | nul
   let tries = 0;
   let furthestFailure = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
 
-  const search = (model: Model, pendingSteps: readonly Step[]): boolean => {
+  const search = (model: Model, pendingSteps: readonly Step[], groupedMax: number): boolean => {
     const remaining = withoutReads(model, pendingSteps);
     const [earliestEnding] = remaining;
     if (earliestEnding === undefined || earliestEnding.toMs === NEVER) return true;
@@ -52,10 +57,12 @@ export function checkSteps(initial: Model, steps: readonly Step[]): string | nul
       if ((step.token ?? 0) > lowestToken) continue;
       if (step.isRead || step.fromMs > earliestEnding.toMs || groups.has(step.group)) continue;
       if (step.group !== undefined) groups.add(step.group);
+      const groupedLeft = groupedMax - Number(step.group !== undefined);
+      if (groupedLeft < 0) continue;
       if (++tries > TRIES_MAX) return false;
       const next = model.copy();
       const others = (): Step[] => remaining.filter((other) => other !== step);
-      if (step.apply(next) === null && search(next, others())) return true;
+      if (step.apply(next) === null && search(next, others(), groupedLeft)) return true;
     }
     const isAhead = (earliestEnding.token ?? 0) > lowestToken;
     const problem =
@@ -74,9 +81,12 @@ export function checkSteps(initial: Model, steps: readonly Step[]): string | nul
   };
 
   const byEnd = steps.toSorted((a, b) => (a.toMs === b.toMs ? a.fromMs - b.fromMs : a.toMs - b.toMs));
-  if (search(initial, byEnd)) return null;
-  const verdict = tries > TRIES_MAX ? `found no order in ${TRIES_MAX} tries` : 'cannot explain';
-  return `the model ${verdict}: ${furthestFailure.problem}`;
+  if (search(initial, byEnd, steps.length)) return null;
+  if (tries <= TRIES_MAX) return `the model cannot explain: ${furthestFailure.problem}`;
+  tries = 0;
+  deadEnds.clear();
+  if (search(initial, byEnd, FEW_GROUPED_STEPS)) return null;
+  return `the model found no order in ${TRIES_MAX} tries: ${furthestFailure.problem}`;
 }
 
 /**
