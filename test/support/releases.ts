@@ -1,7 +1,16 @@
 // The programs and libraries of earlier releases, extracted from git history into .artifacts/releases.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
@@ -37,6 +46,12 @@ export async function release(commit: keyof typeof RELEASES): Promise<Program> {
   return { name: commit, version: RELEASES[commit], entry, connect: library.connect };
 }
 
+/** A server of 0.9.0 sometimes exits when two logs create the same directory, which would fail tests at random. */
+function removeDirectoryRace(folder: string): void {
+  const file = join(folder, 'core/storage/fs/real-file-system.ts');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(' || fs.existsSync(parent)', ''));
+}
+
 /** Test files run in parallel, so the folder appears by a rename. */
 function extract(commit: string, folder: string): void {
   mkdirSync(CACHE, { recursive: true });
@@ -46,6 +61,7 @@ function extract(commit: string, folder: string): void {
     execFileSync('git', ['archive', '-o', archive, commit, '.', ':!test', ':!docs'], { cwd: ROOT });
     execFileSync('tar', ['-xf', archive, '-C', temporary]);
     rmSync(archive);
+    if (commit === 'c07638f2') removeDirectoryRace(temporary);
     // Its agent must import its own core. Other packages resolve to this checkout's.
     mkdirSync(join(temporary, 'node_modules'));
     symlinkSync('../core', join(temporary, 'node_modules', 'bramble'));
