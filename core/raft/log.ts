@@ -32,6 +32,8 @@ export interface LogSnapshot {
 
 export class RaftLog {
   #entries: LogEntry[] = [];
+  /** The running total of the entries' memory: before the first one, and after each. */
+  #byteTotals = [0];
   #snapshotIndex: number;
   #snapshotTerm: number;
   /** In the order of their indexes. The first one is the snapshot's. */
@@ -95,6 +97,7 @@ export class RaftLog {
       () => `entry ${entry.index} has term ${entry.term}, below the log's last term ${this.lastTerm}`,
     );
     this.#entries.push(entry);
+    this.#byteTotals.push((this.#byteTotals.at(-1) as number) + ENTRY_OVERHEAD_BYTES + entry.data.length);
     if (entry.type !== 'configuration') return;
     const decoded = decodeConfiguration(entry.data);
     assert(decoded.ok, () => `entry ${entry.index}: cannot decode its configuration`);
@@ -121,6 +124,7 @@ export class RaftLog {
       () => `cannot truncate from ${index}: the snapshot ends at ${this.#snapshotIndex}`,
     );
     this.#entries.length = index - this.#snapshotIndex - 1;
+    this.#byteTotals.length = index - this.#snapshotIndex;
     this.#configurations = this.#configurations.filter((item) => item.index < index);
   }
 
@@ -142,14 +146,15 @@ export class RaftLog {
 
   /** Returns the lowest index after which the entries up to `index` take at most `bytesMax` of memory together. */
   fittingFrom(index: number, bytesMax: number): number {
-    let from = index;
-    let bytes = 0;
-    while (from > this.#snapshotIndex) {
-      bytes += ENTRY_OVERHEAD_BYTES + (this.#entries[from - this.#snapshotIndex - 1] as LogEntry).data.length;
-      if (bytes > bytesMax) break;
-      from -= 1;
+    const totalAt = (at: number): number => this.#byteTotals[at - this.#snapshotIndex] as number;
+    let low = this.#snapshotIndex;
+    let high = index;
+    while (low < high) {
+      const middle = low + Math.floor((high - low) / 2);
+      if (totalAt(index) - totalAt(middle) > bytesMax) low = middle + 1;
+      else high = middle;
     }
-    return from;
+    return high;
   }
 
   /** Drops the entries up to and including `index`. A durable snapshot covers them. */
@@ -159,6 +164,7 @@ export class RaftLog {
     assert(term !== null, () => `cannot compact to ${index}: the log ends at ${this.lastIndex}`);
     const configuration = this.configurationAt(index);
     this.#entries = this.#entries.slice(index - this.#snapshotIndex);
+    this.#byteTotals = this.#byteTotals.slice(index - this.#snapshotIndex);
     this.#snapshotIndex = index;
     this.#snapshotTerm = term;
     const laterConfigurations = this.#configurations.filter((item) => item.index > index);
@@ -175,6 +181,7 @@ export class RaftLog {
       return;
     }
     this.#entries = [];
+    this.#byteTotals = [0];
     this.#snapshotIndex = snapshot.index;
     this.#snapshotTerm = snapshot.term;
     this.#configurations = [{ index: snapshot.index, configuration: snapshot.configuration }];

@@ -29,4 +29,16 @@ test('RaftLog: fittingFrom finds the newest entries that fit into a given amount
   log.compact(2);
   t.is(log.fittingFrom(4, Number.POSITIVE_INFINITY), 2);
   t.is(log.fittingFrom(2, Number.POSITIVE_INFINITY), 2);
+  log.truncateFrom(4);
+  log.append({ index: 4, term: 2, type: 'command', data: new Uint8Array(1_000) });
+  t.deepEqual(
+    [1_299, 1_300, 1_600].map((bytes) => log.fittingFrom(4, bytes)),
+    [4, 3, 2],
+  );
+  log.install({ index: 9, term: 3, configuration: named('none') });
+  log.append({ index: 10, term: 3, type: 'command', data: new Uint8Array(50) });
+  t.deepEqual(
+    [349, 350].map((bytes) => log.fittingFrom(10, bytes)),
+    [10, 9],
+  );
 });
