@@ -345,12 +345,8 @@ export class LeaseKeeper {
         joinableLocks.push(lock);
         nextCheckAt = now + RECHECK_MS;
       }
-      const grants = [...replica.machine.grants(lock)];
-      // Finding a live waiter may scan the whole queue, which a holder that renews must not cause.
-      const isWanted =
-        this.#triedLocks.delete(lock) ||
-        (grants.some(({ token }) => !this.isLeaseIntact(token)) && this.#hasLiveWaiter(lock, now));
-      for (const grant of grants)
+      const isWanted = this.#triedLocks.delete(lock) || this.#hasLiveWaiter(lock, now);
+      for (const grant of replica.machine.grants(lock))
         nextCheckAt = Math.min(nextCheckAt, this.#checkGrant(grant, now, isWanted ? expired : null));
       if (this.#waiterCounts.has(lock)) this.#lockChecks.add(lock, nextCheckAt);
     }
