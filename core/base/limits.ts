@@ -364,7 +364,8 @@ export const SNAPSHOT_PART_BYTES = 262_144;
 /** If a follower fetches nothing for this time, the leader abandons the snapshot transfer. */
 export const SNAPSHOT_IDLE_MS = 10_000;
 /**
- * Servers send each other probes this often. It is less than the time after which an unresponsive server is suspected.
+ * Servers send each other probes with the first housekeeping after this interval. It is less than the time after which
+ * an unresponsive server is suspected.
  */
 export const PROBE_EVERY_MS = 250;
 /** How many servers one server remembers: members, and servers that request to join. */

@@ -18,7 +18,7 @@ export interface Timing {
   readonly heartbeatMs: number;
   /**
    * A candidate waits this much longer than the election timeout before it campaigns again. This is twice the voters'
-   * fsync p99, because each voter syncs its vote to the disk.
+   * worst recent fsync latency, because each voter syncs its vote to the disk.
    */
   readonly voteWriteMs: number;
   /** Repeated stalls raise a leader's election timeout up to this time. Beyond it, a failover is quicker. */

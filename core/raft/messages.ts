@@ -14,7 +14,7 @@ export interface DiskReport {
   readonly roomy: boolean;
   /** How long the current disk operation has been running, in milliseconds; 0 if none is. */
   readonly stalledMs: number;
-  /** The 99th percentile of the last fsyncs, in milliseconds. */
+  /** The worst recent fsync latency, in milliseconds. Servers up to 0.9.0 report the 99th percentile. */
   readonly syncP99Ms: number;
 }
 

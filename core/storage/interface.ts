@@ -1,6 +1,6 @@
 /**
- * The storage interface that the server depends on. disk-storage.ts is the real implementation; tests and the simulator
- * have their own. All must pass the same contract suite (test/storage/contract.ts).
+ * The storage interface that the server depends on. disk-storage.ts implements it, on a real or a simulated
+ * file system.
  *
  * Invariants:
  * - Writes become durable in the order of their numbers.
@@ -164,8 +164,6 @@ export interface Storage {
   readonly unpersistedBytes: number;
   /** How long the current disk operation has been running, in milliseconds; 0 if none is. */
   readonly stalledMs: number;
-  /** The 99th percentile of the last few hundred fdatasyncs, in milliseconds; 0 if there were none. */
-  readonly syncP99Ms: number;
   readonly space: SpaceState;
   readonly freeBytes: number;
   readonly room: DiskSpace;

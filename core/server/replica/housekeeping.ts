@@ -24,7 +24,7 @@ const INTERVAL_MS_MAX = 110;
 const SAMPLES_KEPT = 8;
 
 /**
- * How long the disk's syncs take at present. The storage's own percentile covers so many syncs that a nearly idle
+ * How long the disk's syncs take at present. A percentile would need so many syncs that a nearly idle
  * server would take hours to notice that its disk has become slow, or fast again.
  */
 class SyncLatency {
@@ -107,7 +107,7 @@ export class Housekeeping {
     this.#isIdle = now - this.#activeAt >= IDLE_AFTER_MS;
     this.syncLatency.sample(storage.counters);
     this.#setTiming(now);
-    policy.reportDisk(this.syncLatency.worstMs, !snapshots.installing);
+    policy.reportDisk(!snapshots.installing, this.syncLatency.worstMs);
     policy.tick();
     this.#options.diskAdmission.tick();
     snapshots.tick(this.#isIdle);

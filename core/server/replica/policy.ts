@@ -46,6 +46,7 @@ export class Policy {
   readonly #joiners = new Map<string, Joiner>();
   /** The storage ids of duplicate node names already warned about, by member. */
   readonly #duplicateNames = new Map<string, string>();
+  #reportedSyncMs = 0;
   #lastTransferAt = Number.NEGATIVE_INFINITY;
   #stepDownAt: number | null = null;
   /** When this server recently gave up its leadership because its disk was stalled. */
@@ -66,7 +67,8 @@ export class Policy {
   }
 
   /** Reports the disk's health to Raft. `canLead` is false if something else prevents this server from leading. */
-  reportDisk(syncP99Ms: number, canLead: boolean): void {
+  reportDisk(canLead: boolean, syncP99Ms = this.#reportedSyncMs): void {
+    this.#reportedSyncMs = syncP99Ms;
     const { raft, storage } = this.#options;
     const { space } = storage;
     const stalledMs = this.#stalledMs;

@@ -30,8 +30,6 @@ import {
 } from './format.ts';
 import type { RecoveredLog, SegmentState } from './recovery.ts';
 
-/** How many recent syncs the p99 covers. On an idle server these reach further back in time. */
-const RECENT_SYNCS = 256;
 const PAGE_BYTES = 4_096;
 const ZEROS = new Uint8Array(PAGE_BYTES);
 /** Upper bounds of the fdatasync histogram, in milliseconds. */
@@ -66,10 +64,6 @@ export async function createSegment(
 }
 
 export class WalSegments {
-  readonly #recentSyncsMs: number[] = [];
-  /** Cached, because an idle server reads it ten times a second. */
-  #syncP99 = { syncCount: 0, ms: 0 };
-  #syncCount = 0;
   readonly #fileSystem: FileSystem;
   readonly #clock: Clock;
   readonly #entropy: Entropy;
@@ -142,14 +136,6 @@ export class WalSegments {
     return this.#sealed;
   }
 
-  get syncP99Ms(): number {
-    if (this.#syncP99.syncCount !== this.#syncCount) {
-      const sorted = Float64Array.from(this.#recentSyncsMs).sort();
-      this.#syncP99 = { syncCount: this.#syncCount, ms: sorted[Math.ceil(sorted.length * 0.99) - 1] ?? 0 };
-    }
-    return this.#syncP99.ms;
-  }
-
   get stalledMs(): number {
     return this.#operationStartedAt === null ? 0 : Math.max(0, this.#clock.now() - this.#operationStartedAt);
   }
@@ -206,7 +192,6 @@ export class WalSegments {
     counters.syncs += 1;
     counters.syncMsMax = Math.max(counters.syncMsMax, milliseconds);
     counters.syncMsSum += milliseconds;
-    this.#recentSyncsMs[this.#syncCount++ % RECENT_SYNCS] = milliseconds;
     const bucket = SYNC_BUCKETS_MS.findIndex((bound) => milliseconds <= bound);
     counters.syncBuckets[bucket] = (counters.syncBuckets[bucket] ?? 0) + 1;
   }

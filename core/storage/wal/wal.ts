@@ -115,11 +115,6 @@ export class Wal {
     return this.#segments.number;
   }
 
-  /** The 99th percentile of the last fdatasyncs, in milliseconds; 0 if there were none. */
-  get syncP99Ms(): number {
-    return this.#segments.syncP99Ms;
-  }
-
   get stalledMs(): number {
     return this.#segments.stalledMs;
   }

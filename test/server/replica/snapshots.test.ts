@@ -64,7 +64,7 @@ async function install(
     logger: SILENT_LOGGER,
     raft,
     policy: {
-      reportDisk: (_syncMs: number, isFit: boolean) => {
+      reportDisk: (isFit: boolean) => {
         mayLead = isFit;
       },
     },

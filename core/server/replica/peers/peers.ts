@@ -50,12 +50,12 @@ interface Probe {
   repliedAt?: number;
 }
 
-/** Only replies to this many recent probes count: those of about two minutes. */
+/** Only replies to this many recent probes count: those of two to three minutes. */
 const PROBES_KEPT = 512;
 /** A member that has sent nothing for this long cannot help with an election, however near it was. */
 const DOWN_AFTER_MS = 4 * PROBE_EVERY_MS;
 const ROUND_TRIP_SMOOTHING = 1 / 8;
-/** The number of round-trip times kept for each member: two seconds' worth of probes. */
+/** The number of round-trip times kept for each member: those of two to three seconds. */
 const RECENT_PROBES = 8;
 
 export interface PeersOptions {

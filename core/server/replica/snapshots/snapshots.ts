@@ -365,7 +365,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     this.#saving = true;
     const thaw = this.#freeze();
     // This server must not become leader while its log is being replaced: it would have forgotten committed entries.
-    policy.reportDisk(storage.syncP99Ms, false);
+    policy.reportDisk(false);
     try {
       const source = state === 'spooled' ? storage.spool : encodeView(state, clock, () => () => {});
       const saved = await storage.saveSnapshot({ ...head, machine: source });
