@@ -63,7 +63,7 @@ export function updateReadme(readme: string, { rows, versions, machine }: Result
     figures.map(formatNumber);
   return readme.replace(
     paragraph,
-    `${HEADLINE_START}, bramble had ${locks} times the throughput of etcd ${versions.etcd} for locks, ${appends} times for small appends and ${reads} times for reads. A single client and large appends gain less or nothing. Writes resumed ${outage} s after the leader was killed, or ${idleOutage} s in an idle cluster (etcd: ${etcdOutage} s). A server needs ${freshMemory} MiB of private memory at start and ${restedMemory} MiB after load, and an idle leader ${idleCpu} times etcd's CPU time. These [benchmarks](docs/internals/benchmarks.md) ran three servers on one machine with ${machine.cores} cores; [\`bramble bench\`](docs/operations/benchmark.md) measures your own cluster.`,
+    `${HEADLINE_START}, bramble had ${locks} times the throughput of etcd ${versions.etcd} for locks, ${appends} times for small appends and ${reads} times for reads. Large appends gain little or nothing. Writes resumed ${outage} s after the leader was killed, or ${idleOutage} s in an idle cluster (etcd: ${etcdOutage} s). A server needs ${freshMemory} MiB of private memory at start and ${restedMemory} MiB within a minute after load, and an idle leader ${idleCpu} times etcd's CPU time. These [benchmarks](docs/internals/benchmarks.md) ran three servers on one machine with ${machine.cores} cores; [\`bramble bench\`](docs/operations/benchmark.md) measures your own cluster.`,
   );
 }
 

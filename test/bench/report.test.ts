@@ -90,7 +90,7 @@ test('updateReadme: replaces one paragraph, but only if the results have all its
   t.is(changed.length, 1);
   t.regex(
     changed.join(),
-    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .* 0\.6 s .*etcd: 1 s.* needs 30 MiB .* 80 MiB after load.* 0\.5 times/,
+    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .* 0\.6 s .*etcd: 1 s.* needs 30 MiB .* 80 MiB within a minute after load.* 0\.5 times/,
   );
 });
 
