@@ -196,7 +196,7 @@ test.serial(
       await helm('install', chart);
       t.deepEqual(await keys(), firstKeys, 'the keys outlive the release, as the volumes do');
     } finally {
-      kubelet.stop();
+      await kubelet.stop();
     }
   },
 );
@@ -254,7 +254,7 @@ test.serial('chart: a backup is restored, and the gateways serve it over TLS', a
     for (const container of containers.values())
       t.is(await container.output('cat', '/proc/1/comm'), 'tini\n');
   } finally {
-    kubelet.stop();
+    await kubelet.stop();
   }
 });
 

@@ -176,6 +176,6 @@ test.serial('release: the chart runs the image, and its pod takes a lock', async
     t.like(JSON.parse(await server.output('bramble', 'version', '--json')), { version });
     t.is(await server.output('bramble', 'lock', 'door', '--', 'echo', 'held'), 'held\n');
   } finally {
-    kubelet.stop();
+    await kubelet.stop();
   }
 });

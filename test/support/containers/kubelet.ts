@@ -25,6 +25,7 @@ export class Kubelet {
   readonly #namespace: string;
   readonly #seen = new Set<string>();
   readonly #terminating = new Set<string>();
+  readonly #tasks: Promise<void>[] = [];
   #isStopped = false;
   #failure: unknown = null;
 
@@ -37,8 +38,11 @@ export class Kubelet {
     this.#supervise(this.#watch());
   }
 
-  stop(): void {
+  /** Waits for the probes in flight, because a test that has ended cannot start programs. */
+  async stop(): Promise<void> {
     this.#isStopped = true;
+    // After a failure, an init container may never end.
+    await Promise.race([Promise.allSettled(this.#tasks), sleep(WAIT_TIMEOUT_MS, null, { ref: false })]);
   }
 
   /** Like `eventually`, but fails at once if a pod has failed. A rollout restarts several pods in turn. */
@@ -52,6 +56,7 @@ export class Kubelet {
   }
 
   #supervise(task: Promise<void>): void {
+    this.#tasks.push(task);
     task.catch((error: unknown) => {
       this.#failure ??= error;
     });
@@ -62,7 +67,7 @@ export class Kubelet {
       for (const pod of (await this.#api<{ items: Pod[] }>('pods')).items) {
         const { uid, deletionTimestamp } = pod.metadata;
         if (deletionTimestamp !== undefined) this.#terminating.add(uid);
-        if (this.#seen.has(uid)) continue;
+        if (this.#seen.has(uid) || this.#isStopped) continue;
         this.#seen.add(uid);
         this.#supervise(this.#run(pod, 10 + this.#seen.size));
       }
