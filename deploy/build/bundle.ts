@@ -35,6 +35,9 @@ export function setEnvironment(environment: Readonly<Record<string, string>>): s
     .join('\n');
 }
 
+/** The npm package runs on the host's Node. */
+export const FOR_NODE_20 = { target: 'node20', inject: [`${ROOT}/deploy/build/node20.ts`] };
+
 export function bundleOptions(isFile: boolean) {
   return {
     absWorkingDir: ROOT,
@@ -43,7 +46,7 @@ export function bundleOptions(isFile: boolean) {
     platform: 'node',
     conditions: ['bramble-sources'],
     format: 'cjs',
-    target: isFile ? 'node20' : 'node24',
+    ...(isFile ? FOR_NODE_20 : { target: 'node24' }),
     // Node keeps the source in memory at one byte per character, or two if any character is not ASCII.
     charset: 'ascii',
     minifyWhitespace: true,

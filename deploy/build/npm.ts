@@ -7,6 +7,7 @@ import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { build } from 'esbuild';
+import { FOR_NODE_20 } from './bundle.ts';
 import { identityOfCheckout } from './identity.ts';
 import { splitProgram } from './launcher.ts';
 import { ROOT } from './places.ts';
@@ -26,7 +27,7 @@ await build({
   bundle: true,
   platform: 'node',
   format: 'cjs',
-  target: 'node20',
+  ...FOR_NODE_20,
   keepNames: true,
   define: { 'import.meta.url': 'undefined' },
   logLevel: 'warning',

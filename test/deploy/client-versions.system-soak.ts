@@ -7,7 +7,7 @@ import { buildNpmPackage } from '../../deploy/build/foreign-packages.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { condaProgram } from '../support/conda.ts';
 import { output } from '../support/containers/network.ts';
-import { startProgram, temporaryFolder } from '../support/processes.ts';
+import { freePort, startProgram, temporaryFolder } from '../support/processes.ts';
 import { PYTHON_PACKAGE } from '../support/python.ts';
 
 const PROGRAM = `require('./package').connect().then(async (client) => {
@@ -15,7 +15,7 @@ const PROGRAM = `require('./package').connect().then(async (client) => {
   await client.close();
 });`;
 
-test.serial('Node 20 and 26 run the npm package’s server, lock command and library', async (t) => {
+test.serial('Node 20 and 26 run the npm package’s server, commands, gateway and library', async (t) => {
   const folder = temporaryFolder(t);
   await output(t, 'tar', [
     '-C',
@@ -36,6 +36,16 @@ test.serial('Node 20 and 26 run the npm package’s server, lock command and lib
     const holder = bramble('lock', 'outer', '--', node, 'use.cjs');
     t.like(await holder.ended, { code: 0, stderr: '' });
     t.regex(holder.stdout, new RegExp(`^v${version}\\.\\S+ true\n$`));
+
+    const listen = `127.0.0.1:${await freePort()}`;
+    await bramble('gateway', '--listen', listen).line(/"listening"/);
+    const response = await fetch(`http://${listen}/v1/locks/by-http`, { method: 'POST' });
+    t.is(response.status, 200);
+    await response.body?.cancel();
+
+    const chaos = ['package/bin/bramble.cjs', 'chaos', '--duration', '2s', '--seed', '1'];
+    const { code, stdout, stderr } = await startProgram(t, node, chaos, { folder }).ended;
+    t.is(code, 0, `${stdout}${stderr}`);
   }
 });
 
