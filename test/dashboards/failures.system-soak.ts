@@ -30,15 +30,17 @@ interface Viewer {
 
 async function startSite(t: Teardown, subnet: number): Promise<Site> {
   const folder = temporaryFolder(t);
+  // Other tests can make the host's disk slow enough to fire an alert, so all nodes store their data in memory.
+  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', folder]);
+  t.teardown(() => void execFileSync('umount', ['--lazy', folder]));
   const mount = 'mkdir disk && mkfs.ext4 -q -m 0 image 512M && mount -o loop image disk';
   execFileSync('sh', ['-c', mount], { cwd: folder });
   const disk = join(folder, 'disk');
-  t.teardown(() => void execFileSync('umount', ['--lazy', disk]));
   const network = await KernelNetwork.start(t, {
     subnet,
     nodes: NODES,
     agents: NODES,
-    data: { 5: join(disk, 'data') },
+    data: Object.fromEntries(NODES.map((node) => [node, join(node === 5 ? disk : folder, `n${node}`)])),
   });
   const client = await connect({ servers: [...network.servers], insecure: true });
   t.teardown(() => client.close());
