@@ -10,7 +10,7 @@ import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { temporaryFolder } from '../support/processes.ts';
 import { abandonedClock, LogModel, openOn, openTest, TestLogger } from '../support/storage-kit.ts';
-import { DIRECTORY, dataFiles, makeLog, openAt, save, TINY } from './record-kit.ts';
+import { assertRecords, DIRECTORY, dataFiles, makeLog, openAt, save, TINY } from './record-kit.ts';
 
 test('openStorage: a bit flipped in any file below the manifest is corruption, reported with file and offset', async (t) => {
   const { disk } = await makeLog(['alpha', 'b', 'gamma', 'delta']);
@@ -139,6 +139,22 @@ test('openStorage: a log whose file is replaced before the scrub reaches it is n
   clock.advance(SCRUB_PAUSE_MS);
   await storage.close();
   t.false(logger.has('does not match'));
+});
+
+test('openStorage: a deferred repair leaves the snapshot’s records alone, at any moment of a rewrite', async (t) => {
+  for (let turns = 0; turns < 400; turns += 10) {
+    const { disk, model } = await makeLog(['alpha'.repeat(20), 'beta', 'gamma']);
+    const clock = new ManualClock();
+    const storage = await openAt(disk, {}, { ...TINY, clock, logsCheckedMax: 0 });
+    storage.applyFiles([{ type: 'trim', id: 1, before: 1 }]);
+    const written = storage.filesWritten();
+    for (let turn = 0; turn < turns; turn++) await null;
+    clock.advance(SCRUB_PAUSE_MS);
+    await written;
+    await storage.close();
+    t.is(dataFiles(disk)['1-2.data'], 'betagamma'.length);
+    await assertRecords(await openAt(disk.reboot(), {}), model);
+  }
 });
 
 test('openStorage: keeps foreign files in files/, and moves one aside with a warning if a log needs its name', async (t) => {

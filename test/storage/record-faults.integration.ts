@@ -114,7 +114,7 @@ class Run {
       if (prng.chance(0.5)) disk.capacityBytes -= (await disk.space()).freeBytes - 4_096 * prng.between(0, 8);
     } else if (dice < 10)
       Object.assign(this.#cluster, prng.pick([{ version: 5 }, { keep: prng.pick(RETENTIONS) }]));
-    else if (dice < 11) {
+    else if (dice < 13) {
       this.#disk = disk.powerCut(prng.pick(CRASH_STATES));
       await this.#open();
     } else if (dice < 16) {

@@ -151,6 +151,8 @@ export async function checkSegments(handles: HandleCache, log: Log, end: Positio
 export async function truncateInherited(files: Files, log: Log): Promise<void> {
   for (const [at, segment] of log.segments.entries()) {
     const next = log.segments[at + 1];
+    // A new generation is a copy that the durable manifest does not name, so recovery still needs all of this segment.
+    if (next !== undefined && next.generation !== segment.generation) continue;
     // If records are pending, the writer compares them with the existing contents.
     if (!segment.isInherited || (next === undefined && log.pending.length > 0)) continue;
     await truncateSegment(
