@@ -14,7 +14,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
 const TRIES_MAX = 300_000;
 /**
  * Two bursts with unknown outcomes can interleave in millions of ways, and so use up the tries. A second search then
- * lets only this many of their steps take effect.
+ * follows the caller's hint, and a third lets only this many of their steps take effect.
  */
 const FEW_GROUPED_STEPS = 6;
 
@@ -34,13 +34,18 @@ export interface Step {
 
 /**
  * Returns null if the model accepts some order of the steps. Otherwise, describes the step at which the longest valid
- * order fails.
+ * order fails. `isPromising` is a hint that only prunes a repeated search, so it cannot make a wrong history pass.
  */
-export function checkSteps(initial: Model, steps: readonly Step[]): string | null {
+export function checkSteps(
+  initial: Model,
+  steps: readonly Step[],
+  isPromising: (model: Model) => boolean = () => true,
+): string | null {
   const stepIndexes = new Map(steps.map((step, number) => [step, number]));
   /** The states from which no order succeeds, keyed by the remaining steps. */
   const deadEnds = new Map<string, Set<string>>();
   let tries = 0;
+  let mayEnter = (_: Model): boolean => true;
   let furthestFailure = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
 
   const search = (model: Model, pendingSteps: readonly Step[], groupedMax: number): boolean => {
@@ -62,7 +67,7 @@ export function checkSteps(initial: Model, steps: readonly Step[]): string | nul
       if (++tries > TRIES_MAX) return false;
       const next = model.copy();
       const others = (): Step[] => remaining.filter((other) => other !== step);
-      if (step.apply(next) === null && search(next, others(), groupedLeft)) return true;
+      if (step.apply(next) === null && mayEnter(next) && search(next, others(), groupedLeft)) return true;
     }
     const isAhead = (earliestEnding.token ?? 0) > lowestToken;
     const problem =
@@ -83,9 +88,15 @@ export function checkSteps(initial: Model, steps: readonly Step[]): string | nul
   const byEnd = steps.toSorted((a, b) => (a.toMs === b.toMs ? a.fromMs - b.fromMs : a.toMs - b.toMs));
   if (search(initial, byEnd, steps.length)) return null;
   if (tries <= TRIES_MAX) return `the model cannot explain: ${furthestFailure.problem}`;
-  tries = 0;
-  deadEnds.clear();
-  if (search(initial, byEnd, FEW_GROUPED_STEPS)) return null;
+  for (const [hint, groupedMax] of [
+    [isPromising, steps.length],
+    [mayEnter, FEW_GROUPED_STEPS],
+  ] as const) {
+    tries = 0;
+    mayEnter = hint;
+    deadEnds.clear();
+    if (search(initial, byEnd, groupedMax)) return null;
+  }
   return `the model found no order in ${TRIES_MAX} tries: ${furthestFailure.problem}`;
 }
 

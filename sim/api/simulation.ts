@@ -81,7 +81,13 @@ async function runIncarnations(runner: Runner, first: Plan): Promise<void> {
     backup ??= takenBackup;
     addCounts(workload, [...faults.injected, ...(incarnation > 0 ? ['restore'] : [])]);
     workload.cluster.end();
-    const problem = [() => checkSteps(model, workload.steps), ...workload.checks].reduce<string | null>(
+    const { steps, bulkRecords } = workload;
+    const endsAsRead = ({ logs }: Model): boolean => {
+      const records = logs.get('bulk')?.records ?? [];
+      const read = bulkRecords.get(records.length - 1);
+      return read === undefined || read === records.at(-1)?.text;
+    };
+    const problem = [() => checkSteps(model, steps, endsAsRead), ...workload.checks].reduce<string | null>(
       (found, check) => found ?? check(),
       null,
     );

@@ -49,6 +49,8 @@ export class Workload {
   readonly lastSeenOffsets = new Map<string, number>();
   /** How many calls had each kind of outcome. */
   readonly outcomes = { ok: 0, refused: 0, failed: 0, unknown: 0 };
+  /** The records of the log `bulk`, which receives the bursts, as they were last read. The key is the offset. */
+  readonly bulkRecords = new Map<number, string | null>();
   isFaultFree: boolean;
   readonly #singletons = new Map<unknown, unknown>();
   #counter = 0;

@@ -54,8 +54,11 @@ function* crashWaiter(context: ScenarioContext): Steps {
   yield* advance(SLACK_MS, () => isQueued);
   waiter.dead = true;
   const heldTokens = tokens();
+  const term = (): number | undefined => leader()?.server?.inside.raft.term;
+  const crashedInTerm = term();
   yield* advance(2 * SLACK_MS);
-  if (heldTokens === '' || tokens() !== heldTokens)
+  // A new leader gives every waiter time to find it, so it may take the crashed one for alive.
+  if (term() === crashedInTerm && (heldTokens === '' || tokens() !== heldTokens))
     return fail(`token ${heldTokens} of lock ${SHORT_LOCK} was revoked on behalf of a crashed waiter`);
   const next = startClient(({ client }) => client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS }));
   if (!(yield* advance(SHORT_TTL_MS / 2, () => next.isDone)))

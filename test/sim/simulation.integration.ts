@@ -51,3 +51,10 @@ test.serial(
     t.is((await runSeed(2_505_103_346_385, { faults: [0, 1, 2, 6, 10, 11] })).failure, null);
   },
 );
+
+test.serial(
+  'simulate: a new leader may grant an expired lock to a waiter that crashed just before',
+  async (t) => {
+    t.is((await runSeed(344_315_064_100)).failure, null);
+  },
+);

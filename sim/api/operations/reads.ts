@@ -291,6 +291,8 @@ function checkRead(
   call: Call<unknown>,
   { log: name, options, cursor, records, reachesEnd }: ObservedRead,
 ): void {
+  if (name === 'bulk')
+    for (const record of records) user.workload.bulkRecords.set(record.offset, record.text);
   const { workload } = user;
   const observe = (check: (model: Model) => string | null): void => user.observe(call, check, options.stale);
   const from = cursor === undefined ? (options.from as number | undefined) : cursor.offset + 1;
