@@ -51,13 +51,18 @@ const TWO_VOTES: Scene = {
     script: [
       { atMs: 960, verb: 'kill', at: 'leader', to: '' },
       { atMs: 990, verb: 'pause', at: 'followers', to: '' },
+      // When two pre-votes cross, one server yields, but only once per term. A round whose replies are lost uses that up.
+      { atMs: 2_000, verb: 'resume', at: 'followers', to: '' },
+      { atMs: 2_005, verb: 'cut', at: 'followers', to: 'followers' },
+      { atMs: 2_030, verb: 'pause', at: 'followers', to: '' },
+      { atMs: 2_060, verb: 'heal', at: 'followers', to: 'followers' },
     ],
   },
-  beginsAtMs: 2 * BEGINS_AT_MS,
+  beginsAtMs: 3 * BEGINS_AT_MS,
   mutation: { name: 'votes', text: 'A server grants every vote request, even twice in a term.' },
   intro: [
     'Each server has one vote per term, so two candidates cannot both win a majority. Here that rule is not enforced. It rarely matters, because two servers seldom campaign at once.',
-    'But now the leader is down, and the other two have been paused for so long that both election timeouts have expired.',
+    'But now the leader is down, one attempt to replace it has failed, and the other two have been paused for so long that both election timeouts have expired.',
   ],
   tasks: [
     {

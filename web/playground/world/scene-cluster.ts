@@ -51,7 +51,7 @@ export class SceneCluster extends SimulatedCluster {
     for (const { atMs, ...act } of setting.script ?? [])
       this.events.at(atMs, null, () => {
         for (const at of this.#resolveTargets(act.at)) {
-          for (const to of this.#resolveTargets(act.to)) this.act({ verb: act.verb, at, to });
+          for (const to of this.#resolveTargets(act.to)) if (to !== at) this.act({ verb: act.verb, at, to });
         }
         this.onScript();
       });
